@@ -28,6 +28,8 @@ BASIC = ["console=ttyS0", "loglevel=5", "panic=-1", "mitigations=off", "nokaslr"
 # The accelerator of a guest whose clock counts instructions: each takes one nanosecond, whatever
 # this machine does meanwhile, and a guest with nothing to do does not wait.
 COUNTING = "tcg-counting"
+# A quarter of an emulator's time goes into looking up translated code, in a table on its heap.
+HUGE_HEAP = "GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.arena_max=1"
 
 
 @dataclass
@@ -73,7 +75,7 @@ def command_line(name: str, kernel: Kernel, initramfs: Path, accelerator: str,
                  hardware: Hardware, files: Files, network: list[str]) -> list[str]:
     """The whole QEMU command for a guest."""
     return [
-        "qemu-system-x86_64", "-name", f"dnvme-{name}", "-machine", "q35",
+        "env", HUGE_HEAP, "qemu-system-x86_64", "-name", f"dnvme-{name}", "-machine", "q35",
         *acceleration(accelerator), "-smp", str(hardware.cpus), "-m", hardware.memory,
         "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
         "-kernel", str(kernel.image), "-initrd", str(initramfs),
@@ -122,7 +124,9 @@ def channels(files: Files) -> list[str]:
                "-serial", "chardev:console"]
     for name, path in sockets.items():
         options += ["-chardev", f"socket,id={name},path={path},server=on,wait=off"]
-    return [*options, "-mon", "chardev=monitor,mode=control", "-device", "virtio-serial-pci",
+    # QEMU polls two descriptors for each port that there could be, with every packet and timer.
+    return [*options, "-mon", "chardev=monitor,mode=control",
+            "-device", "virtio-serial-pci,max_ports=2",
             "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0",
             "-device", "virtconsole,chardev=terminal"]
 
