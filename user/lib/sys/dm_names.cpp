@@ -1,30 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sys/dm_names.h"
 
-#include <cstdint>
+#include <atomic>
+#include <cerrno>
+#include <cstddef>
+#include <cstring>
+#include <span>
 #include <string_view>
 
+#include <sys/ioctl.h>
+
 #include "model/names.h"
-#include "sys/dm_task.h"
+#include "sys/dm_control.h"
+#include "sys/refused.h"
 
 namespace dnvme::sys {
+namespace {
+
+/// @p list: one dm_name_list after the other; the first has no device if there is none.
+std::vector<DmName> names_in_list(std::span<const char> list) {
+    constexpr std::size_t kName = offsetof(dm_name_list, name);
+    std::vector<DmName> names;
+    dm_name_list entry{};
+    do {
+        list = list.subspan(entry.next);
+        std::memcpy(&entry, list.data(), kName);
+        if (entry.dev != 0)
+            names.push_back({.name = &list[kName], .number = entry.dev});
+    } while (entry.next != 0);
+    return names;
+}
+
+}  // namespace
 
 Result<std::vector<DmName>> list_dm_names() {
-    DmTask task(DM_DEVICE_LIST, "");
-    if (Status done = task.run(); !done)
-        return pass(done.error(), "list dm devices");
-    std::vector<DmName> names;
-    dm_names* entry = dm_task_get_names(task.get());
-    if (entry == nullptr || entry->dev == 0)
-        return names;
-    std::uint32_t next = 0;
-    do {
-        // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): the layout of the ioctl
-        entry = reinterpret_cast<dm_names*>(reinterpret_cast<char*>(entry) + next);
-        names.push_back({.name = entry->name, .number = entry->dev});
-        next = entry->next;
-    } while (next != 0);
-    return names;
+    static std::atomic<std::size_t> enough = 2 * sizeof(dm_ioctl);
+    const auto control = open_dm_control();
+    if (!control)
+        return pass(control.error());
+    while (true) {
+        std::vector<char> buffer(enough);
+        dm_ioctl header = dm_question(buffer.size());
+        std::memcpy(buffer.data(), &header, sizeof(header));
+        if (::ioctl(control->get(), DM_LIST_DEVICES, buffer.data()) != 0)
+            return refused(errno, "list dm devices");
+        std::memcpy(&header, buffer.data(), sizeof(header));
+        if ((header.flags & DM_BUFFER_FULL_FLAG) == 0)
+            return names_in_list(std::span(buffer).subspan(header.data_start));
+        enough = 2 * buffer.size();
+    }
 }
 
 std::string uuid_of_name(const std::string& name) {

@@ -16,7 +16,10 @@ struct DmName {
     dev_t number = 0;
 };
 
-/// All devices, whoever made them: one question, however many there are.
+/// All devices, whoever made them: one question, however many there are. For any thread.
+///
+/// Not by libdevmapper: once an answer has needed a larger buffer it clears, sends and wipes one as
+/// large with every ioctl of the process, so that each would cost as much as there are devices.
 Result<std::vector<DmName>> list_dm_names();
 
 /// The dm uuid of a device with a name as ours have it; empty for any other name. Pure.

@@ -160,8 +160,8 @@ bool DmTask::has_node() const {
 }
 
 bool DmTask::is_question() const {
-    return type_ == DM_DEVICE_LIST || type_ == DM_DEVICE_INFO || type_ == DM_DEVICE_TABLE ||
-           type_ == DM_DEVICE_STATUS || type_ == DM_DEVICE_DEPS;
+    return type_ == DM_DEVICE_INFO || type_ == DM_DEVICE_TABLE || type_ == DM_DEVICE_STATUS ||
+           type_ == DM_DEVICE_DEPS;
 }
 
 Status DmTask::run() {
