@@ -241,8 +241,9 @@ bool Agent::knows(std::int64_t revision) const {
 }
 
 bool Agent::sees_members_change() {
-    const auto actual = kernel_.probe_devices();
-    return !actual || plan::member_signs(*actual) != plan::member_signs(seen_.kernel);
+    const plan::MemberSigns before = plan::member_signs(seen_.kernel);
+    kernel_.ask_members(seen_.kernel);
+    return plan::member_signs(seen_.kernel) != before;
 }
 
 bool Agent::sees_devices_change() {

@@ -129,8 +129,8 @@ class Agent {
     /// Whether a change of the records at this revision is known already: read by the last run, or
     /// made by it.
     [[nodiscard]] bool knows(std::int64_t revision) const;
-    /// Whether gates or arrays have changed since the last run began. What it changed itself may
-    /// count, too.
+    /// Whether gates or arrays have changed since the last run began, or since this was asked last.
+    /// What the run changed itself may count, too.
     [[nodiscard]] bool sees_members_change();
     /// The same of disks, and of the devices that come from other nodes.
     [[nodiscard]] bool sees_devices_change();

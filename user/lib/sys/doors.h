@@ -99,8 +99,6 @@ class Kernel {
     virtual void ask_members(plan::KernelState& state) = 0;
     /// Of the same only what is exported, and who is connected: for who asks often.
     virtual Result<plan::KernelState> probe_exports() = 0;
-    /// Device-mapper's devices only; in their tables namespaces may be numbers.
-    virtual Result<plan::KernelState> probe_devices() = 0;
     /// The connections only.
     virtual Result<plan::KernelState> probe_connections() = 0;
     /// Runs one action on the machine. Fences are for fence_all(), and store actions

@@ -31,7 +31,6 @@ class LinuxKernel final : public Kernel {
     void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override;
-    Result<plan::KernelState> probe_devices() override;
     Result<plan::KernelState> probe_connections() override;
     Status run(const plan::Action& action) override;
     void run_batch(std::span<const plan::Action> steps, const plan::Batch& batch,

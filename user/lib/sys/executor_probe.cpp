@@ -206,13 +206,6 @@ Result<plan::KernelState> LinuxKernel::probe_exports() {
     return state;
 }
 
-Result<plan::KernelState> LinuxKernel::probe_devices() {
-    plan::KernelState state;
-    if (Status read = probe_dm(state); !read)
-        return pass(read.error());
-    return state;
-}
-
 Result<plan::KernelState> LinuxKernel::probe_connections() {
     plan::KernelState state;
     auto connections = initiator_.probe();

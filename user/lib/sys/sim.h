@@ -26,7 +26,6 @@ class Simulator final : public Kernel {
     Result<plan::KernelState> probe(const std::vector<BlockDevice>& labelled) override;
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override { return kernel_; }
-    Result<plan::KernelState> probe_devices() override { return state(); }
     Result<plan::KernelState> probe_connections() override { return kernel_; }
     Status run(const plan::Action& action) override;
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;

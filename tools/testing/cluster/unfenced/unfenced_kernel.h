@@ -23,7 +23,6 @@ class UnfencedKernel final : public sys::Kernel {
     void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
     void ask_members(plan::KernelState& state) override { machine_->ask_members(state); }
     Result<plan::KernelState> probe_exports() override { return machine_->probe_exports(); }
-    Result<plan::KernelState> probe_devices() override { return machine_->probe_devices(); }
     Result<plan::KernelState> probe_connections() override { return machine_->probe_connections(); }
     Status run(const plan::Action& action) override;
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;

@@ -43,7 +43,6 @@ class MortalKernel : public sys::Kernel {
     }
     void ask_members(plan::KernelState& state) override { below_.ask_members(state); }
     Result<plan::KernelState> probe_exports() override { return below_.probe_exports(); }
-    Result<plan::KernelState> probe_devices() override { return below_.probe_devices(); }
     Result<plan::KernelState> probe_connections() override { return below_.probe_connections(); }
     Status run(const plan::Action& action) override {
         if (auto alive = life_.step(); !alive) {

@@ -49,7 +49,6 @@ class SharedKernel final : public sys::Kernel {
     }
     void ask_members(plan::KernelState& state) override { sim_->ask_members(state); }
     Result<plan::KernelState> probe_exports() override { return sim_->probe_exports(); }
-    Result<plan::KernelState> probe_devices() override { return sim_->probe_devices(); }
     Result<plan::KernelState> probe_connections() override { return sim_->probe_connections(); }
     Status run(const plan::Action& action) override {
         auto alive = life_->step();
