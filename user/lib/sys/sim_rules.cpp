@@ -129,9 +129,9 @@ Status Rules::device_closed(const std::string& uuid) const {
 }
 
 std::uint64_t Rules::size_of(const std::string& reference) const {
-    for (const auto& [uuid, device] : kernel_.dm) {
-        if (plan::dm_reference(uuid) == reference)
-            return sectors_of(device) * model::kSector;
+    for (const std::string& uuid : uuids_in(reference, "dm")) {
+        if (const auto device = kernel_.dm.find(uuid); device != kernel_.dm.end())
+            return sectors_of(device->second) * model::kSector;
     }
     return view_.disks.size_of(reference) + view_.remotes.size_of(reference);
 }
