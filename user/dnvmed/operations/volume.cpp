@@ -6,6 +6,8 @@
 
 #include "model/controllers.h"
 #include "model/fronts.h"
+#include "model/handover.h"
+#include "model/places.h"
 #include "model/redundancy.h"
 #include "operations/volume_design.h"
 #include "operations/volumes.h"
@@ -127,6 +129,16 @@ Result<Attachment> find_both(const model::Cluster& cluster, const v1::AttachRequ
     return Attachment{.volume = *volume, .host = *host};
 }
 
+/// The agent would, in a change of its own that every node has to read while it is to do its part.
+void record_own_boot(const Context& context, v1::Volume& volume) {
+    const model::Places places(context.cluster);
+    const auto self = context.statuses.online.find(context.node);
+    if (self != context.statuses.online.end() && !model::is_spread(volume) &&
+        places.node_of(volume) == context.node && !places.remote_members(volume).empty()) {
+        model::record_boot(volume, self->second.boot());
+    }
+}
+
 }  // namespace
 
 Result<Intent> create_volume(const Context& context, const v1::CreateVolumeRequest& request) {
@@ -141,6 +153,7 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
     Intent intent;
     intent.what = fmt::format("create volume '{}'", volume.name());
     intent.notes = std::move(designed->notes);
+    record_own_boot(context, designed->volumes.front());
     for (const v1::Volume& made : designed->volumes) {
         intent.edits.emplace_back(made);
         intent.owners.push_back(made.uuid());

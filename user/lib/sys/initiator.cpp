@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sys/initiator.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <optional>
@@ -32,6 +33,8 @@ constexpr int kForEver = -1;
 
 constexpr auto kPatience = std::chrono::seconds(2);
 constexpr auto kPause = std::chrono::milliseconds(10);
+/// Each attempt takes time of the very node that is waited for.
+constexpr auto kLongestPause = std::chrono::milliseconds(60);
 /// For another node that has just been told what it is to export: one run waits so long for it, or
 /// for several together.
 constexpr auto kUntilExported = std::chrono::milliseconds(1000);
@@ -215,8 +218,9 @@ Status Initiator::connect(const plan::Connection& connection) {
     Status connected = attempt();
     while (!connected && connected.error().sys_errno() == ECONNREFUSED &&
            refused_for_ < kUntilExported) {
-        std::this_thread::sleep_for(kPause);
-        refused_for_ += kPause;
+        const auto pause = std::clamp(refused_for_ / 2, kPause, kLongestPause);
+        std::this_thread::sleep_for(pause);
+        refused_for_ += pause;
         connected = attempt();
     }
     if (connected)
