@@ -300,7 +300,7 @@ void Activations::answer(const Received& received, const plan::ActivationAnswer&
     }
     const Status answered = device_->answer(received.id, answer);
     if (!answered && answered.error().code() == Code::not_found) {
-        spdlog::warn("{}: the answer {}", words(received), answered.error().message());
+        spdlog::warn("the answer to {}: {}", words(received), answered.error().message());
     } else if (!answered) {
         lose(answered.error());
     }

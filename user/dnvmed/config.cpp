@@ -28,7 +28,7 @@ constexpr std::array kStoreKinds = {"sqlite", "etcd"};
 constexpr std::int64_t kMaxFirstPortId = 16384;
 constexpr std::int64_t kMaxDrainMs = 60000;
 // A shorter one would end with every short pause of the machine or of etcd.
-constexpr std::int64_t kMinLease = 3;
+constexpr std::int64_t kMinLease = 2;
 constexpr std::int64_t kMaxLease = 600;
 constexpr std::int64_t kMaxPatience = 86400;
 constexpr std::int64_t kMaxFailback = 86400;

@@ -36,7 +36,7 @@ constexpr std::int64_t kNewest = std::numeric_limits<std::int64_t>::max();
 constexpr std::chrono::seconds kPatience{60};
 /// When to look at how others are, if nobody waits for it.
 constexpr std::chrono::milliseconds kLookAtOthers{2000};
-/// How soon it is noticed that an absent node is not heard any more.
+/// How soon it is noticed that the connections of an absent node have ended.
 constexpr std::chrono::milliseconds kListen{500};
 /// When to look how the node is: after a run that nobody waits for, and while nothing happens.
 constexpr std::chrono::milliseconds kTellLater{2000};
@@ -77,6 +77,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
                StateThread& thread)
     : config_(config),
       simulated_(simulated),
+      silence_(config.node, std::chrono::seconds(config.lease_s)),
       thread_(thread),
       store_(std::move(store)),
       kernel_(std::move(kernel)),
@@ -213,7 +214,8 @@ void Daemon::look_at_statuses() {
     if (!in_place_ || records == nullptr) {
         return;
     }
-    if (!records->statuses.absent.empty()) {
+    if (!records->statuses.absent.empty() ||
+        records->statuses.online.size() < before.online.size()) {
         coordinator_.look();
     }
     listen();
@@ -372,6 +374,7 @@ void Daemon::tell() {
 
 void Daemon::tell(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, told_, unix_now());
+    silence_.tell(seen.cluster, seen.statuses, seen.kernel.peers, status);
     tell_in(std::clamp(kLookPart * look_took_, kTellAgain, kTellLatest));
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&
                          status.revision() > told_.revision();
@@ -393,12 +396,12 @@ void Daemon::listen() {
         return;
     }
     v1::NodeStatus status = told_;
-    const bool is_heard = tell_silent(noted_->cluster, noted_->statuses, exports->peers, status);
+    const auto next = silence_.tell(noted_->cluster, noted_->statuses, exports->peers, status);
     if (tells_news(status, told_)) {
         told_ = status;
         presence_.publish(std::move(status));
     }
-    auto set = is_heard ? next_listen_.set(kListen, [this] { listen(); }) : Status();
+    auto set = next ? next_listen_.set(std::min(*next, kListen), [this] { listen(); }) : Status();
     if (!set) {
         spdlog::error("{}", set.error().message());
     }

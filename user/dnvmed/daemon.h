@@ -19,6 +19,7 @@
 #include "operations/waiting.h"
 #include "presence.h"
 #include "relay.h"
+#include "silence.h"
 #include "state_thread.h"
 #include "store_health.h"
 #include "store_watch.h"
@@ -82,6 +83,7 @@ class Daemon {
 
     const Config config_;
     const bool simulated_;
+    const Silence silence_;
     StateThread& thread_;
     std::unique_ptr<store::Store> store_;
     std::unique_ptr<sys::Kernel> kernel_;

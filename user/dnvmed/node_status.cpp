@@ -72,27 +72,6 @@ void add_disks(const Observation& seen, v1::NodeStatus& status) {
     }
 }
 
-/// A node that lives sends a keep-alive command at least every five seconds (sys/initiator.cpp),
-/// and more often where it has a lease.
-constexpr std::chrono::milliseconds kSilent{5500};
-
-bool is_heard_from(const plan::Peers& peers, const std::string& address) {
-    return std::ranges::any_of(peers, [&](const auto& port) {
-        const auto silence = port.second.find(address);
-        return silence != port.second.end() && silence->second < kSilent;
-    });
-}
-
-/// A node connects to others from an address under which they reach it.
-bool is_connected(const model::Cluster& cluster, const plan::Peers& peers,
-                  const std::string& name) {
-    const auto node = cluster.nodes.find(name);
-    return node != cluster.nodes.end() &&
-           std::ranges::any_of(node->second.portals(), [&](const v1::Portal& portal) {
-               return is_heard_from(peers, portal.address());
-           });
-}
-
 /// Of the volume's controller here. Its port may be closed just now, and then nobody is.
 std::set<std::string> connected_hosts(const plan::KernelState& kernel, const v1::Volume& volume) {
     const std::string nqn = model::exported_nqn(volume, model::owner_of(volume));
@@ -155,32 +134,9 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     add_failures(seen.last, status);
     add_volumes(seen, before, now_unix_s, status);
     add_disks(seen, status);
-    tell_silent(seen.cluster, seen.statuses, seen.kernel.peers, status);
     add_connected(seen, status);
     add_lost_addresses(seen, status);
     return status;
-}
-
-bool tells_of_absent(const store::Statuses& statuses, const v1::NodeStatus& status) {
-    return std::ranges::equal(statuses.absent, status.silent(), {},
-                              [](const auto& entry) { return entry.first; });
-}
-
-bool tell_silent(const model::Cluster& cluster, const store::Statuses& statuses,
-                 const std::optional<plan::Peers>& peers, v1::NodeStatus& status) {
-    status.clear_silent();
-    if (!peers) {
-        return false;
-    }
-    bool is_heard = false;
-    for (const auto& [name, absence] : statuses.absent) {
-        if (is_connected(cluster, *peers, name)) {
-            is_heard = true;
-        } else {
-            status.add_silent(name);
-        }
-    }
-    return is_heard;
 }
 
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "agent.h"
@@ -13,18 +12,10 @@ namespace dnvme::daemon {
 /// "node 'n2' is offline since ...".
 std::string offline_words(const std::string& node, const store::Statuses& statuses);
 
-/// The status of the node that @p seen is of. @p before: the one before, for since when things are
-/// as they are.
+/// The status of the node that @p seen is of, but for who is silent (silence.h). @p before: the one
+/// before, for since when things are as they are.
 v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before,
                            std::int64_t now_unix_s);
-
-/// Whether @p status names as silent those nodes that are offline, and no other.
-bool tells_of_absent(const store::Statuses& statuses, const v1::NodeStatus& status);
-
-/// Has @p status name those nodes that are offline and from which nothing has come for some time.
-/// Returns whether something has from another one. @p peers: as in plan::KernelState.
-bool tell_silent(const model::Cluster& cluster, const store::Statuses& statuses,
-                 const std::optional<plan::Peers>& peers, v1::NodeStatus& status);
 
 /// Whether the two differ in more than how far the node has come.
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before);

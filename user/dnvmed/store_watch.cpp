@@ -65,7 +65,8 @@ void StoreWatch::tell(const store::Changes& changes) {
     for (const store::Event& event : changes.events) {
         std::int64_t& last = store::is_record(event.key) ? records : statuses;
         last = std::max(last, event.mod_revision);
-        of_absent |= event.key.starts_with(store::kAbsencePrefix);
+        of_absent |= event.key.starts_with(store::kAbsencePrefix) ||
+                     (!event.value && event.key.starts_with(store::kStatusPrefix));
     }
     if (records != 0) {
         listener_.records(records);

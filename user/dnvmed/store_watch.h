@@ -18,7 +18,7 @@ class StoreWatch {
         /// Records changed, the last one at this revision.
         std::function<void(std::int64_t revision)> records;
         /// The same for what daemons say of themselves. @p of_absent: among them is that one is
-        /// absent, or not any more.
+        /// gone, is noted as absent, or not any more.
         std::function<void(std::int64_t revision, bool of_absent)> statuses;
     };
 
