@@ -65,16 +65,14 @@ class DisksTest(NodeCase):
         (missing,) = [disk for disk in hardware.disks if disk.serial == "disk0"]
         self.node.machine.power_cut()
         hardware.disks.remove(missing)
-        self.node.machine.boot()
-        self.node.start_daemon()
+        self.node.boot()
         view = self.node.ctl_json("volume show v1")
         self.assertIn("d0", str(view))
         self.assertIn("store1", str(view))
         self.assertEqual(self.node.leftovers(), "")
         self.node.machine.power_cut()
         hardware.disks.append(missing)
-        self.node.machine.boot()
-        self.node.start_daemon()
+        self.node.boot()
         self.assertIn("dnvme-front-", self.node.leftovers())
         self.delete("v1")
 

@@ -150,8 +150,7 @@ class Faults(Apart):
     def loses_power(self, node: StorageNode) -> Iterator[None]:
         node.machine.power_cut()
         yield
-        node.machine.boot()
-        node.start_daemon()
+        node.boot()
 
     @contextmanager
     def is_cut_off(self, node: StorageNode) -> Iterator[None]:

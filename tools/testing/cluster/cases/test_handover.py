@@ -85,7 +85,7 @@ class Apart(ClusterCase):
 
     @staticmethod
     def has_let_go(asked: StorageNode) -> bool:
-        return bool(asked.ctl_json("volume show v1")["volume"]["handover"].get("released"))
+        return bool(asked.ctl_json("volume show v1")["volume"].get("handover", {}).get("released"))
 
     def delete_leaves_nothing(self, nqn: str) -> None:
         self.host.disconnect(nqn)
@@ -224,8 +224,7 @@ class NodeLossTest(Apart):
         second.machine.power_cut()
         wait_until("the copy is given up", lambda: first.health("v1") == "degraded")
         load.wait_writes()
-        second.machine.boot()
-        second.start_daemon()
+        second.boot()
         self.wait_served_by(0)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
@@ -246,8 +245,7 @@ class NodeLossTest(Apart):
                    second.ctl("failover show v1").stdout)
         self.assertIn("receipt of disk disk2 on node store2, no lease to wait for",
                       second.ctl("failover show v1").stdout)
-        first.machine.boot()
-        first.start_daemon()
+        first.boot()
         wait_until("store1 has let go", lambda: self.has_let_go(second))
         self.wait_served_by(1)
         self.assert_served_by(1)

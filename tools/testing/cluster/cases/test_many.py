@@ -26,8 +26,7 @@ class ManyVolumesTest(Apart):
         waits = sorted(self.waits())
         print(f"\n    {COUNT} volumes: the first after {waits[0] / 1000:.1f} s, the last after "
               f"{waits[-1] / 1000:.1f} s", end="", flush=True)
-        first.machine.boot()
-        first.start_daemon()
+        first.boot()
         for number in range(COUNT):
             second.ctl(f"volume delete v{number} --yes")
         for node in self.nodes:

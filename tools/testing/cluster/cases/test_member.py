@@ -89,8 +89,7 @@ class MemberTest(ClusterCase):
 
     def second_comes_back(self, member: str) -> None:
         second = self.nodes[1]
-        second.machine.boot()
-        second.start_daemon()
+        second.boot()
         wait_until("the member is rebuilt", lambda: self.sync(member) == "in-sync")
         wait_until("the volume is whole", lambda: self.nodes[0].health("v1") == "ok")
         written = second.machine.run("cat $(dirname $(grep -lx disk2 /sys/block/*/serial))/stat")

@@ -63,8 +63,7 @@ class ResizeTest(NodeCase):
             volume.fio_on_the_new_part(MORE[volume.name])
 
         self.node.machine.power_cut()
-        self.node.machine.boot()
-        self.node.start_daemon()
+        self.node.boot()
         for volume in volumes:
             volume.fio_on_the_new_part(MORE[volume.name], verify_only=1)
         for volume in volumes:

@@ -39,8 +39,7 @@ class RestartTest(ClusterCase):
         self.assertNotIn("fence dm device", second.log())
 
         first.machine.power_cut()
-        first.machine.boot()
-        first.start_daemon()
+        first.boot()
         wait_until("the volume serves again", lambda: first.health("v1") == "ok")
         self.assertEqual(self.epochs(), [epoch + 1 for epoch in before])
         self.assert_fenced_off()

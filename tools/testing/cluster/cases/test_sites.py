@@ -28,8 +28,7 @@ class SitesTest(Apart):
         first.machine.power_cut()
         self.wait_served_by(1, "degraded")
         load.wait_writes()
-        first.machine.boot()
-        first.start_daemon()
+        first.boot()
         self.wait_served_by(0)
 
         # The links between the sites. Both reach the witness and the host.

@@ -12,8 +12,11 @@ from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.node import StorageNode
 
+# The default of dnvmed.
+LEASE_S = 5
 CONFIG = """[node]
 name = "{name}"
+lease_s = {lease_s}
 [store]
 kind = "etcd"
 endpoints = {endpoints}
@@ -28,10 +31,11 @@ true
 """
 
 
-def start(node: StorageNode, endpoints: list[str], automatic: bool = True) -> None:
+def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
+          lease_s: int = LEASE_S) -> None:
     """Start its daemon over etcd; the node has the machine's name."""
     config = CONFIG.format(name=node.machine.name, endpoints=json.dumps(endpoints),
-                           automatic=json.dumps(automatic))
+                           automatic=json.dumps(automatic), lease_s=lease_s)
     # A test may take its power away at once.
     node.machine.run("mkdir -p /etc/dnvme && cat > /etc/dnvme/dnvmed.toml && "
                      "sync /etc/dnvme/dnvmed.toml", stdin=config.encode())
@@ -39,11 +43,11 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True) -> No
 
 
 def join(node: StorageNode, endpoints: list[str], *disks: str, automatic: bool = True,
-         asked: StorageNode | None = None) -> None:
+         asked: StorageNode | None = None, lease_s: int = LEASE_S) -> None:
     """Start its daemon and bring node and disks in; a disk's name is its serial number.
 
     `asked` is the node whose daemon is told to take the disks; usually its own."""
-    start(node, endpoints, automatic)
+    start(node, endpoints, automatic, lease_s)
     name, run = node.machine.name, node.machine.run
     node.ctl(f"node create {name} --portal {node.machine.address}")
     for disk in disks:

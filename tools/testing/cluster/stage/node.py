@@ -41,6 +41,11 @@ class StorageNode:
         self.daemon = self.machine.start([f"{BIN}/{self.program}"])
         wait_until("dnvmed answers", self._answers)
 
+    def boot(self) -> None:
+        """After a power cut: the machine, and dnvmed."""
+        self.machine.boot()
+        self.start_daemon()
+
     def stop_daemon(self, signal: str = "TERM") -> None:
         """End dnvmed and wait until it is gone."""
         assert self.daemon

@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node is lost at the worst moment, which random faults meet only by chance."""
+
+from __future__ import annotations
+
+import time
+
+from cases.test_handover import UNDISTURBED_S, Apart
+from stage import wait_until
+from stage.case import soak_only
+from stage.node import BIN
+
+# KiB a second, until the node restarts.
+SLOW_RESYNC = "sysctl -w dev.raid.speed_limit_min=1 dev.raid.speed_limit_max=1"
+# A gate that is open cannot be removed, and gives no receipt.
+KEEP_GATE = "exec sleep infinity < $(ls /dev/mapper/dnvme-gate-*)"
+GATE_OPENS = "dmsetup info -c --noheadings -o open /dev/mapper/dnvme-gate-*"
+
+
+@soak_only
+class BadMomentsTest(Apart):
+    """A mirror over both nodes under load; store1 owns it."""
+
+    def test_owner_is_lost_during_a_resync(self) -> None:
+        """The standby has half a copy then, and must not serve from it (L4)."""
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        second.machine.power_cut()
+        wait_until("the copy is given up", lambda: first.health("v1") == "degraded")
+        load.wait_writes()
+        first.machine.run(SLOW_RESYNC)
+        second.boot()
+        wait_until("it is brought up to date", lambda: "recover" in
+                   first.machine.run("dmsetup status --noflush --target raid").stdout)
+        first.machine.power_cut()
+        wait_until("store1 is offline", lambda: self.presence("store1") == "offline")
+        time.sleep(UNDISTURBED_S)
+        self.assertIn("store1", second.ctl_json("volume show v1")["problem"])
+        self.assertNotIn("dnvme-raid-", second.leftovers())
+        first.boot()
+        self.wait_served_by(0)
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_standby_is_lost_during_its_promotion(self) -> None:
+        """The owner has let go by then, and gets the volume back."""
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        second.machine.start(KEEP_GATE)
+        wait_until("the gate is kept", lambda: int(second.machine.run(GATE_OPENS).stdout) > 1)
+        asked = first.machine.start(f"{BIN}/dnvmectl volume activate v1 --controller 1")
+        wait_until("store1 has let go", lambda: self.has_let_go(first))
+        second.machine.power_cut()
+        wait_until("store1 serves without it", lambda: first.health("v1") == "degraded")
+        load.wait_writes()
+        self.assertFalse(asked.wait().ok)
+        second.boot()
+        self.wait_served_by(0)
+        self.assert_served_by(0)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class AllLeadersTest(Apart):
+    """The same mirror, and a store of three members."""
+
+    leaves_guests = False
+    etcd_members = 3
+
+    def test_owner_is_lost_with_the_leaders_of_cluster_and_store(self) -> None:
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        second.stop_daemon()
+        wait_until("store1 leads", lambda: first.ctl_json("status").get("leader") == "store1")
+        second.start_daemon()
+        self.etcd.kill(self.etcd.leader())
+        first.machine.power_cut()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        first.boot()
+        self.wait_served_by(1)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
