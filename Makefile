@@ -78,7 +78,7 @@ lint: ## run the lint set
 check: ## run every test: builds, lint, unit tests, tests in virtual machines (STEPS=)
 	@tools/testing/run-check $(STEPS)
 
-bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-volumes ## what dnvme costs (KERNEL=)
+bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-volumes ## what dnvme costs (KERNEL=)
 
 bench-kernel: modules ## count the instructions of a write (KERNEL=)
 	@tools/testing/bench/bench-kernel $(bench-options)
@@ -97,6 +97,9 @@ bench-activation: modules programs ## time failovers of one head and of 64 with 
 bench-cluster: modules programs ## time what people wait for in a cluster (KERNEL=)
 	@tools/testing/bench/bench-cluster $(bench-options)
 
+bench-losses: modules programs ## time what a host waits for an owner that is lost (KERNEL=)
+	@tools/testing/bench/bench-losses $(bench-options)
+
 bench-volumes: modules programs ## time a new volume beside many others (KERNEL=)
 	@tools/testing/bench/bench-volumes $(bench-options)
 
@@ -114,4 +117,4 @@ soak: modules programs ## run what takes too long for check, and record it in Do
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help setup modules configure-user user programs install deb vm demo demo-hazard unit kunit selftests lint check bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-volumes bench-placement bench-request soak clean
+.PHONY: help setup modules configure-user user programs install deb vm demo demo-hazard unit kunit selftests lint check bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-volumes bench-placement bench-request soak clean

@@ -13,7 +13,7 @@ from typing import Callable
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cluster"))
 
 from stage import Host, StorageNode, wait_until  # noqa: E402  (found through the path set above)
-from stage.cluster import join  # noqa: E402
+from stage.cluster import LEASE_S, join  # noqa: E402
 from stage.etcd import Etcd  # noqa: E402
 from stage.latency import read_log  # noqa: E402
 from rig import Disk, Rig  # noqa: E402
@@ -43,7 +43,7 @@ class Cluster:
     """Nodes with a disk each, and a host; the store is in the host's guest."""
 
     def __init__(self, rig: Rig, kernel: str, nodes: int = NODES,
-                 host_arguments: list[str] | None = None) -> None:
+                 host_arguments: list[str] | None = None, lease_s: int = LEASE_S) -> None:
         machines = [rig.machine(f"store{i}", kernel=kernel, keep_state=True,
                                 disks=[Disk(f"disk{i}", "8G", can_hold=True)])
                     for i in range(1, nodes + 1)]
@@ -54,7 +54,7 @@ class Cluster:
         self.host = Host(guest)
         etcd = Etcd([guest], patient=False)
         for i, node in enumerate(self.nodes, 1):
-            join(node, etcd.endpoints, f"disk{i}")
+            join(node, etcd.endpoints, f"disk{i}", lease_s=lease_s)
         self.nodes[0].ctl(f"host create host1 --nqn {self.host.nqn}")
 
     def pause(self) -> None:
@@ -84,13 +84,25 @@ class Cluster:
         for number in range(count):
             self.nodes[0].ctl(f"volume create mirror{number} --size 4M {MIRROR}")
 
-    def connect(self) -> str:
+    def connect(self, options: str = "") -> str:
         """The host, to a mirror on store1 and store2 with a controller on each; its device."""
         self.nodes[0].ctl(f"volume create v1 --size 64M {MIRROR}")
         lines = self.nodes[0].ctl("volume attach v1 host1").stdout.splitlines()
-        device = self.host.connect(lines[0])
-        self.host.machine.run(lines[1])
+        device = self.host.connect(f"{lines[0]} {options}")
+        self.host.machine.run(f"{lines[1]} {options}")
         return device
+
+    def owner(self) -> StorageNode:
+        """Of that mirror."""
+        return self.nodes[int(self.nodes[0].ctl_json("volume show v1")["volume"].get("owner", 0))]
+
+    def mend(self) -> None:
+        """Nodes without power come back, and the mirror can lose its owner again."""
+        for node in self.nodes:
+            if not node.machine.running:
+                node.boot()
+        wait_until("the mirror is whole", lambda: self.nodes[0].health("v1") == "ok")
+        self._wait_paths()
 
     def start(self) -> float:
         """Seconds that a program takes to start in a guest."""
@@ -103,7 +115,7 @@ class Cluster:
 
     def idle(self, device: str, rounds: int) -> list[float]:
         """Seconds that the slowest write takes while nothing changes."""
-        return [self._slowest(device, partial(time.sleep, IDLE_S)) for _ in range(rounds)]
+        return [self.slowest(device, partial(time.sleep, IDLE_S)) for _ in range(rounds)]
 
     def switch(self, device: str, rounds: int) -> list[float]:
         """Seconds that the slowest write takes while the owner changes as planned, there and back
@@ -112,7 +124,7 @@ class Cluster:
 
     def lose(self, device: str) -> float:
         """The same while the owner's node, with one of both copies, loses its power."""
-        return self._slowest(device, self.nodes[0].machine.power_cut)
+        return self.slowest(device, self.nodes[0].machine.power_cut)
 
     def returns(self) -> list[float]:
         """For each mirror, seconds from when the loss of its owner was noted until it was served
@@ -136,14 +148,7 @@ class Cluster:
         return [[f"{(step['at_unix_ms'] - first) / 1000:.1f}", step["step"]]
                 for step in steps if step.get("at_unix_ms")]
 
-    def _switch(self, device: str, number: int) -> float:
-        """A host comes back to the controller before after some seconds, and could not use that
-        one until then."""
-        wait_until("the host reaches both", lambda: self.host.states() == {"live"})
-        return self._slowest(device, partial(self.nodes[1].ctl,
-                                             f"volume activate v1 --controller {number}"))
-
-    def _slowest(self, device: str, action: Callable[[], object]) -> float:
+    def slowest(self, device: str, action: Callable[[], object]) -> float:
         """Of the writes that one fio job after the other does meanwhile, one at a time."""
         log = self.host.machine.results / "writes.log"
         log.unlink(missing_ok=True)
@@ -156,6 +161,16 @@ class Cluster:
         self.host.stop_fio()
         fio.wait(timeout=600)
         return max(end - begin for begin, end in read_log(log.read_text(encoding="ascii")))
+
+    def _switch(self, device: str, number: int) -> float:
+        self._wait_paths()
+        return self.slowest(device, partial(self.nodes[1].ctl,
+                                            f"volume activate v1 --controller {number}"))
+
+    def _wait_paths(self) -> None:
+        """A host comes back to the controller before after some seconds, and could not use that
+        one until then."""
+        wait_until("the host reaches both", lambda: self.host.states() == {"live"})
 
     def _wait_writes(self, device: str) -> None:
         before = self.host.writes_done(device)
