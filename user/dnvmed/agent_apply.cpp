@@ -10,6 +10,7 @@
 #include "agent_round.h"
 #include "model/controllers.h"
 #include "model/names.h"
+#include "model/redundancy.h"
 #include "plan/references.h"
 #include "store_actions.h"
 
@@ -17,8 +18,11 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// Another run can build on it.
-bool opens_the_way(const plan::Action& action) {
+/// Another run can build on it. Legs that are volumes end when what stood on them is forgotten.
+bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
+    if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
+        return model::is_spread(cluster.volumes.at(forgotten->name));
+    }
     return std::holds_alternative<plan::Connect>(action) ||
            std::holds_alternative<plan::RecordReceipt>(action) ||
            std::holds_alternative<plan::RecordLetGo>(action) ||
@@ -64,7 +68,7 @@ void Agent::Round::finish(std::size_t number) {
     spdlog::info("{}", sentence);
     ++outcome.done;
     done.push_back(number);
-    outcome.goes_on |= opens_the_way(plan[number]);
+    outcome.goes_on |= opens_the_way(plan[number], cluster);
     has_let_go |= std::holds_alternative<plan::RecordLetGo>(plan[number]);
     has_given_receipt |= std::holds_alternative<plan::RecordReceipt>(plan[number]);
     if (progress != nullptr && *progress) {

@@ -77,6 +77,17 @@ TEST_F(SpreadTest, NothingIsLeftOfIt) {
     }
 }
 
+/// Nobody else writes anything then, and no connection ends, that would make its node look again.
+TEST_F(SpreadTest, ALegOnTheSameNodeGoesWithIt) {
+    v1::CreateVolumeRequest wanted = request();
+    wanted.set_name("narrow");
+    wanted.set_legs(1);
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    ASSERT_EQ(record("narrow").node(), record("narrow/0").node());
+    ASSERT_DONE(node(record("narrow").node()).delete_volume("narrow"));
+    EXPECT_FALSE(loaded().cluster.volumes.contains("narrow/0"));
+}
+
 TEST_F(SpreadTest, ANodeIsDrained) {
     const std::string leaves = owner(0);
     v1::DrainNodeRequest request;
