@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include <sys/stat.h>
 
@@ -35,8 +36,8 @@ class Constants {
     /// Forgets what nobody has asked for since the last time.
     void forget_old() {
         const MutexLock lock(mutex_);
-        std::erase_if(known_, [&](const auto& known) { return !asked_.contains(known.first); });
-        asked_.clear();
+        const std::set<ino_t> asked = std::exchange(asked_, {});
+        std::erase_if(known_, [&](const auto& known) { return !asked.contains(known.first); });
     }
 
   private:
