@@ -73,7 +73,7 @@ class AllLeadersTest(Apart):
         first, second = self.nodes
         load, nqn = self.loaded_mirror()
         second.stop_daemon()
-        wait_until("store1 leads", lambda: first.ctl_json("status").get("leader") == "store1")
+        wait_until("store1 leads", lambda: str(first.ctl_json("status").get("leader")) == "store1")
         second.start_daemon()
         self.etcd.kill(self.etcd.leader())
         first.machine.power_cut()
