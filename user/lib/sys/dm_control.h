@@ -8,8 +8,8 @@
 #include "base/fd.h"
 #include "base/result.h"
 
-/// For the two questions to device-mapper that do not go through libdevmapper: dm_events.h and
-/// dm_names.h say why.
+/// For the two questions to device-mapper that do not go through libdevmapper: those of
+/// dm_events.h and dm_names.h.
 namespace dnvme::sys {
 
 /// Error: unavailable (module dm-mod is missing).
