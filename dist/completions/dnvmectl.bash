@@ -8,7 +8,7 @@ _dnvmectl_verbs() {
 	case $1 in
 	node) echo "create add list show set maintenance drain fill delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
-	volume) echo "create list show attach detach activate set rename resize delete" ;;
+	volume) echo "create list show attach detach activate failover set rename resize delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
@@ -36,7 +36,7 @@ _dnvmectl_options() {
 	path\ create) echo "--device --subsystem --portal --nsid --priority --dry-run" ;;
 	path\ set) echo "--priority --dry-run" ;;
 	path\ activate | volume\ rename) echo "--dry-run" ;;
-	volume\ activate) echo "--controller --force --force-stale --yes --dry-run" ;;
+	volume\ activate | volume\ failover) echo "--controller --force --force-stale --yes --dry-run" ;;
 	volume\ resize) echo "--size --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
 	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
@@ -61,7 +61,7 @@ _dnvmectl_names() {
 _dnvmectl_arguments() {
 	case "$1 $2" in
 	*\ attach\ 0 | *\ detach\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
-		failover\ show\ 0) _dnvmectl_names volume ;;
+		volume\ failover\ 0 | failover\ show\ 0) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
 	node\ maintenance\ 0 | node\ drain\ 0 | node\ fill\ 0) _dnvmectl_names node ;;
 	node\ maintenance\ 1) echo "on off" ;;

@@ -11,6 +11,7 @@ namespace {
 struct VolumeActivateOptions {
     std::string volume;
     std::uint32_t controller = 0;
+    const CLI::Option* controller_option = nullptr;
     bool force = false;
     bool force_stale = false;
     int yes = 0;
@@ -40,6 +41,7 @@ Status activate(Session& session, const VolumeActivateOptions& arguments) {
     v1::ActivateVolumeRequest request;
     request.set_volume(arguments.volume);
     request.set_controller(arguments.controller);
+    request.set_any_standby(arguments.controller_option->empty());
     request.set_force(arguments.force);
     request.set_force_stale(arguments.force_stale);
     if (arguments.force_stale && arguments.yes < 2 && !arguments.dry_run) {
@@ -71,15 +73,17 @@ void add_volume_activate(CLI::App& volume, CommandLine& line) {
     CLI::App* verb =
         add_verb(volume, line, "activate", "Hand a volume to another of its controllers",
                  [arguments](Session& session) { return activate(session, *arguments); });
-    add_name(*verb, arguments->volume, "Name of the volume");
-    add_parsed(*verb, "--controller", arguments->controller,
-               "The one that shall own it, counted from 0", parse_controller)
-        ->type_name("N")
-        ->required();
+    verb->alias("failover");
+    add_name(*verb, arguments->volume, "Name of the volume, or of a leg: VOLUME/N");
+    arguments->controller_option =
+        add_parsed(*verb, "--controller", arguments->controller,
+                   "The new owner, counted from 0; default: a standby", parse_controller)
+            ->type_name("N");
     verb->add_flag("--force", arguments->force,
                    "Do not wait for the owner's node, which is offline");
     verb->add_flag("--force-stale", arguments->force_stale,
-                   "Start from old copies; what was written since is lost");
+                   "Start from old copies; what was written since is lost")
+        ->needs("--controller");
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask; for --force-stale give it twice");
     add_dry_run(*verb, arguments->dry_run);
 }

@@ -163,6 +163,26 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     return intent;
 }
 
+Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& volume) {
+    const model::Places places(context.cluster);
+    std::vector<std::uint32_t> able;
+    for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
+        const std::string node = places.node_of(volume, number);
+        const bool is_well = !model::are_apart(volume) ||
+                             (context.statuses.online.contains(node) && !places.takes_leave(node));
+        if (number != volume.owner() && is_well) {
+            able.push_back(number);
+        }
+    }
+    if (const auto chosen = places.first_choice(volume, able)) {
+        return *chosen;
+    }
+    return fail(Code::precondition,
+                fmt::format("volume '{0}' has no standby that could take over: see 'dnvmectl "
+                            "volume show {0}'",
+                            volume.name()));
+}
+
 }  // namespace
 
 /// Not taken back when it fails: the old owner may be fenced by then, and only what was begun leads
@@ -174,6 +194,14 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     }
     if (auto stays = check_not_deleting("volume", *volume); !stays) {
         return pass(stays.error());
+    }
+    if (request.any_standby()) {
+        return choose_standby(context, *volume).and_then([&](std::uint32_t controller) {
+            v1::ActivateVolumeRequest chosen = request;
+            chosen.clear_any_standby();
+            chosen.set_controller(controller);
+            return activate_volume(context, chosen);
+        });
     }
     if (request.force_stale() && volume->owner() == request.controller()) {
         return start_anew(context, *volume);

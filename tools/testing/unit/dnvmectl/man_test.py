@@ -12,7 +12,7 @@ from helptext import help_of, read_help, read_verbs, section
 
 MAN_PAGE = Path(__file__).resolve().parents[4] / "Documentation/man/dnvmectl.8"
 PROGRAM = sys.argv.pop(1)
-ALIASES = {"add": "create", "remove": "delete"}
+ALIASES = {"add": "create", "remove": "delete", "failover": "activate"}
 HELP = {"-h", "--help"}
 
 # Commands of one word; other single words are nouns.
@@ -57,7 +57,7 @@ class ManPage(unittest.TestCase):
     def test_every_alias(self) -> None:
         commands = man_section("COMMANDS")
         aliases = [verb for verb in read_verbs(PROGRAM) if verb.split()[-1] in ALIASES]
-        self.assertEqual(len(aliases), 4)
+        self.assertEqual(len(aliases), 5)
         for verb in aliases:
             noun, alias = verb.split()
             text = commands.split(f".It Cm {noun} {ALIASES[alias]} ")[1].split(".It Cm")[0]
