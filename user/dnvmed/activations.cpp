@@ -97,8 +97,9 @@ void Activations::refresh() {
     } else if (!device_ && !retry_.is_set()) {
         open();
     }
+    // Before the events of all that was built are looked at: hosts wait.
     if (!waiting_.empty()) {
-        look_at_waiting(std::chrono::milliseconds(0));
+        finish(std::exchange(waiting_, {}));
     }
 }
 
@@ -274,13 +275,11 @@ void Activations::finish(std::vector<Waiting> waiting) {
 /// Each run of the agent has them looked at, too.
 void Activations::await_first() {
     const auto first = std::ranges::min_element(waiting_, {}, &Waiting::until);
-    if (first != waiting_.end()) {
-        look_at_waiting(std::chrono::ceil<std::chrono::milliseconds>(
-            std::max(first->until - Clock::now(), Clock::duration::zero())));
+    if (first == waiting_.end()) {
+        return;
     }
-}
-
-void Activations::look_at_waiting(std::chrono::milliseconds delay) {
+    const auto delay = std::chrono::ceil<std::chrono::milliseconds>(
+        std::max(first->until - Clock::now(), Clock::duration::zero()));
     auto look = [this] { finish(std::exchange(waiting_, {})); };
     if (auto set = next_.set(delay, std::move(look)); !set) {
         spdlog::error("{}", set.error().message());

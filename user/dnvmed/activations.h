@@ -63,7 +63,6 @@ class Activations {
     std::vector<Waiting> record(std::vector<Group>& groups);
     /// Answers those whose change is done, or that have waited for long enough.
     void finish(std::vector<Waiting> waiting);
-    void look_at_waiting(std::chrono::milliseconds delay);
     void await_first();
     void answer(const Received& received, const plan::ActivationAnswer& answer);
     void answer_all(const std::vector<Received>& commands, const Error& why);
