@@ -27,3 +27,9 @@ dnvme_add_library(dnvme_daemon
 target_include_directories(dnvme_daemon PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 
 dnvme_add_program(dnvmed SOURCES main.cpp DEPS dnvme_daemon)
+# A plan is thousands of small strings: with the C library's allocator they take a quarter of
+# dnvmed's own time. Sanitizers bring their own.
+if(NOT DNVME_SANITIZE)
+    find_library(DNVME_MIMALLOC mimalloc REQUIRED)
+    target_link_libraries(dnvmed PRIVATE ${DNVME_MIMALLOC})
+endif()

@@ -35,9 +35,9 @@ class EventSink {
 /// Thread-safe.
 class EventQueue {
   public:
-    /// Who watches an operation sees no more than ten pictures a second, while each message costs
+    /// Who watches an operation sees no more than four pictures a second, while each message costs
     /// both ends more than many a step.
-    static constexpr std::chrono::milliseconds kPeriod{100};
+    static constexpr std::chrono::milliseconds kPeriod{250};
 
     void push(v1::Event event);
     /// The first result counts.

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -130,6 +131,8 @@ int start(int argc, char** argv, const OpenKernel& open_kernel) {
     if (auto set_up = set_up_log(detect_log_style(), config->log_level); !set_up) {
         return report(set_up.error());
     }
+    // Debian builds Abseil so that each lock inside gRPC searches a graph of all the others.
+    absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
     // A client that goes away while it is written to is no reason to die.
     std::signal(SIGPIPE, SIG_IGN);
     const Status ran = run(*config, options.simulate, open_kernel);

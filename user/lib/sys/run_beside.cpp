@@ -57,8 +57,10 @@ class Hands {
     void work() {
         while (const auto step = next()) {
             Status done = take_(*step);
-            const MutexLock lock(mutex_);
-            done_.emplace_back(*step, std::move(done));
+            {
+                const MutexLock lock(mutex_);
+                done_.emplace_back(*step, std::move(done));
+            }
             ended_.notify_one();
         }
     }
