@@ -95,7 +95,7 @@ bench-failover: modules configure-user ## time failovers of one head and of 64 (
 	@tools/testing/bench/bench-failover $(bench-options)
 
 bench-activation: modules programs ## time failovers of one head and of 64 with dnvmed (KERNEL=)
-	@tools/testing/bench/bench-activation $(bench-options)
+	@$(crowded) tools/testing/bench/bench-activation $(bench-options)
 
 bench-cluster: modules programs ## time what people wait for in a cluster (KERNEL=)
 	@$(crowded) tools/testing/bench/bench-cluster $(bench-options)

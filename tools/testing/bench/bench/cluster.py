@@ -69,9 +69,12 @@ class Cluster:
     def create(self, rounds: int) -> list[float]:
         """Seconds until a volume of 16 mirrors over all nodes can be used."""
         times = []
+        before = self._devices()
         for _ in range(rounds):
             times.append(took(partial(self.nodes[0].ctl, f"volume create wide {WIDE}")))
             self.nodes[0].ctl("volume delete wide --yes")
+            wait_until("the other nodes have removed their parts, too",
+                       lambda: self._devices() == before)
         return times
 
     def fill(self, count: int) -> None:
@@ -161,6 +164,9 @@ class Cluster:
         self.host.stop_fio()
         fio.wait(timeout=600)
         return max(end - begin for begin, end in read_log(log.read_text(encoding="ascii")))
+
+    def _devices(self) -> list[str]:
+        return [node.machine.run("ls /sys/block").stdout for node in self.nodes[1:]]
 
     def _switch(self, device: str, number: int) -> float:
         self._wait_paths()
