@@ -68,7 +68,9 @@ std::vector<Moment> timeline(const v1::VolumeView& view, const DisksByUuid& disk
         moments.push_back({receipt.at_unix_ms(),
                            fmt::format("{}receipt of {}{}", receipt.drained() ? "" : "no ",
                                        place_of(view, disks, receipt.member()),
-                                       receipt.lease_over() ? ", no lease to wait for" : "")});
+                                       receipt.idle_ms() == 0
+                                           ? ""
+                                           : fmt::format(", idle for {} ms", receipt.idle_ms()))});
     }
     if (const v1::Opening opening = opening_of(view); opening.assembled_unix_ms() != 0) {
         moments.push_back({opening.assembled_unix_ms(), owner + " had assembled the legs"});

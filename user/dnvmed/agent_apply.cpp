@@ -49,8 +49,7 @@ void Agent::Round::note_receipt(const std::string& gate, const sys::FenceReceipt
     for (plan::Action& action : plan) {
         auto* record = std::get_if<plan::RecordReceipt>(&action);
         if (record != nullptr && model::dm_uuid(model::DmKind::gate, record->member_uuid) == gate) {
-            record->lease_over =
-                std::chrono::milliseconds(receipt.idle_ms) >= MemberWatch::kExpired;
+            record->idle_ms = receipt.idle_ms;
         }
     }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "member_watch.h"
 
+#include <algorithm>
+
 namespace dnvme::daemon {
 
 void MemberWatch::follow(Times& since, const std::set<std::string>& now) const {
@@ -24,7 +26,7 @@ plan::MemberHistory MemberWatch::history() const {
     plan::MemberHistory history{.given_up = older(absent_, patience_),
                                 .released = {},
                                 .synced = older(synced_, kSynced),
-                                .expired = older(unreceipted_, kExpired)};
+                                .expired = older(unreceipted_, model::kLeaseOver)};
     for (const auto& [member, time] : released_) {
         if (clock_() - time < kReleased) {
             history.released.insert(member);
@@ -46,14 +48,20 @@ std::optional<std::chrono::milliseconds> MemberWatch::due() const {
     };
     look(absent_, patience_);
     look(synced_, kSynced);
-    look(unreceipted_, kExpired);
+    look(unreceipted_, model::kLeaseOver);
     return first;
 }
 
 void MemberWatch::note(const plan::MemberDecisions& decisions) {
     follow(absent_, decisions.absent);
     follow(synced_, decisions.synced);
-    follow(unreceipted_, decisions.unreceipted);
+    std::erase_if(unreceipted_,
+                  [&](const auto& entry) { return !decisions.unreceipted.contains(entry.first); });
+    for (const auto& [member, left] : decisions.unreceipted) {
+        const auto renewed = clock_() + left - model::kLeaseOver;
+        auto& known = unreceipted_.try_emplace(member, renewed).first->second;
+        known = std::min(known, renewed);
+    }
     for (const std::string& member : decisions.release) {
         released_[member] = clock_();
     }

@@ -35,8 +35,6 @@ class MemberWatch {
     static constexpr std::chrono::milliseconds kReleased{10000};
     /// What dm-raid writes when it is through with a rebuild is written by then.
     static constexpr std::chrono::milliseconds kSynced{1000};
-    /// The lease, and a quarter of it for clocks that do not run alike.
-    static constexpr std::chrono::milliseconds kExpired{model::kLeaseMs + (model::kLeaseMs / 4)};
 
   private:
     using Times = std::map<std::string, std::chrono::steady_clock::time_point>;
@@ -50,8 +48,8 @@ class MemberWatch {
     const Clock clock_;
     Times absent_;
     Times synced_;
-    Times unreceipted_;
-    Times released_;  ///< the last time
+    Times unreceipted_;  ///< when the lease was renewed for the last time, at the latest
+    Times released_;     ///< the last time
 };
 
 }  // namespace dnvme::daemon

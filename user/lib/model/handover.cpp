@@ -158,26 +158,30 @@ void force_handover(v1::Volume& volume) {
 }
 
 void record_receipt(v1::Volume& volume, const std::string& member_uuid, std::int64_t now_unix_ms,
-                    bool lease_over) {
+                    std::uint64_t idle_ms) {
     for (v1::Receipt& receipt : *volume.mutable_handover()->mutable_receipts()) {
         if (receipt.member() != member_uuid || receipt.drained())
             continue;
         receipt.set_drained(true);
         receipt.set_at_unix_ms(now_unix_ms);
-        receipt.set_lease_over(lease_over);
+        receipt.set_idle_ms(idle_ms);
     }
 }
 
-bool is_lease_over(const v1::Volume& volume, const v1::Leg& leg) {
-    const auto& receipts = volume.handover().receipts();
-    return std::any_of(receipts.begin(), receipts.end(), [&](const v1::Receipt& receipt) {
-        return receipt.lease_over() &&
-               std::any_of(leg.members().begin(), leg.members().end(),
-                           [&](const v1::LogicalDisk& member) {
-                               return member.uuid() == receipt.member() &&
-                                      member.sync() == v1::LogicalDisk::IN_SYNC;
-                           });
-    });
+std::chrono::milliseconds lease_left(const v1::Receipt& receipt) {
+    return kLeaseOver - std::chrono::milliseconds(
+                            std::min<std::uint64_t>(receipt.idle_ms(), kLeaseOver.count()));
+}
+
+std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg) {
+    std::chrono::milliseconds left = kLeaseOver;
+    for (const v1::Receipt& receipt : volume.handover().receipts()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.uuid() == receipt.member() && member.sync() == v1::LogicalDisk::IN_SYNC)
+                left = std::min(left, lease_left(receipt));
+        }
+    }
+    return left;
 }
 
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -21,6 +22,8 @@ namespace dnvme::model {
 /// Milliseconds after which the gate of a leg holds all I/O while some member of the array does not
 /// answer (L5). All nodes have to mean the same: the next owner waits for as long.
 inline constexpr std::uint32_t kLeaseMs = 2000;
+/// How long it does wait: the lease, and a quarter of it for clocks that do not run alike.
+inline constexpr std::chrono::milliseconds kLeaseOver{kLeaseMs + (kLeaseMs / 4)};
 /// Whether its legs have such gates: its owner may be replaced by one on another node, and has
 /// copies that it could go on reading.
 bool has_lease(const v1::Volume& volume);
@@ -70,9 +73,11 @@ void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms = 0);
 void force_handover(v1::Volume& volume);
 /// Precondition: as record_let_go().
 void record_receipt(v1::Volume& volume, const std::string& member_uuid,
-                    std::int64_t now_unix_ms = 0, bool lease_over = false);
-/// Whether a receipt says that the owner before had no lease of the leg any more.
-bool is_lease_over(const v1::Volume& volume, const v1::Leg& leg);
+                    std::int64_t now_unix_ms = 0, std::uint64_t idle_ms = 0);
+/// What was left of kLeaseOver, at most, when a receipt was given.
+std::chrono::milliseconds lease_left(const v1::Receipt& receipt);
+/// The least of that among the members of a leg that are in-sync.
+std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg);
 /// The new owner serves. Precondition: as record_let_go().
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms);
 /// Whether that has yet to be recorded.

@@ -239,7 +239,7 @@ struct RecordReceipt {
     std::string member_uuid;
     std::string where;  ///< "disk d2 on node n1"
     /// Known when the gate is fenced: see v1::Receipt.
-    bool lease_over = false;
+    std::uint64_t idle_ms = 0;
 };
 /// Store: this node, whose controller owned the volume before, has nothing of its legs any more.
 /// Refused as RecordReceipt.

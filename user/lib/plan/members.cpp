@@ -228,13 +228,13 @@ void judge_unreceipted(const v1::Volume& volume, const Reach& reach, const Membe
     for (const v1::Leg& leg : volume.legs()) {
         if (!do_receipts_suffice(volume, leg))
             continue;
-        const bool is_lease_over = model::is_lease_over(volume, leg);
+        const std::chrono::milliseconds left = model::lease_left(volume, leg);
         for (const LogicalDisk& member : leg.members()) {
             if (member.sync() != LogicalDisk::IN_SYNC || model::is_fenced_off(volume, member))
                 continue;
             const std::string wait = fmt::format("{} {}", member.uuid(), volume.epoch());
-            decisions.unreceipted.insert(wait);
-            if (is_lease_over || history.expired.contains(wait))
+            decisions.unreceipted.emplace(wait, left);
+            if (left.count() == 0 || history.expired.contains(wait))
                 decisions.records.push_back({.volume_uuid = volume.uuid(),
                                              .epoch = volume.epoch(),
                                              .leg_epoch = leg.epoch(),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
@@ -47,8 +48,8 @@ struct MemberDecisions {
     std::set<std::string> synced;
     /// "<member uuid> <epoch of the volume>". Have no receipt, and are not waited for once the
     /// lease of the owner before has run out: it cannot be renewed any more, since another member
-    /// of their leg has its receipt.
-    std::set<std::string> unreceipted;
+    /// of their leg has its receipt. With how much of it may be left.
+    std::map<std::string, std::chrono::milliseconds> unreceipted;
     /// A gate holds, and its member was there and could not be done without.
     bool holds = false;
     /// Some leg is without a member, which is not there, or is not in sync.

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 
 from stage import StorageNode, wait_until
@@ -243,8 +244,9 @@ class NodeLossTest(Apart):
         load.wait_writes()
         wait_until("the timeline has its end", lambda: "the first I/O of a host was done" in
                    second.ctl("failover show v1").stdout)
-        self.assertIn("receipt of disk disk2 on node store2, no lease to wait for",
-                      second.ctl("failover show v1").stdout)
+        idle = re.findall(r"receipt of disk disk2 on node store2, idle for (\d+) ms",
+                          second.ctl("failover show v1").stdout)
+        self.assertGreater(int(idle[0]), 2500, "nothing is left of the lease")
         first.boot()
         wait_until("store1 has let go", lambda: self.has_let_go(second))
         self.wait_served_by(1)

@@ -70,7 +70,7 @@ v1::VolumeView make_moved_view() {
     }
     handover.mutable_receipts(1)->set_drained(true);
     handover.mutable_receipts(1)->set_at_unix_ms(1'800'000'001'700);
-    handover.mutable_receipts(1)->set_lease_over(true);
+    handover.mutable_receipts(1)->set_idle_ms(5000);
     return view;
 }
 
@@ -86,8 +86,7 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
               "2027-01-15 08:00:00 UTC  0 ms     node n1 was offline\n"
               "2027-01-15 08:00:01 UTC  1500 ms  decided: controller 1 on node n2 is the owner, "
               "under epoch 2\n"
-              "2027-01-15 08:00:01 UTC  1700 ms  receipt of disk d2 on node n2, no lease to wait "
-              "for\n"
+              "2027-01-15 08:00:01 UTC  1700 ms  receipt of disk d2 on node n2, idle for 5000 ms\n"
               "2027-01-15 08:00:09 UTC  9250 ms  controller 1 on node n2 served\n"
               "-                        -        node n1 has yet to let go\n"
               "-                        -        no receipt of disk d1 on node n1\n");

@@ -291,13 +291,13 @@ TEST_P(ClusterTest, VolumeOfALostNodeGetsAnotherOwner) {
     std::this_thread::sleep_for(std::chrono::seconds(2));
     EXPECT_EQ(cluster().volumes.at("v1").owner(), 0U) << "its data path lives";
     n2_->hurt([](sys::Simulator& machine) {
-        machine.idle_for(MemberWatch::kExpired);
+        machine.idle_for(model::kLeaseOver);
         machine.have_peers({});
     });
     EXPECT_TRUE(eventually([&] { return cluster().volumes.at("v1").owner() == 1; }));
     EXPECT_TRUE(eventually([&] {
         const v1::Volume volume = cluster().volumes.at("v1");
-        return model::is_lease_over(volume, volume.legs(0));
+        return model::lease_left(volume, volume.legs(0)).count() == 0;
     }));
     EXPECT_THAT(view_of_node(*n2_, "n1").problem(), HasSubstr("node n2 no longer hears from it"));
     EXPECT_TRUE(cluster().volumes.at("v1").handover().forced());
@@ -310,7 +310,7 @@ TEST_P(ClusterTest, ReceiptOfAGateThatWasJustUsedEndsNoLease) {
     ASSERT_DONE(n1_->create_disk("/dev/sim0", "d1"));
     ASSERT_DONE(create_mirror(1));
     n2_->hurt([](sys::Simulator& machine) {
-        machine.idle_for(MemberWatch::kExpired - std::chrono::milliseconds(1));
+        machine.idle_for(model::kLeaseOver - std::chrono::milliseconds(1));
         machine.have_peers({});
     });
     n1_->cut(true);
@@ -320,7 +320,7 @@ TEST_P(ClusterTest, ReceiptOfAGateThatWasJustUsedEndsNoLease) {
         return std::ranges::any_of(receipts, &v1::Receipt::drained);
     }));
     const v1::Volume volume = cluster().volumes.at("v1");
-    EXPECT_FALSE(model::is_lease_over(volume, volume.legs(0)));
+    EXPECT_EQ(model::lease_left(volume, volume.legs(0)).count(), 1);
     n1_->cut(false);
 }
 

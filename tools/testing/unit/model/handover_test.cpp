@@ -61,15 +61,15 @@ TEST(Handover, IsDoneWithTheReceiptsOfAllMembersThatAreInSync) {
 }
 
 /// The owner before need not have read the others to keep its lease.
-TEST(Handover, EndsALeaseByTheReceiptOfAMemberThatIsInSync) {
+TEST(Handover, ShortensALeaseByTheReceiptOfAMemberThatIsInSync) {
     v1::Volume volume = changed();
     force_handover(volume);
     record_receipt(volume, "m0");
-    EXPECT_FALSE(is_lease_over(volume, volume.legs(0)));
-    record_receipt(volume, "m1", 0, true);
-    EXPECT_TRUE(is_lease_over(volume, volume.legs(0)));
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver);
+    record_receipt(volume, "m1", 0, 700);
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver - std::chrono::milliseconds(700));
     volume.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
-    EXPECT_FALSE(is_lease_over(volume, volume.legs(0)));
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver);
 }
 
 /// Whoever still owned it could write.

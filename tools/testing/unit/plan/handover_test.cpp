@@ -27,9 +27,10 @@ using testing::IsEmpty;
 using testing::Not;
 using testing::StartsWith;
 
-MemberHistory waited_out(const std::set<std::string>& waits) {
+MemberHistory waited_out(const std::map<std::string, std::chrono::milliseconds>& waits) {
     MemberHistory history;
-    history.expired = waits;
+    for (const auto& [wait, left] : waits)
+        history.expired.insert(wait);
     return history;
 }
 
@@ -357,7 +358,7 @@ TEST(Lost, ALeaseIsNotWaitedForWhereAReceiptCallsItOver) {
     world.run_the_others();
     EXPECT_THAT(world.decide("n4").records, IsEmpty());
     for (v1::Receipt& receipt : *world.volume().mutable_handover()->mutable_receipts())
-        receipt.set_lease_over(receipt.drained());
+        receipt.set_idle_ms(receipt.drained() ? model::kLeaseOver.count() : 0);
     EXPECT_THAT(world.decide("n4").records, testing::SizeIs(1));
 }
 
