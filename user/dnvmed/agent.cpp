@@ -228,6 +228,12 @@ void Agent::keep(Round& round) {
     for (const std::size_t number : round.done) {
         plan::apply_to(round.actual, round.plan[number]);
     }
+    // Which devices the connections got, no plan says.
+    if (!round.connecting.empty()) {
+        if (auto made = kernel_.probe_connections()) {
+            round.actual.connections = std::move(made->connections);
+        }
+    }
     seen_ = {.disks = std::move(round.disks),
              .paths = std::move(round.paths),
              .kernel = std::move(round.actual)};
@@ -304,6 +310,10 @@ Status Agent::desire(Round& round) {
     round.desired = plan::build_desired(round.decided(), round.disks.uuids(), settings_,
                                         round.paths, round.actual);
     round.outcome.down = round.desired.down;
+    for (const auto& [uuid, why] : round.desired.connecting) {
+        round.connecting.insert(uuid);
+        round.outcome.down[uuid] = why;
+    }
     round.outcome.growing = round.desired.growing;
     round.outcome.lacking = round.desired.lacking;
     return {};
@@ -341,6 +351,12 @@ Status Agent::check(Round& round) {
 }
 
 Status Agent::record(Round& round) {
+    for (const std::string& uuid : round.connecting) {
+        if (!round.refused.contains(uuid)) {
+            round.outcome.down.erase(uuid);
+            round.outcome.lacking.erase(uuid);
+        }
+    }
     warn_ambiguous(round.disks);
     for (const auto& [owner, error] : round.outcome.failed) {
         spdlog::error("{}", error.message());

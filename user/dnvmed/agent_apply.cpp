@@ -23,8 +23,10 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
         return model::is_spread(cluster.volumes.at(forgotten->name));
     }
-    return std::holds_alternative<plan::Connect>(action) ||
-           std::holds_alternative<plan::RecordReceipt>(action) ||
+    if (const auto* connect = std::get_if<plan::Connect>(&action)) {
+        return connect->new_volume.empty();
+    }
+    return std::holds_alternative<plan::RecordReceipt>(action) ||
            std::holds_alternative<plan::RecordLetGo>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||
            std::holds_alternative<plan::RecordBoot>(action);
@@ -121,12 +123,17 @@ class Agent::BatchOverseer final : public sys::Overseer {
 
     bool may_take(std::size_t step) override { return round_.may_take(owner_of(step)); }
     void took(std::size_t step, const Status& done) override {
-        if (!done) {
+        const plan::Action& action = round_.plan[first_ + step];
+        if (done) {
+            agent_.note_opening(round_, action);
+            round_.finish(first_ + step);
+        } else if (const auto* connect = std::get_if<plan::Connect>(&action)) {
+            // The volume has not failed, it waits: the other node may not be ready yet.
+            round_.refused.insert(connect->new_volume);
+            round_.fail(connect->connection.nqn, for_caller(done.error()));
+        } else {
             round_.fail(owner_of(step), for_caller(done.error()));
-            return;
         }
-        agent_.note_opening(round_, round_.plan[first_ + step]);
-        round_.finish(first_ + step);
     }
 
   private:

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,17 +27,19 @@ struct Agent::Round {
     std::vector<plan::Action> plan{};
     std::optional<Owners> owners{};  ///< whose the steps of the plan are
     Outcome outcome{};
-    std::vector<std::size_t> done{};  ///< numbers of actions in the plan
-    bool has_let_go = false;          ///< of a volume's legs
-    bool has_given_receipt = false;   ///< of a member
-    bool has_written = false;         ///< since the records were read
+    std::set<std::string> connecting{};  ///< uuids of volumes: see plan::Desired::connecting
+    std::set<std::string> refused{};     ///< those of them that did not get a connection
+    std::vector<std::size_t> done{};     ///< numbers of actions in the plan
+    bool has_let_go = false;             ///< of a volume's legs
+    bool has_given_receipt = false;      ///< of a member
+    bool has_written = false;            ///< since the records were read
 
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {
         outcome.failed.try_emplace(owner, error);
     }
     [[nodiscard]] bool may_go_on(const std::string& owner) const {
-        return !outcome.failed.contains(owner);
+        return !outcome.failed.contains(owner) && !refused.contains(owner);
     }
     /// The same for a step that is about to be taken. Without what everything needs there is no use
     /// in trying the rest.

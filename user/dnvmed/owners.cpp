@@ -139,7 +139,7 @@ std::string Owners::of(const plan::Action& action) const {
                 return volume_of(a.logical_disk);
             } else if constexpr (std::same_as<A, plan::Connect>) {
                 // Refused is nothing that failed: the other node may not be ready yet.
-                return a.connection.nqn;
+                return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
             } else if constexpr (std::same_as<A, plan::Disconnect>) {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
             } else if constexpr (OneOf<A, plan::MarkFormatted, plan::RecordMember,

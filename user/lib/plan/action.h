@@ -152,9 +152,11 @@ struct UnlinkSubsystem {
     std::uint16_t port = 0;
     std::string nqn;
 };
-/// Connects, and waits a moment for the device of the logical disk.
+/// Connects. The device of the logical disk appears a moment later.
 struct Connect {
     Connection connection;
+    /// Uuid of the volume that the same plan builds upon it, if any: see Desired::connecting.
+    std::string new_volume{};
 };
 /// Ends what connections there are. Nothing stands on the device any more, or only a gate that
 /// holds what comes back with an error.

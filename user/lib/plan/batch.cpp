@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "model/names.h"
 #include "plan/references.h"
 
 namespace dnvme::plan {
@@ -12,6 +13,8 @@ namespace {
 
 /// Uuids of dm devices, and of logical disks of other nodes.
 using Touched = std::set<std::string>;
+/// What all connections touch: they are made one after the other.
+constexpr const char* kInitiator = "initiator";
 
 /// Steps through a plan; knows the tables as they are by then.
 class Touching {
@@ -35,6 +38,10 @@ class Touching {
     bool touch(const ResyncDirty& a) { return touch_all_of(a.rmeta_uuid); }
     bool touch(const HoldErrors& a) { return touch_all_of(a.uuid); }
     bool touch(const CreateThin& a) { return touch_all_of(a.pool_uuid); }
+    bool touch(const Connect& a) {
+        touched_ = {kInitiator, model::uuid_in_nqn(a.connection.nqn).value_or("")};
+        return !a.new_volume.empty();
+    }
     bool touch(const RemoveNamespace& a) {
         const auto subsystem = actual_.subsystems.find(a.nqn);
         if (subsystem == actual_.subsystems.end())

@@ -29,6 +29,11 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     add_connections(volume);
     tell_absent(volume);
     std::string why = why_down(volume);
+    if (!why.empty() && may_build_while_connecting(volume)) {
+        desired_.connecting[volume.uuid()] = std::move(why);
+        add(volume);
+        return;
+    }
     if (why.empty()) {
         add(as_far_as_grown(volume));
         fill(volume);

@@ -72,6 +72,7 @@ class DesiredBuilder {
     [[nodiscard]] bool has_restarted(const v1::Volume& volume);
     [[nodiscard]] const model::Places& places() const { return reach_.places(); }
     [[nodiscard]] std::string why_down(const v1::Volume& volume) const;
+    [[nodiscard]] bool may_build_while_connecting(const v1::Volume& volume) const;
     [[nodiscard]] std::string why_unusable(const v1::LogicalDisk& member) const;
     [[nodiscard]] std::string why_unreachable(const v1::Volume& volume) const;
     [[nodiscard]] std::string why_not_served(std::uint32_t port_offset) const;

@@ -8,6 +8,7 @@
 
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/desired_builder.h"
 
@@ -105,6 +106,24 @@ std::string DesiredBuilder::why_down(const v1::Volume& volume) const {
     if (!all.empty())
         return fmt::format("waits for {}", fmt::join(all, ", "));
     return why_unreachable(volume);
+}
+
+/// Only where nothing can be lost, and nothing else stands on it. Once a part of it is built an
+/// attempt has failed, and the next one waits for all connections.
+bool DesiredBuilder::may_build_while_connecting(const v1::Volume& volume) const {
+    const auto will_be_there = [this](const v1::LogicalDisk& member) {
+        const std::string nqn = model::logical_disk_nqn(member.uuid());
+        return member.sync() == v1::LogicalDisk::IN_SYNC &&
+               (reach_.is_there(member) || (desired_.kernel.connections.contains(nqn) &&
+                                            !reach_.actual().connections.contains(nqn)));
+    };
+    const auto is_new = [&](const v1::Leg& leg) {
+        return !leg.formatted() && !reach_.has_part(leg) &&
+               std::ranges::all_of(leg.members(), will_be_there);
+    };
+    return volume.hosts().empty() && volume.leg_of().empty() && !model::is_spread(volume) &&
+           !volume.has_handover() && !volume.has_growth() && why_senseless(volume).empty() &&
+           why_unreachable(volume).empty() && std::ranges::all_of(volume.legs(), is_new);
 }
 
 std::string DesiredBuilder::why_not_served(std::uint32_t port_offset) const {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The order of a plan, and all of it but how legs are built (order_legs.cpp).
+// The order of a plan, and all of it but legs (order_legs.cpp) and order_connections.cpp.
 #include <algorithm>
 
 #include <linux/dm-dnvme.h>
@@ -240,6 +240,11 @@ void Orderer::disconnect() {
     }
 }
 
+void Orderer::create_namespace(const std::string& nqn, std::uint32_t nsid) {
+    add(CreateNamespace{
+        .nqn = nqn, .nsid = nsid, .ns = diff_.wanted.subsystems.at(nqn).namespaces.at(nsid)});
+}
+
 void Orderer::put_export_up() {
     for (const std::string& nqn : diff_.create_hosts)
         add(CreateNvmetHost{.nqn = nqn});
@@ -247,9 +252,11 @@ void Orderer::put_export_up() {
         add(CreateSubsystem{.nqn = nqn,
                             .serial = diff_.wanted.subsystems.at(nqn).serial,
                             .ids = diff_.wanted.subsystems.at(nqn).ids});
-    for (const auto& [nqn, nsid] : diff_.create_namespaces)
-        add(CreateNamespace{
-            .nqn = nqn, .nsid = nsid, .ns = diff_.wanted.subsystems.at(nqn).namespaces.at(nsid)});
+    const std::set<std::string> later = nqns_of_connecting();
+    for (const auto& [nqn, nsid] : diff_.create_namespaces) {
+        if (!later.contains(nqn))
+            create_namespace(nqn, nsid);
+    }
     for (const auto& [nqn, nsid] : diff_.announce)
         add(AnnounceSize{
             .nqn = nqn,
@@ -300,13 +307,6 @@ void Orderer::set_access(bool behind_another) {
 void Orderer::change_heads() {
     for (Action& action : plan_heads(diff_.wanted.heads, actual_.heads))
         plan_.push_back(std::move(action));
-}
-
-/// Late: a node that does not answer takes its time. Nothing in this plan stands on them; the run
-/// after it finds them.
-void Orderer::connect() {
-    for (const std::string& nqn : diff_.connect)
-        add(Connect{.connection = diff_.wanted.connections.at(nqn)});
 }
 
 void Orderer::forget() {

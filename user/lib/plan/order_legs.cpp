@@ -160,7 +160,7 @@ void Orderer::revive(const v1::LogicalDisk& member) {
 void Orderer::build() {
     for (const bool legs : {true, false}) {
         for (const auto& [name, volume] : cluster_.volumes) {
-            if (legs != volume.leg_of().empty())
+            if (legs != volume.leg_of().empty() && !desired_.connecting.contains(volume.uuid()))
                 build(volume);
         }
     }

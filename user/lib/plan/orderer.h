@@ -75,6 +75,9 @@ class Orderer {
     void connect();
     void forget();
 
+    void connect_and_build(const v1::Volume& volume);
+    void create_namespace(const std::string& nqn, std::uint32_t nsid);
+    [[nodiscard]] std::set<std::string> nqns_of_connecting() const;
     void remove(const std::string& uuid);
     void build(const v1::Volume& volume);
     void build(const v1::Volume& volume, const v1::Leg& leg);

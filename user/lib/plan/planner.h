@@ -38,6 +38,10 @@ struct Desired {
     /// here; what else is there of it is left alone (it may come back at any moment, or serve
     /// degraded) except that hosts no longer attached lose it.
     std::map<std::string, std::string> down;
+    /// The same for new volumes that lack nothing but connections which are yet to be made. All of
+    /// them is desired: the kernel makes one connection after the other, and a leg is built as soon
+    /// as it has its own. The plan of such a volume ends where one is refused.
+    std::map<std::string, std::string> connecting;
     /// Volume uuid -> what keeps it from having all of its size, e.g. "waits until its members have
     /// grown: disk d2 on node n2". It serves, as a rule with the size that it had before.
     std::map<std::string, std::string> growing;

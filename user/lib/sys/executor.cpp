@@ -253,8 +253,9 @@ Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
 }
 
 Status LinuxKernel::wipe_remote(const plan::WipeRemote& a) {
-    const auto path = initiator_.device_of(a.logical_disk);
-    return path ? zero_device(*path, a.offset_bytes, a.length_bytes) : pass(path.error());
+    return initiator_.with_device(a.logical_disk, [&](const std::string& path) {
+        return zero_device(path, a.offset_bytes, a.length_bytes);
+    });
 }
 
 Result<SlowSteps::Step> LinuxKernel::preparing(const plan::DmDevice& device,

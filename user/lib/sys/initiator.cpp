@@ -121,16 +121,18 @@ Result<std::map<std::string, std::string>> Initiator::devices() const {
     if (!blocks)
         return pass(blocks.error());
     std::map<std::string, std::string> found;
+    std::map<std::string, std::string> names;
     for (const std::string& name : *blocks) {
         if (!name.starts_with("nvme"))
             continue;
         std::string uuid = logical_disk_at(sys_ / "block" / name);
         if (uuid.empty())
             continue;
-        const MutexLock lock(mutex_);
-        names_[uuid] = name;
+        names[uuid] = name;
         found[std::move(uuid)] = "/dev/" + name;
     }
+    const MutexLock lock(mutex_);
+    names_ = std::move(names);
     return found;
 }
 
@@ -154,11 +156,35 @@ Result<std::string> Initiator::device_of(const std::string& logical_disk) const 
     return "/dev/" + *name;
 }
 
-/// Its name. Of the others one file is read each.
+/// sysfs has a device a moment before it can be opened.
+Status Initiator::with_device(const std::string& logical_disk,
+                              const std::function<Status(const std::string& path)>& use) const {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(patience_s_);
+    for (;;) {
+        Status used = device_of(logical_disk).and_then(use);
+        if (used || used.error().code() != Code::not_found ||
+            std::chrono::steady_clock::now() >= end)
+            return used;
+        std::this_thread::sleep_for(kLongestPause);
+    }
+}
+
+/// Its name. Of the others one file is read each; first of those that were never seen, and that are
+/// not the hidden disk of a connection (nvme0c1n1).
 Result<std::string> Initiator::find_device(const std::string& logical_disk) const {
-    const auto blocks = ConfigFs::list(sys_ / "block");
+    auto blocks = ConfigFs::list(sys_ / "block");
     if (!blocks)
         return pass(blocks.error());
+    std::set<std::string> seen;
+    {
+        const MutexLock lock(mutex_);
+        for (const auto& [uuid, name] : names_)
+            seen.insert(name);
+    }
+    std::ranges::partition(*blocks, [&](const std::string& name) {
+        return name.starts_with("nvme") && name.find('c') == std::string::npos &&
+               !seen.contains(name);
+    });
     for (const std::string& name : *blocks) {
         const Path block = sys_ / "block" / name;
         if (name.starts_with("nvme") && text_of(block / "uuid") == logical_disk &&

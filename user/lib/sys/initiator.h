@@ -46,6 +46,11 @@ class Initiator {
     [[nodiscard]] Result<std::map<std::string, std::string>> devices() const;
     /// The path of one of them. For any thread. Error: not_found.
     [[nodiscard]] Result<std::string> device_of(const std::string& logical_disk) const;
+    /// Calls @p use with that path, where the connection may just have been made: again and again
+    /// while the device is not there, or @p use says not_found, as long as its patience lasts. For
+    /// any thread.
+    Status with_device(const std::string& logical_disk,
+                       const std::function<Status(const std::string& path)>& use) const;
 
     /// The kernel looks for namespaces in the background: see settle(). A node that has not
     /// answered is not asked again before that; one that refuses is for a second. Error:

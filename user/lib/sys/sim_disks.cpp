@@ -71,8 +71,10 @@ Result<BlockDevice> SimDisks::inspect(const std::string& path) {
 Result<std::vector<BlockDevice>> SimDisks::labelled() {
     std::vector<BlockDevice> found;
     for (const auto& [path, disk] : disks_) {
-        if (!disk.label_uuid.empty() && present_.at(path))
-            found.push_back(*inspect(path));
+        if (disk.label_uuid.empty() || !present_.at(path))
+            continue;
+        found.push_back(*inspect(path));
+        found.back().in_use.clear();
     }
     return found;
 }

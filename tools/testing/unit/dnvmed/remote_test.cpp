@@ -82,6 +82,7 @@ TEST_F(Remote, AVolumeIsDownUntilTheOtherNodeLetsItIn) {
     EXPECT_THAT(sim_.state().dm, IsEmpty());
     offer();
     EXPECT_TRUE(agent_->reconcile().settled());
+    EXPECT_FALSE(agent_->sees_devices_change()) << "it knows what its own connection has brought";
     EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
     EXPECT_EQ(agent_->reconcile().done, 0U);
 }

@@ -7,6 +7,7 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "model/places.h"
+#include "plan/batch.h"
 #include "random_cluster.h"
 #include "sample.h"
 #include "world.h"
@@ -71,6 +72,54 @@ TEST(Nodes, AVolumeWaitsUntilAllItsMembersAreConnected) {
                         " at 192.0.2.2:4421 as "
                         "nqn.2014-08.org.nvmexpress:uuid:bb000000-0000-4000-8000-"
                         "000000000000"));
+}
+
+/// Of the steps of this kind, in a plan.
+template <class Step>
+std::vector<std::size_t> places_of(const std::vector<Action>& plan) {
+    std::vector<std::size_t> places;
+    for (std::size_t i = 0; i < plan.size(); i++) {
+        if (std::holds_alternative<Step>(plan[i]))
+            places.push_back(i);
+    }
+    return places;
+}
+
+TEST(Nodes, EachLegOfANewVolumeWaitsForItsOwnConnectionOnly) {
+    World world(nodes_with_disks(2));
+    v1::Volume& volume = add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID1);
+    ASSERT_TRUE(model::settle(world.store, volume, "n1"));
+    world.run("n2");
+    const std::vector<Action> plan = world.plan("n1");
+    const auto wipes = places_of<WipeRemote>(plan);
+    ASSERT_EQ(wipes.size(), 2U);
+    const std::size_t first = places_of<Connect>(plan).at(0);
+    const Batch batch = Batches(plan, {}).from(first);
+    EXPECT_THAT(batch.at(1), ElementsAre(0)) << "one connection after the other";
+    EXPECT_THAT(batch.at(wipes[0] - first), ElementsAre(0));
+    EXPECT_THAT(batch.at(wipes[1] - first), ElementsAre(1));
+    world.run("n1");
+    EXPECT_THAT(sentences(world.plan("n1")), IsEmpty()) << "one run does all of it";
+}
+
+/// Or each of both would wait for the other.
+TEST(Nodes, TwoNodesWithNewVolumesExportBeforeTheyConnect) {
+    World world(nodes_with_disks(2));
+    for (const std::string node : {"n1", "n2"}) {
+        v1::Volume& volume = add_volume(world.store, "of-" + node, 1, v1::REDUNDANCY_RAID1);
+        ASSERT_TRUE(model::settle(world.store, volume, node));
+    }
+    const std::vector<Action> plan = world.plan("n1");
+    EXPECT_LT(places_of<LinkSubsystem>(plan).at(0), places_of<Connect>(plan).at(0));
+}
+
+TEST(Nodes, AVolumeWithDataIsNotBuiltUponConnectionsToCome) {
+    Mirror world;
+    world.volume().clear_hosts();
+    EXPECT_EQ(world.desire("n1").connecting.size(), 1U);
+    world.volume().mutable_legs(0)->set_formatted(true);
+    EXPECT_THAT(world.desire("n1").connecting, IsEmpty());
+    EXPECT_THAT(world.desire("n1").kernel.dm, IsEmpty());
 }
 
 TEST(Nodes, ARaidStandsOnTheGateHereAndOnTheDeviceOfTheConnection) {

@@ -143,15 +143,20 @@ std::vector<Action> World::plan(const std::string& node) const {
 }
 
 std::size_t World::run(const std::string& node, std::size_t steps) {
-    const auto actions = plan(node);
+    auto actions = plan(node);
     const Status checked = check_plan(actions, probe(node));
     EXPECT_TRUE(checked) << node << ": " << checked.error().message();
     StrictMachine machine(store, probe(node));
     std::size_t done = 0;
     for (std::size_t i = 0; i < std::min(steps, actions.size()); i++) {
-        const auto* connect = std::get_if<Connect>(&actions[i]);
-        if (connect != nullptr && !is_exported(connect->connection))
-            continue;
+        auto* connect = std::get_if<Connect>(&actions[i]);
+        if (connect != nullptr && !is_exported(connect->connection)) {
+            if (connect->new_volume.empty())
+                continue;
+            break;  // what follows stands on it
+        }
+        if (connect != nullptr)
+            connect->connection.size_bytes = exported_bytes(connect->connection.nqn);
         EXPECT_EQ(machine.run(actions[i]), "") << node << ": " << describe(actions[i]);
         if (const auto* gone = std::get_if<RemoveDm>(&actions[i]))
             late_.erase(gone->uuid);

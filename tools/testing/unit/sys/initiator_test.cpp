@@ -166,6 +166,24 @@ TEST_F(InitiatorTest, AsksANodeAgainThatRefuses) {
     EXPECT_EQ(refusals, -1);
 }
 
+TEST_F(InitiatorTest, WaitsUntilANewDeviceCanBeOpened) {
+    disk("nvme1n1");
+    int tries = 0;
+    const Status used = initiator.with_device(kDisk, [&](const std::string& path) -> Status {
+        return refused(++tries < 3 ? ENXIO : EIO, path);
+    });
+    ASSERT_FALSE(used);
+    EXPECT_EQ(used.error().sys_errno(), EIO);
+    EXPECT_EQ(tries, 3);
+}
+
+TEST_F(InitiatorTest, GivesUpADeviceThatNeverComes) {
+    const Initiator hasty{root, connect_by_fabrics, 0};
+    const Status used = hasty.with_device(kDisk, [](const std::string&) { return Status(); });
+    ASSERT_FALSE(used);
+    EXPECT_EQ(used.error().code(), Code::not_found);
+}
+
 /// The kernel uses its name again.
 TEST_F(InitiatorTest, KnowsNothingOfAConnectionByTheNameOfAnother) {
     controller("nvme1", "live");
