@@ -181,7 +181,7 @@ Result<std::string> Initiator::find_device(const std::string& logical_disk) cons
         for (const auto& [uuid, name] : names_)
             seen.insert(name);
     }
-    std::ranges::partition(*blocks, [&](const std::string& name) {
+    std::partition(blocks->begin(), blocks->end(), [&](const std::string& name) {
         return name.starts_with("nvme") && name.find('c') == std::string::npos &&
                !seen.contains(name);
     });
