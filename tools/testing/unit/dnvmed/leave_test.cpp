@@ -44,6 +44,19 @@ TEST_F(LeaveTest, MaintenanceMovesTheVolumeAwayAndEnds) {
     ASSERT_DONE(wires_.during([&] { return node("n3").activate("v1", 0); }));
 }
 
+TEST_F(LeaveTest, NodeInMaintenanceIsNotChosenAsStandby) {
+    v1::ActivateVolumeRequest request;
+    request.set_volume("v1");
+    request.set_any_standby(true);
+    ASSERT_DONE(maintain("n3", "n1", true));
+    const Status refused = node("n3").run(activate_volume, request);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(), HasSubstr("has no standby that could take over"));
+    ASSERT_DONE(maintain("n3", "n1", false));
+    ASSERT_DONE(wires_.during([&] { return node("n3").run(activate_volume, request); }));
+    EXPECT_EQ(volume().owner(), 0);
+}
+
 /// Both the leader and the daemon that was asked end while it is under way.
 TEST_F(LeaveTest, DrainGoesOnUntilNothingIsLeft) {
     ASSERT_DONE(drain("n3", "n1"));
