@@ -7,14 +7,21 @@
 
 namespace dnvme::daemon {
 
+namespace {
+
+/// Left at 0, sd-event takes the liberty of a quarter of a second.
+constexpr std::uint64_t kAccuracyUs = 1000;
+
+}  // namespace
+
 Status Alarm::set(std::chrono::milliseconds delay, StateThread::Task task) {
     clear();
     task_ = std::move(task);
     const auto usec = std::chrono::duration_cast<std::chrono::microseconds>(delay).count();
-    if (auto added = check_event(
-            sd_event_add_time_relative(thread_.loop(), &source_, CLOCK_MONOTONIC,
-                                       static_cast<std::uint64_t>(usec), 0, on_time, this),
-            "set a timer");
+    if (auto added = check_event(sd_event_add_time_relative(
+                                     thread_.loop(), &source_, CLOCK_MONOTONIC,
+                                     static_cast<std::uint64_t>(usec), kAccuracyUs, on_time, this),
+                                 "set a timer");
         !added) {
         return added;
     }
