@@ -293,15 +293,11 @@ Status Agent::probe(Round& round) {
 Status Agent::decide(Round& round) {
     const std::set<std::string> disks = round.disks.uuids();
     const plan::Reach reach(round.cluster, disks, settings_.node, round.actual);
+    round.decided_at = clock_();
     round.decisions =
         plan::decide_members(round.cluster, settings_.node, reach, members_.history(), unix_now());
     if (!round.decisions.records.empty()) {
         round.later = plan::with_records(round.cluster, round.decisions.records, unix_now());
-    }
-    if (round.decisions.pending()) {
-        round.outcome.again = kLookSoon;
-    } else if (round.decisions.degraded) {
-        round.outcome.again = kLookLater;
     }
     return {};
 }
@@ -350,7 +346,17 @@ Status Agent::check(Round& round) {
     return {};
 }
 
+/// What a run has set going in an array may be through before anybody has seen it begin.
+std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) const {
+    if (!round.decisions.pending() && !round.decisions.degraded) {
+        return std::nullopt;
+    }
+    const auto latest = round.decisions.pending() || !round.done.empty() ? kLookSoon : kLookLater;
+    return std::min(latest, members_.due(round.decided_at).value_or(latest));
+}
+
 Status Agent::record(Round& round) {
+    round.outcome.again = next_look(round);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {
             round.outcome.down.erase(uuid);

@@ -152,6 +152,8 @@ class Agent {
     }
     /// Records of the last run.
     [[nodiscard]] const store::Loaded& records() const { return records_; }
+    /// The kernel as that run has left it.
+    [[nodiscard]] const plan::KernelState& kernel() const { return seen_.kernel; }
 
   private:
     struct Round;
@@ -174,6 +176,7 @@ class Agent {
     Status check(Round& round);
     Status apply(Round& round);
     Status record(Round& round);
+    [[nodiscard]] std::optional<std::chrono::milliseconds> next_look(const Round& round) const;
 
     std::size_t fence(Round& round, const Owners& owners, std::size_t first);
     std::size_t write(Round& round, const Owners& owners, std::size_t first);

@@ -79,9 +79,6 @@ void Agent::Round::finish(std::size_t number) {
 
 Status Agent::apply(Round& round) {
     members_.note(round.decisions);
-    if (const auto due = members_.due(); due && round.outcome.again) {
-        round.outcome.again = std::min(*due, *round.outcome.again);
-    }
     if (round.plan.empty()) {
         return {};
     }

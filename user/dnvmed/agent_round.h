@@ -20,6 +20,7 @@ struct Agent::Round {
     FoundDisks disks{};
     plan::PathDevices paths{};
     plan::MemberDecisions decisions{};
+    std::chrono::steady_clock::time_point decided_at{};
     /// What the store will hold when the decisions are recorded, if that is anything else.
     std::optional<model::Cluster> later{};
     plan::Desired desired{};  ///< until the plan is made

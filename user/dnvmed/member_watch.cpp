@@ -26,7 +26,7 @@ plan::MemberHistory MemberWatch::history() const {
     plan::MemberHistory history{.given_up = older(absent_, patience_),
                                 .released = {},
                                 .synced = older(synced_, kSynced),
-                                .expired = older(unreceipted_, model::kLeaseOver)};
+                                .expired = older(unreceipted_, {})};
     for (const auto& [member, time] : released_) {
         if (clock_() - time < kReleased) {
             history.released.insert(member);
@@ -35,20 +35,22 @@ plan::MemberHistory MemberWatch::history() const {
     return history;
 }
 
-std::optional<std::chrono::milliseconds> MemberWatch::due() const {
+std::optional<std::chrono::milliseconds> MemberWatch::due(
+    std::chrono::steady_clock::time_point judged) const {
     std::optional<std::chrono::milliseconds> first;
     const auto now = clock_();
     const auto look = [&](const Times& since, std::chrono::milliseconds than) {
         for (const auto& [member, time] : since) {
-            const auto left = std::chrono::ceil<std::chrono::milliseconds>(time + than - now);
-            if (left.count() > 0 && (!first || left < *first)) {
+            const auto left =
+                std::chrono::ceil<std::chrono::milliseconds>(std::max(time + than, now) - now);
+            if (time + than > judged && (!first || left < *first)) {
                 first = left;
             }
         }
     };
     look(absent_, patience_);
     look(synced_, kSynced);
-    look(unreceipted_, model::kLeaseOver);
+    look(unreceipted_, {});
     return first;
 }
 
@@ -58,9 +60,9 @@ void MemberWatch::note(const plan::MemberDecisions& decisions) {
     std::erase_if(unreceipted_,
                   [&](const auto& entry) { return !decisions.unreceipted.contains(entry.first); });
     for (const auto& [member, left] : decisions.unreceipted) {
-        const auto renewed = clock_() + left - model::kLeaseOver;
-        auto& known = unreceipted_.try_emplace(member, renewed).first->second;
-        known = std::min(known, renewed);
+        const auto over = clock_() + left;
+        auto& known = unreceipted_.try_emplace(member, over).first->second;
+        known = std::min(known, over);
     }
     for (const std::string& member : decisions.release) {
         released_[member] = clock_();

@@ -8,7 +8,6 @@
 #include <set>
 #include <string>
 
-#include "model/handover.h"
 #include "plan/members.h"
 
 namespace dnvme::daemon {
@@ -27,9 +26,10 @@ class MemberWatch {
     [[nodiscard]] plan::MemberHistory history() const;
     /// What a run has found and is about to do.
     void note(const plan::MemberDecisions& decisions);
-    /// After how long something that is so now will have lasted for long enough to count, the first
-    /// of all; nothing if there is nothing to come.
-    [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
+    /// After how long the first thing that did not count yet at @p judged will have lasted for long
+    /// enough; 0 if it has meanwhile, nothing if there is nothing to come.
+    [[nodiscard]] std::optional<std::chrono::milliseconds> due(
+        std::chrono::steady_clock::time_point judged) const;
 
     /// Gates that hold again within this time after they were released have not got over it.
     static constexpr std::chrono::milliseconds kReleased{10000};
@@ -48,7 +48,7 @@ class MemberWatch {
     const Clock clock_;
     Times absent_;
     Times synced_;
-    Times unreceipted_;  ///< when the lease was renewed for the last time, at the latest
+    Times unreceipted_;  ///< when the lease is over, at the latest
     Times released_;     ///< the last time
 };
 

@@ -170,6 +170,7 @@ TEST_F(MemberLoss, TheMemberIsRebuiltWhenItIsBack) {
     take_back(1);
     EXPECT_EQ(sync(1), v1::LogicalDisk::REBUILDING);
     EXPECT_EQ(letters(), "Aa");
+    EXPECT_EQ(agent_->last().again, seconds(2)) << "it may be through before an event is looked at";
     EXPECT_EQ(shown().health(), v1::HEALTH_DEGRADED);
     EXPECT_THAT(shown().problem(), HasSubstr("is being rebuilt"));
     ASSERT_EQ(shown().rebuilds_size(), 1);

@@ -11,11 +11,10 @@ using std::chrono::milliseconds;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-static_assert(model::kLeaseOver > milliseconds(model::kLeaseMs),
-              "clocks do not run alike: the lease alone is too short");
+constexpr milliseconds kLeaseOver{2500};
 
 struct MemberWatchTest : testing::Test {
-    void note(const std::set<std::string>& unreceipted, milliseconds left = model::kLeaseOver) {
+    void note(const std::set<std::string>& unreceipted, milliseconds left = kLeaseOver) {
         plan::MemberDecisions decisions;
         for (const std::string& member : unreceipted) {
             decisions.unreceipted[member] = left;
@@ -30,7 +29,7 @@ struct MemberWatchTest : testing::Test {
 
 TEST_F(MemberWatchTest, TheLeaseIsWaitedOut) {
     note({"m 1"});
-    now += model::kLeaseOver - milliseconds(1);
+    now += kLeaseOver - milliseconds(1);
     EXPECT_THAT(expired(), IsEmpty());
     note({"m 1"});
     now += milliseconds(1);
@@ -50,20 +49,27 @@ TEST_F(MemberWatchTest, WaitsForNoMoreThanAReceiptHasLeftOfTheLease) {
 }
 
 TEST_F(MemberWatchTest, SaysWhenToLook) {
-    EXPECT_EQ(watch.due(), std::nullopt);
+    EXPECT_EQ(watch.due(now), std::nullopt);
     note({"m 1"});
     now += milliseconds(100);
     note({"m 1", "m 2"});
-    EXPECT_EQ(watch.due(), model::kLeaseOver - milliseconds(100)) << "the first of both";
-    now += model::kLeaseOver - milliseconds(1) + std::chrono::nanoseconds(1);
-    EXPECT_EQ(watch.due(), milliseconds(1)) << "not too early";
+    EXPECT_EQ(watch.due(now), kLeaseOver - milliseconds(100)) << "the first of both";
+    now += kLeaseOver - milliseconds(1) + std::chrono::nanoseconds(1);
+    EXPECT_EQ(watch.due(now), milliseconds(1)) << "not too early";
     now += milliseconds(1);
-    EXPECT_EQ(watch.due(), std::nullopt);
+    EXPECT_EQ(watch.due(now), std::nullopt);
+}
+
+TEST_F(MemberWatchTest, WhatEndsDuringARunIsDueAtOnce) {
+    note({"m 1"});
+    const auto judged = now + kLeaseOver - milliseconds(1);
+    now = judged + milliseconds(20);
+    EXPECT_EQ(watch.due(judged), milliseconds(0));
 }
 
 TEST_F(MemberWatchTest, AWaitThatWasBrokenOffBeginsAnew) {
     note({"m 1"});
-    now += model::kLeaseOver;
+    now += kLeaseOver;
     note({"m 2"});
     EXPECT_THAT(expired(), IsEmpty()) << "another epoch";
     note({"m 1"});
