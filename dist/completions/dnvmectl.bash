@@ -12,6 +12,7 @@ _dnvmectl_verbs() {
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
+	leg) echo "activate failover" ;;
 	failover) echo "show" ;;
 	job) echo "list" ;;
 	cluster) echo "show backup restore migrate-store" ;;
@@ -28,7 +29,8 @@ _dnvmectl_options() {
 	disk\ create | disk\ add) echo "--name --node --label --force --dry-run" ;;
 	node\ set | disk\ set) echo "--label --remove-label --dry-run" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
-		--standby-nodes --thin --include --exclude --anti-affinity --preferred-site --place --dry-run" ;;
+		--standby-nodes --lease-ms --thin --include --exclude --anti-affinity --preferred-site \
+		--place --dry-run" ;;
 	volume\ set) echo "--preferred-site --no-preferred-site --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
@@ -36,7 +38,7 @@ _dnvmectl_options() {
 	path\ create) echo "--device --subsystem --portal --nsid --priority --dry-run" ;;
 	path\ set) echo "--priority --dry-run" ;;
 	path\ activate | volume\ rename) echo "--dry-run" ;;
-	volume\ activate | volume\ failover) echo "--controller --force --force-stale --yes --dry-run" ;;
+	volume\ activate | volume\ failover | leg\ *) echo "--controller --force --force-stale --yes --dry-run" ;;
 	volume\ resize) echo "--size --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
 	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
@@ -99,7 +101,7 @@ _dnvmectl_takes_value() {
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
-		--anti-affinity | --preferred-site | --place) return 0 ;;
+		--anti-affinity | --preferred-site | --place | --lease-ms) return 0 ;;
 	esac
 	return 1
 }
@@ -123,7 +125,7 @@ _dnvmectl() {
 		offered=$(_dnvmectl_options "${words[*]:0:2}")
 	else
 		case ${#words[@]} in
-		0) offered="node disk volume host head path failover job cluster status events metrics info" ;;
+		0) offered="node disk volume host head path leg failover job cluster status events metrics info" ;;
 		1) offered=$(_dnvmectl_verbs "${words[0]}") ;;
 		*) offered=$(_dnvmectl_arguments "${words[*]:0:2}" $((${#words[@]} - 2))) ;;
 		esac

@@ -454,6 +454,9 @@ class TableFormatter final : public Formatter {
             .row({"subsystem", view.subsystem_nqn()})
             .row({"portals", portal_list(view.portals())})
             .row({"hosts", joined(volume.hosts())});
+        if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
+            table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
+        }
         // Only where that is not said by its disks.
         if (!volume.node().empty()) {
             table.row({"node", volume.node()});

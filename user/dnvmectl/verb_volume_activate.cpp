@@ -66,15 +66,14 @@ Result<std::uint32_t> parse_controller(const std::string& text) {
     return *number;
 }
 
-}  // namespace
-
-void add_volume_activate(CLI::App& volume, CommandLine& line) {
+CLI::App* add_activate(CLI::App& noun, CommandLine& line, const std::string& what,
+                       const std::string& name_help) {
     const auto arguments = std::make_shared<VolumeActivateOptions>();
-    CLI::App* verb =
-        add_verb(volume, line, "activate", "Hand a volume to another of its controllers",
-                 [arguments](Session& session) { return activate(session, *arguments); });
+    CLI::App* verb = add_verb(
+        noun, line, "activate", fmt::format("Hand a {} to another of its controllers", what),
+        [arguments](Session& session) { return activate(session, *arguments); });
     verb->alias("failover");
-    add_name(*verb, arguments->volume, "Name of the volume, or of a leg: VOLUME/N");
+    add_name(*verb, arguments->volume, name_help);
     arguments->controller_option =
         add_parsed(*verb, "--controller", arguments->controller,
                    "The new owner, counted from 0; default: a standby", parse_controller)
@@ -86,6 +85,24 @@ void add_volume_activate(CLI::App& volume, CommandLine& line) {
         ->needs("--controller");
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask; for --force-stale give it twice");
     add_dry_run(*verb, arguments->dry_run);
+    return verb;
+}
+
+}  // namespace
+
+void add_volume_activate(CLI::App& volume, CommandLine& line) {
+    add_activate(volume, line, "volume", "Name of the volume");
+}
+
+/// To the daemon a leg with an owner of its own is a volume.
+void add_leg_activate(CLI::App& leg, CommandLine& line) {
+    add_activate(leg, line, "leg", "VOLUME/N, of a volume with several active controllers")
+        ->get_option("NAME")
+        ->check([](const std::string& name) {
+            return name.find('/') == std::string::npos
+                       ? fmt::format("'{}' is no leg: give VOLUME/N, such as v1/0", name)
+                       : "";
+        });
 }
 
 }  // namespace dnvme::ctl

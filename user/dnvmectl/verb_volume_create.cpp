@@ -20,6 +20,7 @@ struct VolumeCreateOptions {
     std::uint32_t actives = 1;
     v1::Mode mode = v1::MODE_UNSPECIFIED;
     std::uint32_t standbys = 0;
+    std::optional<std::uint32_t> lease_ms;
     std::string node;                        ///< empty: the daemon's choice
     std::vector<std::string> standby_nodes;  ///< empty: the daemon's choice
     std::vector<std::string> rules;
@@ -41,6 +42,9 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
     request.set_standbys(arguments.standbys);
+    if (arguments.lease_ms) {
+        request.set_lease_ms(*arguments.lease_ms);
+    }
     request.set_node(arguments.node);
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
@@ -82,6 +86,14 @@ Result<std::uint32_t> parse_standbys(const std::string& text) {
         return fail(Code::invalid, fmt::format("'{}' is no number of standbys: give 0 to 4", text));
     }
     return *standbys;
+}
+
+Result<std::optional<std::uint32_t>> parse_lease(const std::string& text) {
+    const auto lease = parse_number(text);
+    if (!lease) {
+        return fail(Code::invalid, fmt::format("'{}' is no lease: give 500 to 10000", text));
+    }
+    return *lease;
 }
 
 /// KEY=VALUE each; rules are told apart from labels by what stands between.
@@ -158,6 +170,29 @@ void add_placement(CLI::App& verb, VolumeCreateOptions& arguments) {
         ->allow_extra_args(false);
 }
 
+void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
+    add_parsed(verb, "--actives", arguments.actives, "Controllers that own legs, 1 (usual) to 16",
+               parse_actives)
+        ->type_name("N");
+    add_parsed(verb, "--mode", arguments.mode, "Who serves hosts: active-standby or active-active",
+               parse_mode)
+        ->type_name("WORD");
+    add_parsed(verb, "--standbys", arguments.standbys,
+               "Controllers that can take over, 0 (usual) to 4", parse_standbys)
+        ->type_name("N");
+    verb.add_option("--node", arguments.node,
+                    "Of its first controller (where most of its disks are)")
+        ->type_name("NODE");
+    verb.add_option("--standby-nodes", arguments.standby_nodes,
+                    "Of its standbys, one each (the daemon's choice)")
+        ->type_name("NODE,...")
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    add_parsed(verb, "--lease-ms", arguments.lease_ms,
+               "What a standby waits out, 500 to 10000 (2000)", parse_lease)
+        ->type_name("MS");
+}
+
 }  // namespace
 
 void add_volume_create(CLI::App& volume, CommandLine& line) {
@@ -175,23 +210,7 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
         ->type_name("WORD[:MEMBERS]");
     add_size(*verb, "--chunk", arguments->chunk_bytes, "Stripe unit, 4K to 1G, a power of 2 (64K)");
     verb->add_flag("--thin", arguments->thin, "Take space from the disks as it fills");
-    add_parsed(*verb, "--actives", arguments->actives, "Controllers that own legs, 1 (usual) to 16",
-               parse_actives)
-        ->type_name("N");
-    add_parsed(*verb, "--mode", arguments->mode,
-               "Who serves hosts: active-standby or active-active", parse_mode)
-        ->type_name("WORD");
-    add_parsed(*verb, "--standbys", arguments->standbys,
-               "Controllers that can take over, 0 (usual) to 4", parse_standbys)
-        ->type_name("N");
-    verb->add_option("--node", arguments->node,
-                     "Of its first controller (where most of its disks are)")
-        ->type_name("NODE");
-    verb->add_option("--standby-nodes", arguments->standby_nodes,
-                     "Of its standbys, one each (the daemon's choice)")
-        ->type_name("NODE,...")
-        ->delimiter(',')
-        ->allow_extra_args(false);
+    add_controllers(*verb, *arguments);
     add_placement(*verb, *arguments);
     add_dry_run(*verb, arguments->dry_run);
 }

@@ -51,6 +51,7 @@ void add_failover_show(CLI::App& failover, CommandLine& line);
 void add_volume_attach(CLI::App& volume, CommandLine& line);
 void add_volume_detach(CLI::App& volume, CommandLine& line);
 void add_volume_activate(CLI::App& volume, CommandLine& line);
+void add_leg_activate(CLI::App& leg, CommandLine& line);
 void add_volume_set(CLI::App& volume, CommandLine& line);
 void add_volume_rename(CLI::App& volume, CommandLine& line);
 void add_volume_resize(CLI::App& volume, CommandLine& line);

@@ -32,6 +32,7 @@ constexpr std::int64_t kMinLease = 2;
 constexpr std::int64_t kMaxLease = 600;
 constexpr std::int64_t kMaxPatience = 86400;
 constexpr std::int64_t kMaxFailback = 86400;
+constexpr std::int64_t kMaxRollCallMs = 60000;
 
 /// Takes one value into the configuration; says what it expected, or nothing if it was that.
 using Take = std::function<std::optional<std::string>(const toml::node& value, Config& config)>;
@@ -118,6 +119,7 @@ const std::vector<Key>& keys() {
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
         {"failover", "failback_s", number(&Config::failback_s, 0, kMaxFailback)},
+        {"failover", "roll_call_ms", number(&Config::roll_call_ms, 0, kMaxRollCallMs)},
         {"log", "level", text(&Config::log_level)},
     };
     return all;

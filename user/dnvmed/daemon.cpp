@@ -16,6 +16,7 @@
 #include "cluster_status.h"
 #include "happenings.h"
 #include "node_status.h"
+#include "plan/portals.h"
 #include "relayed.h"
 
 namespace dnvme::daemon {
@@ -98,6 +99,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       activations_(impatient_, *kernel_, agent_, thread),
       devices_(thread, [this] { devices_changed(); }),
       dm_(thread, [this] { dm_changed(); }),
+      hangup_watch_(thread),
+      roll_call_(impatient_, thread, std::chrono::milliseconds(config.roll_call_ms)),
       presence_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                 presence_listener()),
       coordinator_(observed_, presence_, config.node, config.automatic,
@@ -131,6 +134,9 @@ void Daemon::start() {
         spdlog::error("{}", started.error().message());
     }
     if (auto started = simulated_ ? Status() : dm_.start(); !started) {
+        spdlog::error("{}", started.error().message());
+    }
+    if (auto started = simulated_ ? Status() : watch_hangups(); !started) {
         spdlog::error("{}", started.error().message());
     }
     const auto taken = presence_.try_take();
@@ -247,6 +253,35 @@ void Daemon::devices_changed() {
 void Daemon::dm_changed() {
     if (in_place_ && agent_.sees_members_change()) {
         agent_.reconcile();
+    }
+}
+
+Status Daemon::watch_hangups() {
+    if (!config_.automatic || config_.roll_call_ms == 0) {
+        return {};
+    }
+    return sys::Hangups::open().and_then([this](sys::Hangups opened) {
+        return hangup_watch_.set(hangups_.emplace(std::move(opened)).fd(),
+                                 [this] { connections_ended(); });
+    });
+}
+
+/// A node that has no connection left may be dead. Those to a port that the agent has removed have
+/// ended for that reason.
+void Daemon::connections_ended() {
+    const std::set<std::uint16_t> ports = plan::services_of(agent_.kernel());
+    const plan::Peers ended = hangups_->take(ports);
+    if (ended.empty() || !noted_) {
+        return;
+    }
+    for (const std::string& other : silence_.hung_up(noted_->cluster, ended)) {
+        const auto left = sys::connected_peers(ports);
+        if (!left || is_among(noted_->cluster, *left, other)) {
+            continue;
+        }
+        if (auto called = roll_call_.call(other); !called) {
+            spdlog::warn("call node {}: {}", other, called.error().message());
+        }
     }
 }
 

@@ -19,10 +19,12 @@
 #include "operations/waiting.h"
 #include "presence.h"
 #include "relay.h"
+#include "roll_call.h"
 #include "silence.h"
 #include "state_thread.h"
 #include "store_health.h"
 #include "store_watch.h"
+#include "sys/peers.h"
 
 namespace dnvme::daemon {
 
@@ -69,6 +71,8 @@ class Daemon {
     void devices_changed();
     const store::Loaded* note_events(std::int64_t revision);
     void dm_changed();
+    Status watch_hangups();
+    void connections_ended();
 
     void after_run(const Outcome& outcome);
     void schedule(const Outcome& outcome);
@@ -110,6 +114,9 @@ class Daemon {
     EventLog events_;
     std::optional<store::Loaded> noted_;  ///< up to where events have been noted
     DmWatch dm_;
+    std::optional<sys::Hangups> hangups_;
+    FdWatch hangup_watch_;
+    RollCall roll_call_;
     bool in_place_ = false;
     std::optional<Error> refusal_;
     // Their threads end first.

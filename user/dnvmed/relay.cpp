@@ -30,6 +30,15 @@ std::string answer_key(const std::string& request_key) {
 
 }  // namespace
 
+store::Write request_for(const std::string& node, v1::RelayedRequest request,
+                         store::LeaseId lease) {
+    request.set_schema_version(kVersion);
+    request.set_lease(lease);
+    return {.key = prefix_for(node) + make_uuid(),
+            .value = request.SerializeAsString(),
+            .lease = lease};
+}
+
 Relay::~Relay() {
     stop_ = true;
     if (thread_.joinable()) {
@@ -79,6 +88,9 @@ void Relay::serve(const store::Entry& entry) {
                           request.request_case() != v1::RelayedRequest::REQUEST_NOT_SET;
     const auto taken = store_.transact({{.key = entry.key, .mod_revision = entry.mod_revision}},
                                        {{.key = entry.key, .value = std::nullopt}});
+    if (request.roll_call()) {
+        return;
+    }
     if (taken && is_known) {
         answer(entry.key, request, worker_(request));
     } else if (taken) {
@@ -136,11 +148,9 @@ Result<v1::RelayedAnswer> Relay::ask(const std::string& node, v1::RelayedRequest
     if (!instance) {
         return pass(instance.error());
     }
-    request.set_schema_version(kVersion);
-    request.set_lease(*lease);
-    const std::string key = prefix_for(node) + make_uuid();
-    const auto asked =
-        store_.transact({}, {{.key = key, .value = request.SerializeAsString(), .lease = *lease}});
+    const store::Write write = request_for(node, std::move(request), *lease);
+    const std::string& key = write.key;
+    const auto asked = store_.transact({}, {write});
     if (!asked) {
         return pass(asked.error(), fmt::format("ask node '{}'", node));
     }

@@ -13,6 +13,9 @@
 
 namespace dnvme::daemon {
 
+/// What hands @p request to the daemon of @p node, for as long as @p lease lasts.
+store::Write request_for(const std::string& node, v1::RelayedRequest request, store::LeaseId lease);
+
 /// Hands requests on to the daemon whose machine they are for, and carries out what others hand to
 /// this one, one after the other, in a thread of its own.
 ///

@@ -24,6 +24,7 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
             return node_of_record(cluster.heads, request.activate_path().head());
         case v1::RelayedRequest::kCreateHead:
             return request.create_head().node();
+        case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -48,6 +49,7 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
             return run(daemon, activate_path, request.activate_path(), listener);
         case v1::RelayedRequest::kCreateHead:
             return run(daemon, create_head, request.create_head(), listener);
+        case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "model/controllers.h"
 #include "model/handover.h"
-#include "model/places.h"
 
 namespace dnvme::daemon {
 
@@ -38,17 +38,20 @@ milliseconds silence_of(const model::Cluster& cluster, const plan::Peers& peers,
 
 }  // namespace
 
+bool Silence::has_member_here(const model::Places& places, const v1::Leg& leg) const {
+    return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+        return member.sync() == v1::LogicalDisk::IN_SYNC && places.node_of(member) == node_;
+    });
+}
+
 /// A leg with a lease reads from each of its members three times in a lease, idle or not.
 bool Silence::is_probed_by(const model::Cluster& cluster, const std::string& other) const {
     const model::Places places(cluster);
-    const auto is_here = [&](const v1::LogicalDisk& member) {
-        return member.sync() == v1::LogicalDisk::IN_SYNC && places.node_of(member) == node_;
-    };
     return std::ranges::any_of(cluster.volumes, [&](const auto& entry) {
         const v1::Volume& volume = entry.second;
         return model::has_lease(volume) && places.has_legs_on(volume, other) &&
                std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-                   return std::ranges::any_of(leg.members(), is_here);
+                   return model::lease_of(leg) <= lease_ && has_member_here(places, leg);
                });
     });
 }
@@ -77,6 +80,30 @@ std::optional<milliseconds> Silence::tell(const model::Cluster& cluster,
         }
     }
     return next;
+}
+
+/// While a volume is made, handed over or deleted, connections come and go.
+std::set<std::string> Silence::hung_up(const model::Cluster& cluster,
+                                       const plan::Peers& ended) const {
+    const model::Places places(cluster);
+    const auto is_used = [&](const v1::Leg& leg) {
+        return leg.formatted() && has_member_here(places, leg);
+    };
+    std::set<std::string> nodes;
+    for (const auto& [name, volume] : cluster.volumes) {
+        const std::string owner = places.node_of(volume);
+        const bool is_served =
+            !volume.deleting() && model::is_handed_over(volume) && !model::lacks_served(volume);
+        if (is_served && model::are_apart(volume) && owner != node_ &&
+            std::ranges::any_of(volume.legs(), is_used) && is_among(cluster, ended, owner)) {
+            nodes.insert(owner);
+        }
+    }
+    return nodes;
+}
+
+bool is_among(const model::Cluster& cluster, const plan::Peers& peers, const std::string& node) {
+    return silence_of(cluster, peers, node) != milliseconds::max();
 }
 
 bool tells_of_absent(const store::Statuses& statuses, const v1::NodeStatus& status) {

@@ -3,10 +3,12 @@
 
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "model/cluster.h"
+#include "model/places.h"
 #include "plan/kernel_state.h"
 #include "store/statuses.h"
 
@@ -27,7 +29,13 @@ class Silence {
                                                   const std::optional<plan::Peers>& peers,
                                                   v1::NodeStatus& status) const;
 
+    /// Nodes that have one of the connections @p ended, and should have gone on using a member
+    /// here, of a volume that could leave them.
+    [[nodiscard]] std::set<std::string> hung_up(const model::Cluster& cluster,
+                                                const plan::Peers& ended) const;
+
   private:
+    [[nodiscard]] bool has_member_here(const model::Places& places, const v1::Leg& leg) const;
     [[nodiscard]] bool is_probed_by(const model::Cluster& cluster, const std::string& other) const;
     [[nodiscard]] std::chrono::milliseconds patience_with(const model::Cluster& cluster,
                                                           const std::string& other) const;
@@ -35,6 +43,9 @@ class Silence {
     const std::string node_;
     const std::chrono::seconds lease_;
 };
+
+/// Whether one of @p peers is @p node.
+bool is_among(const model::Cluster& cluster, const plan::Peers& peers, const std::string& node);
 
 /// Whether @p status names as silent those nodes that are offline, and no other.
 bool tells_of_absent(const store::Statuses& statuses, const v1::NodeStatus& status);

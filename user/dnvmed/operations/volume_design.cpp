@@ -9,6 +9,7 @@
 
 #include "base/uuid.h"
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/layout.h"
 #include "model/places.h"
 #include "operations/disk_checks.h"
@@ -228,6 +229,27 @@ Status check_first_node(const Context& context, const v1::CreateVolumeRequest& r
     return check_takes_new(context.cluster, request.node());
 }
 
+Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDesign design) {
+    if (!request.has_lease_ms()) {
+        return design;
+    }
+    if (request.lease_ms() < model::kMinLeaseMs || request.lease_ms() > model::kMaxLeaseMs) {
+        return fail(Code::invalid,
+                    fmt::format("a lease of {} ms is not possible: expected {} to {}",
+                                request.lease_ms(), model::kMinLeaseMs, model::kMaxLeaseMs));
+    }
+    if (std::ranges::none_of(design.volumes, model::has_lease)) {
+        return fail(Code::invalid,
+                    "only a volume with redundancy and a standby on another node has a lease");
+    }
+    for (v1::Volume& volume : design.volumes) {
+        for (v1::Leg& leg : *volume.mutable_legs()) {
+            leg.set_lease_ms(request.lease_ms());
+        }
+    }
+    return design;
+}
+
 }  // namespace
 
 Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolumeRequest& request) {
@@ -266,14 +288,14 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
             return pass(made.error());
         }
         design.volumes = std::move(*made);
-        return design;
+        return with_lease(request, std::move(design));
     }
     auto made = finish_one(context, request, std::move(volume), *standbys);
     if (!made) {
         return pass(made.error());
     }
     design.volumes.push_back(std::move(*made));
-    return design;
+    return with_lease(request, std::move(design));
 }
 
 }  // namespace dnvme::daemon

@@ -28,6 +28,14 @@ void begin(v1::Volume& volume) {
 
 }  // namespace
 
+std::chrono::milliseconds lease_of(const v1::Leg& leg) {
+    return std::chrono::milliseconds(leg.has_lease_ms() ? leg.lease_ms() : kDefaultLeaseMs);
+}
+
+std::chrono::milliseconds lease_over(const v1::Leg& leg) {
+    return lease_of(leg) + lease_of(leg) / 4;
+}
+
 bool has_lease(const v1::Volume& volume) {
     return are_apart(volume) && has_raid(volume.redundancy());
 }
@@ -168,20 +176,17 @@ void record_receipt(v1::Volume& volume, const std::string& member_uuid, std::int
     }
 }
 
-std::chrono::milliseconds lease_left(const v1::Receipt& receipt) {
-    return kLeaseOver - std::chrono::milliseconds(
-                            std::min<std::uint64_t>(receipt.idle_ms(), kLeaseOver.count()));
-}
-
 std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg) {
-    std::chrono::milliseconds left = kLeaseOver;
+    std::uint64_t idle_ms = 0;
     for (const v1::Receipt& receipt : volume.handover().receipts()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             if (member.uuid() == receipt.member() && member.sync() == v1::LogicalDisk::IN_SYNC)
-                left = std::min(left, lease_left(receipt));
+                idle_ms = std::max(idle_ms, receipt.idle_ms());
         }
     }
-    return left;
+    const std::chrono::milliseconds over = lease_over(leg);
+    return over -
+           std::chrono::milliseconds(std::min(idle_ms, static_cast<std::uint64_t>(over.count())));
 }
 
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms) {

@@ -19,11 +19,14 @@
 /// yet. So it takes its volumes over from itself: see restart().
 namespace dnvme::model {
 
-/// Milliseconds after which the gate of a leg holds all I/O while some member of the array does not
-/// answer (L5). All nodes have to mean the same: the next owner waits for as long.
-inline constexpr std::uint32_t kLeaseMs = 2000;
-/// How long it does wait: the lease, and a quarter of it for clocks that do not run alike.
-inline constexpr std::chrono::milliseconds kLeaseOver{kLeaseMs + (kLeaseMs / 4)};
+inline constexpr std::uint32_t kDefaultLeaseMs = 2000;
+inline constexpr std::uint32_t kMinLeaseMs = 500;
+inline constexpr std::uint32_t kMaxLeaseMs = 10000;
+
+/// After which the gate of a leg holds all I/O while some member of the array does not answer (L5).
+std::chrono::milliseconds lease_of(const v1::Leg& leg);
+/// How long the next owner waits: the lease, and a quarter of it for clocks that do not run alike.
+std::chrono::milliseconds lease_over(const v1::Leg& leg);
 /// Whether its legs have such gates: its owner may be replaced by one on another node, and has
 /// copies that it could go on reading.
 bool has_lease(const v1::Volume& volume);
@@ -74,9 +77,7 @@ void force_handover(v1::Volume& volume);
 /// Precondition: as record_let_go().
 void record_receipt(v1::Volume& volume, const std::string& member_uuid,
                     std::int64_t now_unix_ms = 0, std::uint64_t idle_ms = 0);
-/// What was left of kLeaseOver, at most, when a receipt was given.
-std::chrono::milliseconds lease_left(const v1::Receipt& receipt);
-/// The least of that among the members of a leg that are in-sync.
+/// What was left of lease_over(), at most, by the receipts of the members that are in-sync.
 std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg);
 /// The new owner serves. Precondition: as record_let_go().
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms);

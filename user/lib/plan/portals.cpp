@@ -64,4 +64,11 @@ bool has_better_portal(const KernelState& actual) {
     });
 }
 
+std::set<std::uint16_t> services_of(const KernelState& state) {
+    std::set<std::uint16_t> services;
+    for (const auto& [id, port] : state.ports)
+        services.insert(port.service);
+    return services;
+}
+
 }  // namespace dnvme::plan

@@ -28,4 +28,7 @@ std::size_t open_portal(const std::vector<NvmetPort>& ports, const KernelState& 
 /// Whether that is another one than now for some controller of which one is open.
 bool has_better_portal(const KernelState& actual);
 
+/// The TCP ports of all its nvmet ports.
+std::set<std::uint16_t> services_of(const KernelState& state);
+
 }  // namespace dnvme::plan

@@ -268,7 +268,7 @@ DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out) {
     return device(DmKind::leg, leg.uuid(), leg.size_bytes(), "dnvme",
                   fmt::format("{} {} 1 {} 0 {} {} {} {} {}{}", leg.epoch(), kGateChunkSectors,
                               reference(DmKind::thin, leg.uuid()), count + 4, DNVME_OPT_LEASE_MS,
-                              model::kLeaseMs, DNVME_OPT_PROBE, count, probed));
+                              model::lease_of(leg).count(), DNVME_OPT_PROBE, count, probed));
 }
 
 DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::uint32_t drain_ms) {

@@ -30,6 +30,8 @@ constexpr std::uint32_t kSeventhVersion = 7;
 constexpr std::uint32_t kEighthVersion = 8;
 /// Thin volumes.
 constexpr std::uint32_t kNinthVersion = 9;
+/// Volumes whose legs say how long their lease is.
+constexpr std::uint32_t kTenthVersion = 10;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -39,6 +41,9 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
+        return kTenthVersion;
+    }
     if (!volume.legs().empty() && model::is_thin(volume)) {
         return kNinthVersion;
     }

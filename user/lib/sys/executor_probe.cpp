@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "plan/normalise.h"
+#include "plan/portals.h"
 #include "plan/references.h"
 #include "sys/addresses.h"
 #include "sys/dm_refs.h"
@@ -161,10 +162,7 @@ Status LinuxKernel::probe_modules(plan::KernelState& state) {
 void LinuxKernel::probe_peers(plan::KernelState& state) {
     if (!state.modules.contains(model::witness_module))
         return;
-    std::set<std::uint16_t> services;
-    for (const auto& [id, port] : state.ports)
-        services.insert(port.service);
-    if (auto peers = connected_peers(services))
+    if (auto peers = connected_peers(plan::services_of(state)))
         state.peers = *std::move(peers);
 }
 

@@ -50,7 +50,7 @@ std::string words_of(std::uint8_t family, const void* address) {
     return inet_ntop(family, address, text.data(), text.size()) == nullptr ? "" : text.data();
 }
 
-int take(const nlmsghdr* header, void* data) {
+int note_peer(const nlmsghdr* header, void* data) {
     auto& search = *static_cast<Search*>(data);
     const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
     if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
@@ -94,7 +94,7 @@ Status search_family(mnl_socket* socket, std::uint8_t family, Search& search) {
         const auto length = mnl_socket_recvfrom(socket, answer.data(), answer.size());
         more = length < 0 ? MNL_CB_ERROR
                           : mnl_cb_run(answer.data(), static_cast<std::size_t>(length), 0,
-                                       mnl_socket_get_portid(socket), take, &search);
+                                       mnl_socket_get_portid(socket), note_peer, &search);
     }
     if (more < 0)
         return fail_errno(errno, "read the kernel's TCP connections");
@@ -112,6 +112,28 @@ Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
         if (Status done = search_family(socket.get(), family, search); !done)
             return pass(done.error());
     }
+    return std::move(search.found);
+}
+
+Result<Hangups> Hangups::open() {
+    constexpr unsigned kGroups =
+        1U << (SKNLGRP_INET_TCP_DESTROY - 1) | 1U << (SKNLGRP_INET6_TCP_DESTROY - 1);
+    Socket socket(mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC | SOCK_NONBLOCK));
+    if (!socket || mnl_socket_bind(socket.get(), kGroups, MNL_SOCKET_AUTOPID) < 0)
+        return fail_errno(errno, "listen for TCP connections that end");
+    return Hangups(std::move(socket));
+}
+
+int Hangups::fd() const {
+    return mnl_socket_get_fd(socket_.get());
+}
+
+plan::Peers Hangups::take(const std::set<std::uint16_t>& ports) {
+    Search search{.ports = ports};
+    std::vector<char> message(MNL_SOCKET_BUFFER_SIZE);
+    ssize_t length = 0;
+    while ((length = mnl_socket_recvfrom(socket_.get(), message.data(), message.size())) > 0)
+        mnl_cb_run(message.data(), static_cast<std::size_t>(length), 0, 0, note_peer, &search);
     return std::move(search.found);
 }
 

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <set>
 
 #include "base/result.h"
 #include "plan/kernel_state.h"
+
+struct mnl_socket;
 
 namespace dnvme::sys {
 
@@ -15,5 +18,25 @@ namespace dnvme::sys {
 /// several connections from one address the one counts from which something came last. Errors:
 /// not_found (the kernel has no tcp_diag), and whatever the kernel says.
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports);
+
+/// TCP connections of this machine as they end. The kernel tells of each when it frees the socket,
+/// while it has tcp_diag: at once after a reset, and of one that it closes towards a silent peer
+/// only when TCP has given up.
+class Hangups {
+  public:
+    /// Errors: whatever the kernel says.
+    static Result<Hangups> open();
+
+    /// Readable while there is something to take.
+    [[nodiscard]] int fd() const;
+    /// Those to the local @p ports that have ended since the last call. Does not wait. Of very many
+    /// at once some are lost.
+    plan::Peers take(const std::set<std::uint16_t>& ports);
+
+  private:
+    explicit Hangups(std::shared_ptr<mnl_socket> socket) : socket_(std::move(socket)) {}
+
+    std::shared_ptr<mnl_socket> socket_;
+};
 
 }  // namespace dnvme::sys

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 import time
@@ -13,7 +14,7 @@ from typing import Callable
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cluster"))
 
 from stage import Host, StorageNode, wait_until  # noqa: E402  (found through the path set above)
-from stage.cluster import LEASE_S, join  # noqa: E402
+from stage.cluster import Timeouts, join  # noqa: E402
 from stage.etcd import Etcd  # noqa: E402
 from stage.latency import read_log  # noqa: E402
 from rig import Disk, Rig  # noqa: E402
@@ -39,11 +40,16 @@ def took(action: Callable[[], object]) -> float:
     return time.monotonic() - began
 
 
+def clock_ahead(node: StorageNode) -> float:
+    """Seconds, beside this machine's clock; of several answers the quickest counts."""
+    return max(float(node.machine.run(["date", "+%s.%N"]).stdout) - time.time() for _ in range(10))
+
+
 class Cluster:
     """Nodes with a disk each, and a host; the store is in the host's guest."""
 
     def __init__(self, rig: Rig, kernel: str, nodes: int = NODES,
-                 host_arguments: list[str] | None = None, lease_s: int = LEASE_S) -> None:
+                 host_arguments: list[str] | None = None, timeouts: Timeouts = Timeouts()) -> None:
         machines = [rig.machine(f"store{i}", kernel=kernel, keep_state=True,
                                 disks=[Disk(f"disk{i}", "8G", can_hold=True)])
                     for i in range(1, nodes + 1)]
@@ -54,7 +60,7 @@ class Cluster:
         self.host = Host(guest)
         etcd = Etcd([guest], patient=False)
         for i, node in enumerate(self.nodes, 1):
-            join(node, etcd.endpoints, f"disk{i}", lease_s=lease_s)
+            join(node, etcd.endpoints, f"disk{i}", timeouts=timeouts)
         self.nodes[0].ctl(f"host create host1 --nqn {self.host.nqn}")
 
     def pause(self) -> None:
@@ -87,9 +93,9 @@ class Cluster:
         for number in range(count):
             self.nodes[0].ctl(f"volume create mirror{number} --size 4M {MIRROR}")
 
-    def connect(self, options: str = "") -> str:
+    def connect(self, options: str = "", lease_ms: int = 2000) -> str:
         """The host, to a mirror on store1 and store2 with a controller on each; its device."""
-        self.nodes[0].ctl(f"volume create v1 --size 64M {MIRROR}")
+        self.nodes[0].ctl(f"volume create v1 --size 64M --lease-ms {lease_ms} {MIRROR}")
         lines = self.nodes[0].ctl("volume attach v1 host1").stdout.splitlines()
         device = self.host.connect(f"{lines[0]} {options}")
         self.host.machine.run(f"{lines[1]} {options}")
@@ -124,6 +130,21 @@ class Cluster:
         """Seconds that the slowest write takes while the owner changes as planned, there and back
         so many times."""
         return [self._switch(device, number) for number in [1, 0] * rounds]
+
+    def fence(self, rounds: int) -> list[float]:
+        """Seconds from when an owner has let go of 64 idle members until all have receipts."""
+        asked = self.nodes[0]
+        asked.ctl("volume create wide --size 128M --legs 32 --redundancy raid1 --standbys 1")
+        ahead = {node.machine.name: clock_ahead(node) for node in self.nodes}
+        times = []
+        for _ in range(rounds):
+            asked.ctl("volume failover wide")
+            moments = [step["at_unix_ms"] / 1000 - ahead[re.findall(r"store\d", step["step"])[0]]
+                       for step in asked.ctl_json("failover show wide")["steps"]
+                       if re.search("let go|receipt", step["step"])]
+            times.append(max(moments) - min(moments))
+        asked.ctl("volume delete wide --yes")
+        return times
 
     def lose(self, device: str) -> float:
         """The same while the owner's node, with one of both copies, loses its power."""

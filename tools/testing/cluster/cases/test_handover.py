@@ -39,10 +39,10 @@ class Apart(ClusterCase):
         self.host.machine.run(lines[1])
         return device, nqn
 
-    def connected_mirror(self) -> tuple[str, str]:
+    def connected_mirror(self, options: str = "") -> tuple[str, str]:
         """The same of a new one with a member on each node."""
         self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
-                          "--standbys 1 --place 0.0=disk1 --place 0.1=disk2")
+                          f"--standbys 1 --place 0.0=disk1 --place 0.1=disk2 {options}")
         return self.connected_volume()
 
     def loaded_mirror(self, flushes: bool = True) -> tuple[Load, str]:

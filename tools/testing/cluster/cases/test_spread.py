@@ -54,7 +54,8 @@ class SpreadTest(Apart):
 
     def hand_over(self, volume: str, controller: int) -> None:
         """The volume, or one of its legs."""
-        done = self.nodes[2].ctl(f"volume activate {volume} --controller {controller}", check=False)
+        noun = "leg" if "/" in volume else "volume"
+        done = self.nodes[2].ctl(f"{noun} failover {volume} --controller {controller}", check=False)
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
         wait_until("the new owner serves", lambda: self.nodes[1].health("v1") == "ok" and
                    self.nodes[1].ctl_json("job list")["jobs"] == [])

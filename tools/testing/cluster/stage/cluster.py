@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+from typing import NamedTuple
 
 from rig import Disk
 
@@ -12,8 +13,6 @@ from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.node import StorageNode
 
-# The default of dnvmed.
-LEASE_S = 5
 CONFIG = """[node]
 name = "{name}"
 lease_s = {lease_s}
@@ -22,6 +21,7 @@ kind = "etcd"
 endpoints = {endpoints}
 [failover]
 automatic = {automatic}
+roll_call_ms = {roll_call_ms}
 """
 # Connections of the machine as a host: controller, to what, as whom, in which state.
 CONNECTIONS = """
@@ -31,11 +31,18 @@ true
 """
 
 
+class Timeouts(NamedTuple):
+    """Of a daemon. The lease is its default; a guest may be too slow for the usual roll call."""
+
+    lease_s: int = 5
+    roll_call_ms: int = 5000
+
+
 def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
-          lease_s: int = LEASE_S) -> None:
+          timeouts: Timeouts = Timeouts()) -> None:
     """Start its daemon over etcd; the node has the machine's name."""
     config = CONFIG.format(name=node.machine.name, endpoints=json.dumps(endpoints),
-                           automatic=json.dumps(automatic), lease_s=lease_s)
+                           automatic=json.dumps(automatic), **timeouts._asdict())
     # A test may take its power away at once.
     node.machine.run("mkdir -p /etc/dnvme && cat > /etc/dnvme/dnvmed.toml && "
                      "sync /etc/dnvme/dnvmed.toml", stdin=config.encode())
@@ -43,11 +50,11 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
 
 
 def join(node: StorageNode, endpoints: list[str], *disks: str, automatic: bool = True,
-         asked: StorageNode | None = None, lease_s: int = LEASE_S) -> None:
+         asked: StorageNode | None = None, timeouts: Timeouts = Timeouts()) -> None:
     """Start its daemon and bring node and disks in; a disk's name is its serial number.
 
     `asked` is the node whose daemon is told to take the disks; usually its own."""
-    start(node, endpoints, automatic, lease_s)
+    start(node, endpoints, automatic, timeouts)
     name, run = node.machine.name, node.machine.run
     node.ctl(f"node create {name} --portal {node.machine.address}")
     for disk in disks:

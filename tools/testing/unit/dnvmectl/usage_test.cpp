@@ -22,12 +22,13 @@ struct UsageCase {
 TEST(Usage, MistakesAreNamedAndPointAtHelp) {
     for (const auto& [arguments, message] : std::vector<UsageCase>{
              {{},
-              "dnvmectl: say what to do: node, disk, volume, host, head, path, failover, job, "
+              "dnvmectl: say what to do: node, disk, volume, host, head, path, leg, failover, job, "
               "cluster, "
               "status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"foo"},
               "dnvmectl: 'foo' is no command: choose from node, disk, volume, host, head, path, "
+              "leg, "
               "failover, job, cluster, status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},

@@ -291,7 +291,7 @@ TEST_P(ClusterTest, VolumeOfALostNodeGetsAnotherOwner) {
     std::this_thread::sleep_for(std::chrono::seconds(2));
     EXPECT_EQ(cluster().volumes.at("v1").owner(), 0U) << "its data path lives";
     n2_->hurt([](sys::Simulator& machine) {
-        machine.idle_for(model::kLeaseOver);
+        machine.idle_for(model::lease_over({}));
         machine.have_peers({});
     });
     EXPECT_TRUE(eventually([&] { return cluster().volumes.at("v1").owner() == 1; }));
@@ -310,7 +310,7 @@ TEST_P(ClusterTest, ReceiptOfAGateThatWasJustUsedEndsNoLease) {
     ASSERT_DONE(n1_->create_disk("/dev/sim0", "d1"));
     ASSERT_DONE(create_mirror(1));
     n2_->hurt([](sys::Simulator& machine) {
-        machine.idle_for(model::kLeaseOver - std::chrono::milliseconds(1));
+        machine.idle_for(model::lease_over({}) - std::chrono::milliseconds(1));
         machine.have_peers({});
     });
     n1_->cut(true);

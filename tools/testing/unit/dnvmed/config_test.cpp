@@ -50,6 +50,7 @@ TEST(Config, EveryKeyIsTaken) {
         [failover]
         automatic = false
         failback_s = 300
+        roll_call_ms = 250
         [log]
         level = "debug"
     )",
@@ -63,6 +64,7 @@ TEST(Config, EveryKeyIsTaken) {
     EXPECT_EQ(config->patience_s, 0U);
     EXPECT_FALSE(config->automatic);
     EXPECT_EQ(config->failback_s, 300U);
+    EXPECT_EQ(config->roll_call_ms, 250U);
     EXPECT_EQ(config->log_level, "debug");
 }
 

@@ -110,6 +110,15 @@ TEST_F(RelayTest, DaemonThatEndsMeanwhileIsNotWaitedFor) {
     EXPECT_TRUE(is_tidy()) << "nobody begins it any more";
 }
 
+TEST_F(RelayTest, RollCallIsTakenAwayAndNotAnswered) {
+    v1::RelayedRequest call;
+    call.set_roll_call(true);
+    ASSERT_TRUE(store_->transact({}, {request_for("n2", call, store::kNoLease)}));
+    ASSERT_TRUE(eventually([&] { return is_tidy(); }));
+    ASSERT_TRUE(n1_->relay(new_disk("n2", "/dev/sim0")).ok());
+    EXPECT_TRUE(is_tidy());
+}
+
 TEST_F(RelayTest, WhatNobodyUnderstandsIsClearedAway) {
     ask_silently(std::string(store::kRequestPrefix) + "n2/garbage", "\xff\xff\xff");
     EXPECT_TRUE(

@@ -166,6 +166,19 @@ TEST_F(Rules, VolumeNeedsASizeLegsAndAChunk) {
     EXPECT_REFUSED(run(daemon::create_volume, request), Code::invalid, "5000");
 }
 
+TEST_F(Rules, LeaseMustBeInRangeAndOfUse) {
+    furnish();
+    v1::CreateVolumeRequest request;
+    request.set_name("v1");
+    request.set_size_bytes(1ULL << 30);
+    for (const std::uint32_t lease_ms : {0U, 499U, 10001U}) {
+        request.set_lease_ms(lease_ms);
+        EXPECT_REFUSED(run(daemon::create_volume, request), Code::invalid, "expected 500 to 10000");
+    }
+    request.set_lease_ms(500);
+    EXPECT_REFUSED(run(daemon::create_volume, request), Code::invalid, "standby on another node");
+}
+
 TEST_F(Rules, VolumeMustFit) {
     furnish();
     EXPECT_REFUSED(create_volume("v1", 2ULL << 40), Code::no_space,

@@ -48,6 +48,9 @@ TEST_F(SilenceTest, IsNoShorterWhereOnlyKeepAlivesCome) {
     volume().clear_standbys();
     EXPECT_EQ(waits(seconds(2), milliseconds(2500)), seconds(3));
     volume() = probed;
+    volume().mutable_legs(0)->set_lease_ms(9000);
+    EXPECT_EQ(waits(seconds(2), milliseconds(2500)), seconds(3));
+    volume() = probed;
     volume().set_owner(2);
     EXPECT_EQ(waits(seconds(2), milliseconds(2500)), seconds(3));
 }
@@ -58,6 +61,30 @@ TEST_F(SilenceTest, NoConnectionIsSilenceButNoKnowledgeIsNone) {
     EXPECT_THAT(told.silent(), testing::ElementsAre("n1"));
     silence.tell(cluster, statuses, std::nullopt, told);
     EXPECT_THAT(told.silent(), testing::IsEmpty());
+}
+
+TEST_F(SilenceTest, OnlyWhoShouldHaveStayedHasHungUp) {
+    const auto hung_up = [&](const std::string& witness, const std::string& address) {
+        return Silence(witness, seconds(5)).hung_up(cluster, {{{"", 4420}, {{address, {}}}}});
+    };
+    EXPECT_THAT(hung_up("n2", "a"), testing::ElementsAre("n1"));
+    EXPECT_THAT(hung_up("n2", "host"), testing::IsEmpty());
+    EXPECT_THAT(hung_up("n1", "a"), testing::IsEmpty()) << "itself";
+    EXPECT_THAT(hung_up("n3", "a"), testing::IsEmpty()) << "it has no member";
+    const v1::Volume served = volume();
+    const std::vector<std::function<void()>> reasons = {
+        [&] { volume().set_deleting(true); },
+        [&] { volume().clear_standbys(); },
+        [&] { volume().mutable_legs(0)->set_formatted(false); },
+        [&] { volume().mutable_handover()->set_released(false); },
+        [&] { volume().mutable_handover()->set_released(true); },
+        [&] { member(1).set_sync(v1::LogicalDisk::STALE); },
+    };
+    for (const auto& reason : reasons) {
+        volume() = served;
+        reason();
+        EXPECT_THAT(hung_up("n2", "a"), testing::IsEmpty()) << volume().DebugString();
+    }
 }
 
 }  // namespace

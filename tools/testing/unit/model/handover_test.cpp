@@ -65,11 +65,19 @@ TEST(Handover, ShortensALeaseByTheReceiptOfAMemberThatIsInSync) {
     v1::Volume volume = changed();
     force_handover(volume);
     record_receipt(volume, "m0");
-    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver);
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}));
     record_receipt(volume, "m1", 0, 700);
-    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver - std::chrono::milliseconds(700));
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}) - std::chrono::milliseconds(700));
     volume.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
-    EXPECT_EQ(lease_left(volume, volume.legs(0)), kLeaseOver);
+    EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}));
+}
+
+/// Clocks do not run alike: the lease alone is too short.
+TEST(Handover, WaitsAQuarterLongerThanTheLeaseOfTheLeg) {
+    v1::Volume volume = changed();
+    EXPECT_EQ(lease_left(volume, volume.legs(0)).count(), 2500);
+    volume.mutable_legs(0)->set_lease_ms(8000);
+    EXPECT_EQ(lease_left(volume, volume.legs(0)).count(), 10000);
 }
 
 /// Whoever still owned it could write.

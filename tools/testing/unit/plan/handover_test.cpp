@@ -358,7 +358,7 @@ TEST(Lost, ALeaseIsNotWaitedForWhereAReceiptCallsItOver) {
     world.run_the_others();
     EXPECT_THAT(world.decide("n4").records, IsEmpty());
     for (v1::Receipt& receipt : *world.volume().mutable_handover()->mutable_receipts())
-        receipt.set_idle_ms(receipt.drained() ? model::kLeaseOver.count() : 0);
+        receipt.set_idle_ms(receipt.drained() ? 2500 : 0);
     EXPECT_THAT(world.decide("n4").records, testing::SizeIs(1));
 }
 
