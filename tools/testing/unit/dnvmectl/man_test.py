@@ -57,7 +57,7 @@ class ManPage(unittest.TestCase):
     def test_every_alias(self) -> None:
         commands = man_section("COMMANDS")
         aliases = [verb for verb in read_verbs(PROGRAM) if verb.split()[-1] in ALIASES]
-        self.assertEqual(len(aliases), 5)
+        self.assertEqual(len(aliases), 6)
         for verb in aliases:
             noun, alias = verb.split()
             text = commands.split(f".It Cm {noun} {ALIASES[alias]} ")[1].split(".It Cm")[0]
