@@ -86,7 +86,12 @@ Status check_same_owner(const Context& context, const v1::Volume& volume) {
                                 owner, volume.name()));
     }
     const v1::VolumeStatus* told = find_volume(status->second, volume.uuid());
-    if (told == nullptr || told->built() || !model::has_let_go(volume)) {
+    if (told == nullptr) {
+        return fail(Code::conflict,
+                    fmt::format("node '{}' has not told yet how volume '{}' is: try again", owner,
+                                volume.name()));
+    }
+    if (told->built() || !model::has_let_go(volume)) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' runs on node '{}', or holds there what hosts have "
                                 "sent: reboot that node first",

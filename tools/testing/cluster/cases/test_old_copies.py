@@ -7,6 +7,7 @@ from stage import wait_until
 from stage.case import NodeCase, soak_only
 
 FRONT = "/dev/mapper/dnvme-front-*"
+FORCE = "volume activate v1 --controller 0 --force-stale"
 
 
 @soak_only
@@ -27,11 +28,13 @@ class OldCopiesTest(NodeCase):
         view = self.node.ctl_json("volume show v1")
         self.assertEqual(view["health"], "down")
         self.assertRegex(view["problem"], "waits for .*disk d[23] on node store1")
-        refused = self.node.ctl("volume activate v1 --controller 0 --force-stale", check=False)
+        wait_until("the node has told so", lambda: "try again" not in
+                   self.node.ctl(FORCE, check=False).stderr)
+        refused = self.node.ctl(FORCE, check=False)
         self.assertIn("goes back to what disk d", refused.stderr)
         self.assertNotEqual(refused.status, 0, "nobody was asked")
         self.assertEqual(self.node.health("v1"), "down")
-        self.node.ctl("volume activate v1 --controller 0 --force-stale -yy", check=False)
+        self.node.ctl(f"{FORCE} -yy", check=False)
         wait_until("it has started", lambda: self.node.health("v1") == "degraded")
         self.assertEqual(self.read(), "O")
 
