@@ -361,7 +361,7 @@ void Daemon::after_run(const Outcome& outcome) {
     const bool is_calm = outcome.settled() && !tells_of_want(told_);
     if (awaited_ == Concern::part && is_calm && told_.revision() != 0) {
         tell_revision(outcome.revision);
-    } else if (awaited_ >= Concern::part || (others && !is_calm)) {
+    } else if (awaited_ >= Concern::part || !is_calm) {
         tell_in(std::chrono::milliseconds(0));
     } else {
         tell_in(kTellLater);
