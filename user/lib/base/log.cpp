@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "base/log.h"
 
+#include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
+#include <mutex>
+#include <thread>
 
 #include <fmt/format.h>
 #include <spdlog/async.h>
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -15,6 +20,9 @@ namespace {
 
 /// Lines that wait to be written. Of more than that the oldest are lost.
 constexpr std::size_t kWaiting = 8192;
+/// How late a line is written at most, and how much at a time.
+constexpr std::chrono::milliseconds kPause{100};
+constexpr std::size_t kBurstBytes = 65536;
 
 /// Of the thread that writes: a signal that the others wait for must not end the process there.
 void leave_signals_to_others() {
@@ -51,6 +59,40 @@ class PriorityFlag : public spdlog::custom_flag_formatter {
     }
 };
 
+/// Standard error, for the thread that writes. A plan has hundreds of steps, and to wake that
+/// thread and its reader for each costs a tenth of what the steps do. So it pauses after a write,
+/// and all that has come meanwhile goes out with the next one.
+class BurstSink final : public spdlog::sinks::base_sink<std::mutex> {
+  public:
+    explicit BurstSink(spdlog::details::thread_pool& writer) : writer_(writer) {}
+
+    /// For lines that are written at once.
+    [[nodiscard]] spdlog::sink_ptr direct() const {
+        auto sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+        sink->set_formatter(formatter_->clone());
+        return sink;
+    }
+
+  private:
+    void sink_it_(const spdlog::details::log_msg& message) override {
+        formatter_->format(message, lines_);
+        if (writer_.queue_size() == 0) {
+            write();
+            std::this_thread::sleep_for(kPause);
+        } else if (lines_.size() >= kBurstBytes) {
+            write();
+        }
+    }
+    void flush_() override { write(); }
+    void write() {
+        (void)std::fwrite(lines_.data(), 1, lines_.size(), stderr);  // nobody to tell
+        lines_.clear();
+    }
+
+    spdlog::details::thread_pool& writer_;
+    spdlog::memory_buf_t lines_;
+};
+
 }  // namespace
 
 LogStyle detect_log_style() {
@@ -75,7 +117,7 @@ Status set_up_log(LogStyle style, std::string_view level) {
             fmt::format("'{}' is not a log level: expected debug, info, warning or error", level));
     spdlog::init_thread_pool(kWaiting, 1, leave_signals_to_others);
     auto logger = std::make_shared<spdlog::async_logger>(
-        "", std::make_shared<spdlog::sinks::stderr_sink_mt>(), spdlog::thread_pool(),
+        "", std::make_shared<BurstSink>(*spdlog::thread_pool()), spdlog::thread_pool(),
         spdlog::async_overflow_policy::overrun_oldest);
     logger->set_formatter(make_log_formatter(style));
     logger->set_level(parsed);
@@ -85,8 +127,9 @@ Status set_up_log(LogStyle style, std::string_view level) {
 
 void end_log() {
     const auto before = spdlog::default_logger();
-    auto logger =
-        std::make_shared<spdlog::logger>("", before->sinks().begin(), before->sinks().end());
+    before->flush();
+    auto logger = std::make_shared<spdlog::logger>(
+        "", dynamic_cast<const BurstSink&>(*before->sinks().front()).direct());
     logger->set_level(before->level());
     spdlog::shutdown();
     spdlog::set_default_logger(std::move(logger));

@@ -22,6 +22,7 @@ enum class LogStyle {
 LogStyle detect_log_style();
 
 /// Logs to standard error from now on, in a thread of its own: nobody waits for whoever reads it.
+/// A line may be a tenth of a second late.
 /// @p level: "debug", "info", "warning" or "error". Errors: invalid (no such level). Call it before
 /// other threads log.
 Status set_up_log(LogStyle style, std::string_view level);

@@ -46,7 +46,7 @@ class NodesTest(ClusterCase):
         load.assert_verified()
         self.assertEqual([self.objects(node) for node in self.nodes], before)
         for node in self.nodes:
-            self.assertNotIn("dm device", node.log())
+            self.assertNotIn("dm device", node.first_run())
         self.host.disconnect(nqn)
         self.delete_leaves_nothing()
 

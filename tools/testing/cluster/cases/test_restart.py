@@ -116,9 +116,9 @@ class RestartTest(ClusterCase):
         volume = self.nodes[1].ctl_json("volume show v1")["volume"]
         receipts = volume["handover"]["receipts"]
         self.assertEqual([receipt["drained"] for receipt in receipts], [True, True])
-        log = self.nodes[1].log()
         for receipt in receipts:
             uuid = receipt["member"]
+            log = self.nodes[1].log(up_to=f"record the receipt of member {uuid}")
             steps = [log.index(f"fence dm device dnvme-gate-{uuid}"),
                      log.index(f"remove dm device dnvme-gate-{uuid}"),
                      log.index(f"record the receipt of member {uuid}")]

@@ -20,6 +20,7 @@ class VolumeTest(NodeCase):
         self.assertEqual(self.everything(), before)
         logged_before = len(self.node.log())
         self.node.ctl(CREATE)
+        wait_until("all is logged", lambda: "create namespace" in self.node.log()[logged_before:])
         log = self.node.log()[logged_before:]
         for words in ("create dm device", "wipe", "create thin volume"):
             self.assertGreater(len(sentences(told, words)), 1)
@@ -66,7 +67,7 @@ class VolumeTest(NodeCase):
                 load.wait_writes()
                 self.node.start_daemon()
                 self.assertEqual(self.node.kernel_objects(), before)
-                self.assertEqual(sentences(self.node.log(), "dm device"), [])
+                self.assertEqual(sentences(self.node.first_run(), "dm device"), [])
                 load.assert_verified()
         self.host[0].disconnect(nqn)
         self.delete("v1", 1)

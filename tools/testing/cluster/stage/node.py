@@ -84,10 +84,17 @@ class StorageNode:
         """Of a volume, in one word."""
         return str(self.ctl_json(f"volume show {volume}")["health"])
 
-    def log(self) -> str:
-        """What the running dnvmed has logged."""
+    def log(self, up_to: str = "") -> str:
+        """What the running dnvmed has logged. Lines come a moment late: it waits for these
+        words."""
         assert self.daemon
-        return self.daemon.output("stderr")
+        daemon = self.daemon
+        wait_until(f"dnvmed logs '{up_to}'", lambda: up_to in daemon.output("stderr"))
+        return daemon.output("stderr")
+
+    def first_run(self) -> str:
+        """Its log, with all that it did when it started."""
+        return self.log(up_to="action(s) were needed")
 
     def leftovers(self) -> str:
         """Devices and exports on the node, of anybody; empty if there is nothing."""

@@ -53,6 +53,18 @@ TEST(Log, LevelDecidesWhatIsPrinted) {
     EXPECT_EQ(testing::internal::GetCapturedStderr(), "<4>loud\n<4>later\n");
 }
 
+TEST(Log, LinesThatComeAtOnceAreAllWrittenInOrder) {
+    testing::internal::CaptureStderr();
+    ASSERT_TRUE(set_up_log(LogStyle::systemd, "info"));
+    std::string all;
+    for (int line = 0; line < 5000; line++) {
+        spdlog::info("one of the many steps of a plan: {}", line);
+        all += fmt::format("<6>one of the many steps of a plan: {}\n", line);
+    }
+    end_log();
+    EXPECT_EQ(testing::internal::GetCapturedStderr(), all);
+}
+
 TEST(Log, UnknownLevelIsRefused) {
     const Status status = set_up_log(LogStyle::plain, "verbose");
     ASSERT_FALSE(status);
