@@ -71,6 +71,9 @@ grpc::ChannelArguments channel_arguments(const EtcdOptions& options) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, keepalive);
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keepalive / 2);
     arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+    // gRPC would follow each answer with a ping, to find out how much may be on its way.
+    arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 4 << 20);
     return arguments;
 }
 

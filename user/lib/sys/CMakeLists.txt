@@ -7,7 +7,7 @@ pkg_check_modules(mnl REQUIRED IMPORTED_TARGET libmnl)
 find_package(ZLIB REQUIRED)
 
 dnvme_add_library(dnvme_sys
-    SOURCES addresses.cpp block_users.cpp command_device.cpp config_fs.cpp disk_label.cpp disks.cpp
+    SOURCES addresses.cpp aside.cpp block_users.cpp command_device.cpp config_fs.cpp disk_label.cpp disks.cpp
             dm_client.cpp dm_control.cpp dm_events.cpp dm_names.cpp dm_refs.cpp dm_task.cpp dm_text.cpp
             executor.cpp executor_probe.cpp fence_all.cpp head_configfs.cpp initiator.cpp
             kernel_log.cpp knock.cpp modules.cpp nvmet_configfs.cpp nvmet_layout.cpp nvmet_probe.cpp peers.cpp

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <memory>
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -26,6 +28,16 @@ Status done(int result, const char* what, const Path& path) {
     if (result < 0)
         return refused(errno, std::string(what) + " " + path.string());
     return {};
+}
+
+struct CloseDir {
+    void operator()(DIR* dir) const { ::closedir(dir); }
+};
+
+/// Null at the end, where errno is 0, and with an error.
+const dirent* next_in(DIR& dir) {
+    errno = 0;
+    return ::readdir(&dir);
 }
 
 }  // namespace
@@ -69,13 +81,19 @@ Result<std::string> ConfigFs::read(const Path& attribute) {
     return std::string(trim_end({text.data(), static_cast<std::size_t>(got)}));
 }
 
+/// Not by std::filesystem, which takes the path of each entry apart: sysfs has thousands.
 Result<std::vector<std::string>> ConfigFs::list(const Path& dir) {
     std::vector<std::string> names;
-    std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(dir, error))
-        names.push_back(entry.path().filename());
-    if (error && error != std::errc::no_such_file_or_directory)
-        return refused(error.value(), "list " + dir.string());
+    const std::unique_ptr<DIR, CloseDir> entries(::opendir(dir.c_str()));
+    if (!entries && errno == ENOENT)
+        return names;
+    while (const dirent* entry = entries ? next_in(*entries) : nullptr) {
+        const std::string_view name = std::data(entry->d_name);
+        if (name != "." && name != "..")
+            names.emplace_back(name);
+    }
+    if (errno != 0)
+        return refused(errno, "list " + dir.string());
     std::sort(names.begin(), names.end());
     return names;
 }

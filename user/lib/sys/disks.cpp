@@ -14,6 +14,7 @@
 
 #include "model/layout.h"
 #include "sys/block_users.h"
+#include "sys/config_fs.h"
 #include "sys/dm_names.h"
 #include "sys/refused.h"
 #include "sys/signatures.h"
@@ -153,14 +154,11 @@ Result<std::optional<DiskLabel>> read_label(const std::string& path) {
 
 std::vector<std::string> label_candidates(const std::set<std::string>& own,
                                           const std::string& root) {
-    std::vector<std::string> names;
-    std::error_code error;
-    for (const auto& entry : fs::directory_iterator(fs::path(root) / "sys/class/block", error)) {
-        std::string name = entry.path().filename();
-        if (!own.contains(name) && may_be_labelled(entry.path()))
-            names.push_back(std::move(name));
-    }
-    std::sort(names.begin(), names.end());
+    const fs::path all = fs::path(root) / "sys/class/block";
+    std::vector<std::string> names = ConfigFs::list(all).value_or(std::vector<std::string>());
+    std::erase_if(names, [&](const std::string& name) {
+        return own.contains(name) || !may_be_labelled(all / name);
+    });
     return names;
 }
 

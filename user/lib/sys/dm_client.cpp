@@ -12,6 +12,7 @@
 #include <linux/dm-dnvme.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "base/words.h"
 #include "model/names.h"
@@ -24,23 +25,17 @@ namespace {
 
 namespace fs = std::filesystem;
 
-bool node_is(const std::string& path, const std::string& number) {
+/// udev makes the node where it runs. What opens the device next must not find a missing one, or
+/// one of a former device.
+Status ensure_node(const std::string& name, dev_t number) {
+    const std::string path = dm_path(name);
     struct stat node {};
-    return ::stat(path.c_str(), &node) == 0 && S_ISBLK(node.st_mode) &&
-           fmt::format("{}:{}", major(node.st_rdev), minor(node.st_rdev)) == number;
-}
-
-/// udev makes the node, or libdevmapper where no udev runs. What opens the device next must not
-/// find a missing one, or one of a former device.
-Status ensure_node(const DmInfo& device) {
-    const std::string path = dm_path(device.name);
-    if (node_is(path, device.number))
+    if (::stat(path.c_str(), &node) == 0 && S_ISBLK(node.st_mode) && node.st_rdev == number)
         return {};
-    if (Status made = DmTask(DM_DEVICE_MKNODES, device.name).run(); !made)
-        return made;
-    if (!node_is(path, device.number))
-        return fail(Code::internal, fmt::format("{} is not device {}", path, device.number));
-    return {};
+    const auto make = [&] { return ::mknod(path.c_str(), S_IFBLK | 0600, number) == 0; };
+    if (make() || (errno == EEXIST && ::unlink(path.c_str()) == 0 && make()))
+        return {};
+    return refused(errno, "make " + path);
 }
 
 /// Of the device-mapper devices that hold this one open, those whose removal waits for the last of
@@ -206,10 +201,7 @@ Status DmClient::check() {
     for (const DmName& device : *devices) {
         if (uuid_of_name(device.name).empty())
             continue;
-        DmInfo info;
-        info.name = device.name;
-        info.number = fmt::format("{}:{}", major(device.number), minor(device.number));
-        if (Status there = ensure_node(info); !there)
+        if (Status there = ensure_node(device.name, device.number); !there)
             return there;
     }
     return {};
@@ -283,12 +275,11 @@ Result<std::vector<plan::DmTarget>> DmClient::status(const std::string& uuid) {
 Status DmClient::load_and_resume(const plan::DmDevice& device) {
     if (Status loaded = load(device); !loaded)
         return loaded;
-    // By uuid: by name it would have to wait for all others, see DmTask.
     const Result<DmInfo> made = ask(DmTask::by_uuid(DM_DEVICE_RESUME, device.uuid));
     if (!made)
         return pass(made.error(), "resume");
     forget(*made);
-    return ensure_node(*made);
+    return ensure_node(made->name, made->id);
 }
 
 Status DmClient::create(const plan::DmDevice& device) {
@@ -356,10 +347,10 @@ Status DmClient::resume(const std::string& uuid) {
     forget(*device);
     // A resume would bring the other table to life, which was planned by somebody who is gone.
     if (const auto live = table(uuid); live && !live->empty())
-        (void)DmTask(DM_DEVICE_CLEAR, device->name).run();
-    if (Status resumed = DmTask(DM_DEVICE_RESUME, device->name).run(); !resumed)
+        (void)DmTask::by_uuid(DM_DEVICE_CLEAR, uuid).run();
+    if (Status resumed = DmTask::by_uuid(DM_DEVICE_RESUME, uuid).run(); !resumed)
         return pass(resumed.error(), "dm device " + device->name);
-    return ensure_node(*device);
+    return ensure_node(device->name, device->id);
 }
 
 Status DmClient::remove(const std::string& uuid, const std::function<void()>& meanwhile) {
@@ -376,7 +367,7 @@ Status DmClient::remove(const std::string& uuid, const std::function<void()>& me
         },
         meanwhile);
     if (removed)  // its node, where udev did not do it
-        (void)DmTask(DM_DEVICE_MKNODES, device->name).run();
+        ::unlink(dm_path(device->name).c_str());
     return removed;
 }
 

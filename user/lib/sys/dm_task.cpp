@@ -3,15 +3,12 @@
 
 #include <array>
 #include <cerrno>
-#include <chrono>
 #include <cstdarg>
 #include <cstdio>
-#include <thread>
 
 #include <fmt/format.h>
 #include <sys/sysmacros.h>
 
-#include "base/mutex.h"
 #include "base/words.h"
 #include "sys/kernel_log.h"
 #include "sys/refused.h"
@@ -25,18 +22,10 @@ constexpr std::uint16_t kPrivate = DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG |
                                    DM_UDEV_DISABLE_DISK_RULES_FLAG |
                                    DM_UDEV_DISABLE_OTHER_RULES_FLAG;
 
-constexpr std::chrono::milliseconds kUdevPause{1};
-
 /// What libdevmapper said to this thread since it was last cleared.
 std::string& library_words() {
     thread_local std::string words;
     return words;
-}
-
-/// Guards what libdevmapper has to do to nodes, which it keeps in a list for all threads.
-Mutex& nodes() {
-    static Mutex mutex;
-    return mutex;
 }
 
 // libdevmapper's callback takes the arguments of printf.
@@ -64,23 +53,12 @@ class Cookie {
     Cookie(const Cookie&) = delete;
     Cookie& operator=(const Cookie&) = delete;
     ~Cookie() {
-        // As dm_udev_wait(), but the other threads go on meanwhile.
-        while (value_ != 0 && !is_udev_done())
-            std::this_thread::sleep_for(kUdevPause);
-        const MutexLock lock(nodes());
-        // Where no udev runs libdevmapper makes and removes nodes itself, when it is told to.
-        dm_task_update_nodes();
+        if (value_ != 0)
+            dm_udev_wait(value_);
     }
     bool attach(dm_task* task) { return dm_task_set_cookie(task, &value_, kPrivate) == 1; }
 
   private:
-    /// Or cannot be asked.
-    [[nodiscard]] bool is_udev_done() const {
-        const MutexLock lock(nodes());
-        int ready = 0;
-        return dm_udev_wait_immediate(value_, &ready) != 1 || ready != 0;
-    }
-
     std::uint32_t value_ = 0;
 };
 
@@ -109,7 +87,6 @@ DmTask::DmTask(int type) : type_(type), ready_(true) {
 }
 
 DmTask::DmTask(int type, const std::string& name) : DmTask(type) {
-    named_ = true;
     require(ready_ ? dm_task_set_name(get(), name.c_str()) : 0);
 }
 
@@ -174,17 +151,9 @@ Status DmTask::run() {
         return refused(ENOMEM, "libdevmapper: " + library_words());
     if (type_ == DM_DEVICE_REMOVE)  // a scanner may have it open for a moment
         dm_task_retry_remove(get());
-    if (run_task() != 1)
+    if (dm_task_run(get()) != 1)
         return task_failed(dm_task_get_errno(get()), kernel_log);
     return {};
-}
-
-/// By uuid libdevmapper does not know the node, and leaves it alone.
-int DmTask::run_task() {
-    if (!named_)
-        return dm_task_run(get());
-    const MutexLock lock(nodes());
-    return dm_task_run(get());
 }
 
 Result<DmInfo> DmTask::info() const {
@@ -196,6 +165,7 @@ Result<DmInfo> DmTask::info() const {
     return DmInfo{.name = dm_task_get_name(get()),
                   .uuid = dm_task_get_uuid(get()),
                   .number = fmt::format("{}:{}", raw.major, raw.minor),
+                  .id = makedev(raw.major, raw.minor),
                   .opens = raw.open_count,
                   .suspended = raw.suspended != 0};
 }

@@ -19,15 +19,17 @@ struct DmInfo {
     std::string name;
     std::string uuid;
     std::string number;  ///< "major:minor"
+    dev_t id = 0;        ///< the same, as stat(2) has it
     std::int32_t opens = 0;
     bool suspended = false;
 };
 
 /// One ioctl of device-mapper, and the udev cookie that goes with it. Used once, by one thread.
-/// Several threads may have one each; tasks that name their device then wait for each other.
+/// Several threads may have one each.
 class DmTask {
   public:
-    /// @p type: DM_DEVICE_*.
+    /// @p type: DM_DEVICE_*, but none that resumes or removes: libdevmapper would note what it
+    /// wants to do to the node in a list that it has for all threads, without a lock.
     DmTask(int type, const std::string& name);
     /// By uuid. Makes and removes no node, unless udev does.
     static DmTask by_uuid(int type, const std::string& uuid);
@@ -63,11 +65,9 @@ class DmTask {
     void require(int ok) { ready_ = ready_ && ok == 1; }
     [[nodiscard]] bool has_node() const;
     [[nodiscard]] bool is_question() const;
-    int run_task();
 
     int type_;
-    bool ready_;          ///< every step of building it succeeded
-    bool named_ = false;  ///< and not addressed by uuid
+    bool ready_;  ///< every step of building it succeeded
     std::unique_ptr<dm_task, Destroy> task_;
 };
 

@@ -16,6 +16,7 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "plan/references.h"
+#include "sys/aside.h"
 #include "sys/dm_refs.h"
 #include "sys/modules.h"
 #include "sys/number.h"
@@ -246,7 +247,7 @@ void LinuxKernel::fail_no_more(const std::string& uuid) {
 }
 
 Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
-    std::future<Status> done = std::async(std::launch::async, step);
+    std::future<Status> done = run_aside(step);
     while (done.wait_for(kFailAgain) == std::future_status::timeout)
         fail_again();
     return done.get();

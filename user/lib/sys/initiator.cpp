@@ -40,6 +40,8 @@ constexpr auto kLongestPause = std::chrono::milliseconds(60);
 constexpr auto kUntilExported = std::chrono::milliseconds(1000);
 /// TCP asks again after one and three seconds.
 constexpr auto kAnswer = std::chrono::milliseconds(5000);
+/// For so long a node that was connected to is taken to be there.
+constexpr auto kStillThere = std::chrono::seconds(1);
 
 plan::Connection read_connection(const Path& controller) {
     const std::string address = text_of(controller / "address");
@@ -77,8 +79,10 @@ std::string connect_options(const plan::Connection& connection) {
         kForEver);
 }
 
-Status connect_by_fabrics(const plan::Connection& connection) {
-    if (Status heard = knock(connection.address, connection.service, kAnswer); !heard)
+Status connect_by_fabrics(const plan::Connection& connection, bool has_answered) {
+    if (Status heard =
+            has_answered ? Status() : knock(connection.address, connection.service, kAnswer);
+        !heard)
         return heard;
     const std::string options = connect_options(connection);
     const Fd fabrics(::open(kFabrics, O_RDWR | O_CLOEXEC));
@@ -238,8 +242,12 @@ Status Initiator::connect(const plan::Connection& connection) {
     if (silent_.contains(connection.address))
         return refused(ETIMEDOUT, connection.address);
     const auto attempt = [&] {
-        return run(connection.nqn,
-                   [fabrics = fabrics_, connection] { return fabrics(connection); });
+        const auto last = answered_.extract(connection.address);
+        const bool has_answered =
+            last && std::chrono::steady_clock::now() < last.mapped() + kStillThere;
+        return run(connection.nqn, [fabrics = fabrics_, connection, has_answered] {
+            return fabrics(connection, has_answered);
+        });
     };
     Status connected = attempt();
     while (!connected && connected.error().sys_errno() == ECONNREFUSED &&
@@ -249,10 +257,13 @@ Status Initiator::connect(const plan::Connection& connection) {
         refused_for_ += pause;
         connected = attempt();
     }
-    if (connected)
+    if (connected) {
         connected_.push_back(model::uuid_in_nqn(connection.nqn).value_or(""));
-    else if (const int why = connected.error().sys_errno(); why == ETIMEDOUT || why == EHOSTUNREACH)
+        answered_[connection.address] = std::chrono::steady_clock::now();
+    } else if (const int why = connected.error().sys_errno();
+               why == ETIMEDOUT || why == EHOSTUNREACH) {
         silent_.insert(connection.address);
+    }
     return connected;
 }
 

@@ -23,11 +23,12 @@ namespace dnvme::sys {
 std::string connect_options(const plan::Connection& connection);
 
 /// Has the kernel connect.
-using Fabrics = std::function<Status(const plan::Connection& connection)>;
-/// The real one. It looks first whether anybody is there: the kernel would wait for minutes, and
-/// make no other connection meanwhile. Errors: unavailable (module nvme-tcp is missing), and
-/// whatever the kernel says; ETIMEDOUT if nobody answers.
-Status connect_by_fabrics(const plan::Connection& connection);
+using Fabrics = std::function<Status(const plan::Connection& connection, bool has_answered)>;
+/// The real one. Unless that node has answered a moment ago it looks first whether anybody is
+/// there: the kernel would wait for minutes, and make no other connection meanwhile. Errors:
+/// unavailable (module nvme-tcp is missing), and whatever the kernel says; ETIMEDOUT if nobody
+/// answers.
+Status connect_by_fabrics(const plan::Connection& connection, bool has_answered);
 
 /// The one door to this machine as an NVMe/TCP host of logical disks. Works with either value of
 /// nvme_core.multipath.
@@ -81,6 +82,8 @@ class Initiator {
     const int patience_s_;
     std::vector<std::string> connected_;  ///< uuids of logical disks whose devices are to appear
     std::set<std::string> silent_;        ///< addresses where nobody has answered
+    /// By address: when the last attempt ended, if it succeeded.
+    std::map<std::string, std::chrono::steady_clock::time_point> answered_;
     std::chrono::milliseconds refused_for_{0};
     SlowSteps steps_;  ///< by NQN
 };

@@ -104,6 +104,8 @@ Status search_family(mnl_socket* socket, std::uint8_t family, Search& search) {
 }  // namespace
 
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
+    if (ports.empty())
+        return plan::Peers();
     const Socket socket(mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC));
     if (!socket || mnl_socket_bind(socket.get(), 0, MNL_SOCKET_AUTOPID) < 0)
         return fail_errno(errno, "open a sock_diag socket");

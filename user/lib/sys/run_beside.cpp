@@ -2,88 +2,65 @@
 #include "sys/run_beside.h"
 
 #include <deque>
-#include <optional>
+#include <memory>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
+#include "sys/aside.h"
 
 namespace dnvme::sys {
 namespace {
 
 using Take = std::function<Status(std::size_t)>;
 
-/// Threads that take steps, no more than are needed at the same time.
+/// The steps that are under way on other threads.
 class Hands {
   public:
     explicit Hands(const Take& take) : take_(take) {}
-    Hands(const Hands&) = delete;
-    Hands& operator=(const Hands&) = delete;
-    ~Hands() {
-        {
-            const MutexLock lock(mutex_);
-            ends_ = true;
-        }
-        begun_.notify_all();
-        for (std::thread& thread : threads_)
-            thread.join();
-    }
 
     void begin(std::size_t step) {
-        {
-            const MutexLock lock(mutex_);
-            todo_.push_back(step);
-        }
-        begun_.notify_one();
-        if (++busy_ > threads_.size())
-            threads_.emplace_back([this] { work(); });
+        busy_++;
+        start_aside([&take = take_, ended = ended_, step] { ended->add(step, take(step)); });
     }
     /// How many steps were begun and not handed out by wait().
     [[nodiscard]] std::size_t busy() const { return busy_; }
     /// The next one that is done. Precondition: some are under way.
     std::pair<std::size_t, Status> wait() {
-        const MutexLock lock(mutex_);
-        while (done_.empty())
-            ended_.wait(mutex_);
-        auto next = std::move(done_.front());
-        done_.pop_front();
         busy_--;
-        return next;
+        return ended_->next();
     }
 
   private:
-    void work() {
-        while (const auto step = next()) {
-            Status done = take_(*step);
+    class Ended {
+      public:
+        void add(std::size_t step, Status done) {
             {
                 const MutexLock lock(mutex_);
-                done_.emplace_back(*step, std::move(done));
+                steps_.emplace_back(step, std::move(done));
             }
-            ended_.notify_one();
+            more_.notify_one();
         }
-    }
-    std::optional<std::size_t> next() {
-        const MutexLock lock(mutex_);
-        while (todo_.empty() && !ends_)
-            begun_.wait(mutex_);
-        if (todo_.empty())
-            return std::nullopt;
-        const std::size_t step = todo_.front();
-        todo_.pop_front();
-        return step;
-    }
+        std::pair<std::size_t, Status> next() {
+            const MutexLock lock(mutex_);
+            while (steps_.empty())
+                more_.wait(mutex_);
+            auto first = std::move(steps_.front());
+            steps_.pop_front();
+            return first;
+        }
+
+      private:
+        Mutex mutex_;
+        CondVar more_;
+        std::deque<std::pair<std::size_t, Status>> steps_ DNVME_GUARDED_BY(mutex_);
+    };
 
     const Take& take_;
     std::size_t busy_ = 0;
-    std::vector<std::thread> threads_;
-    Mutex mutex_;
-    CondVar begun_;
-    CondVar ended_;
-    std::deque<std::size_t> todo_ DNVME_GUARDED_BY(mutex_);
-    std::deque<std::pair<std::size_t, Status>> done_ DNVME_GUARDED_BY(mutex_);
-    bool ends_ DNVME_GUARDED_BY(mutex_) = false;
+    /// Shared: the thread of the last step may still be in there when the batch has ended.
+    const std::shared_ptr<Ended> ended_ = std::make_shared<Ended>();
 };
 
 class Run {

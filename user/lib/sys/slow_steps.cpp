@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sys/slow_steps.h"
 
-#include <thread>
 #include <utility>
+
+#include "sys/aside.h"
 
 namespace dnvme::sys {
 namespace {
@@ -16,20 +17,12 @@ tl::unexpected<Error> waits_for_member() {
                 "it waits for a member that does not answer, and goes on when that is decided");
 }
 
-/// Unlike that of std::async, its future can be let go of before it has ended.
-std::future<Status> start(SlowSteps::Step step) {
-    std::packaged_task<Status()> task(std::move(step));
-    std::future<Status> ended = task.get_future();
-    std::thread(std::move(task)).detach();
-    return ended;
-}
-
 }  // namespace
 
 Status SlowSteps::run(const std::string& device, Step step, const std::function<bool()>& is_stuck) {
     if (is_busy(device))
         return waits_for_member();
-    std::future<Status> ended = start(std::move(step));
+    std::future<Status> ended = run_aside(std::move(step));
     while (!has_ended(ended, kPatience)) {
         if (!is_stuck())
             continue;

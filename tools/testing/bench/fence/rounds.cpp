@@ -50,7 +50,7 @@ Status replace(const plan::DmDevice& device, const plan::DmTarget& target) {
     if (Status done = sys::DmTask(DM_DEVICE_SUSPEND, device.name).run(); !done) {
         return done;
     }
-    return sys::DmTask(DM_DEVICE_RESUME, device.name).run();
+    return sys::DmTask::by_uuid(DM_DEVICE_RESUME, device.uuid).run();
 }
 
 Status replace_by_error(const plan::DmDevice& device) {

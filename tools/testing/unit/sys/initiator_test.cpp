@@ -77,8 +77,10 @@ class InitiatorTest : public testing::Test {
     const TempDir directory;
     const Path root = directory / "";
     std::vector<std::string> asked;
+    std::vector<bool> trusted;
     Status answer;
-    Initiator initiator{root, [this](const plan::Connection& connection) {
+    Initiator initiator{root, [this](const plan::Connection& connection, bool has_answered) {
+                            trusted.push_back(has_answered);
                             asked.push_back(connect_options(connection));
                             return answer;
                         }};
@@ -159,7 +161,7 @@ TEST_F(InitiatorTest, AsksTheKernelToReconnectForEverAndToFailIoSoon) {
 /// It has just been told of the member, too.
 TEST_F(InitiatorTest, AsksANodeAgainThatRefuses) {
     int refusals = 3;
-    Initiator early{root, [&refusals](const plan::Connection&) {
+    Initiator early{root, [&refusals](const plan::Connection&, bool) {
                         return refusals-- > 0 ? Status(refused(ECONNREFUSED, "connect")) : Status();
                     }};
     EXPECT_TRUE(early.connect(wanted));
@@ -210,10 +212,23 @@ TEST_F(InitiatorTest, AsksANodeThatDoesNotAnswerOnceInARun) {
     EXPECT_EQ(asked.size(), 2U);
 }
 
+TEST_F(InitiatorTest, LooksFirstWhetherANodeIsThereUnlessItHasJustAnswered) {
+    plan::Connection elsewhere = wanted;
+    elsewhere.address = "2001:db8::3";
+    EXPECT_TRUE(initiator.connect(wanted));
+    EXPECT_TRUE(initiator.connect(elsewhere));
+    answer = refused(EIO, "connect");
+    EXPECT_FALSE(initiator.connect(wanted));
+    EXPECT_FALSE(initiator.connect(wanted));
+    // Whether the third came soon enough is up to the machine.
+    EXPECT_THAT(trusted, ElementsAre(false, false, testing::_, false));
+}
+
 TEST_F(InitiatorTest, LeavesToTheKernelWhatTakesLong) {
     std::promise<Status> end;
     Initiator hasty{
-        root, [ended = end.get_future().share()](const plan::Connection&) { return ended.get(); },
+        root,
+        [ended = end.get_future().share()](const plan::Connection&, bool) { return ended.get(); },
         1};
     const Status left = hasty.connect(wanted);
     ASSERT_FALSE(left);
