@@ -161,8 +161,11 @@ static bool is_leg_error(blk_status_t error)
 }
 
 /* Read-ahead may fail: nobody decides anything by it. */
-static bool may_be_held(const struct dnvme *d, struct bio *bio)
+static bool may_be_held(const struct dnvme *d, struct bio *bio, blk_status_t error)
 {
+	if (error == BLK_STS_MEDIUM &&
+	    dnvme_option_given(&d->spec.opts, DNVME_OPTION_PASS_MEDIUM_ERRORS))
+		return false;
 	return d->repeats && dnvme_bio_io(bio)->repeatable && !(bio->bi_opf & REQ_RAHEAD);
 }
 
@@ -176,7 +179,7 @@ static noinline int end_with_error(struct bio *bio, blk_status_t *error, struct 
 	io->leg = NULL;
 	if (is_leg_error(*error)) {
 		atomic_inc(&leg->errors);
-		if (may_be_held(ti->private, bio))
+		if (may_be_held(ti->private, bio, *error))
 			return dnvme_hold_failed(leg, bio);
 	}
 	dnvme_leg_leave(leg);

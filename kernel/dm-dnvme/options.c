@@ -135,6 +135,7 @@ static unsigned int emit_mode(const struct option_row *row, const struct dnvme_o
 static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_HOLD_ON_ERROR] = { DNVME_OPT_HOLD_ON_ERROR, 0, parse_nothing },
 	[DNVME_OPTION_HOLD_ON_ERROR_LATER] = { DNVME_OPT_HOLD_ON_ERROR_LATER, 0, parse_nothing },
+	[DNVME_OPTION_PASS_MEDIUM_ERRORS] = { DNVME_OPT_PASS_MEDIUM_ERRORS, 0, parse_nothing },
 	[DNVME_OPTION_WRITE_THROUGH] = { DNVME_OPT_WRITE_THROUGH, 0, parse_nothing },
 	[DNVME_OPTION_LEASE_MS] = { DNVME_OPT_LEASE_MS, 1, parse_ms, emit_ms,
 		MS_RANGE(lease_ms, DNVME_LEASE_MS_MIN, DNVME_LEASE_MS_MAX) },
@@ -205,6 +206,10 @@ static int check_hold_on_error(const struct dnvme_options *opts, unsigned int nr
 
 	if (now && later) {
 		*error = "hold_on_error conflicts with hold_on_error_later";
+		return -EINVAL;
+	}
+	if (!now && !later && dnvme_option_given(opts, DNVME_OPTION_PASS_MEDIUM_ERRORS)) {
+		*error = "pass_medium_errors needs hold_on_error";
 		return -EINVAL;
 	}
 	if (!nr_legs && (now || later)) {

@@ -346,5 +346,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.3.0");
+MODULE_VERSION("1.4.0");
 MODULE_LICENSE("GPL");

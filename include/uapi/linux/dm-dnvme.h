@@ -12,7 +12,7 @@
 
 /* Target version: major incompatible, minor feature, patch fix. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		3
+#define DNVME_VERSION_MINOR		4
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -29,6 +29,7 @@
 
 #define DNVME_OPT_HOLD_ON_ERROR		"hold_on_error"
 #define DNVME_OPT_HOLD_ON_ERROR_LATER	"hold_on_error_later"
+#define DNVME_OPT_PASS_MEDIUM_ERRORS	"pass_medium_errors"
 #define DNVME_OPT_WRITE_THROUGH		"write_through"
 #define DNVME_OPT_LEASE_MS		"lease_ms"	/* <ms> */
 #define DNVME_OPT_PROBE			"probe"		/* <#n> <dev>... */

@@ -155,6 +155,26 @@ static void answers_that_are_no_fault_of_the_leg(struct kunit *test)
 	stage_expect_trace(stage, "A1 S1 E1 X1 A2 S2 E2 X2 A3 S3");
 }
 
+static void a_medium_error_is_held_like_any_other(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "hold_on_error");
+
+	stage_arrive(stage, 1);
+	stage_answer(stage, 1, BLK_STS_MEDIUM);
+	stage_expect_trace(stage, "A1 S1 E1 H1");
+}
+
+static void only_medium_errors_pass_when_they_may(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "hold_on_error pass_medium_errors");
+
+	stage_arrive(stage, 1);
+	stage_answer(stage, 1, BLK_STS_MEDIUM);
+	stage_arrive(stage, 2);
+	stage_answer(stage, 2, BLK_STS_IOERR);
+	stage_expect_trace(stage, "A1 S1 E1 X1 A2 S2 E2 H2");
+}
+
 /* ---- Legs ---------------------------------------------------------------- */
 
 /* Bios 1 and 3 lie on leg 0, bio 2 on leg 1. */
@@ -301,6 +321,8 @@ static struct kunit_case hold_cases[] = {
 	KUNIT_CASE(errors_pass_until_told_otherwise),
 	KUNIT_CASE(a_dead_leg_passes_errors_and_fails_the_rest),
 	KUNIT_CASE(answers_that_are_no_fault_of_the_leg),
+	KUNIT_CASE(a_medium_error_is_held_like_any_other),
+	KUNIT_CASE(only_medium_errors_pass_when_they_may),
 	KUNIT_CASE(legs_hold_for_themselves),
 	KUNIT_CASE(a_held_leg_stays_held_when_the_target_is_released),
 	KUNIT_CASE(a_standby_holds),

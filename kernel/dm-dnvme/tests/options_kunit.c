@@ -125,6 +125,7 @@ static const struct refusal refusals[] = {
 	{ "mode dead", 1, "mode must be held, live or fenced" },
 	{ "mode Live", 1, "mode must be held, live or fenced" },
 	{ "hold_on_error", 0, "hold_on_error conflicts with zero legs" },
+	{ "pass_medium_errors", 1, "pass_medium_errors needs hold_on_error" },
 	{ "hold_on_error_later", 0, "hold_on_error conflicts with zero legs" },
 	{ "hold_on_error_later hold_on_error", 1,
 	  "hold_on_error conflicts with hold_on_error_later" },

@@ -101,6 +101,7 @@ bad "Duplicated option" 1 8 1 "$A" 2 write_through write_through
 bad "Duplicated option" 1 8 1 "$A" 4 drain_ms 5 drain_ms 5
 bad "mode live conflicts with zero legs" 1 8 0 2 mode live
 bad "hold_on_error conflicts with zero legs" 1 8 0 1 hold_on_error
+bad "pass_medium_errors needs hold_on_error" 1 8 1 "$A" 1 pass_medium_errors
 bad "Duplicated option" 1 8 1 "$A" 3 hold_on_error write_through hold_on_error
 for ms in 0 99 -1 600001 1s; do
 	bad "lease_ms must be a number from 100" 1 8 1 "$A" 2 lease_ms "$ms"
