@@ -239,8 +239,7 @@ Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDe
                                 request.lease_ms(), model::kMinLeaseMs, model::kMaxLeaseMs));
     }
     if (std::ranges::none_of(design.volumes, model::has_lease)) {
-        return fail(Code::invalid,
-                    "only a volume with redundancy and a standby on another node has a lease");
+        return fail(Code::invalid, "only a volume with a standby on another node has a lease");
     }
     for (v1::Volume& volume : design.volumes) {
         for (v1::Leg& leg : *volume.mutable_legs()) {

@@ -37,7 +37,7 @@ std::chrono::milliseconds lease_over(const v1::Leg& leg) {
 }
 
 bool has_lease(const v1::Volume& volume) {
-    return are_apart(volume) && has_raid(volume.redundancy());
+    return are_apart(volume) && volume.redundancy() != v1::REDUNDANCY_SPREAD;
 }
 
 bool has_let_go(const v1::Volume& volume) {

@@ -27,8 +27,9 @@ inline constexpr std::uint32_t kMaxLeaseMs = 10000;
 std::chrono::milliseconds lease_of(const v1::Leg& leg);
 /// How long the next owner waits: the lease, and a quarter of it for clocks that do not run alike.
 std::chrono::milliseconds lease_over(const v1::Leg& leg);
-/// Whether its legs have such gates: its owner may be replaced by one on another node, and has
-/// copies that it could go on reading.
+/// Whether its legs have such gates: its owner may be replaced by one on another node, and could go
+/// on reading from a copy, or answering that a block was never written, which dm-thin knows by
+/// heart.
 bool has_lease(const v1::Volume& volume);
 
 /// Whether the owner before has let go or is not waited for. True where there was no handover.

@@ -83,7 +83,7 @@ struct ReleaseMember {
 /// Gates on which an array was assembled hold what fails from here on: dm-raid hears of no error
 /// before the agent has decided what it means. Succeeds only if it has failed no member until then.
 struct HoldErrors {
-    std::string uuid;  ///< of the array
+    std::string uuid;  ///< of the array; without one, of the thin volume
     std::vector<std::string> gates;
 };
 /// Makes thin volume @ref thin_id in a pool; one that is there already is success.

@@ -101,8 +101,8 @@ std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const
                                                  const v1::LogicalDisk& member,
                                                  const RemoteMembers& remote) const {
     if (!model::is_spread(volume))
-        return member_devices(leg, member, volume.redundancy(), remote, settings_.drain_ms);
-    std::vector<DmDevice> devices{spread_leg_device(leg, member, remote)};
+        return member_devices(volume, leg, member, remote, settings_.drain_ms);
+    std::vector<DmDevice> devices{only_member_gate(leg, member, remote)};
     if (!remote.contains(member.uuid()))
         devices.push_back(offered(leg, member).back());
     return devices;
@@ -249,9 +249,8 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
         desired_.unformatted[leg.uuid()] = volume.uuid();
     const LeftOut without = left_out(volume, leg);
     std::vector<DmDevice> devices =
-        model::is_spread(volume)
-            ? devices_on(volume, leg, leg.members(0), remote)
-            : leg_devices(leg, volume.redundancy(), remote, without, settings_.drain_ms);
+        model::is_spread(volume) ? devices_on(volume, leg, leg.members(0), remote)
+                                 : leg_devices(volume, leg, remote, without, settings_.drain_ms);
     for (DmDevice& device : devices)
         add(std::move(device));
     if (model::has_lease(volume))

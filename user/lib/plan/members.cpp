@@ -248,9 +248,9 @@ void judge_unreceipted(const v1::Volume& volume, const Reach& reach, const Membe
     }
 }
 
-/// Legs that are volumes: nobody does without one of them.
-void judge_spread(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
-                  MemberDecisions& decisions) {
+/// Legs without redundancy, and those that are volumes: nobody does without such a member.
+void judge_only_members(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
+                        MemberDecisions& decisions) {
     for (const v1::Leg& leg : volume.legs()) {
         const LogicalDisk& member = leg.members(0);
         if (!reach.has_gate(member, DNVME_STATE_HELD))
@@ -271,11 +271,10 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
                                std::int64_t now_unix_s) {
     MemberDecisions decisions;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.deleting() || volume.redundancy() == v1::REDUNDANCY_NONE ||
-            !reach.places().has_legs_on(volume, node))
+        if (volume.deleting() || !reach.places().has_legs_on(volume, node))
             continue;
-        if (model::is_spread(volume)) {
-            judge_spread(volume, reach, history, decisions);
+        if (!model::has_raid(volume.redundancy())) {
+            judge_only_members(volume, reach, history, decisions);
             continue;
         }
         const bool lets_go = !model::has_let_go(volume);

@@ -192,6 +192,17 @@ void Orderer::build(const v1::Volume& volume, const v1::Leg& leg) {
     build_top(leg);
     if (diff_.create_dm.contains(model::dm_uuid(DmKind::raid, leg.uuid())))
         hold_errors(leg, entering(leg));
+    if (const auto gate = gate_below_new_pool(leg))
+        add(HoldErrors{.uuid = model::dm_uuid(DmKind::thin, leg.uuid()), .gates = {*gate}});
+}
+
+/// Of a leg without redundancy whose thin volume is to be made, for which dm-thin reads there.
+std::optional<std::string> Orderer::gate_below_new_pool(const v1::Leg& leg) const {
+    if (leg.members_size() != 1 ||
+        !diff_.create_dm.contains(model::dm_uuid(DmKind::thin, leg.uuid())))
+        return std::nullopt;
+    std::string gate = model::dm_uuid(DmKind::rdata, leg.members(0).uuid());
+    return diff_.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
 }
 
 /// A member that the array got is probed before it is recorded in-sync.
@@ -225,9 +236,12 @@ void Orderer::build_pool(const v1::Volume& volume, const v1::Leg& leg) {
         for (std::string& gate : member_gates(*member))
             apart.insert(std::move(gate));
     }
+    const auto only_gate = gate_below_new_pool(leg);
     for (const std::string& uuid : pool_parts(leg)) {
         if (uuid == raid)
             build_array(volume, leg);
+        else if (uuid == only_gate)
+            set(for_assembly(diff_.wanted.dm.at(uuid)));
         else if (!apart.contains(uuid))
             build(uuid);
     }

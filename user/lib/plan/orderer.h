@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -96,6 +97,7 @@ class Orderer {
     void assemble(const v1::Volume& volume, const v1::Leg& leg, const Members& members);
     void take_in(const v1::Leg& leg, const Members& members);
     void hold_errors(const v1::Leg& leg, const Members& members);
+    [[nodiscard]] std::optional<std::string> gate_below_new_pool(const v1::Leg& leg) const;
     void set(const DmDevice& device);
     [[nodiscard]] Members entering(const v1::Leg& leg) const;
     [[nodiscard]] std::vector<std::string> leaving(const v1::Leg& leg) const;

@@ -82,10 +82,14 @@ bool Reach::is_old(const Connection& connection, const v1::LogicalDisk& member) 
 
 /// Nothing that stands on a member which is away can grow.
 std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
-    const auto data = actual_.dm.find(dm_uuid(DmKind::rdata, member.uuid()));
-    if (!is_there(member) && data != actual_.dm.end())
-        return (places_.leg(member) == nullptr ? model::kRaidMetadata : 0) +
-               (data->second.sectors() * model::kSector);
+    if (!is_there(member) && actual_.dm.contains(dm_uuid(DmKind::rdata, member.uuid()))) {
+        std::uint64_t sectors = 0;
+        for (const std::string& uuid : member_gates(member)) {
+            if (const auto gate = actual_.dm.find(uuid); gate != actual_.dm.end())
+                sectors += gate->second.sectors();
+        }
+        return sectors * model::kSector;
+    }
     if (const auto leg = served_.find(member.disk_uuid()); leg != served_.end())
         return std::min(leg->second, member.size_bytes());
     const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
@@ -105,10 +109,11 @@ std::string Reach::why_absent(const v1::LogicalDisk& member) const {
 }
 
 bool Reach::runs(const v1::Leg& leg) const {
-    if (leg.members_size() == 1 && places_.leg(leg.members(0)) != nullptr)
-        return actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
-    return actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid())) &&
-           actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
+    const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
+    if (leg.members_size() != 1)
+        return has_thin && actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
+    return (has_thin || places_.leg(leg.members(0)) != nullptr) &&
+           actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
 }
 
 bool Reach::has_part(const v1::Leg& leg) const {

@@ -49,7 +49,7 @@ class Reach {
     /// "disk d2 on node n1"
     [[nodiscard]] std::string where(const v1::LogicalDisk& member) const;
 
-    /// Whether a leg with redundancy is built as a whole: it may be serving.
+    /// Whether a leg with member gates is built as a whole: it may be serving.
     [[nodiscard]] bool runs(const v1::Leg& leg) const;
     /// Whether anything of it is built: this kernel has its members.
     [[nodiscard]] bool has_part(const v1::Leg& leg) const;

@@ -143,10 +143,20 @@ std::uint64_t low_water_mark(const v1::Leg& leg) {
                : 0;
 }
 
-std::string base_reference(const v1::Leg& leg, v1::Redundancy redundancy,
+/// Without redundancy only where the member or the volume may come to be out of reach (L7).
+bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& member,
+                          const RemoteMembers& remote) {
+    return !model::has_raid(volume.redundancy()) &&
+           (remote.contains(member.uuid()) || model::has_lease(volume));
+}
+
+std::string base_reference(const v1::Volume& volume, const v1::Leg& leg,
                            const RemoteMembers& remote) {
-    return model::has_raid(redundancy) ? reference(DmKind::raid, leg.uuid())
-                                       : member_reference(leg.members(0), remote);
+    if (model::has_raid(volume.redundancy()))
+        return reference(DmKind::raid, leg.uuid());
+    const v1::LogicalDisk& member = leg.members(0);
+    return has_only_member_gate(volume, member, remote) ? reference(DmKind::rdata, member.uuid())
+                                                        : member_reference(member, remote);
 }
 
 }  // namespace
@@ -170,10 +180,11 @@ DmDevice gate_over_front(const v1::Leg& leg, const v1::LogicalDisk& member,
     return client_gate(leg, member, dm_reference(front), drain_ms);
 }
 
-DmDevice spread_leg_device(const v1::Leg& leg, const v1::LogicalDisk& member,
-                           const RemoteMembers& remote) {
+DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
+                          const RemoteMembers& remote) {
     return device(DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
-                  member_gate(leg, member_reference(member, remote), 0, {DNVME_OPT_HOLD_ON_ERROR}));
+                  member_gate(leg, member_reference(member, remote), 0,
+                              {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
 }
 
 DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member,
@@ -232,13 +243,13 @@ DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy) {
     return model::has_parity(redundancy) ? raid : with_steering(std::move(raid), {"nosync"});
 }
 
-DmDevice tmeta_device(const v1::Leg& leg, v1::Redundancy redundancy, const RemoteMembers& remote) {
-    return linear_device(DmKind::tmeta, leg.uuid(), base_reference(leg, redundancy, remote),
+DmDevice tmeta_device(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote) {
+    return linear_device(DmKind::tmeta, leg.uuid(), base_reference(volume, leg, remote),
                          model::pool_areas(leg).metadata);
 }
 
-DmDevice tdata_device(const v1::Leg& leg, v1::Redundancy redundancy, const RemoteMembers& remote) {
-    return linear_device(DmKind::tdata, leg.uuid(), base_reference(leg, redundancy, remote),
+DmDevice tdata_device(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote) {
+    return linear_device(DmKind::tdata, leg.uuid(), base_reference(volume, leg, remote),
                          model::pool_areas(leg).data);
 }
 
@@ -288,35 +299,37 @@ const char* raid_module(v1::Redundancy redundancy) {
     return redundancy == v1::REDUNDANCY_RAID10 ? "raid10" : "raid1";
 }
 
-std::vector<DmDevice> member_devices(const v1::Leg& leg, const v1::LogicalDisk& member,
-                                     v1::Redundancy redundancy, const RemoteMembers& remote,
+std::vector<DmDevice> member_devices(const v1::Volume& volume, const v1::Leg& leg,
+                                     const v1::LogicalDisk& member, const RemoteMembers& remote,
                                      std::uint32_t drain_ms) {
     std::vector<DmDevice> devices;
     if (!remote.contains(member.uuid())) {
         devices.push_back(ld_device(member));
         devices.push_back(gate_device(leg, member, drain_ms));
     }
-    if (model::has_raid(redundancy)) {
+    if (has_only_member_gate(volume, member, remote))
+        devices.push_back(only_member_gate(leg, member, remote));
+    if (model::has_raid(volume.redundancy())) {
         devices.push_back(rmeta_device(leg, member, remote));
         devices.push_back(rdata_device(leg, member, remote));
     }
     return devices;
 }
 
-std::vector<DmDevice> leg_devices(const v1::Leg& leg, v1::Redundancy redundancy,
+std::vector<DmDevice> leg_devices(const v1::Volume& volume, const v1::Leg& leg,
                                   const RemoteMembers& remote, const LeftOut& left_out,
                                   std::uint32_t drain_ms) {
     std::vector<DmDevice> devices;
     for (const v1::LogicalDisk& member : leg.members()) {
         if (left_out.contains(member.uuid()))
             continue;
-        for (DmDevice& part : member_devices(leg, member, redundancy, remote, drain_ms))
+        for (DmDevice& part : member_devices(volume, leg, member, remote, drain_ms))
             devices.push_back(std::move(part));
     }
-    if (model::has_raid(redundancy))
-        devices.push_back(raid_device(leg, redundancy, left_out));
-    devices.push_back(tmeta_device(leg, redundancy, remote));
-    devices.push_back(tdata_device(leg, redundancy, remote));
+    if (model::has_raid(volume.redundancy()))
+        devices.push_back(raid_device(leg, volume.redundancy(), left_out));
+    devices.push_back(tmeta_device(volume, leg, remote));
+    devices.push_back(tdata_device(volume, leg, remote));
     devices.push_back(pool_device(leg));
     devices.push_back(thin_device(leg));
     return devices;

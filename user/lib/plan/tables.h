@@ -25,10 +25,11 @@ DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uin
 /// The same where the leg is a volume of its own: over its front, with the dm uuid @p front.
 DmDevice gate_over_front(const v1::Leg& leg, const v1::LogicalDisk& member,
                          const std::string& front, std::uint32_t drain_ms);
-/// What a front stands on where the leg is a volume of its own. It holds what came back with an
-/// error, until the leg is served again, here or elsewhere.
-DmDevice spread_leg_device(const v1::Leg& leg, const v1::LogicalDisk& member,
-                           const RemoteMembers& remote);
+/// The member gate of a leg that has no other member: one without redundancy, or one that is a
+/// volume of its own. It holds what came back with an error until the member answers again, but for
+/// the error of a sector that is lost.
+DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
+                          const RemoteMembers& remote);
 /// The member gates of a raid member: one leg of a dnvme target each, over its superblock and
 /// bitmap, and over the rest. They hold what came back with an error. What dm-raid has written to
 /// the rest is on stable media, so that no region that its bitmap calls clean differs from the
@@ -37,8 +38,8 @@ DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member,
                       const RemoteMembers& remote);
 DmDevice rdata_device(const v1::Leg& leg, const v1::LogicalDisk& member,
                       const RemoteMembers& remote);
-/// @p gate as it is while an array is built on it: errors are passed up to dm-raid, which would
-/// otherwise wait for them, and the agent for dm-raid.
+/// @p gate as it is while an array or a pool is built on it: errors are passed up to that, which
+/// would otherwise wait for them, and the agent for it.
 DmDevice for_assembly(DmDevice gate);
 /// The same gate when that is done.
 DmDevice as_assembled(DmDevice gate);
@@ -56,8 +57,8 @@ DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices);
 /// meanwhile has its parity at once. Never for a later assembly.
 DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy);
 /// The two parts of what the leg is built on: the raid device, or the only member.
-DmDevice tmeta_device(const v1::Leg& leg, v1::Redundancy redundancy, const RemoteMembers& remote);
-DmDevice tdata_device(const v1::Leg& leg, v1::Redundancy redundancy, const RemoteMembers& remote);
+DmDevice tmeta_device(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote);
+DmDevice tdata_device(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote);
 /// A pool that cannot hand out a block fails the write: the data area is as large as the thin
 /// volume, so this means damage, and I/O that waits for somebody to enlarge the pool would wait for
 /// ever.
@@ -74,12 +75,12 @@ DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::u
 const char* raid_module(v1::Redundancy redundancy);
 
 /// All of a member at its controllers' node, each after those that it stands on.
-std::vector<DmDevice> member_devices(const v1::Leg& leg, const v1::LogicalDisk& member,
-                                     v1::Redundancy redundancy, const RemoteMembers& remote,
+std::vector<DmDevice> member_devices(const v1::Volume& volume, const v1::Leg& leg,
+                                     const v1::LogicalDisk& member, const RemoteMembers& remote,
                                      std::uint32_t drain_ms);
 
 /// All of a leg at its controllers' node, each after those that it stands on.
-std::vector<DmDevice> leg_devices(const v1::Leg& leg, v1::Redundancy redundancy,
+std::vector<DmDevice> leg_devices(const v1::Volume& volume, const v1::Leg& leg,
                                   const RemoteMembers& remote, const LeftOut& left_out,
                                   std::uint32_t drain_ms);
 

@@ -106,7 +106,7 @@ Status Simulator::run(const plan::Action& action) {
     if (Status told = tell_front(action); !told)
         return pass(told.error(), description);
     if (const auto* check = std::get_if<plan::HoldErrors>(&action);
-        check != nullptr &&
+        check != nullptr && model::is_kind(check->uuid, {model::DmKind::raid}) &&
         health(kernel_.dm.at(check->uuid)).letters.find('D') != std::string::npos)
         return refused(EIO, description);
     apply(action);

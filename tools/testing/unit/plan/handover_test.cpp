@@ -218,7 +218,29 @@ TEST(Apart, AFrontHasItsLegsThroughAGateThatProbesAllMembers) {
                   world.part(DmKind::rdata, 1));
     EXPECT_THAT(world.lease("n1", 1), HasSubstr("probe 2"));
     EXPECT_EQ(world.lease("n2"), "") << "it has no leg";
-    EXPECT_EQ(Apart(v1::REDUNDANCY_NONE).lease("n1"), "") << "there is no copy to go on reading";
+}
+
+/// dm-thin reads nothing for a block that it takes for never written (L5).
+TEST(Apart, WithoutRedundancyItHasBothGatesToo) {
+    Apart world(v1::REDUNDANCY_NONE);
+    EXPECT_THAT(world.lease("n1"), testing::EndsWith("probe 1 " + world.part(DmKind::rdata, 0)));
+    model::change_owner(world.volume(), 2);
+    world.settle();
+    const std::string gate = model::dm_uuid(DmKind::rdata, world.member(0).uuid());
+    auto& devices = world.kernels["n4"].dm;
+    EXPECT_THAT(devices.at(gate).table.at(0).params,
+                testing::EndsWith("2 hold_on_error pass_medium_errors"));
+    for (const DmKind kind : {DmKind::tmeta, DmKind::tdata}) {
+        const DmDevice& part = devices.at(model::dm_uuid(kind, world.volume().legs(0).uuid()));
+        EXPECT_THAT(dm_devices_below(part), testing::ElementsAre(gate));
+    }
+
+    devices.at(gate).leg = DNVME_STATE_HELD;
+    EXPECT_THAT(world.decide("n4").release, testing::ElementsAre(world.member(0).uuid()));
+    world.lose_power("n1");
+    EXPECT_THAT(world.decide("n4").release, IsEmpty());
+    EXPECT_THAT(world.decide("n4").records, IsEmpty()) << "it is the last one";
+    EXPECT_EQ(world.down("n4"), "waits for a connection to disk d0 on node n1, and holds I/O");
 }
 
 TEST(Apart, AMemberThatIsStaleIsNotProbedAnyMore) {
