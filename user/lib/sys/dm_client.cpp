@@ -5,6 +5,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -272,6 +273,24 @@ Result<std::vector<plan::DmTarget>> DmClient::status(const std::string& uuid) {
     return ask_targets(DM_DEVICE_STATUS, uuid);
 }
 
+bool DmClient::is_any_held(const std::vector<dev_t>& devices) {
+    return std::ranges::any_of(gates_in(devices),
+                               [this](const std::string& gate) { return is_held(status(gate)); });
+}
+
+/// A member that fails is seldom below one pool only, and each would be waited for a while.
+Result<std::vector<plan::DmTarget>> DmClient::pool_status(const std::string& uuid) {
+    if (pools_.is_any_busy() && is_any_held(devices_below(uuid)))
+        return fail(Code::unavailable, "a gate below it holds");
+    const auto answer = std::make_shared<std::vector<plan::DmTarget>>();
+    const auto question = [uuid, answer] {
+        return ask_targets(DM_DEVICE_STATUS, uuid).map([&](auto targets) {
+            *answer = std::move(targets);
+        });
+    };
+    return pools_.run(uuid, question, [] { return true; }).map([&] { return std::move(*answer); });
+}
+
 Status DmClient::load_and_resume(const plan::DmDevice& device) {
     if (Status loaded = load(device); !loaded)
         return loaded;
@@ -333,9 +352,7 @@ Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,
     const std::vector<dev_t> below = devices_below(device.uuid);
     Status done = slow_.run(device.uuid, std::move(step), [&] {
         meanwhile();
-        const std::vector<std::string> gates = gates_in(below);
-        return std::any_of(gates.begin(), gates.end(),
-                           [this](const std::string& gate) { return is_held(status(gate)); });
+        return is_any_held(below);
     });
     return done ? done : Status(pass(done.error(), "dm device " + device.name));
 }

@@ -42,6 +42,9 @@ class DmClient {
     /// The table that is loaded but not live; empty if there is none.
     Result<std::vector<plan::DmTarget>> inactive_table(const std::string& uuid);
     Result<std::vector<plan::DmTarget>> status(const std::string& uuid);
+    /// The same of a thin pool, which does not answer while it commits, and so for as long as a
+    /// gate below it holds. Error: unavailable (it is not waited for).
+    Result<std::vector<plan::DmTarget>> pool_status(const std::string& uuid);
     /// How often it is open now, but for devices whose removal was left alone: they wait for what
     /// is below them to be taken down, or to answer. 0: it is gone.
     std::int32_t opens(const std::string& uuid);
@@ -76,11 +79,14 @@ class DmClient {
     Result<std::optional<ListedDm>> look_at(const DmName& device);
     /// To be called before the device is changed.
     void forget(const DmInfo& device);
+    /// Whether a gate of a member or of a leg holds, among these devices or below them.
+    bool is_any_held(const std::vector<dev_t>& devices);
     Status load_and_resume(const plan::DmDevice& device);
     Status run_slowly(
         const DmInfo& device, SlowSteps::Step step, const std::function<void()>& meanwhile = [] {});
 
     SlowSteps slow_;
+    SlowSteps pools_;  ///< that are asked
     Mutex mutex_;
     /// By number and name. A node has thousands, and to ask for one takes longer than all else that
     /// is done with the answer.

@@ -75,8 +75,8 @@ Status LinuxKernel::read_status(plan::DmDevice& device) {
     const std::uint64_t mark = low_water_mark(device);
     if (!raid && !gate && mark == 0)
         return {};
-    const auto targets = dm_.status(device.uuid);
-    if (!targets || targets->empty())  // gone since it was listed, or not built yet
+    const auto targets = mark != 0 ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
+    if (!targets || targets->empty())  // gone since it was listed, not built yet, or stuck
         return {};
     const plan::DmTarget& target = targets->front();
     if (raid) {

@@ -44,4 +44,12 @@ bool SlowSteps::is_busy(const std::string& device) {
     return false;
 }
 
+bool SlowSteps::is_any_busy() {
+    const MutexLock lock(mutex_);
+    std::erase_if(left_, [](const auto& step) {
+        return has_ended(step.second, std::chrono::milliseconds(0));
+    });
+    return !left_.empty();
+}
+
 }  // namespace dnvme::sys

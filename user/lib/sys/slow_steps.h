@@ -32,6 +32,8 @@ class SlowSteps {
     Status run(const std::string& device, Step step, const std::function<bool()>& is_stuck);
     /// Whether a step that was left alone still goes on.
     [[nodiscard]] bool is_busy(const std::string& device);
+    /// Whether any does.
+    [[nodiscard]] bool is_any_busy();
 
   private:
     Mutex mutex_;

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <thread>
 
@@ -21,10 +22,13 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "sys/aside.h"
+#include "sys/config_fs.h"
 #include "sys/dm_client.h"
 #include "sys/dm_text.h"
 #include "sys/modules.h"
 #include "sys/text_file.h"
+#include "sys/zero.h"
 #include "vm_node.h"
 
 namespace dnvme::sys {
@@ -171,6 +175,18 @@ class DmOnKernel : public ::testing::Test {
     [[nodiscard]] plan::DmDevice slice(std::uint64_t offset) const {
         return device("linear", fmt::format("{} {}", number, offset));
     }
+    /// A further one.
+    DmInfo make(model::DmKind kind, const std::string& type, const std::string& params) {
+        plan::DmDevice made = device(type, params);
+        made.uuid = model::dm_uuid(kind, id);
+        made.name = model::dm_name(kind, id);
+        EXPECT_TRUE(dm.create(made));
+        return dm.info(made.uuid).value();
+    }
+    void wait_until_held(const std::string& gate) {
+        while (parse_dnvme_status(dm.status(gate).value().at(0).params)->held == 0)
+            std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
     void expect_live(std::uint64_t offset) {
         EXPECT_EQ(dm.table(uuid).value(), slice(offset).table);
         EXPECT_FALSE(dm.info(uuid).value().suspended);
@@ -239,6 +255,16 @@ TEST_F(DmOnKernel, MissingNodeIsMadeAtTheStart) {
     EXPECT_EQ(::access(path.c_str(), F_OK), 0);
 }
 
+/// Where udev runs the node is its link, and there when the device is.
+TEST_F(DmOnKernel, NodeComesAndGoesWithItsDevice) {
+    const std::string path = dm_path(model::dm_name(model::DmKind::ld, id));
+    EXPECT_EQ(device_number(path).value(), dm.info(uuid)->number);
+    EXPECT_EQ(std::filesystem::is_symlink(path), std::getenv("DM_DISABLE_UDEV") == nullptr);
+    ASSERT_TRUE(dm.remove(uuid));
+    EXPECT_FALSE(ConfigFs::exists(path));
+    ASSERT_TRUE(dm.create(slice(0)));
+}
+
 TEST_F(DmOnKernel, GatesAreFencedTogetherAndOneThatIsNoneIsNamed) {
     const std::string none = model::dm_uuid(model::DmKind::gate, make_uuid());
     ASSERT_TRUE(dm.reload(device("dnvme", fmt::format("1 8 1 {} 0 0", number))));
@@ -273,11 +299,7 @@ TEST_F(DmOnKernel, RemovalWaitsForNothingThatAFencedGateHolds) {
     leg.name = model::dm_name(model::DmKind::leg, id);
     ASSERT_TRUE(dm.create(leg));
     ASSERT_TRUE(dm.fence_all({{uuid, 2, 60000}})[0]);
-    const auto held = [&] {
-        return parse_dnvme_status(dm.status(uuid).value().at(0).params)->held;
-    };
-    while (held() == 0)
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    wait_until_held(uuid);
     const Status removed = dm.remove(leg.uuid, [&] { (void)dm.message(uuid, "fail_held"); });
     EXPECT_TRUE(removed) << removed.error().message();
 }
@@ -285,13 +307,6 @@ TEST_F(DmOnKernel, RemovalWaitsForNothingThatAFencedGateHolds) {
 /// A leg whose node lost its connection to a member: its last probe waits in the gate of that
 /// member, and the removal of the leg for the probe.
 TEST_F(DmOnKernel, DeviceThatWaitsToGoHoldsUpNothingBelow) {
-    const auto make = [&](model::DmKind kind, const std::string& type, const std::string& params) {
-        plan::DmDevice made = device(type, params);
-        made.uuid = model::dm_uuid(kind, id);
-        made.name = model::dm_name(kind, id);
-        EXPECT_TRUE(dm.create(made));
-        return dm.info(made.uuid).value();
-    };
     const DmInfo lost = make(model::DmKind::gate, "error", "");
     const DmInfo gate =
         make(model::DmKind::rdata, "dnvme", fmt::format("1 8 1 {} 0 1 hold_on_error", lost.number));
@@ -309,6 +324,31 @@ TEST_F(DmOnKernel, DeviceThatWaitsToGoHoldsUpNothingBelow) {
     EXPECT_TRUE(dm.message(gate.uuid, "leg 0 fail"));
     EXPECT_TRUE(dm.remove(gate.uuid));
     EXPECT_TRUE(dm.remove(lost.uuid));
+}
+
+/// Only the daemon can release the gate: if it waited for the pool, both would for ever.
+TEST_F(DmOnKernel, PoolThatWaitsForAGateIsNotWaitedFor) {
+    ASSERT_TRUE(load_module("dm_thin_pool"));
+    const DmInfo gate = make(model::DmKind::rdata, "dnvme", fmt::format("1 8 1 {} 2048 0", number));
+    ASSERT_TRUE(zero_device(dm_path(gate.name), 0, 4096));
+    const DmInfo pool = make(model::DmKind::pool, "thin-pool",
+                             fmt::format("{} {} 128 1 0", gate.number, dm.info(uuid)->number));
+    EXPECT_TRUE(dm.pool_status(pool.uuid));
+    ASSERT_TRUE(dm.message(gate.uuid, "leg 0 hold"));
+    auto commit = run_aside([&] { return dm.create_thin(pool.uuid, 0); });
+    wait_until_held(gate.uuid);
+    auto patient = run_aside([&] { return dm.status(pool.uuid).map([](auto /*status*/) {}); });
+    EXPECT_EQ(dm.pool_status(pool.uuid).error().code(), Code::unavailable);
+    EXPECT_THAT(dm.pool_status(pool.uuid).error().message(), HasSubstr("a gate below it holds"));
+    EXPECT_EQ(patient.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+
+    ASSERT_TRUE(dm.message(gate.uuid, "leg 0 release"));
+    EXPECT_TRUE(commit.get());
+    EXPECT_TRUE(patient.get());
+    while (!dm.pool_status(pool.uuid))
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    EXPECT_TRUE(dm.remove(pool.uuid));
+    EXPECT_TRUE(dm.remove(gate.uuid));
 }
 
 TEST(DisksOnKernel, LabelIsWrittenFoundAndCleared) {
