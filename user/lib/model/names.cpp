@@ -139,8 +139,8 @@ std::optional<std::string> uuid_in_nqn(std::string_view nqn) {
     return std::string(nqn.substr(kNqnUuidPrefix.size()));
 }
 
-std::string subsystem_serial(std::string_view controller_uuid) {
-    std::string serial(controller_uuid);
+std::string subsystem_serial(std::string_view uuid) {
+    std::string serial(uuid);
     std::erase(serial, '-');
     return serial.substr(0, kSerialLength);
 }

@@ -19,6 +19,7 @@ namespace dnvme::plan {
 struct Export {
     std::string uuid;  ///< subsystem and namespace are named after it
     std::string nqn;
+    std::string serial;
     std::string device_uuid;
     std::string nguid;
     std::set<std::string> hosts;  ///< NQNs; none: no port

@@ -94,6 +94,7 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
     const std::string uuid = model::exported_uuid(volume, controller);
     add_export({.uuid = uuid,
                 .nqn = model::subsystem_nqn(uuid),
+                .serial = model::subsystem_serial(model::namespace_of(volume)),
                 .device_uuid = model::dm_uuid(model::DmKind::front, controller.uuid()),
                 .nguid = uuid == model::namespace_of(volume) ? uuid : std::string(model::no_nguid),
                 .hosts = attached_hosts(cluster_, volume),
@@ -117,6 +118,7 @@ void DesiredBuilder::add_member(const v1::Leg& leg, const v1::LogicalDisk& recor
         return;
     add_export({.uuid = member.uuid(),
                 .nqn = model::logical_disk_nqn(member.uuid()),
+                .serial = model::subsystem_serial(member.uuid()),
                 .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
                 .nguid = member.uuid(),
                 .hosts = {model::node_nqn(client.uuid())},
@@ -135,7 +137,7 @@ void DesiredBuilder::add_export(const Export& wanted) {
     need({"nvmet", model::command_module});
     desired_.kernel.hosts.insert(wanted.hosts.begin(), wanted.hosts.end());
     desired_.kernel.subsystems[wanted.nqn] = {.nqn = wanted.nqn,
-                                              .serial = model::subsystem_serial(wanted.uuid),
+                                              .serial = wanted.serial,
                                               .namespaces = {{model::exported_nsid,
                                                               {.device_uuid = wanted.device_uuid,
                                                                .uuid = wanted.uuid,

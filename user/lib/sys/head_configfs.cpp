@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 
 #include <fmt/format.h>
 
 #include "model/names.h"
 #include "sys/kernel_log.h"
 #include "sys/number.h"
+#include "sys/refused.h"
 #include "sys/text_file.h"
 
 namespace dnvme::sys {
@@ -85,6 +87,32 @@ bool is_namespace(const std::string& name) {
     return name.starts_with("nvme") && n != std::string::npos &&
            name.find_first_not_of("0123456789", 4) == n &&
            to_number<std::uint32_t>(name.substr(n + 1)).has_value();
+}
+
+std::string digits_of(std::string identity) {
+    std::erase_if(identity, [](char letter) { return letter == '-' || letter == ' '; });
+    return identity;
+}
+
+/// The module takes our word where the block layer tells it no identity: of no NVMe namespace on
+/// 6.1, and of none without NGUID and EUI-64, such as that of a standby on its owner's node. sysfs
+/// knows more.
+Status check_leads_to(const Path& block, const std::string& identity) {
+    const auto refuse = [&](const char* what, const std::string& value) {
+        return refused(EXDEV, fmt::format("{} has the {} {}, and does not lead to {}",
+                                          block.filename().string(), what, value, identity));
+    };
+    if (identity.empty())
+        return {};
+    if (text_of(block / "device/model") == model::subsystem_model) {
+        const std::string serial = text_of(block / "device/serial");
+        return serial == model::subsystem_serial(identity) ? Status()
+                                                           : refuse("serial number", serial);
+    }
+    const std::string nguid = text_of(block / "nguid");
+    const std::string told = nguid.empty() ? text_of(block / "eui") : nguid;
+    return told.empty() || digits_of(told) == digits_of(identity) ? Status()
+                                                                  : refuse("identity", told);
 }
 
 }  // namespace
@@ -235,6 +263,9 @@ Status HeadConfigfs::set_priority(const plan::SetPriority& a) {
 
 Status HeadConfigfs::enable_path(const plan::EnablePath& a) {
     const Path dir = path_dir(a.head, a.path);
+    const Path block = sys_ / "block" / Path(a.device).filename();
+    if (Status same = check_leads_to(block, text_of(dir / "uuid")); !same)
+        return same;
     if (Status named = write(dir / "device", a.device); !named)
         return named;
     return write(dir / "enable", "1");

@@ -41,6 +41,8 @@ class ActivationTest(NodeCase):
     def test_owner_changes_under_load(self) -> None:
         lines = self.connected_head()
         load = Load(self.host[0], self.head()["disk"])
+        with self.subTest("no path leads to another volume"):
+            self.assert_other_volume_is_refused()
         with self.subTest("at the wish of the host"):
             self.choose("b")
             self.wait_active("b", owner=1)
@@ -83,6 +85,18 @@ class ActivationTest(NodeCase):
                            f"--priority {priority}")
         self.wait_active("a", owner=0)
         return lines
+
+    def assert_other_volume_is_refused(self) -> None:
+        """Through its standby, whose namespace tells the block layer no identity."""
+        self.node.ctl("volume create v2 --size 4M --standbys 1")
+        line = self.attach("v2").splitlines()[1]
+        nqn = argument_of(line, "-n")
+        self.host[0].connect(f"{line} {CONNECT}")
+        refused = self.agent.ctl(f"path create h c --subsystem {nqn}", check=False)
+        self.assertIn("does not lead to", refused.stderr)
+        self.host[0].disconnect(nqn)
+        self.node.ctl("volume detach v2 host1")
+        self.node.ctl("volume delete v2 --yes")
 
     def take_down(self) -> None:
         self.agent.ctl("head delete h --yes")

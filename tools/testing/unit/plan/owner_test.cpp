@@ -68,7 +68,7 @@ TEST(Owner, TellsTheIdentityAndTheStandbyNone) {
     EXPECT_EQ(first.namespaces.at(1).nguid, cluster.volumes.at("v0").uuid());
     EXPECT_EQ(second.namespaces.at(1).nguid, model::no_nguid);
     EXPECT_NE(second.namespaces.at(1).uuid, first.namespaces.at(1).uuid);
-    EXPECT_NE(second.serial, first.serial);
+    EXPECT_EQ(second.serial, first.serial) << "by it a host knows them for one volume's";
     EXPECT_GT(second.ids.first, first.ids.last);
 }
 

@@ -129,6 +129,33 @@ TEST_F(HeadConfigfsTest, EnablesAPathAfterItHasItsDevice) {
                     "write " + kHead + "/paths/a/enable=1", "write " + kHead + "/enable=1"));
 }
 
+TEST_F(HeadConfigfsTest, PathToAnotherVolumeIsRefused) {
+    put("sys/block/nvme0n1/device/model", "dnvme                                   ");
+    put("sys/block/nvme0n1/device/serial", "66666666777748888999");
+    make_head();
+    put("sys/block/nvme1n1/device/model", "dnvme");
+    put("sys/block/nvme1n1/device/serial", "11111111222243338444");
+    ok(heads.create_path({kHead, "b", kIdentity, 0}));
+    fake.calls.clear();
+    const Status taken = heads.enable_path({kHead, "b", "/dev/nvme1n1"});
+    ASSERT_FALSE(taken);
+    EXPECT_THAT(taken.error().message(), HasSubstr("11111111222243338444"));
+    EXPECT_THAT(taken.error().message(), HasSubstr(kIdentity));
+    EXPECT_THAT(fake.calls, IsEmpty());
+}
+
+/// On 6.1 the module cannot ask for it.
+TEST_F(HeadConfigfsTest, PathToAnotherNamespaceIsRefused) {
+    put("sys/block/nvme0n1/nguid", kIdentity);
+    make_head();
+    ok(heads.create_path({kHead, "b", "0011223344556677", 0}));
+    EXPECT_FALSE(heads.enable_path({kHead, "b", "/dev/nvme0n1"}));
+    put("sys/block/nvme1n1/eui", "00 11 22 33 44 55 66 78");
+    EXPECT_FALSE(heads.enable_path({kHead, "b", "/dev/nvme1n1"}));
+    put("sys/block/nvme1n1/eui", "00 11 22 33 44 55 66 77");
+    ok(heads.enable_path({kHead, "b", "/dev/nvme1n1"}));
+}
+
 TEST_F(HeadConfigfsTest, WhatFailsHalfWayIsUndone) {
     fake.fail_on = "/uuid=";
     const Status made = heads.create({kHead, {{"activation", "nvme"}, {"uuid", kIdentity}}});
