@@ -47,6 +47,7 @@ _dnvmectl_options() {
 	host\ connect | host\ disconnect) echo "--all --dry-run" ;;
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
+	volume\ delete) echo "--yes --force --dry-run" ;;
 	*\ delete | *\ remove | *\ migrate-store) echo "--yes --dry-run" ;;
 	volume\ attach) echo "--retries --dry-run" ;;
 	volume\ detach) echo "--dry-run" ;;

@@ -35,9 +35,12 @@ std::vector<Moment> beginning(const v1::VolumeView& view, const std::string& own
     const v1::Handover& handover = volume.handover();
     const std::string before = node_of(view, handover.from());
     if (handover.from() == volume.owner()) {
-        return {{handover.decided_unix_ms(),
-                 fmt::format("node {} had restarted: {} is the owner again, under epoch {}", before,
-                             owner, volume.epoch())}};
+        const std::string why = handover.reason().empty()
+                                    ? fmt::format("node {} had restarted", before)
+                                    : handover.reason();
+        return {
+            {handover.decided_unix_ms(),
+             fmt::format("{}: {} is the owner again, under epoch {}", why, owner, volume.epoch())}};
     }
     std::vector<Moment> moments;
     if (handover.lost_unix_ms() != 0) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string_view>
+#include <type_traits>
 
 #include <fmt/format.h>
 
@@ -14,6 +15,7 @@ namespace {
 struct DeleteOptions {
     std::string name;
     bool yes = false;
+    bool force = false;
     bool dry_run = false;
 };
 
@@ -27,6 +29,7 @@ Status delete_object(Session& session, const DeleteOptions& arguments) {
     }
     v1::DeleteRequest request;
     request.set_name(arguments.name);
+    request.set_force(arguments.force);
     request.set_dry_run(arguments.dry_run);
     return run_and_show(session, Noun::delete_rpc, request,
                         [&](const v1::Event& /*event*/) -> Status {
@@ -43,6 +46,9 @@ CLI::App* add_delete_of(CLI::App& app, CommandLine& line, const std::string& des
         [arguments](Session& session) { return delete_object<Noun>(session, *arguments); });
     add_name(*verb, arguments->name, fmt::format("Name of the {}", Noun::word));
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask");
+    if constexpr (std::is_same_v<Noun, VolumeNoun>) {
+        verb->add_flag("--force", arguments->force, "Also if the node of its owner is gone");
+    }
     add_dry_run(*verb, arguments->dry_run);
     return verb;
 }

@@ -294,8 +294,12 @@ Status Agent::decide(Round& round) {
     const std::set<std::string> disks = round.disks.uuids();
     const plan::Reach reach(round.cluster, disks, settings_.node, round.actual);
     round.decided_at = clock_();
+    plan::MemberHistory history = members_.history();
+    for (const auto& [node, status] : round.records.statuses.online) {
+        history.online.insert(node);
+    }
     round.decisions =
-        plan::decide_members(round.cluster, settings_.node, reach, members_.history(), unix_now());
+        plan::decide_members(round.cluster, settings_.node, reach, history, unix_now());
     if (!round.decisions.records.empty()) {
         round.later = plan::with_records(round.cluster, round.decisions.records, unix_now());
     }

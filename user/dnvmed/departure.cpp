@@ -84,7 +84,7 @@ std::optional<std::uint32_t> Departure::successor(const v1::Volume& volume) cons
     }
     std::vector<std::uint32_t> able;
     for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
-        if (may_own(places_.node_of(volume, number))) {
+        if (may_own(places_.node_of(volume, number)) && model::may_hand_over(volume, number)) {
             able.push_back(number);
         }
     }
@@ -161,8 +161,7 @@ bool is_served_without(const model::Cluster& cluster, const store::Statuses& sta
 }
 
 bool may_change_owner(const v1::Volume& volume) {
-    return model::is_handed_over(volume) && !model::lacks_served(volume) &&
-           model::may_hand_over(volume);
+    return model::is_handed_over(volume) && !model::lacks_served(volume);
 }
 
 Result<v1::Volume> hand_over(const model::Cluster& cluster, const store::Statuses& statuses,

@@ -14,6 +14,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "plan/new_member.h"
+#include "plan/stock.h"
 #include "rebuilds.h"
 
 namespace dnvme::daemon {
@@ -96,7 +97,7 @@ Result<std::optional<Step>> Drain::leave_front(const v1::Volume& volume, bool fo
     if (volume.shut() && !for_good) {
         return std::nullopt;
     }
-    if (volume.shut() && !model::may_reopen(volume)) {
+    if (volume.shut() && !model::is_shut_off(volume)) {
         return fail(Code::conflict, "what it has on its way is not all fenced off yet");
     }
     if (volume.shut()) {
@@ -129,13 +130,19 @@ Result<Step> Drain::give_away(const v1::Volume& volume) {
 /// Its front holds, wherever it is: there is nothing to hand over.
 Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     auto nodes = model::nodes_for_controller(cluster_, volume);
-    std::erase_if(nodes, [&](const auto& node) { return !statuses_.online.contains(node); });
+    const std::set<std::string> excluded = plan::excluded_nodes(cluster_, volume.placement());
+    std::erase_if(nodes, [&](const auto& node) {
+        return !statuses_.online.contains(node) || excluded.contains(node) ||
+               model::has_to_let_go(volume, node);
+    });
     if (nodes.empty()) {
-        return fail(Code::precondition,
-                    fmt::format("its controller {} has nowhere to go: every other node has one of "
-                                "its controllers already, is offline, or takes nothing new",
-                                number));
+        return fail(
+            Code::precondition,
+            fmt::format("its controller {} has nowhere to go: every other node has one of "
+                        "its controllers already, is offline, excluded, or takes nothing new",
+                        number));
     }
+    model::note_unreleased(volume);
     const std::string& to = nodes.front();
     std::string home = places_.node_of(volume, 0);
     if (number == 0) {

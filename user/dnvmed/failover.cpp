@@ -72,7 +72,8 @@ std::optional<std::uint32_t> Judge::successor() const {
         if (!model::has_let_go(volume_) && volume_.handover().from() == number) {
             return number;
         }
-        if (!places_.takes_leave(places_.node_of(volume_, number))) {
+        if (!places_.takes_leave(places_.node_of(volume_, number)) &&
+            model::may_hand_over(volume_, number)) {
             able.push_back(number);
         }
     }
@@ -111,7 +112,7 @@ std::optional<Takeover> Judge::decide() const {
     if (model::is_active_active(volume_)) {
         return shut_front();
     }
-    if (volume_.deleting() || !model::are_apart(volume_) || !model::may_hand_over(volume_) ||
+    if (volume_.deleting() || !model::are_apart(volume_) ||
         !nodes_missed(places_, statuses_, volume_).empty()) {
         return std::nullopt;
     }

@@ -38,8 +38,8 @@ bool are_whole(const model::Places& places, const store::Statuses& statuses,
 std::optional<v1::Volume> move_planned(const model::Places& places, const store::Statuses& statuses,
                                        const v1::Volume& volume, std::uint32_t owner,
                                        const std::string& reason) {
-    if (volume.deleting() || !model::may_hand_over(volume) || !model::is_handed_over(volume) ||
-        !statuses.online.contains(places.node_of(volume)) ||
+    if (volume.deleting() || !model::may_hand_over(volume, owner) ||
+        !model::is_handed_over(volume) || !statuses.online.contains(places.node_of(volume)) ||
         !statuses.online.contains(places.node_of(volume, owner)) ||
         places.takes_leave(places.node_of(volume, owner)) || !are_whole(places, statuses, volume)) {
         return std::nullopt;

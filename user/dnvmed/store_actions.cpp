@@ -136,8 +136,9 @@ Status run(Draft& draft, const plan::RecordReceipt& action) {
 }
 
 Status run(Draft& draft, const plan::RecordLetGo& action) {
-    return take_step(draft, action.volume_uuid, action.epoch,
-                     [](v1::Volume& volume) { model::record_let_go(volume, unix_now_ms()); });
+    return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
+        model::record_let_go_of(volume, action.node, unix_now_ms());
+    });
 }
 
 Status run(Draft& draft, const plan::RecordServed& action) {

@@ -129,6 +129,8 @@ Result<std::optional<v1::Event>> check_gone(const std::map<std::string, Record>&
 
 /// Nothing is begun on a node that takes its leave.
 Status check_takes_new(const model::Cluster& cluster, const std::string& name);
+/// Those whose daemons do not run.
+std::set<std::string> offline_nodes(const Context& context);
 /// What needs the machine of a node: the others hand it on (see relay.h), if that one is online.
 Status check_here(const Context& context, const std::string& node);
 

@@ -82,6 +82,16 @@ Status check_online(const std::set<std::string>& nodes, const store::Statuses& s
     return {};
 }
 
+std::set<std::string> offline_nodes(const Context& context) {
+    std::set<std::string> nodes;
+    for (const auto& [name, node] : context.cluster.nodes) {
+        if (name != context.node && !context.statuses.online.contains(name)) {
+            nodes.insert(name);
+        }
+    }
+    return nodes;
+}
+
 Status check_here(const Context& context, const std::string& node) {
     if (node == context.node) {
         return {};

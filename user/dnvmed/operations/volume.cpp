@@ -9,6 +9,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "operations/volume_design.h"
 #include "operations/volumes.h"
 
@@ -24,6 +25,36 @@ Result<std::optional<v1::Event>> check_all_gone(const model::Cluster& cluster,
     });
     return has_parts ? fail(Code::internal, "its legs are not gone yet: dnvmed goes on trying")
                      : check_gone(cluster.volumes, volume.name());
+}
+
+/// Whether the node of its owner is offline.
+bool is_lost(const Context& context, const v1::Volume& volume) {
+    return offline_nodes(context).contains(model::Places(context.cluster).node_of(volume));
+}
+
+/// The owner of each of its parts takes that down, and then forgets it. With @p force one whose
+/// owner is offline is forgotten at once; every node removes what has no record.
+Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bool force) {
+    std::vector<Edit> edits;
+    auto parts = model::fronts_of(context.cluster, volume);
+    std::ranges::copy(model::legs_of(context.cluster, volume), std::back_inserter(parts));
+    for (const v1::Volume* part : parts) {
+        if (!is_lost(context, *part)) {
+            continue;
+        }
+        if (!force) {
+            return fail(Code::precondition,
+                        fmt::format("node '{}', which owns '{}', is offline: start its daemon "
+                                    "first, or give --force if it is gone for good",
+                                    model::Places(context.cluster).node_of(*part), part->name()));
+        }
+        edits.emplace_back(Erase<v1::Volume>{*part});
+    }
+    if (!is_lost(context, volume)) {
+        volume.set_deleting(true);
+        edits.emplace_back(std::move(volume));
+    }
+    return edits;
 }
 
 /// For undo: an edit of the volume as it is by then, or none if it is gone.
@@ -174,15 +205,20 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     if (auto own = check_own(*volume); !own) {
         return pass(own.error());
     }
-    if (!volume->hosts().empty()) {
+    const bool cannot_detach = request.force() && is_lost(context, *volume);
+    if (!volume->hosts().empty() && !cannot_detach) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' is attached: detach it first from {}", volume->name(),
                                 fmt::join(volume->hosts(), ", ")));
     }
-    volume->set_deleting(true);
+    auto edits = deletion(context, *volume, request.force());
+    if (!edits) {
+        return pass(edits.error());
+    }
     Intent intent;
     intent.what = fmt::format("delete volume '{}'", volume->name());
-    intent.edits = {*volume};
+    intent.edits = std::move(*edits);
+    intent.without = offline_nodes(context);
     intent.owners = {volume->uuid()};
     intent.is_awaited = model::is_spread(*volume);
     intent.finish = [volume = *volume](const Observation& seen) {
@@ -220,6 +256,7 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
         intent.notes.emplace_back(words);
     }
     intent.edits = with_fronts(context.cluster, volume);
+    intent.without = bystanders(context, volume);
     intent.owners = {host.nqn(), volume.uuid()};
     intent.needs = volume.uuid();
     intent.undo = [name = volume.name(), host = host.name()](const model::Cluster& cluster) {
@@ -243,6 +280,7 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     Intent intent;
     intent.what = fmt::format("detach volume '{}' from host '{}'", volume.name(), host.name());
     intent.edits = with_fronts(context.cluster, volume);
+    intent.without = bystanders(context, volume);
     intent.owners = {volume.uuid(), host.nqn()};
     intent.finish = [volume = volume, nqn = host.nqn(),
                      show = show_volume(volume.name())](const Observation& seen) {

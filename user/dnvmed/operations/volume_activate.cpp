@@ -55,13 +55,11 @@ Status check_handover(const Context& context, const v1::Volume& volume,
     if (auto stays = check_takes_new(context.cluster, next); !stays && model::are_apart(volume)) {
         return stays;
     }
-    if (!model::may_hand_over(volume)) {
-        const std::string before =
-            model::Places(context.cluster).node_of(volume, volume.handover().from());
+    if (!model::may_hand_over(volume, request.controller())) {
         return fail(Code::precondition,
                     fmt::format("node '{}', from which volume '{}' was taken, has yet to let go of "
                                 "it: start its daemon first",
-                                before, volume.name()));
+                                next, volume.name()));
     }
     if (is_forced(request)) {
         return check_force(context, volume, request.controller());
@@ -135,17 +133,6 @@ Result<std::vector<std::string>> give_up_lost(const Context& context, v1::Volume
     return notes;
 }
 
-/// Those that are offline.
-std::set<std::string> absent_nodes(const Context& context) {
-    std::set<std::string> nodes;
-    for (const auto& [name, node] : context.cluster.nodes) {
-        if (!context.statuses.online.contains(name)) {
-            nodes.insert(name);
-        }
-    }
-    return nodes;
-}
-
 /// The present owner starts anew, from copies that are old.
 Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     if (auto stopped = check_same_owner(context, volume); !stopped) {
@@ -162,7 +149,7 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     intent.notes = std::move(*notes);
     intent.edits = {volume};
     intent.owners = {volume.uuid()};
-    intent.without = absent_nodes(context);
+    intent.without = offline_nodes(context);
     intent.is_awaited = true;
     intent.finish = show_served(volume.name());
     return intent;
@@ -175,7 +162,7 @@ Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& v
         const std::string node = places.node_of(volume, number);
         const bool is_well = !model::are_apart(volume) ||
                              (context.statuses.online.contains(node) && !places.takes_leave(node));
-        if (number != volume.owner() && is_well) {
+        if (number != volume.owner() && is_well && model::may_hand_over(volume, number)) {
             able.push_back(number);
         }
     }
@@ -226,7 +213,7 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
         return pass(can.error());
     }
     if (is_forced(request)) {
-        intent.without = absent_nodes(context);
+        intent.without = offline_nodes(context);
     } else if (!model::are_apart(*volume)) {
         intent.needs = volume->uuid();
     }

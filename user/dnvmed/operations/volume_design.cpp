@@ -12,10 +12,12 @@
 #include "model/handover.h"
 #include "model/layout.h"
 #include "model/places.h"
+#include "node_status.h"
 #include "operations/disk_checks.h"
 #include "operations/spread_design.h"
 #include "plan/place_legs.h"
 #include "plan/placement/request.h"
+#include "plan/stock.h"
 
 namespace dnvme::daemon {
 
@@ -84,12 +86,33 @@ Result<plan::Pins> pins_of(const v1::CreateVolumeRequest& request, const Wish& w
     return plan::make_pins(pins, wish.legs, wish.shape.members);
 }
 
-Result<plan::PlacedLegs> place(const Context& context, const plan::LegsWanted& wanted) {
-    model::Cluster present = context.cluster;
-    const auto absent = drop_absent_disks(context, present);
+/// As if these took their leave: whatever chooses nodes passes over such ones.
+model::Cluster without(model::Cluster cluster, const std::set<std::string>& nodes) {
+    for (const std::string& node : nodes) {
+        cluster.nodes.at(node).mutable_leave();
+    }
+    return cluster;
+}
+
+/// Where controllers may go unasked.
+model::Cluster for_controllers(const Context& context, const v1::Volume& volume) {
+    std::set<std::string> shunned = offline_nodes(context);
+    shunned.merge(plan::excluded_nodes(context.cluster, volume.placement()));
+    return without(context.cluster, shunned);
+}
+
+/// Copies do not come to share a node for good because another one is away for a while.
+Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) {
+    const auto offline = wanted.pins.empty() ? offline_nodes(context) : std::set<std::string>();
+    model::Cluster present = without(context.cluster, offline);
+    auto absent = drop_absent_disks(context, present);
     if (!absent) {
         return pass(absent.error());
     }
+    for (const std::string& node : offline) {
+        absent->push_back(offline_words(node, context.statuses));
+    }
+    wanted.share_nodes = offline.empty();
     auto legs = plan::place_legs(present, wanted);
     if (!legs && !absent->empty()) {
         return fail(legs.error().code(),
@@ -134,21 +157,22 @@ v1::Volume make_volume(const std::string& name, const Wish& wish, std::uint64_t 
 }
 
 /// As named, or else as chosen; none if all controllers are on @p node.
-Result<std::vector<std::string>> nodes_of_standbys(const model::Cluster& cluster,
+Result<std::vector<std::string>> nodes_of_standbys(const Context& context,
                                                    const v1::CreateVolumeRequest& request,
                                                    const v1::Volume& volume,
                                                    const std::string& node) {
     const std::vector<std::string> named(request.standby_nodes().begin(),
                                          request.standby_nodes().end());
     if (named.empty()) {
-        return model::standby_nodes(cluster, volume, node, request.standbys());
+        return model::standby_nodes(for_controllers(context, volume), volume, node,
+                                    request.standbys());
     }
     std::set<std::string> taken{node};
     for (const std::string& name : named) {
-        if (auto known = find(cluster.nodes, "node", name); !known) {
+        if (auto known = find(context.cluster.nodes, "node", name); !known) {
             return pass(known.error());
         }
-        if (auto stays = check_takes_new(cluster, name); !stays) {
+        if (auto stays = check_takes_new(context.cluster, name); !stays) {
             return pass(stays.error());
         }
         if (!taken.insert(name).second) {
@@ -180,12 +204,13 @@ Status check_site(const model::Cluster& cluster, const v1::Volume& volume,
 /// A volume that has its legs, as its only owner.
 Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequest& request,
                               v1::Volume volume, std::uint32_t standbys) {
-    const std::string home =
-        request.node().empty() ? model::busiest_node(context.cluster, volume) : request.node();
+    const std::string home = request.node().empty()
+                                 ? model::busiest_node(for_controllers(context, volume), volume)
+                                 : request.node();
     if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
         return pass(preferred.error());
     }
-    const auto nodes = nodes_of_standbys(context.cluster, request, volume, home);
+    const auto nodes = nodes_of_standbys(context, request, volume, home);
     if (!nodes) {
         return pass(nodes.error());
     }
@@ -282,7 +307,8 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     record_rules(request, volume);
     VolumeDesign design{.volumes = {}, .notes = std::move(legs->notes)};
     if (request.actives() > 1) {
-        auto made = design_spread(context.cluster, request, std::move(volume), *standbys);
+        const model::Cluster cluster = for_controllers(context, volume);
+        auto made = design_spread(cluster, request, std::move(volume), *standbys);
         if (!made) {
             return pass(made.error());
         }

@@ -3,8 +3,7 @@
 
 #include "model/fronts.h"
 #include "model/spread.h"
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/volumes.h"
 
 namespace dnvme::daemon {
 
@@ -32,6 +31,7 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
     Intent intent;
     intent.what = fmt::format("rename volume '{}' to '{}'", volume->name(), request.new_name());
     rename(*volume, request.new_name(), intent);
+    intent.without = bystanders(context, *volume);
     for (const v1::Volume* front : model::fronts_of(context.cluster, *volume)) {
         if (front->uuid() != volume->uuid()) {
             rename(*front, model::front_name(request.new_name(), front->front()), intent);
@@ -41,11 +41,7 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
     for (const v1::Volume* leg : model::legs_of(context.cluster, *volume)) {
         rename(*leg, model::leg_name(request.new_name(), number++), intent);
     }
-    intent.finish = [name = request.new_name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_volume() = view_volume(seen, seen.cluster.volumes.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show_volume(request.new_name());
     return intent;
 }
 

@@ -5,8 +5,7 @@
 #include "model/controllers.h"
 #include "model/places.h"
 #include "model/redundancy.h"
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/volumes.h"
 
 namespace dnvme::daemon {
 
@@ -67,11 +66,8 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     Intent intent;
     intent.what = fmt::format("set the preferred site of volume '{}'", volume->name());
     intent.edits = {*volume};
-    intent.finish = [name = volume->name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_volume() = view_volume(seen, seen.cluster.volumes.at(name));
-        return std::optional(event);
-    };
+    intent.without = bystanders(context, *volume);
+    intent.finish = show_volume(volume->name());
     return intent;
 }
 

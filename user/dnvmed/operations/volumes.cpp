@@ -3,9 +3,26 @@
 
 #include <fmt/format.h>
 
+#include "model/fronts.h"
+#include "model/handover.h"
+#include "model/places.h"
 #include "view.h"
 
 namespace dnvme::daemon {
+
+std::set<std::string> bystanders(const Context& context, const v1::Volume& volume) {
+    const model::Places places(context.cluster);
+    std::set<std::string> nodes = offline_nodes(context);
+    for (const v1::Volume* front : model::fronts_of(context.cluster, volume)) {
+        if (!model::is_shut_off(*front)) {
+            nodes.erase(places.node_of(*front));
+        }
+        if (!model::has_let_go(*front)) {
+            nodes.erase(places.node_of(*front, front->handover().from()));
+        }
+    }
+    return nodes;
+}
 
 decltype(Intent::finish) show_volume(const std::string& name) {
     return [name](const Observation& seen) -> Result<std::optional<v1::Event>> {

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "operations/intent.h"
 
-/// What the verbs of volumes share: how they end.
+/// What the verbs of volumes share.
 namespace dnvme::daemon {
+
+/// Nodes that are offline and do not serve the volume, for Intent::without: no host reaches its
+/// data through them, and they catch up with its record before one does.
+std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);
 
 /// Shows the volume, however it is. Errors: not_found (it was deleted or renamed meanwhile).
 decltype(Intent::finish) show_volume(const std::string& name);

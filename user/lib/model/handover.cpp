@@ -16,7 +16,44 @@ void raise_epochs(v1::Volume& volume) {
     volume.clear_boot();
 }
 
+/// Of a controller, where they are on several.
+const std::string& node_of(const v1::Volume& volume, std::uint32_t number) {
+    const auto& standbys = volume.standbys();
+    const int index = static_cast<int>(number) - 1;
+    const bool is_own = index >= 0 && index < standbys.size() && !standbys[index].node().empty();
+    return is_own ? standbys[index].node() : volume.node();
+}
+
+bool is_unreleased(const v1::Volume& volume, const std::string& node) {
+    return std::ranges::find(volume.unreleased(), node) != volume.unreleased().end();
+}
+
+void forget_unreleased(v1::Volume& volume, const std::string& node) {
+    auto& nodes = *volume.mutable_unreleased();
+    nodes.erase(std::remove(nodes.begin(), nodes.end(), node), nodes.end());
+}
+
+/// The owner keeps its legs. But a member that is stale may have given no receipt for those who
+/// were not waited for, and must before it is taken in.
+void take_back(v1::Volume& volume) {
+    if (volume.unreleased().empty()) {
+        volume.clear_handover();
+        return;
+    }
+    v1::Handover& handover = *volume.mutable_handover();
+    handover.set_released(true);
+    handover.set_reason("the change of its owner was taken back");
+    handover.clear_receipts();
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() == v1::LogicalDisk::STALE)
+                handover.add_receipts()->set_member(member.uuid());
+        }
+    }
+}
+
 void begin(v1::Volume& volume) {
+    note_unreleased(volume);
     v1::Handover handover;
     handover.set_from(volume.owner());
     for (const v1::Leg& leg : volume.legs()) {
@@ -77,15 +114,33 @@ bool is_enough(const v1::Volume& volume, const v1::Leg& leg, const std::vector<b
     return all || (may_lack && survives(volume.redundancy(), usable));
 }
 
-bool may_hand_over(const v1::Volume& volume) {
+bool is_released(const v1::Volume& volume) {
     return !volume.handover().forced() || volume.handover().released();
+}
+
+bool has_to_let_go(const v1::Volume& volume, const std::string& node) {
+    const v1::Handover& handover = volume.handover();
+    return is_unreleased(volume, node) || (volume.has_handover() && !handover.released() &&
+                                           node_of(volume, handover.from()) == node);
+}
+
+bool may_hand_over(const v1::Volume& volume, std::uint32_t owner) {
+    const bool is_awaited = !has_let_go(volume) && volume.handover().from() == owner;
+    return is_awaited || !has_to_let_go(volume, node_of(volume, owner));
+}
+
+void note_unreleased(v1::Volume& volume) {
+    if (is_released(volume))
+        return;
+    volume.add_unreleased(node_of(volume, volume.handover().from()));
+    volume.mutable_handover()->set_released(true);
 }
 
 void hand_over(v1::Volume& volume, std::uint32_t owner) {
     const std::vector<v1::Controller> controllers = controllers_of(volume);
     if (!has_let_go(volume)) {
         if (volume.handover().from() == owner)
-            volume.clear_handover();
+            take_back(volume);
         return;
     }
     if (controllers.at(volume.owner()).node() == controllers.at(owner).node())
@@ -101,19 +156,12 @@ void record_boot(v1::Volume& volume, const std::string& boot) {
 }
 
 void restart(v1::Volume& volume, const std::string& boot, std::int64_t now_unix_ms) {
-    const v1::Handover before = volume.handover();
-    const bool is_awaited = !may_hand_over(volume);
     begin(volume);
+    forget_unreleased(volume, node_of(volume, volume.owner()));
     v1::Handover& handover = *volume.mutable_handover();
     handover.set_decided_unix_ms(now_unix_ms);
-    if (is_awaited) {
-        handover.set_from(before.from());
-        handover.set_forced(true);
-        handover.set_lost_unix_ms(before.lost_unix_ms());
-    } else {
-        handover.set_released(true);
-        handover.set_released_unix_ms(now_unix_ms);
-    }
+    handover.set_released(true);
+    handover.set_released_unix_ms(now_unix_ms);
     volume.set_epoch(next_epoch(volume.epoch()));
     raise_epochs(volume);
     record_boot(volume, boot);
@@ -133,7 +181,7 @@ bool is_shut_off(const v1::Volume& volume) {
 }
 
 bool may_reopen(const v1::Volume& volume) {
-    return is_shut_off(volume) && may_hand_over(volume);
+    return is_shut_off(volume) && is_released(volume);
 }
 
 void reopen(v1::Volume& volume) {
@@ -157,6 +205,13 @@ void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms) {
     if (!handover.released())
         handover.set_released_unix_ms(now_unix_ms);
     handover.set_released(true);
+}
+
+void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t now_unix_ms) {
+    if (is_unreleased(volume, node))
+        forget_unreleased(volume, node);
+    else if (has_to_let_go(volume, node))
+        record_let_go(volume, now_unix_ms);
 }
 
 void force_handover(v1::Volume& volume) {

@@ -44,9 +44,16 @@ bool is_handed_over(const v1::Volume& volume);
 /// there have receipts, or can give any. Parity needs all that are in-sync.
 bool is_enough(const v1::Volume& volume, const v1::Leg& leg, const std::vector<bool>& there);
 
-/// Whether the owner may change. An owner that was not waited for has to let go first: it may still
-/// have what it built, and would take that for its own if it were the owner again.
-bool may_hand_over(const v1::Volume& volume);
+/// Whether the owner before has let go in fact, or is waited for until it does.
+bool is_released(const v1::Volume& volume);
+/// Whether @p node has owned the volume, and has yet to say that it has nothing of its legs.
+bool has_to_let_go(const v1::Volume& volume, const std::string& node);
+/// Whether controller @p owner may become the owner. One that was not waited for has to let go
+/// first: it may still have what it built, and would take that for its own.
+bool may_hand_over(const v1::Volume& volume, std::uint32_t owner);
+/// Before the handover is replaced, or the controller of the owner before gets another node: what
+/// its node has yet to do goes to Volume.unreleased. Precondition: has_let_go().
+void note_unreleased(v1::Volume& volume);
 
 /// For change_owner(), before the owner changes to @p owner. Where an owner before has yet to let
 /// go, it is still that one which has to; if it is to be the owner again, it keeps what it has. One
@@ -73,6 +80,8 @@ void record_decision(v1::Volume& volume, std::int64_t now_unix_ms, std::int64_t 
 /// The owner before has let go: from here on the legs are another one's, under another epoch.
 /// Precondition: there is a handover.
 void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms = 0);
+/// The same of any @p node for which has_to_let_go().
+void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t now_unix_ms = 0);
 /// The owner before is not waited for. Precondition: as record_let_go().
 void force_handover(v1::Volume& volume);
 /// Precondition: as record_let_go().

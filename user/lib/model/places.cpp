@@ -212,13 +212,14 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
         return std::vector<std::string>();
     std::vector<std::string> others = spare_nodes(cluster, volume, {node});
     if (others.size() < count)
-        return fail(Code::precondition,
-                    fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
-                                "node of its own",
-                                count, count + 1, cluster.nodes.size(),
-                                others.size() + 1 < cluster.nodes.size()
-                                    ? ", not all of which take new ones"
-                                    : ""));
+        return fail(
+            Code::precondition,
+            fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
+                        "node of its own",
+                        count, count + 1, cluster.nodes.size(),
+                        others.size() + 1 < cluster.nodes.size()
+                            ? ", not all of which are online, let in by its rules and take new ones"
+                            : ""));
     others.resize(count);
     return others;
 }

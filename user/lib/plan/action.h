@@ -249,6 +249,7 @@ struct RecordLetGo {
     std::string volume_uuid;
     std::uint64_t epoch = 0;
     std::string volume;  ///< name
+    std::string node;    ///< name of this one
 };
 /// Store: this node, whose controller is the new owner of the volume, serves it. Refused as
 /// RecordReceipt.

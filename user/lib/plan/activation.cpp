@@ -85,7 +85,7 @@ class Decision {
             (!place_.owns() && !model::is_handed_over(place_.volume)))
             return {say(NVME_MPATH_EXT_SC_IN_PROGRESS, kRetry)};
         if (place_.owns() || readiness_.down.contains(uuid_) ||
-            !model::may_hand_over(place_.volume))
+            !model::may_hand_over(place_.volume, place_.number))
             return {conclude()};
         return {{}, {changed()}};
     }

@@ -153,11 +153,11 @@ void DesiredBuilder::add_fences(const v1::Volume& volume) {
 }
 
 void DesiredBuilder::let_go(const v1::Volume& volume) {
-    const v1::Handover& handover = volume.handover();
-    if (volume.has_handover() && !handover.released() &&
-        places().node_of(volume, handover.from()) == settings_.node)
-        desired_.let_go.push_back(
-            {.volume_uuid = volume.uuid(), .epoch = volume.epoch(), .volume = volume.name()});
+    if (model::has_to_let_go(volume, settings_.node))
+        desired_.let_go.push_back({.volume_uuid = volume.uuid(),
+                                   .epoch = volume.epoch(),
+                                   .volume = volume.name(),
+                                   .node = settings_.node});
 }
 
 /// Nothing is ever larger than what it stands on: after a resize all legs keep the size that they

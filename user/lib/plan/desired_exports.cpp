@@ -19,7 +19,7 @@ namespace {
 /// that was shut without being waited for is both: until it has let go its kernel would connect
 /// anew by itself, and send once more what it had on its way.
 bool may_be_used(const v1::Volume& volume) {
-    return !model::has_let_go(volume) || model::may_hand_over(volume) ||
+    return !model::has_let_go(volume) || model::is_released(volume) ||
            volume.handover().from() != volume.owner();
 }
 

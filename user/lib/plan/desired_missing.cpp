@@ -78,12 +78,12 @@ std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const
             member.sync() != v1::LogicalDisk::REBUILDING)
             continue;
         const std::string why = reach_.why_absent(member);
-        if (!reach_.is_in_array(leg, member))
+        if (reach_.has_gate(member, DNVME_STATE_HELD))
+            held.insert(
+                (why.empty() ? "an answer without error from " + reach_.where(member) : why) +
+                ", and holds I/O");
+        else if (!reach_.is_in_array(leg, member))
             held.insert(why);
-        if (!reach_.has_gate(member, DNVME_STATE_HELD))
-            continue;
-        held.insert((why.empty() ? "an answer without error from " + reach_.where(member) : why) +
-                    ", and holds I/O");
     }
     return held;
 }

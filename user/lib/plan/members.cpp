@@ -212,7 +212,8 @@ v1::Leg* leg_of(v1::Volume& volume, const std::string& uuid) {
 /// While an owner before that was not waited for may still serve what it reads, nobody does without
 /// a member that it has.
 bool may_judge(const v1::Volume& volume) {
-    return model::is_handed_over(volume) || volume.handover().released();
+    return model::is_handed_over(volume) ||
+           (volume.handover().released() && volume.unreleased().empty());
 }
 
 bool do_receipts_suffice(const v1::Volume& volume, const v1::Leg& leg) {
@@ -228,10 +229,12 @@ void judge_unreceipted(const v1::Volume& volume, const Reach& reach, const Membe
     for (const v1::Leg& leg : volume.legs()) {
         if (!do_receipts_suffice(volume, leg))
             continue;
-        const std::chrono::milliseconds left = model::lease_left(volume, leg);
+        const std::chrono::milliseconds lease = model::lease_left(volume, leg);
         for (const LogicalDisk& member : leg.members()) {
             if (member.sync() != LogicalDisk::IN_SYNC || model::is_fenced_off(volume, member))
                 continue;
+            const bool may_come = history.online.contains(reach.places().node_of(member));
+            const auto left = may_come ? std::max(lease, kReceiptPatience) : lease;
             const std::string wait = fmt::format("{} {}", member.uuid(), volume.epoch());
             decisions.unreceipted.emplace(wait, left);
             if (left.count() == 0 || history.expired.contains(wait))

@@ -25,6 +25,10 @@
 /// receipt says so, or the lease is waited for.
 namespace dnvme::plan {
 
+/// How long the next owner waits for the receipt of a node that is online, though the others would
+/// do: it may have a hundred gates to fence, and its copies are worth as much as any.
+inline constexpr std::chrono::milliseconds kReceiptPatience{10000};
+
 /// What the agent knows of members from earlier runs. By uuid of the member.
 struct MemberHistory {
     /// Their legs wait for them, and have for longer than the patience of the settings.
@@ -35,6 +39,8 @@ struct MemberHistory {
     std::set<std::string> synced;
     /// Were unreceipted, in the words below, for longer than the lease of the owner before.
     std::set<std::string> expired;
+    /// Names of the nodes whose daemons run now.
+    std::set<std::string> online{};
 };
 
 /// By uuid of the member, but for the records.

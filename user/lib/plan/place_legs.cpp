@@ -25,7 +25,7 @@ Result<placement::Request> make_request(const LegsWanted& wanted) {
     request.member_bytes = wanted.layout.member;
     request.members_on = *selector;
     request.anti_affinity = wanted.rules.anti_affinity();
-    request.share_nodes = true;
+    request.share_nodes = wanted.share_nodes;
     request.pinned_disks = wanted.pins;
     return request;
 }

@@ -31,6 +31,8 @@ struct LegsWanted {
     model::LegLayout layout;
     v1::PlacementRules rules;
     Pins pins;
+    /// Whether members of a leg may be on one node, where there are too few.
+    bool share_nodes = true;
 };
 
 struct PlacedLegs {

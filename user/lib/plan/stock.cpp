@@ -104,6 +104,23 @@ Result<placement::Selector> selector_of(const v1::PlacementRules& rules) {
     return placement::Selector::parse({rules.rules().begin(), rules.rules().end()});
 }
 
+std::set<std::string> excluded_nodes(const model::Cluster& cluster,
+                                     const v1::PlacementRules& rules) {
+    const placement::Selector selector = selector_of(rules).value_or(placement::Selector());
+    std::set<std::string> excluded;
+    for (const auto& [name, node] : cluster.nodes) {
+        if (!selector.matches(name, labels_of(node.labels())))
+            excluded.insert(name);
+    }
+    for (const auto& [name, disk] : cluster.disks) {
+        if (excluded.contains(disk.node()) &&
+            selector.matches(disk.node(), labels_of(cluster.nodes.at(disk.node()).labels()),
+                             labels_of(disk.labels())))
+            excluded.erase(disk.node());
+    }
+    return excluded;
+}
+
 placement::FreeSpace free_space(const model::Cluster& cluster, const v1::Disk& disk) {
     placement::FreeSpace space(room_on(disk));
     for (const placement::Slice& slice : slices_on(cluster, {{disk.uuid(), disk.name()}}))

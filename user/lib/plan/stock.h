@@ -19,6 +19,10 @@ Result<placement::Inventory> take_stock(const model::Cluster& cluster,
 placement::Redundancy placement_kind(v1::Redundancy redundancy);
 /// Errors: invalid (a rule that is none).
 Result<placement::Selector> selector_of(const v1::PlacementRules& rules);
+/// Nodes that @p rules do not let in, with their own labels or with those of any of their disks: no
+/// controller goes there unasked.
+std::set<std::string> excluded_nodes(const model::Cluster& cluster,
+                                     const v1::PlacementRules& rules);
 
 /// What of a disk no slice of @p cluster uses.
 placement::FreeSpace free_space(const model::Cluster& cluster, const v1::Disk& disk);

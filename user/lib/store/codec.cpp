@@ -32,6 +32,8 @@ constexpr std::uint32_t kEighthVersion = 8;
 constexpr std::uint32_t kNinthVersion = 9;
 /// Volumes whose legs say how long their lease is.
 constexpr std::uint32_t kTenthVersion = 10;
+/// Volumes that owners before the last one have yet to let go of.
+constexpr std::uint32_t kEleventhVersion = 11;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -41,6 +43,9 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (!volume.unreleased().empty()) {
+        return kEleventhVersion;
+    }
     if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
         return kTenthVersion;
     }

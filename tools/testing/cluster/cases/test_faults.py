@@ -127,13 +127,20 @@ class Faults(Apart):
         return [self.stands_still, self.wakes_without_its_daemon, self.loses_power,
                 self.is_cut_off, self.loses_the_other_node, self.loses_the_host,
                 self.is_not_heard_by_the_other, self.has_a_bad_network, self.has_a_dead_daemon,
-                self.has_a_daemon_that_hangs, self.gets_the_volume]
+                self.has_a_daemon_that_hangs, self.gets_the_volume, self.loses_time]
 
     @contextmanager
     def stands_still(self, node: StorageNode) -> Iterator[None]:
         node.machine.pause()
         yield
         node.machine.resume()
+
+    @contextmanager
+    def loses_time(self, node: StorageNode) -> Iterator[None]:
+        """It stands still, and its clock jumps afterwards."""
+        node.machine.freeze()
+        yield
+        node.machine.thaw()
 
     @contextmanager
     def wakes_without_its_daemon(self, node: StorageNode) -> Iterator[None]:

@@ -143,14 +143,30 @@ TEST_F(FailoverTest, BothLostLeaveTheThird) {
     EXPECT_TRUE(found()[0].volume.handover().forced());
 }
 
+TEST_F(FailoverTest, NextOwnerIsReplacedWhileTheFirstIsStillAway) {
+    lose("n1", {"n2", "n3"});
+    volume() = found().at(0).volume;
+    member(0).set_sync(v1::LogicalDisk::STALE);
+    model::record_receipt(volume(), member(1).uuid());
+    member(1).set_disk_uuid("uuid-n3");
+    lose("n2", {"n3"});
+    ASSERT_THAT(found(), SizeIs(1));
+    EXPECT_EQ(found()[0].owner, "n3");
+    EXPECT_TRUE(model::has_to_let_go(found()[0].volume, "n1"));
+    EXPECT_TRUE(model::has_to_let_go(found()[0].volume, "n2"));
+}
+
 TEST_F(FailoverTest, WhoWasReplacedHasToLetGoFirst) {
     lose("n1", {"n2", "n3"});
     volume() = found().at(0).volume;
     member(1).set_disk_uuid("uuid-n3");
+    cluster.nodes["n3"].mutable_leave();
+    statuses.online["n1"].add_silent("n2");
     lose("n2", {"n3"});
     EXPECT_THAT(found(), IsEmpty());
-    volume().mutable_handover()->set_released(true);
-    EXPECT_THAT(found(), SizeIs(1));
+    model::record_let_go(volume());
+    ASSERT_THAT(found(), SizeIs(1));
+    EXPECT_EQ(found()[0].owner, "n1");
 }
 
 }  // namespace

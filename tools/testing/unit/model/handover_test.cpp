@@ -12,6 +12,7 @@ namespace {
 v1::Volume sample() {
     v1::Volume volume;
     volume.set_epoch(4);
+    volume.set_node("n1");
     volume.add_standbys()->set_node("n2");
     v1::Leg& leg = *volume.add_legs();
     leg.set_epoch(3);
@@ -95,13 +96,30 @@ TEST(Handover, RaisesTheEpochsOfTheLegsOnce) {
     EXPECT_EQ(volume.legs(0).epoch(), 4U);
 }
 
-TEST(Handover, IsFollowedByNoneUntilAnOwnerThatNobodyWaitedForHasLetGo) {
+TEST(Handover, DoesNotGoBackUntilAnOwnerThatNobodyWaitedForHasLetGo) {
     v1::Volume volume = changed();
-    EXPECT_TRUE(may_hand_over(volume));
+    EXPECT_TRUE(may_hand_over(volume, 0));
     force_handover(volume);
-    EXPECT_FALSE(may_hand_over(volume));
+    EXPECT_FALSE(may_hand_over(volume, 0));
     record_let_go(volume);
-    EXPECT_TRUE(may_hand_over(volume));
+    EXPECT_TRUE(may_hand_over(volume, 0));
+}
+
+TEST(Handover, RemembersEachOwnerThatHasYetToLetGo) {
+    v1::Volume volume = changed();
+    volume.add_standbys()->set_node("n3");
+    force_handover(volume);
+    record_receipt(volume, "m0");
+    record_receipt(volume, "m1");
+    ASSERT_TRUE(may_hand_over(volume, 2));
+    change_owner(volume, 2);
+    record_let_go_of(volume, "n1");
+    EXPECT_FALSE(has_let_go(volume)) << "it is n2 that has the legs";
+    force_handover(volume);
+    EXPECT_TRUE(may_hand_over(volume, 0));
+    EXPECT_FALSE(may_hand_over(volume, 1));
+    record_let_go_of(volume, "n2");
+    EXPECT_TRUE(may_hand_over(volume, 1));
 }
 
 TEST(Handover, HasNoReceiptFromTheOneBefore) {
@@ -166,7 +184,7 @@ TEST(Restart, IsAHandoverFromTheOwnerToItself) {
     EXPECT_EQ(volume.handover().from(), volume.owner());
     EXPECT_TRUE(has_let_go(volume));
     EXPECT_FALSE(is_handed_over(volume));
-    EXPECT_TRUE(may_hand_over(volume));
+    EXPECT_TRUE(may_hand_over(volume, 1));
     record_receipt(volume, "m0");
     record_receipt(volume, "m1");
     EXPECT_TRUE(is_handed_over(volume));
@@ -177,8 +195,8 @@ TEST(Restart, ForgetsNobodyWhoStillHasToLetGo) {
     force_handover(volume);
     record_receipt(volume, "m0");
     restart(volume, "now");
-    EXPECT_EQ(volume.handover().from(), 0U);
-    EXPECT_FALSE(may_hand_over(volume));
+    EXPECT_TRUE(has_to_let_go(volume, "n1"));
+    EXPECT_FALSE(may_hand_over(volume, 0));
     EXPECT_FALSE(is_fenced_off(volume, volume.legs(0).members(0)));
 }
 

@@ -148,7 +148,8 @@ TEST(Apart, AStepThatIsRecordedTooEarlyIsNoticed) {
     model::change_owner(world.volume(), 2);
     const v1::Volume& volume = world.volume();
     StrictMachine owner(world.store, world.probe("n1"));
-    EXPECT_EQ(owner.run(RecordLetGo{volume.uuid(), volume.epoch(), "v0"}), "IT STILL HAS THE LEGS");
+    EXPECT_EQ(owner.run(RecordLetGo{volume.uuid(), volume.epoch(), "v0", "n1"}),
+              "IT STILL HAS THE LEGS");
     model::record_let_go(world.volume());
     StrictMachine other(world.store, world.probe("n2"));
     EXPECT_EQ(other.run(RecordReceipt{volume.uuid(), volume.epoch(),
@@ -384,6 +385,59 @@ TEST(Lost, ALeaseIsNotWaitedForWhereAReceiptCallsItOver) {
     EXPECT_THAT(world.decide("n4").records, testing::SizeIs(1));
 }
 
+TEST(Lost, ANodeThatIsOnlineHasTimeForItsReceipt) {
+    Lost world;
+    world.run_the_others();
+    for (v1::Receipt& receipt : *world.volume().mutable_handover()->mutable_receipts())
+        receipt.set_idle_ms(receipt.drained() ? 2500 : 0);
+    MemberHistory history;
+    history.online = {"n1"};
+    const MemberDecisions waits = world.decide("n4", history);
+    EXPECT_THAT(waits.records, IsEmpty());
+    EXPECT_THAT(waits.unreceipted,
+                testing::ElementsAre(testing::Pair(testing::_, kReceiptPatience)));
+    history.expired = waited_out(waits.unreceipted).expired;
+    EXPECT_THAT(world.decide("n4", history).records, testing::SizeIs(1)) << "but not for ever";
+}
+
+/// n4 is lost before it has served. The lease of n1 is still to be waited out.
+TEST(Lost, TheNextOwnerCanBeLostToo) {
+    Lost world;
+    EXPECT_FALSE(model::may_hand_over(world.volume(), 0));
+    ASSERT_TRUE(model::may_hand_over(world.volume(), 1));
+    model::change_owner(world.volume(), 1);
+    EXPECT_FALSE(model::may_hand_over(world.volume(), 0));
+    for (int i = 0; i < 4; i++)
+        world.run("n2");
+    MemberHistory impatient;
+    impatient.given_up = {world.member(0).uuid()};
+    EXPECT_THAT(world.decide("n2", impatient).records, IsEmpty());
+    world.do_without_the_unreceipted();
+    world.run("n2");
+    EXPECT_TRUE(world.has_legs("n2", 1));
+    EXPECT_TRUE(world.has_legs("n1", 0)) << "it does not know yet";
+
+    world.settle();
+    EXPECT_FALSE(world.has_legs("n1", 0));
+    EXPECT_TRUE(model::may_hand_over(world.volume(), 0));
+    expect_one_client(world);
+}
+
+TEST(Lost, AChangeThatIsTakenBackForgetsNoReceiptThatIsMissing) {
+    Lost world;
+    world.run_the_others();
+    world.do_without_the_unreceipted();
+    world.run_the_others();
+    model::change_owner(world.volume(), 1);
+    model::change_owner(world.volume(), 2);
+    EXPECT_TRUE(model::is_handed_over(world.volume()));
+    EXPECT_FALSE(model::is_fenced_off(world.volume(), world.member(0)));
+    world.settle();
+    EXPECT_TRUE(world.has_legs("n4", 2));
+    EXPECT_TRUE(model::is_fenced_off(world.volume(), world.member(0)));
+    expect_one_client(world);
+}
+
 TEST(Lost, AWaitOfAnEarlierEpochCountsForNothing) {
     Lost world;
     world.run_the_others();
@@ -434,9 +488,10 @@ TEST_P(ApartAtRandom, NoTwoReachAMemberWhateverHappens) {
     Apart world(redundancies[GetParam() % 4], static_cast<int>(1 + random() % 2));
     std::uint64_t epoch = world.volume().epoch();
     for (int i = 0; i < 40 && !testing::Test::HasFailure(); i++) {
-        if (model::may_hand_over(world.volume()) && one_in(random, 8))
-            model::change_owner(world.volume(), static_cast<std::uint32_t>(random() % 3));
-        if (world.volume().has_handover() && one_in(random, 20))
+        const auto next = static_cast<std::uint32_t>(random() % 3);
+        if (model::may_hand_over(world.volume(), next) && one_in(random, 6))
+            model::change_owner(world.volume(), next);
+        if (world.volume().has_handover() && one_in(random, 8))
             model::force_handover(world.volume());
         if (one_in(random, 6))
             world.do_without_the_unreceipted();
@@ -453,6 +508,7 @@ TEST_P(ApartAtRandom, NoTwoReachAMemberWhateverHappens) {
     for (std::uint32_t number = 0; number < 3; number++) {
         const std::string node = model::Places(world.store).node_of(world.volume(), number);
         EXPECT_EQ(world.has_legs(node, number), number == owner);
+        EXPECT_FALSE(model::has_to_let_go(world.volume(), node));
     }
 }
 

@@ -673,11 +673,11 @@ std::string Rules::operator()(const RecordReceipt& a) const {
 
 std::string Rules::operator()(const RecordLetGo& a) const {
     v1::Volume* of = volume(a.volume_uuid);
-    if (of == nullptr || of->epoch() != a.epoch || !of->has_handover())
+    if (of == nullptr || of->epoch() != a.epoch || !model::has_to_let_go(*of, a.node))
         return "there is nothing to let go of";
     if (has_part_of(*of))
         return "IT STILL HAS THE LEGS";
-    model::record_let_go(*of);
+    model::record_let_go_of(*of, a.node);
     return "";
 }
 

@@ -21,8 +21,10 @@ using testing::IsEmpty;
 
 TEST(Spread, TheFrontHasEachLegFromItsOwner) {
     SpreadWorld world;
-    EXPECT_THAT(world.way("n1", 0), HasSubstr(world.local(0) + " 0 1 hold_on_error"));
-    EXPECT_THAT(world.way("n1", 1), HasSubstr(world.remote(1) + " 0 1 hold_on_error"));
+    EXPECT_THAT(world.way("n1", 0),
+                HasSubstr(world.local(0) + " 0 2 hold_on_error pass_medium_errors"));
+    EXPECT_THAT(world.way("n1", 1),
+                HasSubstr(world.remote(1) + " 0 2 hold_on_error pass_medium_errors"));
     EXPECT_EQ(world.address("n1", 1), "192.0.2.2");
     EXPECT_EQ(world.way("n2", 1), "") << "it is not the volume's owner";
     EXPECT_FALSE(world.kernels["n2"].subsystems.contains(model::subsystem_nqn(world.leg(1).uuid())))

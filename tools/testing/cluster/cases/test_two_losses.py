@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The owner of a volume is lost, and the next one too, before the first is back."""
+
+from __future__ import annotations
+
+from stage import wait_until
+from stage.case import soak_only
+from stage.cluster import ClusterCase
+from stage.host import argument_of
+from stage.load import Load
+
+
+@soak_only
+class TwoLossesTest(ClusterCase):
+    """Each of three nodes has a copy and a controller."""
+
+    storage_nodes = 3
+    etcd_with_host = True
+    keep_state = True
+
+    def test_third_node_takes_over(self) -> None:
+        """The first one only stands still, with writes under way, and goes on in the end."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1:3 --node store1 "
+                  "--standby-nodes store2,store3")
+        lines = first.ctl("volume attach v1 host1").stdout.splitlines()
+        device = self.host.connect(lines[0])
+        self.host.machine.run(" && ".join(lines[1:]))
+        load = Load(self.host, device)
+        first.machine.pause()
+        self.wait_for(1, "degraded")
+        self.assertEqual(self.in_sync(), 2, "whoever gives a receipt keeps its copy")
+        load.wait_writes()
+        second.machine.power_cut()
+        self.wait_for(2, "degraded")
+        load.wait_writes()
+        first.machine.resume()
+        second.boot()
+        self.wait_for(2, "ok")
+        third.ctl("volume activate v1 --controller 0")
+        load.wait_writes()
+        load.assert_verified()
+        self.host.disconnect(argument_of(lines[0], "-n"))
+        third.ctl("volume detach v1 host1")
+        third.ctl("volume delete v1 --yes")
+        wait_until("nothing is left", lambda: not any(map(self.leftovers, self.nodes)))
+
+    def wait_for(self, owner: int, health: str) -> None:
+        def is_so() -> bool:
+            view = self.nodes[2].ctl_json("volume show v1")
+            return (view["volume"].get("owner", 0), view["health"]) == (owner, health)
+
+        wait_until(f"controller {owner} serves, {health}", is_so)
+
+    def in_sync(self) -> int:
+        (leg,) = self.nodes[2].ctl_json("volume show v1")["volume"]["legs"]
+        return sum(member["sync"] == "in-sync" for member in leg["members"])

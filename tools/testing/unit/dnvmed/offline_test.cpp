@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+// What can be done while one of three nodes is away, for a while or for good.
+#include <gmock/gmock.h>
+
+#include "machine.h"
+#include "model/handover.h"
+#include "model/places.h"
+#include "three_nodes.h"
+
+namespace dnvme::daemon {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class OfflineTest : public ThreeNodes {
+  protected:
+    void stop(const std::string& name) {
+        nodes_.erase(name);
+        ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(name); }));
+    }
+    Status create(v1::CreateVolumeRequest request) {
+        request.set_name("v2");
+        request.set_size_bytes(1ULL << 30);
+        return wires_.during([&] { return node("n3").run(daemon::create_volume, request); });
+    }
+    std::set<std::string> nodes_of(const std::string& volume) {
+        const model::Cluster cluster = loaded().cluster;
+        return model::Places(cluster).nodes_of(cluster.volumes.at(volume));
+    }
+    Status remove(Result<Intent> (*verb)(const Context&, const v1::DeleteRequest&),
+                  const std::string& name, bool force = false) {
+        v1::DeleteRequest request;
+        request.set_name(name);
+        request.set_force(force);
+        return wires_.during([&] { return node("n3").run(verb, request); });
+    }
+    /// For EXPECT_REFUSED: the records.
+    Fingerprint fingerprint() {
+        Fingerprint print{};
+        for (const auto& [key, revision] : loaded().revisions) {
+            print.revision += revision;
+        }
+        return print;
+    }
+    /// A simulated machine finds the thin volume of a pool only at its second attempt, which the
+    /// request may tell of.
+    bool is_given_to(std::uint32_t controller, bool force) {
+        (void)wires_.during([&] { return node("n3").activate("v1", controller, force); });
+        return volume().owner() == controller &&
+               wires_.eventually([&] { return volume().handover().served_unix_ms() != 0; });
+    }
+    bool becomes_empty(const std::string& name) {
+        return wires_.eventually([&] {
+            const plan::KernelState kernel = node(name).kernel();
+            return kernel.dm.empty() && kernel.subsystems.empty() && kernel.connections.empty();
+        });
+    }
+};
+
+v1::CreateVolumeRequest mirror_with_standby() {
+    v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    request.set_standbys(1);
+    return request;
+}
+
+TEST_F(OfflineTest, NewVolumeGoesToTheOthers) {
+    stop("n1");
+    ASSERT_DONE(create(mirror_with_standby()));
+    EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
+}
+
+TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
+    ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
+    stop("n1");
+    stop("n2");
+    v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    EXPECT_REFUSED(create(request), Code::precondition, "node 'n2' is offline");
+}
+
+TEST_F(OfflineTest, StandbyGoesToNoNodeThatIsExcluded) {
+    v1::CreateVolumeRequest request;
+    request.set_standbys(1);
+    request.mutable_placement()->add_rules("node!=n1");
+    ASSERT_DONE(create(request));
+    EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
+}
+
+TEST_F(OfflineTest, HostsComeAndGoWithoutANodeThatDoesNotServe) {
+    ASSERT_DONE(node("n3").create_host("h1"));
+    stop("n2");
+    ASSERT_DONE(wires_.during([&] { return node("n3").attach("v1", "h1"); }));
+    ASSERT_DONE(wires_.during([&] { return node("n3").detach("v1", "h1"); }));
+    ASSERT_DONE(remove(delete_volume, "v1"));
+    EXPECT_THAT(loaded().cluster.volumes, IsEmpty());
+    start("n2");
+    EXPECT_TRUE(becomes_empty("n2"));
+}
+
+/// Its kernel may go on serving that host.
+TEST_F(OfflineTest, NoHostIsDetachedWithoutTheOwner) {
+    ASSERT_DONE(node("n3").create_host("h1"));
+    ASSERT_DONE(wires_.during([&] { return node("n3").attach("v1", "h1"); }));
+    stop("n1");
+    EXPECT_REFUSED(node("n3").detach("v1", "h1"), Code::precondition, "node 'n1' is offline");
+}
+
+TEST_F(OfflineTest, VolumeOfAnOwnerThatIsGoneIsDeletedByForce) {
+    stop("n1");
+    EXPECT_REFUSED(remove(delete_volume, "v1"), Code::precondition, "give --force");
+    ASSERT_DONE(remove(delete_volume, "v1", true));
+    EXPECT_TRUE(becomes_empty("n2"));
+    ASSERT_DONE(remove(delete_disk, "d1"));
+    ASSERT_DONE(remove(delete_node, "n1"));
+}
+
+TEST_F(OfflineTest, OwnerThatIsGoneIsDrainedAndForgotten) {
+    stop("n1");
+    ASSERT_TRUE(is_given_to(1, true));
+    v1::DrainNodeRequest request;
+    request.set_name("n1");
+    ASSERT_DONE(node("n3").run(drain_node, request));
+    ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
+    EXPECT_THAT(nodes_of("v1"), ElementsAre("n2", "n3"));
+    EXPECT_TRUE(is_given_to(0, false));
+    ASSERT_DONE(remove(delete_disk, "d1"));
+    ASSERT_DONE(remove(delete_node, "n1"));
+
+    EXPECT_TRUE(model::has_to_let_go(volume(), "n1"));
+    start("n1");
+    EXPECT_TRUE(eventually([&] { return !model::has_to_let_go(volume(), "n1"); }));
+    EXPECT_THAT(node("n1").kernel().dm, IsEmpty());
+}
+
+}  // namespace
+}  // namespace dnvme::daemon
