@@ -77,9 +77,15 @@ host_connects() {
 
 controller() { basename "$(dirname "$(grep -lx "$(nqn "$1")" /sys/class/nvme/nvme*/subsysnqn)")"; }
 
-# namespace SIDE [NUMBER]
-namespace() { echo "/dev/$(controller "$1")n${2:-1}"; }
-namespace_is_there() { [ -b "$(namespace "$1")" ]; }
+# namespace SIDE [NUMBER]: the host numbers its devices in the order in which it finds them.
+namespace() {
+	local file
+	file=$(grep -lsx "${2:-1}" "/sys/block/$(controller "$1")"n*/nsid)
+	file=${file#/sys/block/}
+	echo "/dev/${file%/nsid}"
+}
+
+namespace_is_there() { [ -b "$(namespace "$@")" ]; }
 
 # two_targets [NAMESPACES]: none of the gates is open.
 two_targets() {
