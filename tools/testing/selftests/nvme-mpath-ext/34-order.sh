@@ -8,7 +8,6 @@
 
 FAILOVERS=${DNVME_FAILOVERS:-14}
 SEED=${DNVME_SEED:-1}
-NR_WRITERS=8
 
 begin
 check "two targets and their host" two_targets
@@ -17,19 +16,14 @@ check "the gates have a keeper" keeper
 command_head h
 check "the head is up" start_head h
 end_agent
-"$HERE/stamper.py" "$DISK" "$NR_WRITERS" "$SEED" >"$TMP/stamper" 2>&1 &
-LOAD=$!
-PIDS+=("$LOAD")
-wait_for grep -q ready "$TMP/stamper"
+stamped_load 8 "$SEED"
 
 echo "# DNVME_SEED=$SEED"
 check "$FAILOVERS failovers: no write comes before the acknowledgement" \
 	"$HERE/failover_rounds.py" h "$FAILOVERS" "$SEED"
 remark
 check "the gates have a keeper" keeper
-kill -TERM "$LOAD"
-check "each block holds what was acknowledged last, and no I/O failed" wait "$LOAD"
-check "so much was written" cat "$TMP/stamper"
+check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 remark
 same "the head failed nothing" 0 "$(of h failed)"
 end

@@ -9,8 +9,6 @@
 KEY=0xd15c
 STRANGER=7777
 CONFLICT="Invalid exchange"
-# Where the load does not write.
-FAR=2048
 ROUNDS=${DNVME_ROUNDS:-3}
 
 # goes_to SIDE: the head is served by it, which has the reservation, and nobody else is registered.
@@ -59,10 +57,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
 done
 same "each was taken at once" "$((2 * ROUNDS)) user b a" "$(failover h 1-4)"
 
-"$HERE/stamper.py" "$DISK" 8 1 >"$TMP/stamper" 2>&1 &
-LOAD=$!
-PIDS+=("$LOAD")
-wait_for grep -q ready "$TMP/stamper"
+stamped_load 8
 check "the user wants b" put h active_path=b
 check "it gets the reservation" goes_to b
 same "the failover is on record" "$((1 + 2 * ROUNDS)) user a b" "$(failover h 1-4)"
@@ -86,9 +81,7 @@ same "because of an error" "error a b" "$(failover h 2-4)"
 check "it may connect again" open_group a
 check "the path is well again" wait_for path_is h a ready
 same "but cannot write" "$CONFLICT" "$(write_error "$(disk_of a)" "$FAR" y)"
-kill -TERM "$LOAD"
-check "each block holds what was acknowledged last, and no I/O failed" wait "$LOAD"
-check "so much was written" cat "$TMP/stamper"
+check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 remark
 same "nothing failed because of the head" 0 "$(of h failed)"
 

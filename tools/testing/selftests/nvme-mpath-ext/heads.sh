@@ -15,6 +15,9 @@ HERE=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 HEADS=/sys/kernel/config/nvme_mpath_ext
 UUID=6f1b0c52-8a3e-4b0f-9d0a-3c1f5f7a0001
 SIZE_MIB=64
+# Where a stamped load does not write.
+# shellcheck disable=SC2034 # for who takes this file in
+FAR=2048
 DISK=
 PIDS=()
 
@@ -177,6 +180,29 @@ load_ended_well() {
 	: >"$TMP/enough"
 	wait "$FIO" || { cat "$TMP/fio"; return 1; }
 }
+
+# stamped_load WRITERS [SEED [BELOW]]: stamper.py on $DISK, below block $FAR, until stamps_are_right.
+stamped_load() {
+	NR_WRITERS=$1
+	: >"$TMP/stamper"
+	"$HERE/stamper.py" "$DISK" "$1" "${2:-1}" "${@:3}" >>"$TMP/stamper" 2>&1 &
+	LOAD=$!
+	PIDS+=("$LOAD")
+	wait_for grep -q ready "$TMP/stamper"
+}
+
+# stamps_are_right: each block holds what was acknowledged last; and without BELOW no I/O failed.
+stamps_are_right() {
+	local status=0
+	kill -TERM "$LOAD"
+	wait "$LOAD" || status=1
+	cat "$TMP/stamper"
+	return "$status"
+}
+
+each_writer_has_failed() { [ "$(grep -c ^error "$TMP/stamper")" = "$NR_WRITERS" ]; }
+# writers_errors: their names, each once.
+writers_errors() { sed -n 's/^error //p' "$TMP/stamper" | sort -u | paste -sd ' '; }
 
 # path_is HEAD PATH STATE
 path_is() { [ "$(path_state "$1/paths/$2")" = "$3" ]; }

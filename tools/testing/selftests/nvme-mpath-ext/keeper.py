@@ -3,7 +3,9 @@
 """Keeps the gates of two targets, as the agent of a cluster would; answers Set Namespace Active.
 
 keeper.py [FIELD=VALUE]...             linger (ms between fence and answer, 0), trace (a trace
-                                       instance that gets marks), delay (s before an activation);
+                                       instance that gets marks), delay (s before an activation),
+                                       holds (a folder: an activation of a side waits while there is
+                                       a file hold-<side>, and "held <side><nsid>" is printed);
                                        or what each activation is answered instead: status, state,
                                        retry, epoch
 
@@ -36,6 +38,7 @@ ACTIVATE = 1
 LIVE = "L"
 # The host connects again a second after a cut; what is older was sent before.
 STALE_S = 0.5
+POLL_S = 0.05
 STANDBY, ACTIVE = 1, 3
 
 
@@ -47,6 +50,12 @@ def ana_state(side: str, nsid: int) -> int:
 
 def set_ana(side: str, nsid: int, state: str) -> None:
     os.pwrite(ana_state(side, nsid), state.encode(), 0)
+
+
+def side_of(nqn: str) -> str:
+    found = SIDE.search(nqn)
+    assert found
+    return found[1]
 
 
 class Gates:
@@ -78,9 +87,7 @@ class Keeper:
 
     def answer(self, nsid: int, action: int, nqn: str) -> tuple[int, int]:
         """State and epoch."""
-        found = SIDE.search(nqn)
-        assert found
-        side = found[1]
+        side = side_of(nqn)
         gates = Gates(nsid)
         if gates.owner != side and self.is_new(side):
             self.mark(f"standby {side}{nsid}")
@@ -171,6 +178,7 @@ class Office:
 
     def __init__(self, words: dict[str, str]) -> None:
         self.delay = float(words.pop("delay", "0"))
+        self.holds = words.pop("holds", "")
         self.keeper = Keeper(int(words.pop("linger", "0")) / 1000, words.pop("trace", ""))
         self.instead = {key: int(value, 0) for key, value in words.items()}
         self.agent = Agent()
@@ -178,12 +186,21 @@ class Office:
 
     def serve_one(self) -> None:
         command = self.agent.take()
-        if command.action == ACTIVATE and self.delay:
-            later = threading.Timer(self.delay, self.respond, [command])
-            later.daemon = True
-            later.start()
+        if command.action == ACTIVATE and (self.delay or self.is_held(command)):
+            threading.Thread(target=self.respond_later, args=[command], daemon=True).start()
         else:
             self.respond(command)
+
+    def is_held(self, command: Command) -> bool:
+        return bool(self.holds) and Path(self.holds, f"hold-{side_of(command.nqn)}").exists()
+
+    def respond_later(self, command: Command) -> None:
+        if self.is_held(command):
+            os.write(sys.stdout.fileno(), f"held {side_of(command.nqn)}{command.nsid}\n".encode())
+        while self.is_held(command):
+            time.sleep(POLL_S)
+        time.sleep(self.delay)
+        self.respond(command)
 
     def respond(self, command: Command) -> None:
         with self.lock:

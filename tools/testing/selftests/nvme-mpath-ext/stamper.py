@@ -2,12 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """A load that notices what was lost, and what came late.
 
-stamper.py DEV WRITERS SEED     until SIGTERM; then all is read once more
+stamper.py DEV WRITERS SEED [BELOW]     until SIGTERM; then all is read once more
 
 Each writer has some blocks of its own. It writes one at a time, each time with the next number, and
 reads some back: a block must hold the number that was acknowledged last. Any error of an I/O counts
-too. Prints "ready"; at the end "<n> writes, <n> reads, 0 wrong", or what was wrong, with status 1.
+too. Prints "ready" when each block has been written; at the end "<n> writes, <n> reads, 0 wrong",
+or what was wrong, with status 1.
+
+With BELOW, DEV is expected to go away. A writer ends at its first error, closes DEV and prints
+"error <name>" (EOF: nothing was read). The last reading is from BELOW; a write that failed may be
+there or not.
 """
+import errno
 import mmap
 import os
 import random
@@ -27,14 +33,18 @@ STAMP = struct.Struct("<QQ")
 class Writer(threading.Thread):
     """The only one that writes to its blocks."""
 
-    def __init__(self, path: str, number: int, seed: int, stop: threading.Event) -> None:
+    def __init__(self, path: str, below: str, number: int, seed: int,
+                 stop: threading.Event) -> None:
         super().__init__()
+        self.below = below
         self.fd = os.open(path, os.O_RDWR | os.O_DIRECT)
         self.number = number
         self.rng = random.Random(seed * 1000 + number)
         self.stop = stop
         self.buffer = mmap.mmap(-1, BLOCK)
         self.acknowledged = [0] * BLOCKS_EACH
+        self.sent = [0] * BLOCKS_EACH
+        self.begun = threading.Event()
         self.writes = self.reads = 0
         self.wrong: list[str] = []
 
@@ -42,17 +52,31 @@ class Writer(threading.Thread):
         try:
             for index in range(BLOCKS_EACH):
                 self.write(index)
+            self.begun.set()
             while not self.stop.is_set() and not self.wrong:
                 self.write(self.rng.randrange(BLOCKS_EACH))
                 if self.rng.random() < 0.2:
                     self.read(self.rng.randrange(BLOCKS_EACH))
                 time.sleep(self.rng.random() * PAUSE_S)
         except OSError as error:
+            self.end_with(error)
+        finally:
+            self.begun.set()
+
+    def end_with(self, error: OSError) -> None:
+        if self.below:
+            os.close(self.fd)
+            name = errno.errorcode[error.errno] if error.errno else "EOF"
+            os.write(sys.stdout.fileno(), f"error {name}\n".encode())
+        else:
             self.wrong.append(f"writer {self.number}: {error} after {self.writes} writes")
 
+    def stamps(self, index: int, number: int) -> bytes:
+        return STAMP.pack(self.offset(index), number) * (BLOCK // STAMP.size)
+
     def write(self, index: int) -> None:
-        number = self.acknowledged[index] + 1
-        self.buffer[:] = STAMP.pack(self.offset(index), number) * (BLOCK // STAMP.size)
+        number = self.sent[index] = self.acknowledged[index] + 1
+        self.buffer[:] = self.stamps(index, number)
         if os.pwritev(self.fd, [self.buffer], self.offset(index)) != BLOCK:
             raise OSError(f"a short write at {self.offset(index)}")
         self.acknowledged[index] = number
@@ -61,15 +85,17 @@ class Writer(threading.Thread):
     def read(self, index: int) -> None:
         if os.preadv(self.fd, [self.buffer], self.offset(index)) != BLOCK:
             raise OSError(f"a short read at {self.offset(index)}")
-        expected = STAMP.pack(self.offset(index), self.acknowledged[index])
+        expected = {self.acknowledged[index], self.sent[index]}
         self.reads += 1
-        if self.buffer[:] != expected * (BLOCK // STAMP.size):
+        if self.buffer[:] not in (self.stamps(index, number) for number in expected):
             found = STAMP.unpack_from(self.buffer)
             self.wrong.append(f"at {self.offset(index)}: acknowledged was "
                               f"{self.acknowledged[index]}, found {found}")
 
     def read_all(self) -> None:
         try:
+            if self.below:
+                self.fd = os.open(self.below, os.O_RDONLY | os.O_DIRECT)
             for index in range(BLOCKS_EACH):
                 self.read(index)
         except OSError as error:
@@ -81,12 +107,15 @@ class Writer(threading.Thread):
 
 def main() -> None:
     path, count, seed = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+    below = sys.argv[4] if len(sys.argv) > 4 else ""
     stop = threading.Event()
     # Waited for, not handled: a handler that sets an event which its thread waits for may lock up.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
-    writers = [Writer(path, number, seed, stop) for number in range(count)]
+    writers = [Writer(path, below, number, seed, stop) for number in range(count)]
     for writer in writers:
         writer.start()
+    for writer in writers:
+        writer.begun.wait()
     print("ready", flush=True)
     while not signal.sigtimedwait({signal.SIGTERM}, 0.2) and not any(w.wrong for w in writers):
         pass

@@ -123,8 +123,14 @@ arm() { "$HERE/agent.py" arm; }
 
 # keeper [WORD]...: keeper.py has the device from now on; what it does is in $TMP/agent.
 keeper() {
-	run_agent "$HERE/keeper.py" "$@"
+	run_agent "$HERE/keeper.py" holds="$TMP" "$@"
 }
+
+# hold SIDE: its activations wait at the keeper, from now until let_go SIDE.
+hold() { : >"$TMP/hold-$1"; }
+let_go() { rm "$TMP/hold-$1"; }
+# is_held SIDE [NUMBER]: one has come since, for that namespace.
+is_held() { grep -q "held $1${2:-1}" "$TMP/agent"; }
 
 # asked ACTION SIDE [COUNT]: so many commands of this kind have come for that side.
 asked() {
