@@ -39,7 +39,7 @@ MODULE_PARM_DESC(command_timeout_ms, "after how long without an answer to Set Na
 
 struct admin {
 	struct list_head entry;		/* in all, guarded by all_lock */
-	struct kref ref;		/* of each path, and of the command on its way */
+	struct kref ref;		/* of each path, and of each command on its way */
 	struct nvme_ctrl *ctrl;
 	struct device *device;		/* the controller's: keeps ctrl from being reused */
 	struct request_queue *q;
@@ -48,11 +48,12 @@ struct admin {
 	struct delayed_work silence;	/* has a reference while it is pending or runs */
 	wait_queue_head_t wait;		/* for busy to end, and for answers */
 	spinlock_t lock;		/* guards what follows */
-	bool busy;			/* a command is on its way */
+	bool busy;			/* a command of admin_ask() is on its way */
 	struct waiter *waiter;		/* for it; NULL: nobody any more */
 	struct list_head users;		/* who hears that it is lost */
 	unsigned int losses;		/* commands since one got through */
-	u64 watched_ns;			/* when the last watch began; of who made it busy */
+	bool watching;			/* a command of admin_watch() is on its way */
+	u64 watched_ns;			/* when the last one was sent */
 };
 
 struct waiter {
@@ -250,19 +251,34 @@ static void mend(struct admin *admin)
 		dev_warn(admin->device, "is live, and nothing gets through: reset\n");
 }
 
-/* ---- A command and its answer -------------------------------------------- */
-
-static void expect_answer(struct admin *admin, unsigned int within_ms)
+/* Of each command that has ended. Returns whether it is time to mend. */
+static bool note_status(struct admin *admin, u16 status)
 {
-	kref_get(&admin->ref);
-	if (!queue_delayed_work(admin_wq, &admin->silence, msecs_to_jiffies(within_ms)))
-		admin_put(admin);
+	lockdep_assert_held(&admin->lock);
+	admin->losses = is_lost(status) ? admin->losses + 1 : 0;
+	if (admin->losses)
+		tell(admin);
+	return admin->losses >= ADMIN_MAX_LOSSES;
 }
 
-static void expect_nothing(struct admin *admin)
+/* ---- A command and its answer -------------------------------------------- */
+
+/* What is not answered within @limit_ms costs the controller its connection. */
+static int send(struct admin *admin, struct nvme_command *cmd, blk_mq_req_flags_t flags,
+		unsigned int limit_ms, rq_end_io_fn *end_io)
 {
-	if (cancel_delayed_work(&admin->silence))
-		admin_put(admin);
+	struct request *rq = blk_mq_alloc_request(admin->q, REQ_OP_DRV_IN,
+						  flags | BLK_MQ_REQ_NOWAIT);
+
+	if (IS_ERR(rq))
+		return PTR_ERR(rq) == -ENODEV ? -ENODEV : -EBUSY;
+	nvme_init_request(rq, cmd);
+	rq->timeout = msecs_to_jiffies(limit_ms);
+	rq->end_io = end_io;
+	rq->end_io_data = admin;
+	kref_get(&admin->ref);
+	blk_execute_rq_nowait(rq, false);
+	return 0;
 }
 
 static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
@@ -271,9 +287,8 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 	u16 status = layout_status(&admin->layout, rq);
 	struct waiter *waiter;
 	unsigned long flags;
-	unsigned int losses;
+	bool broken;
 
-	expect_nothing(admin);
 	spin_lock_irqsave(&admin->lock, flags);
 	waiter = admin->waiter;
 	if (waiter) {
@@ -285,12 +300,9 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 	}
 	admin->busy = false;
 	wake_up_all(&admin->wait);
-	losses = is_lost(status) ? admin->losses + 1 : 0;
-	admin->losses = losses;
-	if (losses)
-		tell(admin);
+	broken = note_status(admin, status);
 	spin_unlock_irqrestore(&admin->lock, flags);
-	if (losses >= ADMIN_MAX_LOSSES)
+	if (broken)
 		mend(admin);
 	admin_put(admin);
 	return RQ_END_IO_FREE;
@@ -320,31 +332,9 @@ static void unclaim(struct admin *admin)
  * Only a fabrics controller has reserved tags on every kernel: with one it gets
  * through whatever else the queue is full of.
  */
-static struct request *make_request(struct admin *admin)
+static blk_mq_req_flags_t best_tag(const struct admin *admin)
 {
-	blk_mq_req_flags_t flags = BLK_MQ_REQ_NOWAIT;
-
-	if (admin->q->tag_set->reserved_tags)
-		flags |= BLK_MQ_REQ_RESERVED;
-	return blk_mq_alloc_request(admin->q, REQ_OP_DRV_IN, flags);
-}
-
-/* What is not answered within @limit_ms costs the controller its connection. */
-static int send(struct admin *admin, struct nvme_command *cmd, unsigned int limit_ms,
-		struct waiter *waiter)
-{
-	struct request *rq = make_request(admin);
-
-	if (IS_ERR(rq))
-		return PTR_ERR(rq) == -ENODEV ? -ENODEV : -EBUSY;
-	nvme_init_request(rq, cmd);
-	rq->timeout = msecs_to_jiffies(limit_ms);
-	rq->end_io = answered;
-	rq->end_io_data = admin;
-	admin->waiter = waiter;
-	kref_get(&admin->ref);
-	blk_execute_rq_nowait(rq, false);
-	return 0;
+	return admin->q->tag_set->reserved_tags ? BLK_MQ_REQ_RESERVED : 0;
 }
 
 static bool is_done(struct admin *admin, const struct waiter *waiter)
@@ -382,7 +372,8 @@ int admin_ask(struct admin *admin, struct nvme_command *cmd, unsigned int timeou
 				  atomic_read(cancels) != before, msecs_to_jiffies(timeout_ms));
 	if (!claimed)
 		return left ? -ECANCELED : -EBUSY;
-	r = send(admin, cmd, max(timeout_ms, command_timeout_ms), &waiter);
+	admin->waiter = &waiter;
+	r = send(admin, cmd, best_tag(admin), max(timeout_ms, command_timeout_ms), answered);
 	if (r) {
 		unclaim(admin);
 		return r;
@@ -396,33 +387,75 @@ int admin_ask(struct admin *admin, struct nvme_command *cmd, unsigned int timeou
 
 /* ---- A sign of life ------------------------------------------------------ */
 
-/* One command is enough for all paths through the controller. */
-static bool is_due(struct admin *admin, unsigned int interval_ms)
+static void expect_answer(struct admin *admin, unsigned int within_ms)
 {
-	u64 now = ktime_get_ns();
-
-	if (now < admin->watched_ns + interval_ms * (u64)NSEC_PER_MSEC)
-		return false;
-	admin->watched_ns = now;
-	return true;
+	kref_get(&admin->ref);
+	if (!queue_delayed_work(admin_wq, &admin->silence, msecs_to_jiffies(within_ms)))
+		admin_put(admin);
 }
 
+static void expect_nothing(struct admin *admin)
+{
+	if (cancel_delayed_work(&admin->silence))
+		admin_put(admin);
+}
+
+/* One command is enough for all paths through the controller. */
+static bool begin_watch(struct admin *admin, unsigned int interval_ms)
+{
+	u64 now = ktime_get_ns();
+	bool due;
+
+	spin_lock_irq(&admin->lock);
+	due = !admin->watching && now >= admin->watched_ns + interval_ms * (u64)NSEC_PER_MSEC;
+	if (due) {
+		admin->watching = true;
+		admin->watched_ns = now;
+	}
+	spin_unlock_irq(&admin->lock);
+	return due;
+}
+
+static void abandon_watch(struct admin *admin)
+{
+	expect_nothing(admin);
+	spin_lock_irq(&admin->lock);
+	admin->watching = false;
+	spin_unlock_irq(&admin->lock);
+}
+
+static enum rq_end_io_ret watched(struct request *rq, blk_status_t outcome)
+{
+	struct admin *admin = rq->end_io_data;
+	unsigned long flags;
+	bool broken;
+
+	expect_nothing(admin);
+	spin_lock_irqsave(&admin->lock, flags);
+	admin->watching = false;
+	broken = note_status(admin, layout_status(&admin->layout, rq));
+	spin_unlock_irqrestore(&admin->lock, flags);
+	if (broken)
+		mend(admin);
+	admin_put(admin);
+	return RQ_END_IO_FREE;
+}
+
+/*
+ * Beside a command of admin_ask(), which may be another head's and take a minute. So with
+ * an ordinary tag: there are two reserved ones, and the NVMe host resets a controller that
+ * has none left for a keep-alive of its own.
+ */
 void admin_watch(struct admin *admin, unsigned int interval_ms, unsigned int silence_ms)
 {
 	struct nvme_command cmd = { .common.opcode = nvme_admin_keep_alive };
 
-	if (!claim(admin))
+	if (!begin_watch(admin, interval_ms))
 		return;
-	if (!is_due(admin, interval_ms)) {
-		unclaim(admin);
-		return;
-	}
 	if (silence_ms)
 		expect_answer(admin, silence_ms);
-	if (send(admin, &cmd, silence_ms ?: command_timeout_ms, NULL)) {
-		expect_nothing(admin);
-		unclaim(admin);
-	}
+	if (send(admin, &cmd, 0, silence_ms ?: command_timeout_ms, watched))
+		abandon_watch(admin);
 }
 
 void admin_cancelled(struct admin *admin)
@@ -438,7 +471,7 @@ int admin_init(void)
 	return admin_wq ? 0 : -ENOMEM;
 }
 
-/* The grace period is for those who are about to return from answered(). */
+/* The grace period is for those who are about to return from answered() or watched(). */
 void admin_exit(void)
 {
 	wait_event(none_left, !atomic_read(&nr_admins));

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The admin queue of a controller, shared by all paths through it: one command of
- * ours at a time, whoever asks. One that nobody waits for any more keeps the queue,
- * not its sender, until it has ended; so a sender can go at any time.
+ * The admin queue of a controller, shared by all paths through it: one question at a
+ * time, whoever asks, and beside it one request for a sign of life. A command that nobody
+ * waits for any more keeps the queue, not its sender, until it has ended; so a sender can
+ * go at any time.
  */
 #ifndef NVME_MPATH_EXT_ADMIN_H
 #define NVME_MPATH_EXT_ADMIN_H
@@ -53,7 +54,7 @@ struct admin_answer {
  * Sends a command and waits for its answer, no longer than @timeout_ms and no
  * longer than *@cancels stays as it was. Returns 0 if there is one, else
  *
- *	-EBUSY		another command of ours was in the way for all the time, or there
+ *	-EBUSY		another question was in the way for all the time, or there
  *			was no free tag
  *	-ENODEV		the controller is being removed
  *	-ETIMEDOUT	no answer so far
@@ -64,8 +65,8 @@ int admin_ask(struct admin *admin, struct nvme_command *cmd, unsigned int timeou
 	      const atomic_t *cancels, struct admin_answer *answer);
 
 /*
- * Sends a Keep Alive and does not wait, unless a command of ours is on its way or the
- * last watch began less than @interval_ms ago. If there is no answer within @silence_ms,
+ * Sends a Keep Alive and does not wait, unless the last one is still on its way or
+ * was sent less than @interval_ms ago. If there is no answer within @silence_ms,
  * the NVMe host is made to end the connection, and with it what is in flight there; 0: as
  * late as for any other command.
  */

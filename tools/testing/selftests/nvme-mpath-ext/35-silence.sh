@@ -1,24 +1,29 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # A target that dies without a word: the head notices long before the host's own time-outs, which are
-# out of the way here.
+# out of the way here, and though a command of another head waits there for its answer.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
 
 # shellcheck disable=SC2034 # for targets.sh
 KEEP_ALIVE=3600
-NR_WRITERS=4
 
 # patient_host: what it connects to meanwhile has an hour for each I/O.
 patient_host() {
 	local timeout=/sys/module/nvme_core/parameters/io_timeout usual status
 	usual=$(cat "$timeout")
 	echo 3600 >"$timeout"
-	two_targets 1
+	two_targets 2
 	status=$?
 	echo "$usual" >"$timeout"
 	return "$status"
+}
+
+other_head() {
+	wait_for namespace_is_there a 2 || return 1
+	make_head g activation=nvme silence_timeout_ms=0 && add_path g a "$(namespace a 2)" &&
+		put g enable=1
 }
 
 begin
@@ -30,17 +35,21 @@ command_head h 1 silence_timeout_ms=4000
 check "the head is up" start_head h
 check "a is active" wait_for is_active h a
 check "b is well" wait_for path_is h b ready
-"$HERE/stamper.py" "$DISK" "$NR_WRITERS" 1 >"$TMP/stamper" 2>&1 &
-LOAD=$!
-PIDS+=("$LOAD")
-wait_for grep -q ready "$TMP/stamper"
+stamped_load 4
+
+echo 3600000 >/sys/module/nvme_mpath_ext/parameters/command_timeout_ms
+echo 3600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+hold a
+check "another head has a path through the same controller" other_head
+check "where its command waits" wait_for is_held a 2
 
 check "a falls silent" "$HERE/silence" "${PORT[a]}"
+# Its answer gets nowhere; but the target cannot end a connection while it has the command.
+let_go a
 check "b is active" wait_for is_active h b
 same "because of an error" error "$(failover h 2)"
 check "a speaks again" "$HERE/silence" end
 check "a is well again" wait_for path_is h a ready
-kill -TERM "$LOAD"
-check "each block holds what was acknowledged last, and no I/O failed" wait "$LOAD"
+check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 same "the head failed nothing" 0 "$(of h failed)"
 end
