@@ -60,6 +60,19 @@ void mp_event_queue_timeout(struct mp_head *head)
 		queue_work(mp_wq, &head->event_work);
 }
 
+static void take_from(struct mp_path *path, struct mp_news *news)
+{
+	lockdep_assert_held(&path->head->lock);
+	news->tells = path->tells;
+	path->tells = 0;
+	strscpy(news->path, path->name, MP_NAME_LEN);
+}
+
+void mp_event_slot_emptied(struct mp_path *path)
+{
+	take_from(path, &path->head->left[path->slot]);
+}
+
 static void send(struct mp_head *head, const char *event, const char *path)
 {
 	char words[3][MP_NAME_LEN + 16];
@@ -71,20 +84,28 @@ static void send(struct mp_head *head, const char *event, const char *path)
 	kobject_uevent_env(&disk_to_dev(head->disk)->kobj, KOBJ_CHANGE, env);
 }
 
-/* Takes what is to be told of one slot; @path is for its name. */
-static unsigned long take(struct mp_head *head, unsigned int slot, char *name)
+static void send_all(struct mp_head *head, const struct mp_news *news)
 {
-	unsigned long tells = 0;
+	unsigned int bit;
+
+	for_each_set_bit(bit, &news->tells, NR_TELLS)
+		send(head, names[bit], news->path);
+}
+
+/* Of the path that has left the slot first: the one that has it now may be its successor. */
+static void tell_of_slot(struct mp_head *head, unsigned int slot)
+{
+	struct mp_news left = { }, present = { };
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
+	swap(left, head->left[slot]);
 	path = mp_path_in(head, slot);
-	if (path) {
-		swap(tells, path->tells);
-		strscpy(name, path->name, MP_NAME_LEN);
-	}
+	if (path)
+		take_from(path, &present);
 	spin_unlock_irq(&head->lock);
-	return tells;
+	send_all(head, &left);
+	send_all(head, &present);
 }
 
 static bool take_timeout(struct mp_head *head)
@@ -101,15 +122,10 @@ static bool take_timeout(struct mp_head *head)
 void mp_event_tell(struct work_struct *work)
 {
 	struct mp_head *head = container_of(work, struct mp_head, event_work);
-	char name[MP_NAME_LEN];
-	unsigned long tells;
-	unsigned int slot, bit;
+	unsigned int slot;
 
-	for (slot = 0; slot < MP_MAX_PATHS; slot++) {
-		tells = take(head, slot, name);
-		for_each_set_bit(bit, &tells, NR_TELLS)
-			send(head, names[bit], name);
-	}
+	for (slot = 0; slot < MP_MAX_PATHS; slot++)
+		tell_of_slot(head, slot);
 	if (take_timeout(head))
 		send(head, "queue-timeout", "");
 }

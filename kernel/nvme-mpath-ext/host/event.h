@@ -11,6 +11,9 @@
 void mp_event_path(struct mp_path *path, enum mp_event event);
 void mp_event_queue_timeout(struct mp_head *head);
 
+/* With head->lock held, when the path gives up its slot: what is due of it is told yet. */
+void mp_event_slot_emptied(struct mp_path *path);
+
 /* A work item. */
 void mp_event_tell(struct work_struct *work);
 

@@ -168,6 +168,7 @@ static void go_live(struct mp_head *head)
 	head->failed = 0;
 	head->queue.ever = 0;
 	head->last_failover = (struct mp_failover){ };
+	memset(head->left, 0, sizeof(head->left));
 	mod_delayed_work(mp_wq, &head->failover_work, 0);
 	spin_unlock_irq(&head->lock);
 }

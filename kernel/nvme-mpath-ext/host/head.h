@@ -75,6 +75,12 @@ struct mp_queue {
 	unsigned long ever;
 };
 
+/* The uevents that are due of one path. */
+struct mp_news {
+	unsigned long tells;
+	char path[MP_NAME_LEN];
+};
+
 struct mp_path;
 
 struct mp_head {
@@ -113,6 +119,7 @@ struct mp_head {
 	unsigned long failed;
 	struct mp_failover last_failover;
 	bool queue_timed_out;	/* for the uevent */
+	struct mp_news left[MP_MAX_PATHS];	/* of the path that had the slot before */
 	/* ---------------------------------------------------------------- */
 
 	wait_queue_head_t changed;	/* somebody asks; see failover.c */

@@ -150,6 +150,7 @@ static void empty_slot(struct mp_path *path)
 
 	spin_lock_irq(&head->lock);
 	mp_path_apply(path, MP_EV_CLOSED, MP_DEVICE_GONE);
+	mp_event_slot_emptied(path);
 	rcu_assign_pointer(head->slot[path->slot], NULL);
 	spin_unlock_irq(&head->lock);
 }

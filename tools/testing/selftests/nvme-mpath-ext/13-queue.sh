@@ -18,26 +18,33 @@ break_all_but_first() {
 
 begin
 check "a head with two paths" two_lanes h failover_interval_ms=0 max_tries=0
+check "somebody listens" listen
 check "both are lost" lose_both
 same "the head is down" down "$(of h state)"
+writers=($!)
+ever=$(of h queued_ever)
 for block in 7 3 9 1 5; do
 	write_block "$DISK" "$block" "$block" &
 	before=$((${before:-1} + 1))
+	writers+=($!)
 	wait_for queues h "$before"
 done
 same "six are queued" 6 "$(of h queued)"
+same "five more than before have ever been" $((ever + 5)) "$(of h queued_ever)"
 trace_start /dev/nullb0
 check "a path is mended" mend_lane b
-wait
+wait "${writers[@]}"
 same "they were sent in order of arrival" "0 56 24 72 8 40" \
 	"$(trace_stop | awk '$2 ~ /^W/ { print $3 }' | paste -sd ' ')"
 same "and are there" 9 "$(read_letter "$DISK" 9)"
+check "events have told what became of the path" wait_for told b "path-failed.*path-ready.*path-active"
 mend_lane a
 
 check "a time-out for what is queued" put h queue_timeout_ms=1500
 break_lane a && break_lane b
 like "a write fails with it" "Connection timed out" "$(LC_ALL=C write_block "$DISK" 0 t 2>&1)"
 same "it is counted" 1 "$(of h failed)"
+check "and told" wait_for told "" queue-timeout
 put h queue_timeout_ms=0
 write_block "$DISK" 2 u &
 check "without one it waits" wait_for queues h 1
@@ -57,8 +64,10 @@ can_wait_not() { [ "$(nowait_on "$DISK" read)" = ok ]; }
 check "and has seen what the mended paths can do" wait_for can_wait_not
 check "both paths are taken away" eval "put h/paths/a enable=0; put h/paths/b enable=0"
 check "they are off" wait_for path_is h b off
+check "which is told" wait_for told b "path-gone path-off$"
 same "what must not wait does not" EAGAIN "$(nowait_on "$DISK" write)"
 check "they are added again" eval "put h/paths/a enable=1; put h/paths/b enable=1"
+check "which is told too" wait_for told b "path-off path-added"
 check "the head is up" wait_for is_up h
 check "both are lost" lose_both
 writer=$!

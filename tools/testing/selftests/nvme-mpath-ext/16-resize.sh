@@ -7,12 +7,6 @@
 
 table() { echo "0 $1 linear /dev/nullb0 0"; }
 size_is() { [ "$(sectors "$DISK")" = "$1" ]; }
-# The kernel's events of the disk, as udevadm sees them.
-watch() {
-	udevadm monitor --kernel --property --subsystem-match=block >"$TMP/events" &
-	PIDS+=($!)
-	wait_for grep -q KERNEL "$TMP/events"
-}
 
 begin
 leg 0 "$SIZE_MIB"
@@ -23,7 +17,7 @@ add_path h a /dev/mapper/a
 add_path h b /dev/mapper/b
 check "a head of 32 MiB" start_head h
 check "has that size" size_is 65536
-check "somebody listens" watch
+check "somebody listens" listen
 check "one path grows" replace a "$(table 81920)"
 sleep 2.5
 check "the head has not" size_is 65536
@@ -38,6 +32,5 @@ refused "is refused" add_path h c /dev/mapper/c
 
 check "a change of path is told too" put h active_path=b
 wait_for is_active h b
-check "with the path" wait_for grep -q '^MPATH_PATH=b' "$TMP/events"
-check "the event" wait_for grep -q '^MPATH_EVENT=path-active' "$TMP/events"
+check "with the path" wait_for told b path-active
 end

@@ -211,6 +211,22 @@ is_active() { [ "$(of "$1" active_path)" = "$2" ]; }
 has_names() { [ "$(of "$1" active_path | wc -w)" = "$2" ]; }
 failovers_are() { [ "$(of "$1" failovers)" -ge "$2" ]; }
 
+# listen: to the kernel's events of block devices, as udevadm sees them.
+listen() {
+	in_background udevadm monitor --kernel --property --subsystem-match=block >"$TMP/events"
+	wait_for grep -q KERNEL "$TMP/events"
+}
+
+# events PATH: what has been told of it since, in order; of no path: of the head itself.
+events() {
+	awk -F = -v path="${1:-}" '
+		$1 == "MPATH_EVENT" { event = $2 }
+		$1 == "MPATH_PATH" && $2 == path { print event }' "$TMP/events" | paste -sd ' '
+}
+
+# told PATH REGEX
+told() { [[ $(events "$1") =~ $2 ]]; }
+
 # failover HEAD FIELD: of the last one; 2 why, 3 from, 4 to, 5-8 times.
 failover() {
 	of "$1" last_failover | cut -d ' ' -f "$2"
