@@ -98,25 +98,7 @@ static int check_size(const struct mp_path *path)
 		       (u64)get_capacity((struct gendisk *)disk));
 		return -EFBIG;
 	}
-	if (bdev_logical_block_size(bdev) != queue_logical_block_size(disk->queue)) {
-		pr_err("%s: path %s: %pg has blocks of %u bytes, but %s of %u\n",
-		       path->head->name, path->name, bdev, bdev_logical_block_size(bdev),
-		       disk->disk_name, queue_logical_block_size(disk->queue));
-		return -EFBIG;
-	}
 	return 0;
-}
-
-int mp_check_device(struct mp_path *path, const struct mp_path_config *config)
-{
-	int r;
-
-	r = check_kind(path);
-	if (!r)
-		r = check_identity(path, &config->stated);
-	if (!r)
-		r = check_size(path);
-	return r;
 }
 
 /* Those whose devices stay open while head->mutex is held are not all of them. */
@@ -132,6 +114,49 @@ static struct mp_path *get_open(struct mp_head *head, unsigned int slot)
 		path = NULL;
 	spin_unlock_irq(&head->lock);
 	return path;
+}
+
+/* The disk's; before there is one, that of the paths so far; 0: there is neither. */
+static unsigned int block_size_of(struct mp_head *head)
+{
+	struct mp_path *path = NULL;
+	unsigned int i, size;
+
+	if (head->disk)
+		return queue_logical_block_size(head->disk->queue);
+	for (i = 0; i < MP_MAX_PATHS && !path; i++)
+		path = get_open(head, i);
+	if (!path)
+		return 0;
+	size = bdev_logical_block_size(path->dev.bdev);
+	mp_path_release(path);
+	return size;
+}
+
+static int check_block_size(const struct mp_path *path)
+{
+	unsigned int is = bdev_logical_block_size(path->dev.bdev);
+	unsigned int should = block_size_of(path->head);
+
+	if (!should || is == should)
+		return 0;
+	pr_err("%s: path %s: %pg has blocks of %u bytes, but the head of %u\n", path->head->name,
+	       path->name, path->dev.bdev, is, should);
+	return -EFBIG;
+}
+
+int mp_check_device(struct mp_path *path, const struct mp_path_config *config)
+{
+	int r;
+
+	r = check_kind(path);
+	if (!r)
+		r = check_identity(path, &config->stated);
+	if (!r)
+		r = check_size(path);
+	if (!r)
+		r = check_block_size(path);
+	return r;
 }
 
 void mp_check_limits(struct mp_head *head, struct compat_limits *limits)

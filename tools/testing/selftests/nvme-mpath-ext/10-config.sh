@@ -99,6 +99,7 @@ leg 0 "$SIZE_MIB"
 lane a
 lane b
 create small "0 2048 linear /dev/nullb0 0"
+leg 1 "$SIZE_MIB" blocksize=4096
 mkdir "$HEADS/h/paths/a" "$HEADS/h/paths/b"
 same "defaults of a path" " 0 0 off none 0" \
 	"$(cd "$HEADS/h/paths/a" && cat device priority enable state identity errors | paste -sd ' ')"
@@ -126,6 +127,9 @@ takes h/paths/b/uuid "$OTHER"
 refuses h/paths/b/enable EXDEV 1
 check "the log has both" logged "is $OTHER, but a is $UUID"
 takes h/paths/b/uuid "$UUID"
+takes h/paths/b/device /dev/nullb1
+refuses h/paths/b/enable EFBIG 1
+check "the log has both" logged "nullb1 has blocks of 4096 bytes, but the head of 512"
 takes h/paths/b/device /dev/mapper/a
 refuses h/paths/b/enable EBUSY 1
 refuses h/paths/a/device EBUSY /dev/mapper/b
@@ -140,6 +144,8 @@ refuses h/policy EBUSY round-robin
 refuses h/epoch ESTALE 5
 takes h/epoch 8
 refuses h/active_path ENOENT b
+takes h/paths/b/device /dev/nullb1
+refuses h/paths/b/enable EFBIG 1
 takes h/paths/b/device /dev/mapper/small
 refuses h/paths/b/enable EFBIG 1
 check "the log has both" logged "has 2048 sectors, but $(get h disk) has $((SIZE_MIB * 2048))"
