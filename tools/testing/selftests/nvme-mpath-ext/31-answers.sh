@@ -17,17 +17,21 @@ command_head h 1 activation_timeout_ms=20000
 check "the head is up" start_head h
 check "b is well" wait_for reads path_state h/paths/b ready
 before=$(of h failovers)
+check "a load" stamped_load 2
+check "somebody listens" listen
 
 # From here on b alone is left, and its agent answers queries well, but activations otherwise.
 end_agent
 keeper status=0x4781 state=1
 check "a is lost" lose_a
-in_background write_block "$DISK" 7 q
+in_background write_block "$DISK" "$FAR" q
 WRITER=$!
-check "a write is queued" wait_for queues h 1
+check "a write is queued, and the load" wait_for queues h 3
+ever=$(of h queued_ever)
 check "refused: b is asked nevertheless, there is no other" wait_for asked "$ACTIVATE" b
 check "and again" wait_for asked "$ACTIVATE" b 2
 check "the log has the reason" logged "refused by the target (status 0x4781)"
+check "and an event tells it" wait_for told b path-refused
 end_agent
 
 for words in "status=0x4782 state=1 epoch=9:stale epoch" \
@@ -56,13 +60,15 @@ keeper status=0x780 state=2 retry=2 epoch=10
 check "in progress: asked again and again" wait_for asked "$ACTIVATE" b 5
 end_agent
 
-same "all that time the write waited" "1 0" "$(of h queued) $(of h failed)"
+same "all that time they waited" "3 0" "$(of h queued) $(of h failed)"
+same "none was sent and came back" "$ever" "$(of h queued_ever)"
 same "no failover was counted" "$before" "$(of h failovers)"
-same "nothing was written" 0 "$(read_letter /dev/nullb0 7)"
+same "nothing was written" 0 "$(read_letter /dev/nullb0 "$FAR")"
 
 check "the gates have their keeper again" keeper
 check "the write ends well" wait "$WRITER"
-same "it is on the disk" q "$(read_letter /dev/nullb0 7)"
+same "it is on the disk" q "$(read_letter /dev/nullb0 "$FAR")"
 same "b is active" b "$(get h active_path)"
 same "that was one failover" $((before + 1)) "$(of h failovers)"
+check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 end
