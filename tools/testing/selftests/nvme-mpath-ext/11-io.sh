@@ -43,7 +43,11 @@ dd if=/dev/zero of="$DISK" bs=4096 count=1 oflag=direct conv=notrunc status=none
 like "a write arrives as such" "WS" "$(kinds)"
 trace_start /dev/nullb0
 dd if=/dev/zero of="$DISK" bs=4096 count=1 oflag=direct,dsync conv=notrunc status=none
-like "a synchronous one with its flush" "F" "$(kinds)"
+# An F before the kind is a flush, one behind it FUA.
+like "a synchronous one with FUA" "(^| )WF" "$(kinds)"
+trace_start /dev/nullb0
+dd if=/dev/zero of="$DISK" bs=4096 count=1 oflag=direct conv=notrunc,fsync status=none
+like "a flush arrives after its write" "(^| )WS .*FW" "$(kinds)"
 trace_start /dev/nullb0
 blkdiscard -o 8192 -l 4096 "$DISK"
 like "a discard arrives" "D" "$(kinds)"

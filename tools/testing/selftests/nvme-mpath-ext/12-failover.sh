@@ -25,6 +25,7 @@ same "the path has failed" failed "$(path_state h/paths/a)"
 check "with errors" test "$(get h/paths/a errors)" -gt 0
 check "the path is mended" mend_lane a
 check "and well again" wait_for path_is h a ready
+same "sysfs has the errors of each" "a $(get h/paths/a errors) b 0" "$(of h path_errors | xargs)"
 same "it does not take over by itself" b "$(of h active_path)"
 
 for ((round = 1; round <= ROUNDS; round++)); do

@@ -19,6 +19,21 @@ with_layout() {
 # last ACTION SIDE FIELD
 last() { grep "^[0-9]* $1 .*$(nqn "$2")" "$TMP/agent" | tail -n 1 | cut -d ' ' -f "$3"; }
 
+# subsystem: who answers an ioctl of the head.
+subsystem() { nvme id-ctrl "$DISK" | awk '$1 == "subnqn" { print $3 }'; }
+
+# trace_head 1|0: its trace events are recorded from now on, or not any more.
+trace_head() {
+	[ "$1" = 0 ] || : >"$TRACING/trace"
+	echo "$1" | tee "$TRACING/events/nvme_mpath_ext/enable" >"$TRACING/tracing_on"
+}
+
+# traced: without counts and times, and without what a's connection goes through when it is cut.
+traced() {
+	sed -nE -e '/path a (error|well) /d' -e 's/ (queued|detected) .*//' -e 's/.*: (mp_.*)/\1/p' \
+		"$TRACING/trace"
+}
+
 begin
 check "two targets and their host" two_targets
 check "the target's module is armed" arm
@@ -64,9 +79,18 @@ check "write-zeroes is a command there" test "$(cat "/sys/block/$(basename "$DIS
 check "it is carried out" blkdiscard -z -o 20480 -l 4096 "$DISK"
 same "on the disk too" 0 "$(read_letter /dev/nullb0 5)"
 check "the standby path is asked how it is" wait_for asked "$QUERY" b
+same "an ioctl reaches the active path" "$(nqn a)" "$(subsystem)"
 
+trace_head 1
 check "the user wants the other path" put h active_path=b
 check "it becomes the active one" wait_for reads get h active_path b
+trace_head 0
+same "trace events tell how" "mp_path_state: h path a yield active -> ready
+mp_path_state: h path b ask ready -> asked
+mp_activation: h path b planned 1 epoch 2: acknowledged epoch 3 (0)
+mp_path_state: h path b acknowledged asked -> active
+mp_failover: h failover 1 user from a to b" "$(traced)"
+same "ioctls go there now" "$(nqn b)" "$(subsystem)"
 same "by a planned activation" 1 "$(last "$ACTIVATE" b 3)"
 same "that named the epoch" 2 "$(last "$ACTIVATE" b 4)"
 same "the new one is known" 3 "$(get h epoch)"
