@@ -17,6 +17,12 @@ from stage.targets import SPARE_BLOCK, connect, device_of
 # Longer than every time-out of the path: keep-alive, reconnect, I/O (30 s), activation (60 s).
 PAUSE_S = 70
 FLAPS = 2
+# What a host gets from a machine whose target is no more. A guest that is killed says nothing.
+RESET = """nft -f - <<'end'
+table inet killed {{
+    chain input {{ type filter hook input priority 0; tcp dport {port} reject with tcp reset; }}
+}}
+end"""
 
 
 class FailoverTest(FailoverCase):
@@ -38,7 +44,22 @@ class FailoverTest(FailoverCase):
         spans = [(later - times[0]) // 1000000 for later in times[1:]]
         return f"{words[1]}, {spans}"
 
+    def resets(self) -> int:
+        """How many connections of the host have ended so."""
+        lines = self.host.machine.run("grep ^Tcp: /proc/net/snmp").stdout.splitlines()
+        names, values = (line.split() for line in lines)
+        return int(values[names.index("EstabResets")])
+
     # ---- a target ----
+
+    def test_target_is_killed_and_resets_its_connections(self) -> None:
+        before = self.resets()
+        self.a.machine.run(RESET.format(port=self.a.port))
+        self.moves_to("b")
+        self.assertGreater(self.resets(), before)
+        self.assertEqual(self.host.of("last_failover").split()[1:4], ["error", "a", "b"])
+        self.a.machine.run("nft delete table inet killed")
+        self.all_well()
 
     @soak_only
     def test_target_loses_its_power(self) -> None:
