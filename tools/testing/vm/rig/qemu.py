@@ -94,7 +94,8 @@ def acceleration(accelerator: str) -> list[str]:
                 "-rtc", "base=utc,clock=vm", "-seed", "1"]
     # Without cmpxchg16b, which spoils the flags of the emulated processor now and then: an
     # interrupt right behind it in kmalloc ended two guests with a double fault.
-    return ["-accel", "tcg", "-cpu", "qemu64,-cx16"]
+    # Without rdrand a guest has no entropy, and libuuid waits a second for each UUID.
+    return ["-accel", "tcg", "-cpu", "qemu64,-cx16,+rdrand"]
 
 
 def kernel_arguments(kernel: Kernel, hardware: Hardware) -> list[str]:
