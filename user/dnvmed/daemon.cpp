@@ -410,6 +410,7 @@ void Daemon::tell() {
 void Daemon::tell(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, told_, unix_now());
     silence_.tell(seen.cluster, seen.statuses, seen.kernel.peers, status);
+    next_tell_.clear();
     tell_in(std::clamp(kLookPart * look_took_, kTellAgain, kTellLatest));
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&
                          status.revision() > told_.revision();
@@ -461,7 +462,13 @@ void Daemon::tell_what_is_there(const std::optional<Observation>& seen) {
     }
 }
 
+/// At the latest: runs that follow each other must not put it off for ever.
 void Daemon::tell_in(std::chrono::milliseconds delay) {
+    const auto at = std::chrono::steady_clock::now() + delay;
+    if (next_tell_.is_set() && tell_at_ <= at) {
+        return;
+    }
+    tell_at_ = at;
     if (auto set = next_tell_.set(delay, [this] { tell(); }); !set) {
         spdlog::error("{}", set.error().message());
     }

@@ -100,6 +100,7 @@ class Daemon {
     Backoff backoff_;
     Alarm retry_;
     Alarm next_tell_;
+    std::chrono::steady_clock::time_point tell_at_;  ///< while that is set
     Alarm next_look_;
     Alarm next_portals_;
     Alarm next_listen_;
