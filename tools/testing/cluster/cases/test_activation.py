@@ -5,8 +5,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import NodeCase
+from stage.case import NodeCase, soak_only
 from stage.host import argument_of
 from stage.load import Load
 from stage.node import GOES_ON
@@ -132,3 +133,35 @@ class ActivationTest(NodeCase):
 
         wait_until(f"path {name} serves", is_active)
         self.assertEqual(self.node.ctl_json("volume show v1")["volume"]["owner"], owner)
+
+
+@soak_only
+class ActivationApartTest(Apart):
+    """A mirror over two nodes with a controller on each, and a head over both."""
+
+    host_arguments = ["nvme_core.multipath=N"]
+    leaves_guests = False
+
+    def test_host_asks_the_other_node(self) -> None:
+        """First because it is told to, then because the owner has lost its power."""
+        agent = StorageNode(self.host.machine)
+        agent.start_daemon()
+        _, nqn = self.connected_mirror()
+        agent.ctl(f"head create h --activation nvme --identity {nqn.rpartition(':')[2]}")
+        view = self.nodes[0].ctl_json("volume show v1")
+        for name, controller, priority in zip("ab", view["controllers"], (10, 0)):
+            portal = "{address}:{port}".format(**controller["portals"][0])
+            agent.ctl(f"path create h {name} --subsystem {nqn} --portal {portal} "
+                      f"--priority {priority}")
+        load = Load(self.host, agent.ctl_json("head show h")["disk"])
+        wait_until("b is chosen", lambda: agent.ctl("path activate h b", check=False).ok)
+        self.wait_served_by(1)
+        load.wait_writes()
+        self.nodes[1].machine.power_cut()
+        wait_until("a serves", lambda: agent.ctl_json("head show h")["active_path"] == "a")
+        load.wait_writes()
+        self.nodes[1].boot()
+        self.wait_served_by(0)
+        load.assert_verified()
+        agent.ctl("head delete h --yes")
+        self.delete_leaves_nothing(nqn)

@@ -53,6 +53,8 @@ class FailoverTest(FailoverCase):
     # ---- a target ----
 
     def test_target_is_killed_and_resets_its_connections(self) -> None:
+        if self.a.machine.kernel.release.endswith("-debug"):
+            self.skipTest("this kernel has no packet filter")
         before = self.resets()
         self.a.machine.run(RESET.format(port=self.a.port))
         self.moves_to("b")
