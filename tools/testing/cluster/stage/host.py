@@ -39,11 +39,12 @@ class Host:
         return self.device(nqn)
 
     def device(self, nqn: str) -> str:
-        """The block device of the subsystem, or an empty string."""
+        """The block device of the subsystem, or without multipath of a connection to it; or an
+        empty string."""
         found = self.machine.run(
             "for s in /sys/class/nvme-subsystem/*; do "
             f"[ \"$(cat $s/subsysnqn 2>/dev/null)\" = {nqn} ] && "
-            "ls $s | grep -E '^nvme[0-9]+n[0-9]+$'; done; true").stdout.split()
+            "ls $s $s/nvme*/ | grep -E '^nvme[0-9]+n[0-9]+$'; done; true").stdout.split()
         return f"/dev/{found[0]}" if found else ""
 
     def disconnect(self, nqn: str) -> None:
