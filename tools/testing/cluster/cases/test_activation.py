@@ -158,7 +158,7 @@ class ActivationApartTest(Apart):
         self.wait_served_by(1)
         load.wait_writes()
         self.nodes[1].machine.power_cut()
-        wait_until("a serves", lambda: agent.ctl_json("head show h")["active_path"] == "a")
+        wait_until("a serves", lambda: str(agent.ctl_json("head show h")["active_path"]) == "a")
         load.wait_writes()
         self.nodes[1].boot()
         self.wait_served_by(0)
