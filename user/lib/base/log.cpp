@@ -59,9 +59,9 @@ class PriorityFlag : public spdlog::custom_flag_formatter {
     }
 };
 
-/// Standard error, for the thread that writes. A plan has hundreds of steps, and to wake that
-/// thread and its reader for each costs a tenth of what the steps do. So it pauses after a write,
-/// and all that has come meanwhile goes out with the next one.
+/// Standard error, for the thread that writes. A plan has hundreds of steps, each with a line. Lest
+/// every one wake that thread and its reader, it pauses after a write, and all that has come
+/// meanwhile goes out with the next one.
 class BurstSink final : public spdlog::sinks::base_sink<std::mutex> {
   public:
     explicit BurstSink(spdlog::details::thread_pool& writer) : writer_(writer) {}
