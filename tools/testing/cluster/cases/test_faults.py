@@ -114,6 +114,7 @@ class Faults(Apart):
     def states(self) -> Iterator[str]:
         """Of the nodes, for whoever wants to know what they wait for."""
         for node in self.nodes:
+            node.machine.allow(".", "the test has failed already, and these are printed")
             yield f"\n{node.machine.name} has:\n{node.machine.run(STATE).stdout}"
             yield "\n".join(node.log().splitlines()[-LINES_OF_LOG:])
 
