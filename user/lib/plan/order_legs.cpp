@@ -60,19 +60,31 @@ void Orderer::let_go() {
     }
 }
 
-/// An array that is to go has to have its writes done first, which wait for members that the store
-/// has as stale.
+/// A leg that is to go has to have its I/O done first. That waits for members that the store has as
+/// stale: in the array, and above it for a lease that their probes do not renew.
 void Orderer::fail_stale(const v1::Leg& leg) {
+    const auto lease = actual_.dm.find(model::dm_uuid(DmKind::leg, leg.uuid()));
+    const auto probed =
+        lease == actual_.dm.end() ? std::set<std::string>() : dm_devices_below(lease->second);
+    LeftOut others;
+    bool probes_stale = false;
     for (const v1::LogicalDisk& member : leg.members()) {
-        if (member.sync() != v1::LogicalDisk::STALE)
+        const bool is_probed = probed.contains(model::dm_uuid(DmKind::rdata, member.uuid()));
+        const bool is_stale = member.sync() == v1::LogicalDisk::STALE;
+        if (is_stale || !is_probed)
+            others.insert(member.uuid());
+        if (!is_stale)
             continue;
+        probes_stale |= is_probed;
         for (const std::string& gate : member_gates(member)) {
-            if (diff_.remove_dm.contains(gate) && actual_.dm.at(gate).leg == DNVME_STATE_HELD) {
+            if (diff_.remove_dm.contains(gate) && actual_.dm.at(gate).leg != DNVME_STATE_DEAD) {
                 add(FailMember{.uuid = gate});
                 decided_.insert(gate);
             }
         }
     }
+    if (probes_stale && diff_.remove_dm.contains(lease->first))
+        probe_without(leg, others);
 }
 
 bool Orderer::grows(const DmDevice& wanted) const {
@@ -109,7 +121,14 @@ void Orderer::probe_the_rest(const v1::Leg& leg) {
         if (!is_below(diff_.wanted, leg, member) || !is_below(actual_, leg, member))
             others.insert(member.uuid());
     }
-    add(ReloadDm{.device = lease_device(leg, others)});
+    probe_without(leg, others);
+}
+
+/// As large as it is: what it stands on may not have grown yet.
+void Orderer::probe_without(const v1::Leg& leg, const LeftOut& members) {
+    DmDevice gate = lease_device(leg, members);
+    gate.table.at(0).length_sectors = actual_.dm.at(gate.uuid).sectors();
+    add(ReloadDm{.device = gate});
 }
 
 /// Before anything that waits for I/O: what is held is asked for once more.
@@ -208,8 +227,9 @@ std::optional<std::string> Orderer::gate_below_new_pool(const v1::Leg& leg) cons
 /// A member that the array got is probed before it is recorded in-sync.
 void Orderer::build_top(const v1::Leg& leg) {
     for (const std::string& uuid : top_parts(leg)) {
-        const bool done =
-            !leaving(leg).empty() && entering(leg).empty() && model::is_kind(uuid, {DmKind::leg});
+        const bool done = !leaving(leg).empty() && entering(leg).empty() &&
+                          model::is_kind(uuid, {DmKind::leg}) && diff_.reload_dm.contains(uuid) &&
+                          !grows(diff_.wanted.dm.at(uuid));
         if (!done)
             build(uuid);
     }

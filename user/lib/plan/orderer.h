@@ -11,6 +11,7 @@
 #include "model/names.h"
 #include "plan/diff.h"
 #include "plan/planner.h"
+#include "plan/tables.h"
 
 namespace dnvme::plan {
 
@@ -86,6 +87,7 @@ class Orderer {
     void let_go(const v1::Leg& leg);
     void fail_stale(const v1::Leg& leg);
     void probe_the_rest(const v1::Leg& leg);
+    void probe_without(const v1::Leg& leg, const LeftOut& members);
     void release(const v1::LogicalDisk& member);
     [[nodiscard]] bool is_left_below(const std::string& nqn) const;
     void fail_late();

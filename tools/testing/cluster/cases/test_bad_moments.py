@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 
 from cases.test_handover import UNDISTURBED_S, Apart
@@ -15,6 +16,7 @@ SLOW_RESYNC = "sysctl -w dev.raid.speed_limit_min=1 dev.raid.speed_limit_max=1"
 # A gate that is open cannot be removed, and gives no receipt.
 KEEP_GATE = "exec sleep infinity < $(ls /dev/mapper/dnvme-gate-*)"
 GATE_OPENS = "dmsetup info -c --noheadings -o open /dev/mapper/dnvme-gate-*"
+LEG_STATUS = "dmsetup status /dev/mapper/dnvme-leg-*"
 
 
 @soak_only
@@ -59,6 +61,28 @@ class BadMomentsTest(Apart):
         self.wait_served_by(0)
         self.assert_served_by(0)
         load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_member_is_lost_just_before_a_planned_change(self) -> None:
+        """The lease runs out, and the front does not drain before the leg has another one."""
+        first, second = self.nodes
+        device, nqn = self.connected_mirror()
+
+        def leg_has(words: str) -> bool:
+            return (re.search(words, first.machine.run(LEG_STATUS).stdout) is not None
+                    or first.health("v1") == "degraded")
+
+        first.machine.cut_off_from([second.machine])
+        wait_until("the lease has run out", lambda: leg_has(" E "))
+        write = self.host.machine.start(f"yes | dd of={device} bs=4k count=1 oflag=direct")
+        wait_until("a write waits for it", lambda: leg_has(r" E \d+ [1-9]"))
+        asked = first.machine.start(f"{BIN}/dnvmectl volume activate v1 --controller 1")
+        wait_until("store1 has let go", lambda: self.has_let_go(first))
+        first.machine.cut_off_from([])
+        asked.wait()
+        self.wait_served_by(1)
+        self.assertTrue(write.wait().ok)
+        self.host.machine.run(f"dd if={device} bs=4k count=1 iflag=direct | grep -q y")
         self.delete_leaves_nothing(nqn)
 
 

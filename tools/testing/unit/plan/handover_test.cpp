@@ -269,6 +269,20 @@ TEST(Apart, AMemberThatIsStaleIsNotProbedAnyMore) {
     EXPECT_THAT(world.sentences_of("n1"), IsEmpty());
 }
 
+TEST(Apart, AMemberIsLostWhileTheVolumeGrows) {
+    Apart world;
+    grow(world.store, "v0", model::kGiB);
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    world.run("n1");
+    const auto sectors = [&](DmKind kind) {
+        const std::string uuid = model::dm_uuid(kind, world.volume().legs(0).uuid());
+        return world.kernels["n1"].dm.at(uuid).sectors();
+    };
+    EXPECT_EQ(sectors(DmKind::leg), sectors(DmKind::thin));
+    EXPECT_THAT(world.lease("n1"), HasSubstr("probe 1"));
+    EXPECT_THAT(world.sentences_of("n1"), IsEmpty());
+}
+
 /// Until its leg would notice that it is gone: an owner that is cut off must not go on reading
 /// (L5).
 TEST(Apart, AMemberThatIsNotProbedIsNotRecordedInSync) {
@@ -331,9 +345,13 @@ TEST(Leaving, DoesWithoutAMemberThatIsLost) {
 
     world.store = with_records(world.store, decisions.records, 0);
     const auto plan = world.sentences_with(world.decide("n1"));
-    ASSERT_GE(plan.size(), 2U);
+    ASSERT_GE(plan.size(), 4U);
     EXPECT_THAT(plan[0], StartsWith("fail what member gate"));
-    EXPECT_THAT(plan[1], StartsWith("fence"));
+    EXPECT_THAT(plan[1], StartsWith("fail what member gate")) << "though it holds nothing yet";
+    EXPECT_THAT(plan[2],
+                testing::AllOf(StartsWith("reload dm device dnvme-leg-"), HasSubstr("probe 1")))
+        << "what waits for the lease is in flight for the front";
+    EXPECT_THAT(plan[3], StartsWith("fence"));
     world.settle();
     EXPECT_TRUE(world.has_legs("n4", 2));
 }

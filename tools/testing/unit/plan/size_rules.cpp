@@ -68,12 +68,21 @@ std::uint64_t share(const DmTarget& target, std::uint64_t members) {
     return target.params.starts_with("raid10") ? length * 2 / members : length;
 }
 
+/// Of a dnvme target: a leg has an offset, a device that is probed has none.
+bool is_leg(const Part& part) {
+    return !part.next.empty() && !part.next.starts_with('{');
+}
+
+std::uint64_t legs_in(const std::vector<Part>& parts) {
+    return static_cast<std::uint64_t>(std::ranges::count_if(parts, is_leg));
+}
+
 /// Part @p index of @p parts has to be that long, in sectors.
 std::uint64_t needed(const DmTarget& target, const std::vector<Part>& parts, std::size_t index) {
     if (target.type == "linear")
         return std::stoull(parts[index].next) + target.length_sectors;
     if (target.type == "dnvme")
-        return target.length_sectors / parts.size();
+        return is_leg(parts[index]) ? target.length_sectors / legs_in(parts) : 0;
     const bool is_metadata = index % 2 == 0;
     if (target.type == "raid")
         return is_metadata ? 0 : share(target, members_of(target, parts));
