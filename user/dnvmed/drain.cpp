@@ -9,6 +9,7 @@
 
 #include "base/unix_time.h"
 #include "departure.h"
+#include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "model/controller_nodes.h"
 #include "model/fronts.h"
 #include "model/places.h"
 #include "model/spread.h"
@@ -52,7 +53,7 @@ Status Spread::choose_nodes(std::uint32_t count) {
                                 "can take some",
                                 request_.actives(), count, usable));
     }
-    nodes_ = {request_.node().empty() ? model::busiest_node(cluster_, whole_) : request_.node()};
+    nodes_ = {request_.node().empty() ? model::first_node(cluster_, whole_) : request_.node()};
     const auto others = model::standby_nodes(cluster_, whole_, nodes_[0], count - 1);
     if (!others) {
         return pass(others.error());

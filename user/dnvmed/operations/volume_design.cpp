@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "base/uuid.h"
+#include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/layout.h"
@@ -205,7 +206,7 @@ Status check_site(const model::Cluster& cluster, const v1::Volume& volume,
 Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequest& request,
                               v1::Volume volume, std::uint32_t standbys) {
     const std::string home = request.node().empty()
-                                 ? model::busiest_node(for_controllers(context, volume), volume)
+                                 ? model::first_node(for_controllers(context, volume), volume)
                                  : request.node();
     if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
         return pass(preferred.error());
@@ -222,10 +223,10 @@ Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequ
 }
 
 Status check_actives(const v1::CreateVolumeRequest& request) {
-    if (request.actives() > plan::placement::kMaxActives) {
+    if (request.actives() > model::kMaxActives) {
         return fail(Code::invalid,
                     fmt::format("{} active controllers are not possible: expected 1 to {}",
-                                request.actives(), plan::placement::kMaxActives));
+                                request.actives(), model::kMaxActives));
     }
     if (request.mode() == v1::MODE_ACTIVE_ACTIVE && request.actives() < 2) {
         return fail(Code::invalid, "active-active needs at least 2 active controllers");

@@ -12,9 +12,9 @@ namespace {
 /// For controller 0 and each of its standbys.
 constexpr std::uint32_t kIdsEach = 13000;
 static_assert((kMaxStandbys + 1) * kIdsEach <= ControllerIds().last);
-/// For each front of an active-active volume, of which there are up to 16.
+/// For each front of an active-active volume.
 constexpr std::uint32_t kIdsOfFront = 4000;
-static_assert(16 * kIdsOfFront <= ControllerIds().last);
+static_assert(kMaxActives * kIdsOfFront <= ControllerIds().last);
 
 v1::Controller first_controller(const v1::Volume& volume) {
     v1::Controller first;

@@ -10,6 +10,7 @@
 /// The controllers of a volume, by number, and which of them owns it. Pure.
 namespace dnvme::model {
 
+inline constexpr std::uint32_t kMaxActives = 16;
 inline constexpr std::uint32_t kMaxStandbys = 4;
 
 /// Controller 0, which is the volume itself, and its standbys.

@@ -2,56 +2,17 @@
 #include "model/places.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
-#include <fmt/format.h>
 
 #include "base/uuid.h"
 #include "model/controllers.h"
-#include "model/fronts.h"
 #include "model/handover.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
 
 namespace dnvme::model {
 namespace {
-
-/// How many members each node has.
-std::map<std::string, int> members_by_node(const Places& places, const v1::Volume& volume) {
-    std::map<std::string, int> members;
-    for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members())
-            members[places.node_of(member)]++;
-    }
-    return members;
-}
-
-/// All that take new ones but @p taken, those first that have most members, then those on other
-/// sites than these, then in other racks, then by name.
-std::vector<std::string> spare_nodes(const Cluster& cluster, const v1::Volume& volume,
-                                     const std::set<std::string>& taken) {
-    const Places places(cluster);
-    auto members = members_by_node(places, volume);
-    std::set<std::string> sites;
-    std::set<Places::Rack> racks;
-    for (const std::string& node : taken) {
-        sites.insert(places.site_of(node));
-        racks.insert(places.rack_of(node));
-    }
-    std::vector<std::string> spare;
-    for (const auto& [name, record] : cluster.nodes) {
-        if (!taken.contains(name) && !record.has_leave())
-            spare.push_back(name);
-    }
-    const auto rank = [&](const std::string& node) {
-        return std::tuple(-members[node], sites.contains(places.site_of(node)),
-                          racks.contains(places.rack_of(node)));
-    };
-    std::stable_sort(spare.begin(), spare.end(),
-                     [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
-    return spare;
-}
 
 /// Whether any member needs the network.
 bool spans_nodes(const Places& places, const v1::Volume& volume) {
@@ -186,52 +147,6 @@ std::optional<std::uint32_t> Places::first_choice(const v1::Volume& volume,
     if (preferred != able.end())
         return *preferred;
     return able.empty() ? std::nullopt : std::optional(able.front());
-}
-
-std::string busiest_node(const Cluster& cluster, const v1::Volume& volume) {
-    const Places places(cluster);
-    if (!volume.placement().preferred_site().empty()) {
-        const auto nodes = spare_nodes(cluster, volume, {});
-        const auto first = std::find_if(nodes.begin(), nodes.end(), [&](const std::string& node) {
-            return places.is_preferred(volume, node);
-        });
-        return first == nodes.end() ? "" : *first;
-    }
-    std::string busiest;
-    const auto members = members_by_node(places, volume);
-    for (const auto& [node, count] : members) {
-        if (busiest.empty() || count > members.at(busiest))
-            busiest = node;
-    }
-    return busiest;
-}
-
-Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
-                                               const std::string& node, std::uint32_t count) {
-    if (cluster.nodes.size() <= 1)
-        return std::vector<std::string>();
-    std::vector<std::string> others = spare_nodes(cluster, volume, {node});
-    if (others.size() < count)
-        return fail(
-            Code::precondition,
-            fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
-                        "node of its own",
-                        count, count + 1, cluster.nodes.size(),
-                        others.size() + 1 < cluster.nodes.size()
-                            ? ", not all of which are online, let in by its rules and take new ones"
-                            : ""));
-    others.resize(count);
-    return others;
-}
-
-std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume) {
-    const Places places(cluster);
-    std::set<std::string> taken;
-    for (const v1::Volume* front : fronts_of(cluster, volume)) {
-        for (std::uint32_t number = 0; has_controller(*front, number); number++)
-            taken.insert(places.node_of(*front, number));
-    }
-    return spare_nodes(cluster, volume, taken);
 }
 
 Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& node,

@@ -77,19 +77,6 @@ class Places {
     std::map<std::string, std::string> racks_;       ///< the same
 };
 
-/// For a new volume that has its legs: the node with most members, of several the first by name. If
-/// it has a preferred site one of that, even without any members; empty if none there takes new
-/// ones.
-std::string busiest_node(const Cluster& cluster, const v1::Volume& volume);
-/// Nodes for @p count standbys of a volume whose controller 0 is on @p node: others, those first
-/// that have most members, then those on other sites, then those in other racks, then by name; none
-/// that takes its leave. In a cluster of one node that one: then there is none. Errors:
-/// precondition (too few nodes).
-Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
-                                               const std::string& node, std::uint32_t count);
-/// Nodes that can take one of its controllers, which is to leave its own: those without any, in the
-/// same order.
-std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume);
 /// Gives a volume that has its legs its controllers, each on a TCP port of its own: 0 on @p node,
 /// and
 /// @p standbys more, on @p others if these are given, else on that node, too. Errors: as settle().

@@ -41,7 +41,6 @@ void add_volume(placement::Inventory& inventory, std::size_t number) {
     request.redundancy = placement::Redundancy::raid1;
     request.members = 2;
     request.member_bytes = (10 + number % 7 * 10) * kGiB;
-    request.standbys = 1;
     request.anti_affinity = number % 10 == 0 ? fmt::format("k{}", number % 1000) : "";
     const auto placed = placement::place(inventory, request);
     if (!placed)

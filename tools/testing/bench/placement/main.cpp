@@ -23,12 +23,6 @@ Request make_request(Redundancy redundancy, std::uint32_t members, std::uint32_t
     return request;
 }
 
-Request with_controllers(Request request, std::uint32_t actives, std::uint32_t standbys) {
-    request.actives = actives;
-    request.standbys = standbys;
-    return request;
-}
-
 Request with_wishes(Request request) {
     request.members_on = Selector::parse({"tier=fast", "rack!=2"}).value();
     request.anti_affinity = "k10";
@@ -71,9 +65,8 @@ void add_cases() {
     add("none", place_one, make_request(Redundancy::none, 1, 1));
     add("raid1", place_one, raid1);
     add("raid1_labels_key", place_one, with_wishes(raid1));
-    add("raid1_4_legs_2_controllers", place_one,
-        with_controllers(make_request(Redundancy::raid1, 3, 4), 1, 1));
-    add("raid6_16_legs_20_controllers", place_one, with_controllers(raid6, 16, 4));
+    add("raid1_4_legs", place_one, make_request(Redundancy::raid1, 3, 4));
+    add("raid6_16_legs", place_one, raid6);
     add("raid1_64_legs", place_one, make_request(Redundancy::raid1, 2, 64));
     add("refused", place_one, that_does_not_fit());
     add("take_and_give_back", count_one, raid1);

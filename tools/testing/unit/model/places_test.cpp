@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/controller_nodes.h"
 #include "model/names.h"
 
 namespace dnvme::model {
@@ -40,7 +41,7 @@ v1::Volume volume_on(const std::vector<std::string>& disks) {
 }
 
 Status settle_where_most_are(const Cluster& cluster, v1::Volume& volume) {
-    return settle(cluster, volume, busiest_node(cluster, volume));
+    return settle(cluster, volume, first_node(cluster, volume));
 }
 
 void add_standby_on(v1::Volume& volume, const std::string& node) {
@@ -136,16 +137,57 @@ TEST(StandbyNodes, AreOthersAndThoseFirstThatHaveMembers) {
     EXPECT_THAT(standby_nodes(cluster, volume, "n1", 3).value(), IsEmpty());
 }
 
-TEST(BusiestNode, IsInThePreferredSite) {
+TEST(StandbyNodes, EachGoesToASiteThatHasNoneYet) {
+    Cluster cluster = three_nodes();
+    for (const auto& [node, site] :
+         {std::pair("n1", "a"), std::pair("n2", "b"), std::pair("n3", "b"), std::pair("n4", "c")})
+        (*cluster.nodes[node].mutable_labels())["site"] = site;
+    EXPECT_THAT(standby_nodes(cluster, volume_on({"d1"}), "n1", 2).value(),
+                ElementsAre("n2", "n4"));
+}
+
+/// Adds a mirror over n1 and n2 with this anti-affinity key; returns the node that owns it.
+std::string add_mirror(Cluster& cluster, const std::string& key) {
+    v1::Volume volume = volume_on({"d1", "d2"});
+    volume.set_name("v" + std::to_string(cluster.volumes.size()));
+    volume.mutable_placement()->set_anti_affinity(key);
+    volume.set_node(first_node(cluster, volume));
+    cluster.volumes[volume.name()] = volume;
+    return volume.node();
+}
+
+TEST(FirstNode, NodesWithAsManyMembersTakeTurns) {
+    Cluster cluster = three_nodes();
+    for (const char* node : {"n1", "n2", "n1", "n2"})
+        EXPECT_EQ(add_mirror(cluster, ""), node);
+}
+
+TEST(FirstNode, AvoidsOwnersOfVolumesWithTheSameKey) {
+    Cluster cluster = three_nodes();
+    EXPECT_EQ(add_mirror(cluster, "db"), "n1");
+    EXPECT_EQ(add_mirror(cluster, "web"), "n2");
+    EXPECT_EQ(add_mirror(cluster, "db"), "n2") << "though it is the turn of n1";
+}
+
+TEST(StandbyNodes, ThoseWithFewerControllersComeFirst) {
+    Cluster cluster = three_nodes();
+    for (const char* name : {"n1", "n2", "n3"})
+        cluster.nodes[name].set_name(name);
+    v1::Volume& other = cluster.volumes["other"] = volume_on({"d1"});
+    other.add_standbys()->set_node("n2");
+    EXPECT_THAT(standby_nodes(cluster, volume_on({"d1"}), "n1", 1).value(), ElementsAre("n3"));
+}
+
+TEST(FirstNode, IsInThePreferredSite) {
     Cluster cluster = three_nodes();
     v1::Volume volume = volume_on({"d1", "d3"});
     volume.mutable_placement()->set_preferred_site("a");
-    EXPECT_EQ(busiest_node(cluster, volume), "") << "no node has that label";
+    EXPECT_EQ(first_node(cluster, volume), "") << "no node has that label";
     for (const char* name : {"n2", "n3"})
         (*cluster.nodes[name].mutable_labels())["site"] = "a";
-    EXPECT_EQ(busiest_node(cluster, volume), "n3");
+    EXPECT_EQ(first_node(cluster, volume), "n3");
     cluster.nodes["n3"].mutable_leave();
-    EXPECT_EQ(busiest_node(cluster, volume), "n2") << "though it has no member";
+    EXPECT_EQ(first_node(cluster, volume), "n2") << "though it has no member";
 }
 
 TEST(Places, NodesOfAVolumeAreThoseOfItsDisksAndItsControllers) {

@@ -65,15 +65,6 @@ Status check_pinned_disks(const Request& request) {
     return {};
 }
 
-Status check_pinned_nodes(const Request& request) {
-    const std::size_t controllers = request.actives + request.standbys;
-    if (request.pinned_nodes.empty() || request.pinned_nodes.size() == controllers)
-        return {};
-    return fail(Code::invalid, fmt::format("nodes are named for {} controllers of {}: name those "
-                                           "of all controllers or of none",
-                                           request.pinned_nodes.size(), controllers));
-}
-
 }  // namespace
 
 const char* to_string(Redundancy redundancy) {
@@ -95,9 +86,7 @@ const char* to_string(Redundancy redundancy) {
 Status check(const Request& request) {
     for (const Status& status :
          {in_range("legs", request.legs, {1, kMaxLegs}), check_members(request),
-          in_range("active controllers", request.actives, {1, kMaxActives}),
-          in_range("standbys", request.standbys, {0, kMaxStandbys}), check_pinned_disks(request),
-          check_pinned_nodes(request)}) {
+          check_pinned_disks(request)}) {
         if (!status)
             return status;
     }

@@ -55,7 +55,7 @@ Inventory::Id Inventory::site_of(const std::string& label) {
 Inventory::Id Inventory::rack_of(Id site, const std::string& label) {
     const auto [rack, added] = rack_ids_.try_emplace({site, label}, static_cast<Id>(racks_.size()));
     if (added)
-        racks_.push_back({.site = site, .label = label, .disks = {}, .nodes = {}});
+        racks_.push_back({.site = site, .label = label, .disks = {}});
     return rack->second;
 }
 
@@ -65,8 +65,7 @@ Status Inventory::add(const Node& node) {
         return there_is("node", node.name);
     const Id site = site_of(label_of(node, "site"));
     const Id rack = rack_of(site, label_of(node, "rack"));
-    nodes_.push_back({.node = node, .site = site, .rack = rack, .disks = {}, .controllers = 0});
-    racks_[rack].nodes.insert({0, node.name, id});
+    nodes_.push_back({.node = node, .site = site, .rack = rack, .disks = {}});
     return {};
 }
 
@@ -122,35 +121,6 @@ Status Inventory::give_back(const Slice& slice) {
     if (!change_space(*disk, [&](FreeSpace& space) { return space.give_back(slice.extent); }))
         return not_as_told(slice, "taken");
     uncount(slice.anti_affinity, disks_[*disk].node);
-    return {};
-}
-
-void Inventory::change_controllers(Id node, std::uint32_t controllers) {
-    NodeEntry& entry = nodes_[node];
-    std::set<Ranked>& order = racks_[entry.rack].nodes;
-    auto place = order.extract({entry.controllers, entry.node.name, node});
-    place.value().use = controllers;
-    order.insert(std::move(place));
-    entry.controllers = controllers;
-}
-
-Status Inventory::add_controller(const std::string& node, const std::string& anti_affinity) {
-    const auto id = find_node(node);
-    if (!id)
-        return no_such("node", node);
-    change_controllers(*id, nodes_[*id].controllers + 1);
-    count(anti_affinity, *id);
-    return {};
-}
-
-Status Inventory::remove_controller(const std::string& node, const std::string& anti_affinity) {
-    const auto id = find_node(node);
-    if (!id)
-        return no_such("node", node);
-    if (nodes_[*id].controllers == 0)
-        return fail(Code::conflict, fmt::format("node '{}' has no controller", node));
-    change_controllers(*id, nodes_[*id].controllers - 1);
-    uncount(anti_affinity, *id);
     return {};
 }
 

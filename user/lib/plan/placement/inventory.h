@@ -48,7 +48,7 @@ class Inventory {
     /// How much of a disk is used, in units of 2^-32.
     using Use = std::uint64_t;
     static constexpr Use kFull = 1ULL << 32;
-    /// Volumes of one key on a node: members and controllers.
+    /// Members of the volumes of one key on a node.
     using Counts = std::unordered_map<Id, std::uint32_t>;
 
     /// Errors: exists, not_found (the disk's node).
@@ -62,13 +62,9 @@ class Inventory {
     Status take(const Slice& slice);
     Status give_back(const Slice& slice);
 
-    /// A controller of a volume with that key. Errors: not_found, conflict (there is none).
-    Status add_controller(const std::string& node, const std::string& anti_affinity);
-    Status remove_controller(const std::string& node, const std::string& anti_affinity);
-
     /// An entry of an order: the least used comes first, then the name decides.
     struct Ranked {
-        Use use = 0;  ///< of a node: how many controllers it has
+        Use use = 0;
         std::string name;
         Id id = 0;
 
@@ -79,7 +75,6 @@ class Inventory {
         Id site = 0;
         Id rack = 0;
         std::vector<Id> disks;
-        std::uint32_t controllers = 0;
     };
     struct DiskEntry {
         std::string name;
@@ -91,7 +86,6 @@ class Inventory {
         Id site = 0;
         std::string label;  ///< empty: not known
         std::set<Ranked> disks;
-        std::set<Ranked> nodes;
     };
     struct Site {
         std::string label;  ///< empty: not known
@@ -116,7 +110,6 @@ class Inventory {
     /// Changes the space of a disk and puts it where it then belongs.
     template <class Change>
     bool change_space(Id disk, Change change);
-    void change_controllers(Id node, std::uint32_t controllers);
     void count(const std::string& anti_affinity, Id node);
     void uncount(const std::string& anti_affinity, Id node);
 

@@ -15,7 +15,7 @@ namespace {
 
 using Id = Inventory::Id;
 
-Status check_usable(const Node& node, const Selector& selector, const Labels& of_disk = {}) {
+Status check_usable(const Node& node, const Selector& selector, const Labels& of_disk) {
     if (!node.usable)
         return fail(Code::invalid, fmt::format("node {} takes nothing new now", node.name));
     if (selector.matches(node.name, node.labels, of_disk))
@@ -111,20 +111,6 @@ Result<Leg> Disks::verify(std::size_t number, const std::vector<std::string>& na
     return leg;
 }
 
-Result<Id> verify_node(const Inventory& inventory, const Request& request, const std::string& name,
-                       const Spread& spread) {
-    const auto id = inventory.find_node(name);
-    if (!id)
-        return fail(Code::not_found, "it does not exist");
-    if (Status status = check_usable(inventory.nodes()[*id].node, request.controllers_on); !status)
-        return pass(status.error());
-    const auto twin = std::find(spread.nodes().begin(), spread.nodes().end(), *id);
-    if (twin != spread.nodes().end())
-        return fail(Code::invalid,
-                    fmt::format("it has controller {} already", twin - spread.nodes().begin()));
-    return *id;
-}
-
 }  // namespace
 
 Result<std::vector<Leg>> verify_disks(const Inventory& inventory, const Request& request) {
@@ -137,22 +123,6 @@ Result<std::vector<Leg>> verify_disks(const Inventory& inventory, const Request&
         legs.push_back(*std::move(leg));
     }
     return legs;
-}
-
-Result<std::vector<Controller>> verify_nodes(const Inventory& inventory, const Request& request) {
-    Spread spread(inventory);
-    std::vector<Controller> controllers;
-    for (const std::string& name : request.pinned_nodes) {
-        const auto node = verify_node(inventory, request, name, spread);
-        if (!node)
-            return pass(node.error(),
-                        fmt::format("controller {}, node {}", controllers.size(), name));
-        controllers.push_back({.node = name,
-                               .active = controllers.size() < request.actives,
-                               .sharing = chosen_by_hand(spread.sharing(*node, ""))});
-        spread.add(*node);
-    }
-    return controllers;
 }
 
 }  // namespace dnvme::plan::placement

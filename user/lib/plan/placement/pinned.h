@@ -12,7 +12,4 @@ namespace dnvme::plan::placement {
 /// disk. Precondition: check(request) and as many pins as members.
 Result<std::vector<Leg>> verify_disks(const Inventory& inventory, const Request& request);
 
-/// Errors: not_found, invalid; each names the controller and the node.
-Result<std::vector<Controller>> verify_nodes(const Inventory& inventory, const Request& request);
-
 }  // namespace dnvme::plan::placement

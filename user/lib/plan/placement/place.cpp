@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "plan/placement/attempt.h"
-#include "plan/placement/controllers.h"
 #include "plan/placement/pinned.h"
 #include "plan/placement/shortage.h"
 
@@ -60,21 +59,12 @@ Result<Placement> place(const Inventory& inventory, const Request& request) {
                                              : verify_disks(inventory, request);
     if (!legs)
         return pass(legs.error());
-    auto controllers = place_controllers(inventory, request);
-    if (!controllers)
-        return pass(controllers.error());
-    share_legs(*legs, *controllers);
     return Placement{.legs = *std::move(legs),
-                     .controllers = *std::move(controllers),
                      .member_bytes = request.member_bytes,
                      .anti_affinity = request.anti_affinity};
 }
 
 Status take(Inventory& inventory, const Placement& placement) {
-    for (const Controller& controller : placement.controllers) {
-        if (!inventory.find_node(controller.node))
-            return fail(Code::not_found, "node '" + controller.node + "' does not exist");
-    }
     const std::vector<Slice> slices = slices_of(placement);
     for (std::size_t i = 0; i < slices.size(); i++) {
         Status taken = inventory.take(slices[i]);
@@ -84,16 +74,12 @@ Status take(Inventory& inventory, const Placement& placement) {
             (void)inventory.give_back(slices[i]);
         return taken;
     }
-    for (const Controller& controller : placement.controllers)
-        (void)inventory.add_controller(controller.node, placement.anti_affinity);
     return {};
 }
 
 void give_back(Inventory& inventory, const Placement& placement) {
     for (const Slice& slice : slices_of(placement))
         (void)inventory.give_back(slice);
-    for (const Controller& controller : placement.controllers)
-        (void)inventory.remove_controller(controller.node, placement.anti_affinity);
 }
 
 }  // namespace dnvme::plan::placement

@@ -10,13 +10,13 @@
 #include "plan/placement/inventory.h"
 #include "plan/placement/request.h"
 
-/// Where a volume goes. Specified in Documentation/design/placement.rst. Pure.
+/// Where the members of a volume go. Specified in Documentation/design/placement.rst. Pure.
 namespace dnvme::plan::placement {
 
 /// What fails as one, the smallest first. No two members of a leg share a disk.
 enum class Domain { node, rack, site };
 
-/// A domain that could not be had for one member or controller alone.
+/// A domain that could not be had for one member alone.
 struct Sharing {
     Domain domain = Domain::node;  ///< the smallest that is known to be shared
     std::string with;              ///< node of one that was there before
@@ -33,18 +33,10 @@ struct Member {
 struct Leg {
     /// With raid10 the members 2i and 2i+1 have the same data.
     std::vector<Member> members;
-    std::uint32_t owner = 0;  ///< index of an active controller
-};
-
-struct Controller {
-    std::string node;
-    bool active = true;
-    std::optional<Sharing> sharing;
 };
 
 struct Placement {
     std::vector<Leg> legs;
-    std::vector<Controller> controllers;  ///< actives first
     std::uint64_t member_bytes = 0;       ///< as in the request
     std::string anti_affinity;            ///< as in the request
 };

@@ -12,8 +12,6 @@ namespace dnvme::plan::placement {
 
 inline constexpr std::uint32_t kMaxLegs = 64;
 inline constexpr std::uint32_t kMaxMembers = 32;
-inline constexpr std::uint32_t kMaxActives = 16;
-inline constexpr std::uint32_t kMaxStandbys = 4;
 
 enum class Redundancy { none, raid1, raid5, raid6, raid10 };
 
@@ -25,11 +23,8 @@ struct Request {
     /// most 32.
     std::uint32_t members = 1;
     std::uint64_t member_bytes = 0;  ///< of each member, in one piece; at least 1
-    std::uint32_t actives = 1;       ///< controllers, 1 to 16
-    std::uint32_t standbys = 0;      ///< more controllers, 0 to 4
 
     Selector members_on;
-    Selector controllers_on;
     /// Volumes with the same key avoid each other's nodes where possible; empty: none.
     std::string anti_affinity;
     /// Members of a leg may share a node, never a disk, where that cannot be avoided.
@@ -37,15 +32,12 @@ struct Request {
 
     /// Disks by leg and member, chosen by hand: all or none.
     std::vector<std::vector<std::string>> pinned_disks;
-    /// Nodes of the controllers, actives first, chosen by hand: all or none.
-    std::vector<std::string> pinned_nodes;
 };
 
 /// "raid10".
 const char* to_string(Redundancy redundancy);
 
-/// Errors: invalid (a number out of its range; pins that are not as many as legs, members and
-/// controllers).
+/// Errors: invalid (a number out of its range; pins that are not as many as legs and members).
 Status check(const Request& request);
 
 }  // namespace dnvme::plan::placement

@@ -84,14 +84,4 @@ tl::unexpected<Error> no_room(const Attempt& attempt) {
                     list(units.fitting), others, too_few ? more : "disks, or ask for less"));
 }
 
-tl::unexpected<Error> no_node(const Request& request, std::vector<std::string> matching) {
-    const std::set<std::string> names(matching.begin(), matching.end());
-    const std::size_t wanted = request.actives + request.standbys;
-    return fail(Code::precondition,
-                fmt::format("{} need {}{}; there {} {}{}: ask for fewer controllers",
-                            number(wanted, "controller"), number(wanted, "node"),
-                            that_match(request.controllers_on), names.size() == 1 ? "is" : "are",
-                            names.size(), list(names)));
-}
-
 }  // namespace dnvme::plan::placement

@@ -11,7 +11,4 @@ namespace dnvme::plan::placement {
 /// empty they are, else no_space.
 tl::unexpected<Error> no_room(const Attempt& attempt);
 
-/// For controllers, of which no more have a node. @p matching: names.
-tl::unexpected<Error> no_node(const Request& request, std::vector<std::string> matching);
-
 }  // namespace dnvme::plan::placement

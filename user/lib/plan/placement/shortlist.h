@@ -17,7 +17,7 @@ struct Rank {
     std::uint32_t conflicts = 0;  ///< of volumes with the same key on the node
     std::uint64_t step = 0;       ///< use, coarsely
     std::uint32_t mates = 0;      ///< members of the same volume on the node
-    std::uint64_t use = 0;        ///< of the disk; of a node, how many controllers it has
+    std::uint64_t use = 0;        ///< of the disk
     std::string_view name;
 
     auto operator<=>(const Rank&) const = default;
@@ -26,7 +26,7 @@ struct Rank {
 struct Candidate {
     Rank rank;
     Inventory::Id node = 0;
-    Inventory::Id disk = 0;  ///< of a member; else without meaning
+    Inventory::Id disk = 0;
 };
 
 /// The best candidate of each rack, looked for again only where something changed.

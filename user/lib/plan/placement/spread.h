@@ -9,7 +9,7 @@
 
 namespace dnvme::plan::placement {
 
-/// How the members of one leg, or the controllers of one volume, lie over the domains. Does not
+/// How the members of one leg lie over the domains. Does not
 /// outlive the inventory.
 class Spread {
   public:

@@ -38,16 +38,6 @@ TEST(Inventory, RefusesToTakeTwice) {
     EXPECT_EQ(inventory.take({"d9", {0, 1}, ""}).error().code(), Code::not_found);
 }
 
-TEST(Inventory, CountsControllers) {
-    Inventory inventory = one_node();
-    ASSERT_TRUE(inventory.add_controller("n1", "k"));
-    EXPECT_EQ(inventory.nodes()[0].controllers, 1U);
-    EXPECT_EQ(inventory.counts("k").at(0), 1U);
-    ASSERT_TRUE(inventory.remove_controller("n1", "k"));
-    EXPECT_EQ(inventory.remove_controller("n1", "k").error().code(), Code::conflict);
-    EXPECT_EQ(inventory.add_controller("n2", "").error().code(), Code::not_found);
-}
-
 TEST(Inventory, AWholePlacementIsTakenOrNothing) {
     Inventory inventory = one_node();
     Placement placement;

@@ -84,28 +84,6 @@ TEST(Pinned, IsForAllOrForNone) {
     request.legs = 1;
     request.pinned_disks = {{"s0r0n0-d0"}};
     expect_error(request, Code::invalid, "leg 1 of 1 has 2 members and 1 disks were named for it");
-    request.pinned_disks = {};
-    request.pinned_nodes = {"s0r0n0"};
-    request.standbys = 1;
-    expect_error(request, Code::invalid,
-                 "nodes are named for 1 controllers of 2: name those of all controllers or of "
-                 "none");
-}
-
-TEST(Pinned, NodesOfControllersAreVerified) {
-    Request request = one_leg(Redundancy::none, 1, kGiB);
-    request.standbys = 1;
-    request.pinned_nodes = {"s0r0n0", "s0r0n0"};
-    expect_error(request, Code::invalid, "controller 1, node s0r0n0: it has controller 0 already");
-    request.pinned_nodes = {"s0r0n0", "n9"};
-    expect_error(request, Code::not_found, "controller 1, node n9: it does not exist");
-    request.pinned_nodes = {"s0r1n1", "s0r0n0"};
-    expect_error(request, Code::invalid,
-                 "controller 0, node s0r1n1: node s0r1n1 takes nothing new now");
-    request.pinned_nodes = {"s0r1n0", "s0r0n0"};
-    const auto placement = place(two_racks().inventory(), request);
-    ASSERT_TRUE(placement);
-    EXPECT_EQ(nodes_of(placement->controllers), request.pinned_nodes);
 }
 
 }  // namespace

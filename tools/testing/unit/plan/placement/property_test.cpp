@@ -102,28 +102,6 @@ TEST(PlacementProperty, OfEquallyGoodNodesItTakesThoseWithTheFewestOfItsKey) {
     EXPECT_GT(others_are_worse, 50) << "the worlds are too easy";
 }
 
-TEST(PlacementProperty, ControllersAreSpreadAsFarAsIsPossible) {
-    Random random(3);
-    int naive_is_worse = 0;
-    for (int round = 0; round < kRounds; round++) {
-        World world = random_world(random);
-        world.slices.clear();
-        Request request = one_leg(Redundancy::none, 1, kMiB);
-        request.actives = static_cast<std::uint32_t>(1 + random() % 3);
-        request.standbys = static_cast<std::uint32_t>(random() % 3);
-        const auto nodes = usable(world);
-        const std::size_t count = request.actives + request.standbys;
-        const auto fewest = fewest_pairs(world, nodes, count);
-        const auto placement = place(world.inventory(), request);
-        if (!placement)
-            continue;
-        ASSERT_TRUE(fewest);
-        EXPECT_EQ(pairs_of(world, nodes_of(placement->controllers)), *fewest);
-        naive_is_worse += pairs_of(world, naive_choice(nodes, count)) > *fewest ? 1 : 0;
-    }
-    EXPECT_GT(naive_is_worse, 20) << "anything would pass this test";
-}
-
 TEST(PlacementProperty, FailsOnlyIfItIsImpossible) {
     Random random(4);
     int impossible = 0;
@@ -197,7 +175,7 @@ TEST(PlacementProperty, MirrorsShareAsLittleAsIsPossible) {
 }
 
 std::vector<std::string> places_of(const Placement& placement) {
-    std::vector<std::string> places = nodes_of(placement.controllers);
+    std::vector<std::string> places;
     for (const Leg& leg : placement.legs) {
         for (const Member& member : leg.members) {
             places.push_back(member.disk + "@" + std::to_string(member.offset_bytes));
@@ -250,8 +228,6 @@ TEST(PlacementProperty, EqualDisksAreUsedEqually) {
         world = with(world, *placement);
         EXPECT_LE(imbalance(world), 1U) << "volume " << volume;
     }
-    for (const Inventory::NodeEntry& node : inventory.nodes())
-        EXPECT_NEAR(node.controllers, 100 / 12.0, 1) << node.node.name;
 }
 
 }  // namespace

@@ -232,9 +232,7 @@ TEST(Rebalance, KeepsVolumesWithTheSameKeyApart) {
     request.anti_affinity = "db";
     for (const Node& node : joined.world.nodes) {
         request.pinned_disks = {{node.name + "-d0"}};
-        request.pinned_nodes = {node.name};
         add_volume(joined, request);
-        ASSERT_TRUE(joined.inventory.remove_controller(node.name, "db"));
     }
     join(joined, {}, {100 * kGiB});
     // Its share has room for two, but the second would meet the first.

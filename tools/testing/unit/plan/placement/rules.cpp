@@ -25,23 +25,11 @@ void expect_selected(const World& world, const Selector& selector, const std::st
 
 void expect_leg(const World& world, const Request& request, const Leg& leg) {
     EXPECT_EQ(leg.members.size(), request.members);
-    EXPECT_LT(leg.owner, request.actives);
     std::set<std::string> places;
     for (const Member& member : leg.members) {
         expect_selected(world, request.members_on, member.node);
         EXPECT_TRUE(places.insert(request.share_nodes ? member.disk : member.node).second)
             << "two members on " << member.node;
-    }
-}
-
-void expect_controllers(const World& world, const Request& request,
-                        const std::vector<Controller>& controllers) {
-    EXPECT_EQ(controllers.size(), request.actives + request.standbys);
-    std::set<std::string> nodes;
-    for (std::size_t i = 0; i < controllers.size(); i++) {
-        EXPECT_EQ(controllers[i].active, i < request.actives);
-        expect_selected(world, request.controllers_on, controllers[i].node);
-        EXPECT_TRUE(nodes.insert(controllers[i].node).second);
     }
 }
 
@@ -67,7 +55,6 @@ void expect_allowed(const World& world, const Request& request, const Placement&
     EXPECT_EQ(placement.legs.size(), request.legs);
     for (const Leg& leg : placement.legs)
         expect_leg(world, request, leg);
-    expect_controllers(world, request, placement.controllers);
     expect_room(with(world, placement));
 }
 
@@ -83,14 +70,6 @@ std::vector<std::string> nodes_of(const Leg& leg) {
     std::vector<std::string> nodes;
     for (const Member& member : leg.members)
         nodes.push_back(member.node);
-    return nodes;
-}
-
-std::vector<std::string> nodes_of(const std::vector<Controller>& controllers) {
-    std::vector<std::string> nodes;
-    nodes.reserve(controllers.size());
-    for (const Controller& controller : controllers)
-        nodes.push_back(controller.node);
     return nodes;
 }
 

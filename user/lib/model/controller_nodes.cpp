@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/controller_nodes.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include <fmt/format.h>
+
+#include "model/controllers.h"
+#include "model/fronts.h"
+#include "model/places.h"
+
+namespace dnvme::model {
+namespace {
+
+/// What a node has of some volumes.
+struct Duties {
+    int owners = 0;
+    int controllers = 0;
+
+    auto operator<=>(const Duties&) const = default;
+};
+
+/// The order of the nodes for the next controller of one volume.
+class Ranking {
+  public:
+    Ranking(const Cluster& cluster, const v1::Volume& volume);
+
+    /// The node has one of its controllers.
+    void take(const std::string& node);
+    /// All that take new ones and are not taken, the best first.
+    [[nodiscard]] std::vector<std::string> spare() const;
+    /// All that have members, the best first.
+    [[nodiscard]] std::vector<std::string> with_members() const;
+
+  private:
+    struct Node {
+        int members = 0;
+        Duties alike;  ///< volumes with the same anti-affinity key
+        Duties all;
+    };
+
+    void count(const v1::Volume& other, bool is_alike);
+    [[nodiscard]] std::vector<std::string> sorted(std::vector<std::string> names) const;
+
+    const Cluster& cluster_;
+    const Places places_;
+    std::map<std::string, Node> nodes_;
+    std::set<std::string> taken_;
+    std::set<std::string> sites_;   ///< of those taken
+    std::set<Places::Rack> racks_;  ///< the same
+};
+
+Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
+    : cluster_(cluster), places_(cluster) {
+    for (const auto& [name, node] : cluster.nodes)
+        nodes_[name] = {};
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members())
+            nodes_[places_.node_of(member)].members++;
+    }
+    const std::string& key = volume.placement().anti_affinity();
+    for (const auto& [name, other] : cluster.volumes) {
+        if (!other.deleting())
+            count(other, !key.empty() && other.placement().anti_affinity() == key);
+    }
+}
+
+void Ranking::count(const v1::Volume& other, bool is_alike) {
+    for (std::uint32_t number = 0; has_controller(other, number); number++) {
+        Node& node = nodes_[places_.node_of(other, number)];
+        const int owns = number == other.owner() ? 1 : 0;
+        node.all.owners += owns;
+        node.all.controllers++;
+        if (is_alike) {
+            node.alike.owners += owns;
+            node.alike.controllers++;
+        }
+    }
+}
+
+void Ranking::take(const std::string& node) {
+    taken_.insert(node);
+    sites_.insert(places_.site_of(node));
+    racks_.insert(places_.rack_of(node));
+}
+
+std::vector<std::string> Ranking::sorted(std::vector<std::string> names) const {
+    const auto rank = [&](const std::string& name) {
+        const Node& node = nodes_.at(name);
+        return std::tuple(-node.members, sites_.contains(places_.site_of(name)),
+                          racks_.contains(places_.rack_of(name)), node.alike, node.all, name);
+    };
+    std::sort(names.begin(), names.end(),
+              [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+    return names;
+}
+
+std::vector<std::string> Ranking::spare() const {
+    std::vector<std::string> names;
+    for (const auto& [name, record] : cluster_.nodes) {
+        if (!taken_.contains(name) && !record.has_leave())
+            names.push_back(name);
+    }
+    return sorted(std::move(names));
+}
+
+std::vector<std::string> Ranking::with_members() const {
+    std::vector<std::string> names;
+    for (const auto& [name, node] : nodes_) {
+        if (node.members != 0)
+            names.push_back(name);
+    }
+    return sorted(std::move(names));
+}
+
+}  // namespace
+
+std::string first_node(const Cluster& cluster, const v1::Volume& volume) {
+    const Ranking ranking(cluster, volume);
+    const bool prefers = !volume.placement().preferred_site().empty();
+    auto nodes = prefers ? ranking.spare() : ranking.with_members();
+    if (prefers) {
+        const Places places(cluster);
+        std::erase_if(nodes, [&](const auto& node) { return !places.is_preferred(volume, node); });
+    }
+    return nodes.empty() ? "" : nodes.front();
+}
+
+Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
+                                               const std::string& node, std::uint32_t count) {
+    std::vector<std::string> chosen;
+    if (cluster.nodes.size() <= 1)
+        return chosen;
+    Ranking ranking(cluster, volume);
+    ranking.take(node);
+    if (const std::size_t spare = ranking.spare().size(); spare < count)
+        return fail(
+            Code::precondition,
+            fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
+                        "node of its own",
+                        count, count + 1, cluster.nodes.size(),
+                        spare + 1 < cluster.nodes.size()
+                            ? ", not all of which are online, let in by its rules and take new ones"
+                            : ""));
+    while (chosen.size() < count) {
+        chosen.push_back(ranking.spare().front());
+        ranking.take(chosen.back());
+    }
+    return chosen;
+}
+
+std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume) {
+    const Places places(cluster);
+    Ranking ranking(cluster, volume);
+    for (const v1::Volume* front : fronts_of(cluster, volume)) {
+        for (std::uint32_t number = 0; has_controller(*front, number); number++)
+            ranking.take(places.node_of(*front, number));
+    }
+    return ranking.spare();
+}
+
+}  // namespace dnvme::model

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "model/cluster.h"
+
+/// Where the controllers of a volume go that has its legs. Which node is better than another is
+/// specified in Documentation/design/placement.rst, "Controllers". Pure.
+namespace dnvme::model {
+
+/// For controller 0 of a new volume: one with members. If the volume has a preferred site one of
+/// that, even without any members; empty if none there takes new ones.
+std::string first_node(const Cluster& cluster, const v1::Volume& volume);
+/// For @p count standbys of a volume whose controller 0 is on @p node: others, none that takes its
+/// leave. In a cluster of one node that one: then there is none. Errors: precondition (too few
+/// nodes).
+Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
+                                               const std::string& node, std::uint32_t count);
+/// Nodes that can take one of its controllers, which is to leave its own: those without any, the
+/// best first.
+std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume);
+
+}  // namespace dnvme::model
