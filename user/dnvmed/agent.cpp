@@ -323,6 +323,7 @@ Status Agent::make_plan(Round& round) {
     round.owners.emplace(round.cluster, round.desired.kernel, round.actual);
     round.plan =
         plan::make_plan(round.decided(), std::move(round.desired), round.actual, round.decisions);
+    round.note_fenced_legs();
     return {};
 }
 

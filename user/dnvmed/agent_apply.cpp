@@ -11,6 +11,7 @@
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "plan/references.h"
 #include "store_actions.h"
 
@@ -46,6 +47,26 @@ Error for_caller(const Error& error) {
 }
 
 }  // namespace
+
+void Agent::Round::note_fenced_legs() {
+    std::set<std::string> fenced;
+    for (const plan::Action& action : plan) {
+        const auto* fence = std::get_if<plan::Fence>(&action);
+        if (fence != nullptr && model::is_kind(fence->uuid, {model::DmKind::front})) {
+            fenced.insert(owners->of(action));
+        }
+    }
+    if (fenced.empty()) {
+        return;
+    }
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const v1::Volume* leg : model::legs_of(cluster, volume)) {
+            if (fenced.contains(leg->uuid())) {
+                stand_on_fenced.emplace(leg->uuid(), volume.uuid());
+            }
+        }
+    }
+}
 
 void Agent::Round::note_receipt(const std::string& gate, const sys::FenceReceipt& receipt) {
     for (plan::Action& action : plan) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,6 +28,10 @@ struct Agent::Round {
     plan::KernelState actual{};
     std::vector<plan::Action> plan{};
     std::optional<Owners> owners{};  ///< whose the steps of the plan are
+    /// Uuid of a leg whose front the plan fences -> those of the volumes that stand on it. Their
+    /// exports end only when that has drained: the kernel would wait for it, and with it the daemon
+    /// that has to decide about what is held below.
+    std::multimap<std::string, std::string> stand_on_fenced{};
     Outcome outcome{};
     std::set<std::string> connecting{};  ///< uuids of volumes: see plan::Desired::connecting
     std::set<std::string> refused{};     ///< those of them that did not get a connection
@@ -38,6 +43,10 @@ struct Agent::Round {
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {
         outcome.failed.try_emplace(owner, error);
+        const auto [first, last] = stand_on_fenced.equal_range(owner);
+        for (auto above = first; above != last; ++above) {
+            outcome.failed.try_emplace(above->second, error);
+        }
     }
     [[nodiscard]] bool may_go_on(const std::string& owner) const {
         return !outcome.failed.contains(owner) && !refused.contains(owner);
@@ -51,6 +60,8 @@ struct Agent::Round {
         }
         return may_go_on(owner);
     }
+    /// Fills stand_on_fenced, once there is a plan.
+    void note_fenced_legs();
     /// What is behind the fence of a member's gate in the plan is to record this.
     void note_receipt(const std::string& gate, const sys::FenceReceipt& receipt);
     /// Whether a step goes behind what comes of those that were taken, in the next run.

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 
 #include "base/words.h"
 #include "model/layout.h"
@@ -166,7 +167,9 @@ std::size_t absent_members(const plan::DmTarget& target) {
 
 /// Those of a raid are metadata and data in turn, those of a pool metadata and then data.
 Status Rules::parts_fit(const plan::DmTarget& target) const {
-    std::vector<std::string> parts = references_in(target.params);
+    // What a gate only probes may have any size.
+    std::vector<std::string> parts =
+        references_in(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
     if (target.type != "dnvme") {
         for (std::size_t i = 0; i < parts.size() / 2; i++)
             parts[i] = parts[2 * i + 1];

@@ -9,6 +9,7 @@ from stage.case import soak_only
 from stage.growth import fio_on_the_end, grow
 from stage.load import Load
 from stage.node import GOES_ON
+from stage.two_writes import hang
 
 
 @soak_only
@@ -44,6 +45,25 @@ class SpreadTest(Apart):
         first.boot()
         self.wait_served_by(1)
         load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_leg_moves_while_a_disk_of_it_hangs(self) -> None:
+        """Its old owner has to give that member up first, and must not wait for the write that
+        came from the other node meanwhile."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                  "--standbys 1 --node store2 --place 0.0=disk1 --place 0.1=disk2 "
+                  "--place 1.0=disk1 --place 1.1=disk3")
+        device, nqn = self.connected_volume()
+        self.assertEqual(self.owners(), ["store2", "store1"])
+        load = Load(self.host, device)
+        hang(third.machine, "disk3")
+        second.ctl("leg failover v1/1 --controller 1", check=False)
+        load.wait_writes()
+        self.assertEqual(self.owners(), ["store2", "store2"])
+        third.machine.release_write("disk3")
+        self.wait_served_by(0)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 

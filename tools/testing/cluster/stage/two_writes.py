@@ -18,6 +18,18 @@ done
 """
 
 
+def has_write(machine: Machine, serial: str) -> bool:
+    """Whether one is in this disk."""
+    return machine.run(f"cat $(dirname $(grep -lx {serial} /sys/block/vd*/serial))/inflight"
+                       ).stdout.split()[1] != "0"
+
+
+def hang(machine: Machine, serial: str) -> None:
+    """Returns when a disk under load has a write that it keeps until release_write()."""
+    machine.hold_next_write(serial)
+    wait_until(f"{serial} has a write", lambda: has_write(machine, serial))
+
+
 class TwoWrites:
     """Under way from the start, with the first one in the disk."""
 
@@ -28,14 +40,13 @@ class TwoWrites:
         self.device = device
         self.store = store
         self.serial = serial
-        self.disk = store.run(f"dirname $(grep -lx {serial} /sys/block/vd*/serial)").stdout.strip()
         self.block = int(client.run(f"blockdev --getsz {device}").stdout) // 8 - 1
         store.hold_next_write(serial)
         self.writes = client.start(COMMAND.format(device=device, block=self.block))
         wait_until("the disk has the first write", self.is_disk_busy)
 
     def is_disk_busy(self) -> bool:
-        return self.store.run(["cat", f"{self.disk}/inflight"]).stdout.split()[1] != "0"
+        return has_write(self.store, self.serial)
 
     def are_done(self) -> bool:
         """As far as the client knows."""

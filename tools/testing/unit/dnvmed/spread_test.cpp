@@ -3,6 +3,9 @@
 #include <gmock/gmock.h>
 
 #include "machine.h"
+#include "model/controllers.h"
+#include "model/layout.h"
+#include "model/names.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -59,11 +62,46 @@ TEST_F(SpreadTest, ALegIsActivatedElsewhere) {
     EXPECT_EQ(record("big").epoch(), 1U) << "the volume stays where it is";
 }
 
+/// The end of the export would wait for what is in flight, and the daemon with it.
+TEST_F(SpreadTest, ALegIsExportedUntilItsFrontHasDrained) {
+    TestNode& before = node(owner(1));
+    const std::string nqn = model::logical_disk_nqn(record("big").legs(1).members(0).uuid());
+    ASSERT_TRUE(before.kernel().subsystems.contains(nqn));
+    before.hurt([](sys::Simulator& machine) { machine.fail_matching("fence dm device", EBUSY); });
+    v1::Volume moved = record("big/1");
+    model::change_owner(moved, 1);
+    ASSERT_TRUE(store::Change(loaded()).put(moved).commit(*store_));
+    before.look_around();
+    EXPECT_TRUE(before.kernel().subsystems.contains(nqn));
+    before.hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
+    ASSERT_TRUE(wires_.eventually([&] { return !before.kernel().subsystems.contains(nqn); }));
+    ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
+}
+
 TEST_F(SpreadTest, ItGrowsWithItsLegs) {
     ASSERT_TRUE(grow_soon("big", 1ULL << 29)) << "some node still waits for a connection";
     EXPECT_EQ(record("big").size_bytes(), 3ULL << 29);
     ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
     EXPECT_FALSE(record("big/1").has_growth());
+}
+
+TEST_F(SpreadTest, ThinLegsFillOneByOneAndAreResizedTogether) {
+    v1::CreateVolumeRequest wanted = request();
+    wanted.set_name("thin");
+    wanted.set_size_bytes(32 * model::kGiB);
+    wanted.set_thin(true);
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    const auto taken = [&](const char* leg) { return record(leg).legs(0).pool_data_bytes(); };
+    const v1::Volume second = record("thin/1");
+    machines_.at(second.node())
+        ->fill_pool(model::dm_uuid(model::DmKind::pool, second.legs(0).uuid()));
+    node(second.node()).look_around();
+    ASSERT_TRUE(wires_.eventually([&] { return taken("thin/1") == 3 * model::kGiB; }));
+    EXPECT_EQ(taken("thin/0"), 2 * model::kGiB);
+    ASSERT_TRUE(grow_soon("thin", 32 * model::kGiB));
+    EXPECT_EQ(record("thin").size_bytes(), 64 * model::kGiB);
+    EXPECT_EQ(taken("thin/0"), 3 * model::kGiB);
+    EXPECT_EQ(taken("thin/1"), 3 * model::kGiB);
 }
 
 TEST_F(SpreadTest, NothingIsLeftOfIt) {
