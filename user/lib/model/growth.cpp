@@ -75,7 +75,8 @@ Status check_larger(const v1::Volume& volume, const VolumeLayout& layout) {
 }
 
 Status check_resizes(const v1::Volume& volume) {
-    if (resizes_of(volume) < kMaxResizes)
+    if (std::all_of(volume.legs().begin(), volume.legs().end(),
+                    [](const v1::Leg& leg) { return leg.earlier_size() < kMaxResizes; }))
         return {};
     return too_large(fmt::format("it was resized {} times, which is the most", kMaxResizes));
 }
@@ -227,7 +228,10 @@ PoolAreas pool_areas(const v1::Leg& leg) {
 }
 
 Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_bytes) {
-    const v1::Leg& old = volume.legs(0);
+    // Thin legs that have owners of their own fill one by one.
+    const v1::Leg& old = *std::max_element(
+        volume.legs().begin(), volume.legs().end(),
+        [](const auto& a, const auto& b) { return a.pool_data_bytes() < b.pool_data_bytes(); });
     auto layout = layout_volume(size_bytes, static_cast<std::uint32_t>(volume.legs_size()),
                                 volume.chunk_bytes(), *shape_of(volume), old.pool_block_bytes());
     if (!layout)

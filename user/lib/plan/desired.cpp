@@ -209,8 +209,6 @@ void DesiredBuilder::tell_growth(const v1::Volume& volume, std::optional<std::ui
 
 /// Once all that a thin volume has of its disks is in use, and little of it free.
 void DesiredBuilder::fill(const v1::Volume& volume) {
-    if (volume.has_growth())
-        return;
     const auto runs_full = [&](const v1::Leg& leg) {
         const auto pool = reach_.actual().dm.find(model::dm_uuid(model::DmKind::pool, leg.uuid()));
         return pool != reach_.actual().dm.end() && pool->second.is_low &&

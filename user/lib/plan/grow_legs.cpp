@@ -10,6 +10,7 @@
 #include "base/size.h"
 #include "model/growth.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 #include "plan/place_legs.h"
 
 namespace dnvme::plan {
@@ -81,6 +82,16 @@ void set_sizes(v1::Leg& leg, const model::LegLayout& layout) {
     leg.set_pool_data_bytes(layout.thin ? layout.pool_data : 0);
 }
 
+/// An array does not change its size in the middle of one: they begin anew when it has.
+void end_rebuilds(v1::Volume& volume) {
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        for (v1::LogicalDisk& member : *leg.mutable_members()) {
+            if (member.sync() == v1::LogicalDisk::REBUILDING)
+                member.set_sync(v1::LogicalDisk::STALE);
+        }
+    }
+}
+
 }  // namespace
 
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
@@ -97,8 +108,9 @@ Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
 }
 
 Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume) {
-    if (Status whole = check_whole(volume); !whole)
+    if (Status whole = check_whole(volume); !whole && model::has_parity(volume.redundancy()))
         return pass(whole.error());
+    end_rebuilds(volume);
     const auto layout = model::layout_filled(volume);
     if (!layout)
         return pass(layout.error());

@@ -32,11 +32,15 @@ class Apart(ClusterCase):
     def connected_volume(self) -> tuple[str, str]:
         """On the host, through both controllers: its device and the subsystem's NQN."""
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
-        lines = self.nodes[0].ctl("volume attach v1 host1").stdout.splitlines()
-        self.assertEqual(len(lines), 2)
+        return self.attached("v1")
+
+    def attached(self, volume: str) -> tuple[str, str]:
+        """The same of any volume, through all its controllers."""
+        lines = self.nodes[0].ctl(f"volume attach {volume} host1").stdout.splitlines()
+        self.assertGreater(len(lines), 1)
         (nqn,) = {argument_of(line, "-n") for line in lines}
         device = self.host.connect(lines[0])
-        self.host.machine.run(lines[1])
+        self.host.machine.run(" && ".join(lines[1:]))
         return device, nqn
 
     def connected_mirror(self, options: str = "") -> tuple[str, str]:

@@ -7,6 +7,7 @@ from typing import Any
 
 from rig import Disk
 
+from cases.test_handover import Apart
 from stage import wait_until
 from stage.case import NodeCase, soak_only
 from stage.cluster import ClusterCase
@@ -128,6 +129,37 @@ class ThinTest(NodeCase):
         """What the volume has taken of its disk."""
         (leg,) = self.node.ctl_json("volume show v1")["volume"]["legs"]
         return int(leg["pool_data_bytes"]) >> 20
+
+
+@soak_only
+class ThinNodesTest(Apart):
+    """Mirrors over both nodes, of which the second, with the standby, is away for a while."""
+
+    def test_volumes_grow_without_a_node(self) -> None:
+        """Each takes more twice, and the node gets all of that when it is back."""
+        first, second = self.nodes
+        devices = {}
+        for name, redundancy in (("v1", "raid1"), ("v10", "raid10")):
+            first.ctl(f"volume create {name} --size 512M --thin --redundancy {redundancy} "
+                      "--node store1 --standbys 1")
+            devices[name], _ = self.attached(name)
+        second.machine.power_cut()
+        for device in devices.values():
+            fio_on_the_end(self.host, device, 170, do_verify=0)
+        second.boot()
+        for name in devices:
+            wait_until(f"{name} is whole", lambda: first.health(name) == "ok")
+        first.machine.power_cut()
+        for device in devices.values():
+            fio_on_the_end(self.host, device, 170, verify_only=1)
+        first.boot()
+        self.host.machine.run("nvme disconnect-all")
+        for name in devices:
+            wait_until(f"{name} is whole", lambda: first.health(name) == "ok")
+            first.ctl(f"volume detach {name} host1")
+            first.ctl(f"volume delete {name} --yes")
+        for node in self.nodes:
+            self.wait_empty(node)
 
 
 @soak_only

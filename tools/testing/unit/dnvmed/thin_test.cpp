@@ -19,13 +19,12 @@ using testing::HasSubstr;
 
 class ThinTest : public Machine {
   protected:
-    Status create_thin(std::uint64_t size, std::uint32_t legs = 1, std::uint32_t actives = 1) {
+    Status create_thin(std::uint64_t size, std::uint32_t legs = 1) {
         v1::CreateVolumeRequest request;
         request.set_name("v1");
         request.set_size_bytes(size);
         request.set_legs(legs);
         request.set_redundancy(v1::REDUNDANCY_RAID1);
-        request.set_actives(actives);
         request.set_thin(true);
         return run(daemon::create_volume, request);
     }
@@ -150,10 +149,18 @@ TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
     EXPECT_EQ(view_volume(observe(), volume()).problem(), "");
 }
 
-TEST_F(ThinTest, IsNotMadeWithSeveralActiveControllers) {
+TEST_F(ThinTest, MirrorGrowsWithoutAMemberThatIsAway) {
     furnish();
-    EXPECT_REFUSED(create_thin(16 * model::kGiB, 2, 2), Code::invalid,
-                   "a thin volume has one active controller");
+    ASSERT_DONE(create_thin(16 * model::kGiB));
+    v1::Volume degraded = volume();
+    degraded.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
+    ASSERT_TRUE(store::Change(*store::load(*store_)).put(degraded).commit(*store_));
+    sim_.unplug("/dev/sim1");
+    for (std::uint64_t taken = 3; taken <= 4; taken++) {
+        sim_.fill_pool(pool());
+        agent_->reconcile();
+        EXPECT_EQ(pool_bytes(), taken * model::kGiB);
+    }
 }
 
 }  // namespace
