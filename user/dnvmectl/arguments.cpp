@@ -83,6 +83,12 @@ CLI::Option* add_labels(CLI::App& verb, std::map<std::string, std::string>& labe
         ->allow_extra_args(false);
 }
 
+CLI::Option* add_remove_labels(CLI::App& verb, std::vector<std::string>& keys) {
+    return verb.add_option("--remove-label", keys, "Take a label away; repeatable")
+        ->type_name("KEY")
+        ->allow_extra_args(false);
+}
+
 void add_name(CLI::App& verb, std::string& name, const std::string& description) {
     verb.add_option("NAME", name, description)->type_name("")->required();
 }

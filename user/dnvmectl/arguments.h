@@ -60,6 +60,8 @@ CLI::Option* add_size(CLI::App& verb, const std::string& name, std::uint64_t& by
                       const std::string& description);
 /// --label KEY=VALUE, repeatable.
 CLI::Option* add_labels(CLI::App& verb, std::map<std::string, std::string>& labels);
+/// --remove-label KEY, repeatable.
+CLI::Option* add_remove_labels(CLI::App& verb, std::vector<std::string>& keys);
 void add_name(CLI::App& verb, std::string& name, const std::string& description);
 void add_dry_run(CLI::App& verb, const std::function<void()>& set);
 void add_dry_run(CLI::App& verb, bool& dry_run);

@@ -281,10 +281,13 @@ const std::vector<std::string> path_headers{"HEAD",     "PATH",   "DEVICE",  "ST
                                             "PRIORITY", "ERRORS", "IDENTITY"};
 
 /// What a thin volume holds by now; 0: it is none.
-std::uint64_t thin_bytes(const v1::Volume& volume) {
+std::uint64_t thin_bytes(const v1::VolumeView& view) {
     std::uint64_t bytes = 0;
-    for (const v1::Leg& leg : volume.legs()) {
+    for (const v1::Leg& leg : view.volume().legs()) {
         bytes += leg.pool_data_bytes();
+    }
+    for (const v1::VolumeView& leg : view.legs()) {
+        bytes += thin_bytes(leg);
     }
     return bytes;
 }
@@ -444,7 +447,7 @@ class TableFormatter final : public Formatter {
         table.row({"name", volume.name()})
             .row({"uuid", volume.uuid()})
             .row({"size", exact_size(volume.size_bytes())});
-        if (const std::uint64_t taken = thin_bytes(volume); taken != 0) {
+        if (const std::uint64_t taken = thin_bytes(view); taken != 0) {
             table.row({"thin", format_size(taken) + " taken so far"});
         }
         table.row({"chunk", format_size(volume.chunk_bytes())})
@@ -454,6 +457,9 @@ class TableFormatter final : public Formatter {
             .row({"subsystem", view.subsystem_nqn()})
             .row({"portals", portal_list(view.portals())})
             .row({"hosts", joined(volume.hosts())});
+        if (!volume.labels().empty()) {
+            table.row({"labels", label_list(volume)});
+        }
         if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
             table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
         }
@@ -571,9 +577,10 @@ class TableFormatter final : public Formatter {
     void changed(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
         const std::string& site = volume.placement().preferred_site();
-        say("volume {} {}{}", volume.name(),
+        say("volume {} {}{}; labels: {}", volume.name(),
             site.empty() ? "prefers no site" : "prefers site " + site,
-            volume.has_home() && !site.empty() ? ", and goes there in a minute" : "");
+            volume.has_home() && !site.empty() ? ", and goes there in a minute" : "",
+            label_list(volume));
     }
 
     void leaves(const v1::NodeView& view, const v1::Plan& plan) override {

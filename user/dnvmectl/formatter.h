@@ -68,7 +68,7 @@ class Formatter {
     /// Labels were changed.
     virtual void changed(const v1::NodeView& view) = 0;
     virtual void changed(const v1::DiskView& view) = 0;
-    /// Its preferred site was.
+    /// These, or its preferred site.
     virtual void changed(const v1::VolumeView& view) = 0;
     /// A node takes its leave, or takes part again. The notes of @p plan: what that means to
     /// volumes.

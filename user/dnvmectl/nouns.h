@@ -13,6 +13,7 @@ namespace dnvme::ctl {
 
 struct NodeNoun {
     static constexpr auto word = "node";
+    static constexpr bool has_labels = true;
     using List = v1::NodeList;
     static constexpr auto list_rpc = &Client::Stub::ListNodes;
     static constexpr auto delete_rpc = &Client::Stub::DeleteNode;
@@ -22,6 +23,7 @@ struct NodeNoun {
 
 struct DiskNoun {
     static constexpr auto word = "disk";
+    static constexpr bool has_labels = true;
     using List = v1::DiskList;
     static constexpr auto list_rpc = &Client::Stub::ListDisks;
     static constexpr auto delete_rpc = &Client::Stub::DeleteDisk;
@@ -31,6 +33,7 @@ struct DiskNoun {
 
 struct VolumeNoun {
     static constexpr auto word = "volume";
+    static constexpr bool has_labels = true;
     using List = v1::VolumeList;
     static constexpr auto list_rpc = &Client::Stub::ListVolumes;
     static constexpr auto delete_rpc = &Client::Stub::DeleteVolume;
@@ -40,6 +43,7 @@ struct VolumeNoun {
 
 struct HostNoun {
     static constexpr auto word = "host";
+    static constexpr bool has_labels = false;
     using List = v1::HostList;
     static constexpr auto list_rpc = &Client::Stub::ListHosts;
     static constexpr auto delete_rpc = &Client::Stub::DeleteHost;
@@ -49,6 +53,7 @@ struct HostNoun {
 
 struct HeadNoun {
     static constexpr auto word = "head";
+    static constexpr bool has_labels = false;
     using List = v1::HeadList;
     static constexpr auto list_rpc = &Client::Stub::ListHeads;
     static constexpr auto delete_rpc = &Client::Stub::DeleteHead;

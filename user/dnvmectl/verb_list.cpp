@@ -9,10 +9,16 @@ namespace dnvme::ctl {
 
 namespace {
 
+struct ListOptions {
+    std::vector<std::string> names;
+    std::map<std::string, std::string> labels;
+};
+
 template <class Noun>
-Status list(Session& session, const std::vector<std::string>& names) {
+Status list(Session& session, const ListOptions& arguments) {
     v1::ListRequest request;
-    request.mutable_names()->Assign(names.begin(), names.end());
+    request.mutable_names()->Assign(arguments.names.begin(), arguments.names.end());
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
     const auto answer = session.client.ask(Noun::list_rpc, request);
     if (!answer) {
         return tl::unexpected(answer.error());
@@ -23,11 +29,15 @@ Status list(Session& session, const std::vector<std::string>& names) {
 
 template <class Noun>
 void add_list_of(CLI::App& app, CommandLine& line) {
-    const auto names = std::make_shared<std::vector<std::string>>();
-    CLI::App* verb = add_verb(*app.get_subcommand(Noun::word), line, "list",
-                              fmt::format("List all {}s, or those named", Noun::word),
-                              [names](Session& session) { return list<Noun>(session, *names); });
-    verb->add_option("NAME", *names, "List only these")->type_name("");
+    const auto arguments = std::make_shared<ListOptions>();
+    CLI::App* verb =
+        add_verb(*app.get_subcommand(Noun::word), line, "list",
+                 fmt::format("List all {}s, or those named", Noun::word),
+                 [arguments](Session& session) { return list<Noun>(session, *arguments); });
+    verb->add_option("NAME", arguments->names, "List only these")->type_name("");
+    if (Noun::has_labels) {
+        add_labels(*verb, arguments->labels)->description("Only those with this label; repeatable");
+    }
 }
 
 }  // namespace

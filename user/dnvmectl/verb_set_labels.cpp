@@ -44,10 +44,7 @@ void add_set(CLI::App& noun, CommandLine& line, const std::string& word, Rpc rpc
                               });
     add_name(*verb, arguments->name, "Name of the " + word);
     CLI::Option* set = add_labels(*verb, arguments->labels);
-    CLI::Option* remove =
-        verb->add_option("--remove-label", arguments->remove, "Take a label away; repeatable")
-            ->type_name("KEY")
-            ->allow_extra_args(false);
+    CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
     require_any(*verb, {set, remove});
     add_dry_run(*verb, arguments->dry_run);
 }

@@ -27,6 +27,7 @@ struct VolumeCreateOptions {
     std::string anti_affinity;
     std::string preferred_site;
     std::vector<v1::Pin> pins;
+    std::map<std::string, std::string> labels;
     bool dry_run = false;
 };
 
@@ -53,6 +54,7 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     placement.set_anti_affinity(arguments.anti_affinity);
     placement.set_preferred_site(arguments.preferred_site);
     request.mutable_pins()->Assign(arguments.pins.begin(), arguments.pins.end());
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
     request.set_dry_run(arguments.dry_run);
     return request;
 }
@@ -210,6 +212,7 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
         ->type_name("WORD[:MEMBERS]");
     add_size(*verb, "--chunk", arguments->chunk_bytes, "Stripe unit, 4K to 1G, a power of 2 (64K)");
     verb->add_flag("--thin", arguments->thin, "Take space from the disks as it fills");
+    add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
     add_controllers(*verb, *arguments);
     add_placement(*verb, *arguments);
     add_dry_run(*verb, arguments->dry_run);

@@ -6,6 +6,26 @@ namespace dnvme::ctl {
 
 namespace {
 
+struct VolumeSetOptions {
+    std::string name;
+    std::optional<std::string> preferred_site;  ///< empty: none from now on
+    std::map<std::string, std::string> labels;
+    std::vector<std::string> remove;
+    bool dry_run = false;
+};
+
+v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
+    v1::SetVolumeRequest request;
+    request.set_name(arguments.name);
+    if (arguments.preferred_site) {
+        request.set_preferred_site(*arguments.preferred_site);
+    }
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
+    request.mutable_remove()->Assign(arguments.remove.begin(), arguments.remove.end());
+    request.set_dry_run(arguments.dry_run);
+    return request;
+}
+
 Status set(Session& session, const v1::SetVolumeRequest& request) {
     return run_and_show(session, &Client::Stub::SetVolume, request,
                         [&](const v1::Event& event) -> Status {
@@ -17,19 +37,23 @@ Status set(Session& session, const v1::SetVolumeRequest& request) {
 }  // namespace
 
 void add_volume_set(CLI::App& volume, CommandLine& line) {
-    const auto request = std::make_shared<v1::SetVolumeRequest>();
-    CLI::App* verb = add_verb(volume, line, "set", "Say where a volume is to be served",
-                              [request](Session& session) { return set(session, *request); });
-    add_name(*verb, *request->mutable_name(), "Name of the volume");
-    CLI::Option* site = verb->add_option("--preferred-site", *request->mutable_preferred_site(),
+    const auto arguments = std::make_shared<VolumeSetOptions>();
+    CLI::App* verb =
+        add_verb(volume, line, "set", "Change its labels, or where it is to be served",
+                 [arguments](Session& session) { return set(session, make_request(*arguments)); });
+    add_name(*verb, arguments->name, "Name of the volume");
+    CLI::Option* labels =
+        add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
+    CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
+    CLI::Option* site = verb->add_option("--preferred-site", arguments->preferred_site,
                                          "Nodes with label site=SITE serve it whenever they can")
                             ->type_name("SITE");
     CLI::Option* none = verb->add_flag_callback(
-        "--no-preferred-site", [request] { request->clear_preferred_site(); },
+        "--no-preferred-site", [arguments] { arguments->preferred_site = ""; },
         "It stays where it is");
     none->excludes(site);
-    require_any(*verb, {site, none});
-    add_dry_run(*verb, *request);
+    require_any(*verb, {labels, remove, site, none});
+    add_dry_run(*verb, arguments->dry_run);
 }
 
 }  // namespace dnvme::ctl

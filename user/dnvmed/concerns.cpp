@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <google/protobuf/util/message_differencer.h>
+
 #include "model/controllers.h"
 #include "model/places.h"
 #include "model/redundancy.h"
@@ -21,12 +23,12 @@ bool is_part_of_more(const v1::Volume& volume) {
 }
 
 /// What only the node acts on that has the legs.
-std::string without_notes(v1::Volume volume) {
+v1::Volume without_notes(v1::Volume volume) {
     volume.clear_boot();
     for (v1::Leg& leg : *volume.mutable_legs()) {
         leg.clear_formatted();
     }
-    return volume.SerializeAsString();
+    return volume;
 }
 
 /// What the records say at one of the two moments.
@@ -61,8 +63,9 @@ class Moment {
 
 /// One that is the same again was another one in between, maybe, and somebody waits for that.
 bool is_note(const v1::Volume& old, const v1::Volume& current) {
-    return old.SerializeAsString() != current.SerializeAsString() &&
-           without_notes(old) == without_notes(current);
+    using google::protobuf::util::MessageDifferencer;
+    return !MessageDifferencer::Equals(old, current) &&
+           MessageDifferencer::Equals(without_notes(old), without_notes(current));
 }
 
 Concern concern_at(const std::string& key, const Moment& before, const Moment& now) {

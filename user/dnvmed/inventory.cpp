@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "inventory.h"
 
+#include <algorithm>
+
 #include "operations/intent.h"
 #include "view.h"
 
@@ -8,13 +10,26 @@ namespace dnvme::daemon {
 
 namespace {
 
+template <class Record>
+bool has_labels(const Record& record, const v1::ListRequest& request) {
+    if constexpr (requires { record.labels(); }) {
+        return std::ranges::all_of(request.labels(), [&](const auto& wanted) {
+            const auto found = record.labels().find(wanted.first);
+            return found != record.labels().end() && found->second == wanted.second;
+        });
+    }
+    return request.labels().empty();
+}
+
 /// Hands every record that was asked for to @p take, in the order of the request or by name.
 template <class Record, class Take>
 Status for_each(const std::map<std::string, Record>& records, const char* noun,
                 const v1::ListRequest& request, const Take& take) {
     if (request.names().empty()) {
         for (const auto& [name, record] : records) {
-            take(record);
+            if (has_labels(record, request)) {
+                take(record);
+            }
         }
         return {};
     }
@@ -23,7 +38,9 @@ Status for_each(const std::map<std::string, Record>& records, const char* noun,
         if (!record) {
             return pass(record.error());
         }
-        take(*record);
+        if (has_labels(*record, request)) {
+            take(*record);
+        }
     }
     return {};
 }

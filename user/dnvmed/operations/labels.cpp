@@ -16,32 +16,6 @@ bool is_word(const std::string& text) {
     return !text.empty() && text.find_first_of("=!, \t\n") == std::string::npos;
 }
 
-Status check_change(const v1::SetLabelsRequest& request) {
-    if (request.labels().empty() && request.remove().empty()) {
-        return fail(Code::invalid, "nothing to change: give labels to set or to remove");
-    }
-    for (const auto& key : request.remove()) {
-        if (request.labels().contains(key)) {
-            return fail(Code::invalid, fmt::format("label '{}' is to be set and removed", key));
-        }
-    }
-    return check_labels(request.labels());
-}
-
-/// A key that is not there is most likely misspelt.
-Status change(const char* noun, const v1::SetLabelsRequest& request, Labels& labels) {
-    for (const auto& key : request.remove()) {
-        if (labels.erase(key) == 0) {
-            return fail(Code::not_found,
-                        fmt::format("{} '{}' has no label '{}'", noun, request.name(), key));
-        }
-    }
-    for (const auto& [key, value] : request.labels()) {
-        labels[key] = value;
-    }
-    return {};
-}
-
 /// @p record with its labels changed; @p show makes the last event.
 template <class Record, class Show>
 Result<Intent> set_labels(const char* noun, Result<Record> record,
@@ -49,14 +23,17 @@ Result<Intent> set_labels(const char* noun, Result<Record> record,
     if (!record) {
         return pass(record.error());
     }
-    if (auto possible = check_change(request); !possible) {
-        return pass(possible.error());
+    if (request.labels().empty() && request.remove().empty()) {
+        return fail(Code::invalid, "nothing to change: give labels to set or to remove");
     }
-    if (auto changed = change(noun, request, *record->mutable_labels()); !changed) {
+    const std::string of = fmt::format("{} '{}'", noun, record->name());
+    if (auto changed =
+            change_labels(*record->mutable_labels(), of, request.labels(), request.remove());
+        !changed) {
         return pass(changed.error());
     }
     Intent intent;
-    intent.what = fmt::format("set labels of {} '{}'", noun, record->name());
+    intent.what = "set labels of " + of;
     intent.edits = {*record};
     intent.finish = [name = record->name(),
                      show](const Observation& seen) -> Result<std::optional<v1::Event>> {
@@ -78,6 +55,25 @@ Status check_labels(const Labels& labels) {
         if (key == "node") {
             return fail(Code::invalid, "label 'node' cannot be set: it is the name of the node");
         }
+    }
+    return {};
+}
+
+Status change_labels(Labels& labels, const std::string& of, const Labels& set,
+                     const google::protobuf::RepeatedPtrField<std::string>& remove) {
+    if (auto valid = check_labels(set); !valid) {
+        return valid;
+    }
+    for (const auto& key : remove) {
+        if (set.contains(key)) {
+            return fail(Code::invalid, fmt::format("label '{}' is to be set and removed", key));
+        }
+        if (labels.erase(key) == 0) {
+            return fail(Code::not_found, fmt::format("{} has no label '{}'", of, key));
+        }
+    }
+    for (const auto& [key, value] : set) {
+        labels[key] = value;
     }
     return {};
 }

@@ -15,6 +15,7 @@
 #include "model/places.h"
 #include "node_status.h"
 #include "operations/disk_checks.h"
+#include "operations/labels.h"
 #include "operations/spread_design.h"
 #include "plan/place_legs.h"
 #include "plan/placement/request.h"
@@ -222,6 +223,19 @@ Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequ
     return volume;
 }
 
+/// A volume that has its legs; then its parts, if it has any.
+Result<std::vector<v1::Volume>> with_controllers(const Context& context,
+                                                 const v1::CreateVolumeRequest& request,
+                                                 v1::Volume volume, std::uint32_t standbys) {
+    if (request.actives() > 1) {
+        const model::Cluster cluster = for_controllers(context, volume);
+        return design_spread(cluster, request, std::move(volume), standbys);
+    }
+    return finish_one(context, request, std::move(volume), standbys).map([](v1::Volume made) {
+        return std::vector{std::move(made)};
+    });
+}
+
 Status check_actives(const v1::CreateVolumeRequest& request) {
     if (request.actives() > model::kMaxActives) {
         return fail(Code::invalid,
@@ -235,9 +249,6 @@ Status check_actives(const v1::CreateVolumeRequest& request) {
         return fail(Code::invalid,
                     "a preferred site is not possible with several active controllers: each of "
                     "them serves some of the legs");
-    }
-    if (request.actives() > 1 && request.thin()) {
-        return fail(Code::invalid, "a thin volume has one active controller");
     }
     if (request.actives() > 1 && !request.standby_nodes().empty()) {
         return fail(Code::invalid,
@@ -289,6 +300,9 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     if (auto possible = check_actives(request); !possible) {
         return pass(possible.error());
     }
+    if (auto valid = check_labels(request.labels()); !valid) {
+        return pass(valid.error());
+    }
     auto layout = model::layout_volume(request.size_bytes(), wish->legs, wish->chunk, wish->shape);
     if (!layout) {
         return pass(layout.error());
@@ -306,22 +320,12 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
     record_rules(request, volume);
-    VolumeDesign design{.volumes = {}, .notes = std::move(legs->notes)};
-    if (request.actives() > 1) {
-        const model::Cluster cluster = for_controllers(context, volume);
-        auto made = design_spread(cluster, request, std::move(volume), *standbys);
-        if (!made) {
-            return pass(made.error());
-        }
-        design.volumes = std::move(*made);
-        return with_lease(request, std::move(design));
+    auto volumes = with_controllers(context, request, std::move(volume), *standbys);
+    if (!volumes) {
+        return pass(volumes.error());
     }
-    auto made = finish_one(context, request, std::move(volume), *standbys);
-    if (!made) {
-        return pass(made.error());
-    }
-    design.volumes.push_back(std::move(*made));
-    return with_lease(request, std::move(design));
+    *volumes->front().mutable_labels() = request.labels();
+    return with_lease(request, {.volumes = std::move(*volumes), .notes = std::move(legs->notes)});
 }
 
 }  // namespace dnvme::daemon

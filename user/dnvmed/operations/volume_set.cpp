@@ -5,6 +5,7 @@
 #include "model/controllers.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "operations/labels.h"
 #include "operations/volumes.h"
 
 namespace dnvme::daemon {
@@ -53,6 +54,20 @@ Status prefer(const model::Cluster& cluster, const std::string& site, v1::Volume
     return site.empty() ? Status() : send_home(places, volume);
 }
 
+Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
+              v1::Volume& volume) {
+    if (!request.has_preferred_site() && request.labels().empty() && request.remove().empty()) {
+        return fail(Code::invalid, "nothing to change: give a site, or labels to set or to remove");
+    }
+    if (request.has_preferred_site()) {
+        if (auto possible = prefer(cluster, request.preferred_site(), volume); !possible) {
+            return possible;
+        }
+    }
+    return change_labels(*volume.mutable_labels(), fmt::format("volume '{}'", volume.name()),
+                         request.labels(), request.remove());
+}
+
 }  // namespace
 
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request) {
@@ -60,11 +75,11 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (!volume) {
         return pass(volume.error());
     }
-    if (auto possible = prefer(context.cluster, request.preferred_site(), *volume); !possible) {
+    if (auto possible = change(context.cluster, request, *volume); !possible) {
         return pass(possible.error());
     }
     Intent intent;
-    intent.what = fmt::format("set the preferred site of volume '{}'", volume->name());
+    intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits = {*volume};
     intent.without = bystanders(context, *volume);
     intent.finish = show_volume(volume->name());

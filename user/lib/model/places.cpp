@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/handover.h"

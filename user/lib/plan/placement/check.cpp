@@ -84,9 +84,8 @@ const char* to_string(Redundancy redundancy) {
 }
 
 Status check(const Request& request) {
-    for (const Status& status :
-         {in_range("legs", request.legs, {1, kMaxLegs}), check_members(request),
-          check_pinned_disks(request)}) {
+    for (const Status& status : {in_range("legs", request.legs, {1, kMaxLegs}),
+                                 check_members(request), check_pinned_disks(request)}) {
         if (!status)
             return status;
     }

@@ -37,8 +37,8 @@ struct Leg {
 
 struct Placement {
     std::vector<Leg> legs;
-    std::uint64_t member_bytes = 0;       ///< as in the request
-    std::string anti_affinity;            ///< as in the request
+    std::uint64_t member_bytes = 0;  ///< as in the request
+    std::string anti_affinity;       ///< as in the request
 };
 
 /// The same answer for the same content of the inventory, whichever way it came about.

@@ -26,15 +26,6 @@ std::vector<std::string> fitting(const World& world, const Request& request) {
     return names;
 }
 
-std::vector<std::string> usable(const World& world) {
-    std::vector<std::string> names;
-    for (const Node& node : world.nodes) {
-        if (node.usable)
-            names.push_back(node.name);
-    }
-    return names;
-}
-
 /// What a placer would do that knows capacity only: the first that fit.
 std::vector<std::string> naive_choice(std::vector<std::string> nodes, std::size_t members) {
     nodes.resize(members);
