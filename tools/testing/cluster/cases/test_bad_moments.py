@@ -7,9 +7,11 @@ import re
 import time
 
 from cases.test_handover import UNDISTURBED_S, Apart
-from stage import wait_until
+from stage import StorageNode, wait_until
 from stage.case import soak_only
+from stage.load import Load
 from stage.node import BIN
+from stage.two_writes import hang
 
 # KiB a second, until the node restarts.
 SLOW_RESYNC = "sysctl -w dev.raid.speed_limit_min=1 dev.raid.speed_limit_max=1"
@@ -84,6 +86,70 @@ class BadMomentsTest(Apart):
         self.assertTrue(write.wait().ok)
         self.host.machine.run(f"dd if={device} bs=4k count=1 iflag=direct | grep -q y")
         self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class HungDiskTest(Apart):
+    """The owner dies while a disk of another node has a write of it, and does not answer."""
+
+    leaves_guests = False
+    storage_nodes = 3
+    further_disks = []
+
+    def test_member_that_does_not_drain_is_left_out(self) -> None:
+        """Or else, what it has could land on what the new owner writes."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1:3 --node store1 "
+                  "--standby-nodes store2")
+        load, nqn = self.lose_owner_while_disk_hangs(third, "disk3")
+        self.wait_served_by(1, "degraded")
+        self.assertEqual(self.in_sync(), ["disk2"])
+        self.assertIn("no receipt of disk disk3", second.ctl("failover show v1").stdout)
+        load.wait_writes(share=1)
+        self.assertEqual(self.in_sync(), ["disk2"], "it was taken back with that write under way")
+        third.machine.release_write("disk3")
+        wait_until("it is taken back", lambda: self.in_sync() == ["disk2", "disk3"])
+        self.end(load, nqn)
+
+    def test_last_member_is_waited_for(self) -> None:
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+                  "--standby-nodes store2 --place 0.0=disk1 --place 0.1=disk3")
+        load, nqn = self.lose_owner_while_disk_hangs(third, "disk3")
+        wait_until("the change is decided",
+                   lambda: bool(second.ctl_json("volume show v1")["volume"].get("owner")))
+        time.sleep(UNDISTURBED_S)
+        self.assertIn("disk3", self.in_sync())
+        self.assertIn("disk3", second.ctl_json("volume show v1")["problem"])
+        self.assertNotIn("dnvme-raid-", second.leftovers())
+        third.machine.release_write("disk3")
+        self.wait_served_by(1, "degraded")
+        self.end(load, nqn)
+
+    def lose_owner_while_disk_hangs(self, node: StorageNode, disk: str) -> tuple[Load, str]:
+        """Returns the load and the subsystem's NQN. The owner's daemon gives nothing up before."""
+        first = self.nodes[0]
+        device, nqn = self.connected_volume()
+        load = Load(self.host, device)
+        first.stop_daemon("KILL")
+        hang(node.machine, disk)
+        first.machine.power_cut()
+        return load, nqn
+
+    def end(self, load: Load, nqn: str) -> None:
+        self.nodes[0].boot()
+        self.wait_served_by(1)
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def in_sync(self) -> list[str]:
+        """Names of the disks of such members, sorted."""
+        asked = self.nodes[1]
+        names = {view["disk"]["uuid"]: view["disk"]["name"]
+                 for view in asked.ctl_json("disk list")["disks"]}
+        (leg,) = asked.ctl_json("volume show v1")["volume"]["legs"]
+        return sorted(names[one["disk_uuid"]] for one in leg["members"] if one["sync"] == "in-sync")
 
 
 @soak_only

@@ -14,7 +14,7 @@ from cases.test_fronts import HEAD, REMOVE_HEAD, AskedFronts
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
-from stage.load import Load
+from stage.load import RATE, Load
 from stage.node import BIN
 
 COUNT = int(os.environ.get("DNVME_TEST_FAULTS", "4"))
@@ -38,7 +38,8 @@ table inet mute {{
 }}
 END"""
 
-STATE = """
+STATE = f"""
+for what in status "job list" "-o json volume list"; do {BIN}/dnvmectl --timeout 30 $what; done
 dmsetup table; dmsetup status --noflush
 grep -H . /sys/block/dm-*/dm/name /sys/block/dm-*/inflight /sys/class/nvme/*/state
 ss -Htn; echo w >/proc/sysrq-trigger; dmesg | tail -n 150
@@ -46,6 +47,14 @@ ss -Htn; echo w >/proc/sysrq-trigger; dmesg | tail -n 150
 LINES_OF_LOG = 80
 
 Fault = Callable[[StorageNode], AbstractContextManager[None]]
+
+
+@contextmanager
+def asked(node: StorageNode, request: str) -> Iterator[None]:
+    """Somebody wants something of it, which may be refused."""
+    command = node.machine.start(f"{BIN}/dnvmectl --timeout 60 {request}")
+    yield
+    command.wait()
 
 
 class UnderWay:
@@ -71,24 +80,30 @@ class Faults(Apart):
     # What somebody moves from one node to the other: a volume, or a leg of one.
     moved = "v1"
 
-    def endure(self, device: str) -> None:
-        """So many faults as were asked for, under a load on the host's device."""
-        for load in self.loads(device, OF_ONE_LOAD):
+    def setUp(self) -> None:
+        super().setUp()
+        self.chance = random.Random(SEED)
+
+    def endure(self, *devices: str) -> None:
+        """So many faults as were asked for, under a load on each of these devices of the host."""
+        for load in self.loads(OF_ONE_LOAD, *devices):
             load.assert_verified()
 
-    def loads(self, device: str, faults: int) -> Iterator[Load]:
+    def loads(self, faults: int, *devices: str) -> Iterator[Load]:
         """Each has seen so many faults, or the last of them."""
-        chance = random.Random(SEED)
         for done in range(0, COUNT, faults):
-            load = Load(self.host, device)
+            loads = [Load(self.host, device, rate=RATE // len(devices)) for device in devices]
             last = min(done + faults, COUNT)
             for number in range(done, last, OF_ONE_BURST):
-                self.hurt(range(number + 1, min(number + OF_ONE_BURST, last) + 1), chance)
-                load.wait_writes()
-            yield load
+                with self.states_if_it_fails():
+                    self.hurt(range(number + 1, min(number + OF_ONE_BURST, last) + 1))
+                    for load in loads:
+                        load.wait_writes()
+            yield from loads
 
-    def hurt(self, numbers: range, chance: random.Random) -> None:
+    def hurt(self, numbers: range) -> None:
         """A fault for each number, at most one at a time for a node; then all is well again."""
+        chance = self.chance
         began = time.monotonic()
         under_way: dict[StorageNode, UnderWay] = {}
         for number in numbers:
@@ -104,23 +119,37 @@ class Faults(Apart):
             time.sleep(chance.choice(APART_S))
         for fault_under_way in under_way.values():
             fault_under_way.end()
-        try:
-            wait_until("all is well again", self.is_well)
-        except Exception:
-            print("\n".join(self.states()), flush=True)
-            raise
+        wait_until("all is well again", self.is_well)
         print(f", well after {time.monotonic() - began:.0f} s", end="", flush=True)
+
+    @contextmanager
+    def states_if_it_fails(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception:
+            for state in self.states():
+                print(state, flush=True)
+            raise
 
     def states(self) -> Iterator[str]:
         """Of the nodes, for whoever wants to know what they wait for."""
         for node in self.nodes:
             node.machine.allow(".", "the test has failed already, and these are printed")
-            yield f"\n{node.machine.name} has:\n{node.machine.run(STATE).stdout}"
-            yield "\n".join(node.log().splitlines()[-LINES_OF_LOG:])
+            if node.machine.running:
+                node.machine.resume()
+                yield f"\n{node.machine.name} has:\n{node.machine.run(STATE).stdout}"
+                yield "\n".join(node.log().splitlines()[-LINES_OF_LOG:])
 
     def is_well(self) -> bool:
         return (all(self.presence(node.machine.name) == "online" for node in self.nodes)
-                and self.nodes[1].health("v1") == "ok")
+                and self.are_volumes_well())
+
+    def are_volumes_well(self) -> bool:
+        return self.nodes[1].health("v1") == "ok"
+
+    def next_to(self, node: StorageNode) -> StorageNode:
+        """The other one; of three, the one after it."""
+        return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
 
     # --- what can happen to a node ---
 
@@ -168,7 +197,7 @@ class Faults(Apart):
 
     @contextmanager
     def loses_the_other_node(self, node: StorageNode) -> Iterator[None]:
-        node.machine.cut_off_from([other.machine for other in self.nodes if other is not node])
+        node.machine.cut_off_from([self.next_to(node).machine])
         yield
         node.machine.cut_off_from([])
 
@@ -181,8 +210,7 @@ class Faults(Apart):
 
     @contextmanager
     def is_not_heard_by_the_other(self, node: StorageNode) -> Iterator[None]:
-        (peer,) = (other.machine.address for other in self.nodes if other is not node)
-        node.machine.run(MUTE.format(peer=peer))
+        node.machine.run(MUTE.format(peer=self.next_to(node).machine.address))
         yield
         node.machine.run("nft delete table inet mute")
 
@@ -205,13 +233,8 @@ class Faults(Apart):
         yield
         node.daemon.kill("CONT")
 
-    @contextmanager
-    def gets_the_volume(self, node: StorageNode) -> Iterator[None]:
-        """As somebody has asked for it, which may be refused."""
-        asked = node.machine.start(f"{BIN}/dnvmectl --timeout 60 volume activate {self.moved} "
-                                   f"--controller {self.nodes.index(node)}")
-        yield
-        asked.wait()
+    def gets_the_volume(self, node: StorageNode) -> AbstractContextManager[None]:
+        return asked(node, f"volume activate {self.moved} --controller {self.nodes.index(node)}")
 
 
 class FaultsTest(Faults):
@@ -231,7 +254,7 @@ class FaultsWithoutFencingTest(Faults):
 
     def test_old_writes_land(self) -> None:
         device, _ = self.connected_mirror()
-        self.assertTrue(any(load.has_lost_writes() for load in self.loads(device, OF_ONE_BURST)),
+        self.assertTrue(any(load.has_lost_writes() for load in self.loads(OF_ONE_BURST, device)),
                         f"{COUNT} faults have done no harm")
 
 

@@ -8,6 +8,7 @@ import os
 from cases.test_handover import Apart
 from stage import wait_until
 from stage.case import soak_only
+from stage.load import RATE, Load
 
 COUNT = int(os.environ.get("DNVME_TEST_VOLUMES", "100"))
 
@@ -21,16 +22,27 @@ class ManyVolumesTest(Apart):
         for number in range(COUNT):
             first.ctl(f"volume create v{number} --size 4M --redundancy raid1 --node store1 "
                       "--standbys 1")
+        used = dict.fromkeys(f"v{number}" for number in (0, COUNT // 2, COUNT - 1))
+        loads = [self.loaded(name) for name in used]
         first.machine.power_cut()
         wait_until("store2 serves all of them", lambda: len(self.waits()) == COUNT, 1800)
         waits = sorted(self.waits())
         print(f"\n    {COUNT} volumes: the first after {waits[0] / 1000:.1f} s, the last after "
               f"{waits[-1] / 1000:.1f} s", end="", flush=True)
+        for load in loads:
+            load.wait_writes()
+            load.assert_verified()
         first.boot()
+        self.host.machine.run("nvme disconnect-all")
+        for name in used:
+            second.ctl(f"volume detach {name} host1")
         for number in range(COUNT):
             second.ctl(f"volume delete v{number} --yes")
         for node in self.nodes:
             self.wait_empty(node)
+
+    def loaded(self, name: str) -> Load:
+        return Load(self.host, self.attached(name)[0], rate=RATE // 3)
 
     def waits(self) -> list[int]:
         """Milliseconds from the loss of the node until a volume was served again, for each one."""

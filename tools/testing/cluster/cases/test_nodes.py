@@ -50,6 +50,29 @@ class NodesTest(ClusterCase):
         self.host.disconnect(nqn)
         self.delete_leaves_nothing()
 
+    def test_node_restarts_with_nothing_but_its_disks(self) -> None:
+        """One after the other: all that it had is built again from the store."""
+        device, nqn = self.connected_volume()
+        load = Load(self.host, device)
+        before = [self.names(node) for node in self.nodes]
+        for node in self.nodes:
+            node.stop_daemon("KILL")
+            node.forget()
+            node.machine.run("sync")
+            node.machine.power_cut()
+            node.boot()
+            load.wait_writes()
+            wait_until("the volume is whole", lambda: self.nodes[0].health("v1") == "ok")
+            wait_until("all is as before", lambda: list(map(self.names, self.nodes)) == before)
+        load.assert_verified()
+        self.host.disconnect(nqn)
+        self.delete_leaves_nothing()
+
+    @staticmethod
+    def names(node: StorageNode) -> set[str]:
+        """Of its devices and exports."""
+        return {line.split()[0] for line in node.leftovers().splitlines()}
+
     def connected_volume(self) -> tuple[str, str]:
         """Volume v1 on the host: its device there and the subsystem's NQN."""
         first, second = self.nodes

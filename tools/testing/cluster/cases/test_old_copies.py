@@ -3,16 +3,47 @@
 
 from __future__ import annotations
 
+import time
+
 from stage import wait_until
 from stage.case import NodeCase, soak_only
+from stage.host import argument_of
+from stage.load import Load
 
 FRONT = "/dev/mapper/dnvme-front-*"
 FORCE = "volume activate v1 --controller 0 --force-stale"
+# Longer than a leg waits for a member before it starts with the others.
+BEYOND_PATIENCE_S = 45
 
 
 @soak_only
 class OldCopiesTest(NodeCase):
-    """One node whose hosts do nothing."""
+    """One node with a mirror of four copies."""
+
+    def test_host_waits_for_the_new_copies(self) -> None:
+        """It gets neither an error nor old data while only those are there that were lost."""
+        everything = list(self.node.machine.hardware.disks)
+        self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")
+        line, host = self.attach("v1"), self.host[0]
+        load = Load(host, host.connect(line))
+        self.boot_without("disk0", "disk1")
+        wait_until("it goes on with two copies", lambda: self.node.health("v1") == "degraded")
+        load.wait_writes()
+
+        self.node.machine.hardware.disks[:] = everything
+        self.boot_without("disk2", "disk3")
+        done = host.writes_done(load.device)
+        time.sleep(BEYOND_PATIENCE_S)
+        self.assertEqual(self.node.health("v1"), "down")
+        self.assertEqual(host.writes_done(load.device), done)
+
+        self.node.machine.hardware.disks[:] = everything
+        self.boot_without()
+        load.wait_writes()
+        wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
+        load.assert_verified()
+        host.disconnect(argument_of(line, "-n"))
+        self.delete("v1", 1)
 
     def test_lost_copies_are_not_taken_for_new(self) -> None:
         """Two of four are lost, writing goes on, and then only those two are there."""

@@ -3,10 +3,20 @@
 
 from __future__ import annotations
 
-from cases.test_handover import Apart
+import time
+
+from cases.test_handover import UNDISTURBED_S, Apart
 from stage import wait_until
 from stage.case import soak_only
 from stage.load import Load
+
+# To the NVMe target of the node that runs it.
+CUT_LINK = """nft -f - <<END
+table inet link {{
+    chain input {{ type filter hook input priority 0; ip saddr {origin} tcp dport 4420-5443 drop; }}
+}}
+END"""
+MEND_LINK = "nft delete table inet link"
 
 
 @soak_only
@@ -31,7 +41,19 @@ class SitesTest(Apart):
         first.boot()
         self.wait_served_by(0)
 
-        # The links between the sites. Both reach the witness and the host.
+        # One link: by which site b would reach the disks of site a, and then the other one.
+        first.machine.run(CUT_LINK.format(origin=second.machine.address))
+        load.wait_writes()
+        time.sleep(UNDISTURBED_S)
+        self.assertEqual(first.health("v1"), "ok")
+        first.machine.run(MEND_LINK)
+        second.machine.run(CUT_LINK.format(origin=first.machine.address))
+        self.wait_served_by(0, "degraded")
+        load.wait_writes()
+        second.machine.run(MEND_LINK)
+        self.wait_served_by(0)
+
+        # Both links between the sites. Both reach the witness and the host.
         self.rig.partition(first.machine, second.machine)
         self.wait_served_by(0, "degraded")
         load.wait_writes()

@@ -32,7 +32,7 @@ class Load:
     """dnvme-torture on the first blocks of a device, until assert_verified()."""
 
     def __init__(self, host: Host, device: str, size: int = 1 << 20, depth: int = 4,
-                 flushes: bool = True) -> None:
+                 flushes: bool = True, rate: int = RATE) -> None:
         """`depth` writes and as many reads are under way. Without flushes nothing asks the volume
         to put anything on its disks."""
         self.host = host
@@ -42,7 +42,7 @@ class Load:
         durable = [] if flushes else ["--flush", "0", "--fua", "0"]
         self.command = host.machine.start([
             TORTURE, "run", device, "--history", self.history, "--blocks", str(self.blocks),
-            "--writers", "1", "--readers", "1", "--depth", str(depth), "--rate", str(RATE),
+            "--writers", "1", "--readers", "1", "--depth", str(depth), "--rate", str(rate),
             "--hot", str(HOT), "--apart", "--quiet", *durable])
         self.wait_writes()
 

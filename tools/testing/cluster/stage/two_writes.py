@@ -18,16 +18,20 @@ done
 """
 
 
-def has_write(machine: Machine, serial: str) -> bool:
-    """Whether one is in this disk."""
-    return machine.run(f"cat $(dirname $(grep -lx {serial} /sys/block/vd*/serial))/inflight"
-                       ).stdout.split()[1] != "0"
+def directory_of(machine: Machine, serial: str) -> str:
+    """Of a disk, in sysfs."""
+    return machine.run(f"dirname $(grep -lx {serial} /sys/block/vd*/serial)").stdout.strip()
+
+
+def has_write(machine: Machine, directory: str) -> bool:
+    return machine.run(["cat", f"{directory}/inflight"]).stdout.split()[1] != "0"
 
 
 def hang(machine: Machine, serial: str) -> None:
     """Returns when a disk under load has a write that it keeps until release_write()."""
+    disk = directory_of(machine, serial)
     machine.hold_next_write(serial)
-    wait_until(f"{serial} has a write", lambda: has_write(machine, serial))
+    wait_until(f"{serial} has a write", lambda: has_write(machine, disk))
 
 
 class TwoWrites:
@@ -40,13 +44,14 @@ class TwoWrites:
         self.device = device
         self.store = store
         self.serial = serial
+        self.disk = directory_of(store, serial)
         self.block = int(client.run(f"blockdev --getsz {device}").stdout) // 8 - 1
         store.hold_next_write(serial)
         self.writes = client.start(COMMAND.format(device=device, block=self.block))
         wait_until("the disk has the first write", self.is_disk_busy)
 
     def is_disk_busy(self) -> bool:
-        return has_write(self.store, self.serial)
+        return has_write(self.store, self.disk)
 
     def are_done(self) -> bool:
         """As far as the client knows."""

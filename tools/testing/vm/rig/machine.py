@@ -171,8 +171,8 @@ class Machine:
         self._tell_disk(serial, "break write_aio held")
 
     def release_write(self, serial: str) -> None:
-        """What the disk held is done now, after all that came later."""
-        self._tell_disk(serial, "resume held")
+        """What the disk held is done now, after all that came later; if none came, it holds none."""
+        self._tell_disk(serial, "remove_break held")
 
     # --- logs ---
 
