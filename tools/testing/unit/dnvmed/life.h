@@ -14,6 +14,8 @@ class Life {
 
     /// Fails once it is dead. In any thread.
     Status step() { return steps_-- > 0 ? Status() : fail(Code::internal, "dead"); }
+    /// From now on.
+    void grant(int steps) { steps_ = steps; }
     [[nodiscard]] bool is_dead() const { return steps_ < 0; }
 
   private:

@@ -131,13 +131,26 @@ TestNode::TestNode(const std::string& name, std::unique_ptr<Line> line, Sim sim,
 }
 
 TestNode::~TestNode() {
-    thread_->post([this] { thread_->stop(); });
-    loop_.join();
+    end();
+}
+
+void TestNode::end() {
+    if (loop_.joinable()) {
+        thread_->post([this] { thread_->stop(); });
+        loop_.join();
+        daemon_.reset();
+    }
 }
 
 Status TestNode::run(const Planner& planner) {
     events.clear();
-    return daemon_->carry_out(planner, false, note_events());
+    const auto noted = [this, planner](const Context& context) {
+        is_asked_ = true;
+        return planner(context);
+    };
+    Status done = daemon_->carry_out(noted, false, note_events());
+    is_asked_ = false;
+    return done;
 }
 
 grpc::Status TestNode::relay(const v1::RelayedRequest& request) {

@@ -60,6 +60,10 @@ class TestNode {
     TestNode(const std::string& name, std::unique_ptr<Line> line, Sim sim,
              std::optional<Identity> identity = std::nullopt, std::uint32_t lease_s = 2);
     ~TestNode();
+    /// Whoever waits in run() hears that it has gone; nothing else may be asked any more.
+    void end();
+    /// Whether somebody does.
+    [[nodiscard]] bool is_asked() const { return is_asked_; }
 
     /// Runs one verb as a client would; what it said is in events then.
     template <class Request>
@@ -88,6 +92,7 @@ class TestNode {
     plan::KernelState kernel();
     void hurt(const std::function<void(sys::Simulator&)>& how);
     void cut(bool cut) { *cut_ = cut; }
+    void die_after(int steps) { life_->grant(steps); }
     /// It has done all that it had to live for, and does nothing more.
     [[nodiscard]] bool is_dead() const { return life_->is_dead(); }
     /// What the kernel's events do on a real machine.
@@ -110,6 +115,7 @@ class TestNode {
     const std::shared_ptr<Life> life_;
     std::unique_ptr<StateThread> thread_;
     std::unique_ptr<Daemon> daemon_;
+    std::atomic<bool> is_asked_ = false;
     std::thread loop_;
 };
 

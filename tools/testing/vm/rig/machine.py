@@ -171,7 +171,7 @@ class Machine:
         self._tell_disk(serial, "break write_aio held")
 
     def release_write(self, serial: str) -> None:
-        """What the disk held is done now, after all that came later; if none came, it holds none."""
+        """What the disk held is done now, after all that came later; and it holds no more."""
         self._tell_disk(serial, "remove_break held")
 
     # --- logs ---
