@@ -83,10 +83,10 @@ class FaultsOfManyTest(Faults):
 
     @contextmanager
     def has_a_disk_that_hangs(self, node: StorageNode) -> Iterator[None]:
-        (disk,) = node.machine.hardware.disks
-        node.machine.hold_next_write(disk.serial)
+        disk = f"disk{self.nodes.index(node) + 1}"
+        node.machine.hold_next_write(disk)
         yield
-        node.machine.release_write(disk.serial)
+        node.machine.release_write(disk)
 
     @contextmanager
     def sees_a_volume_fill(self, _node: StorageNode) -> Iterator[None]:
