@@ -42,6 +42,7 @@ class LegJudge {
     void judge_in_sync(int index);
     void judge_rebuilding(int index);
     void judge_stale(int index);
+    void ask_once_more(const LogicalDisk& member);
     [[nodiscard]] bool is_sound(int index) const;
     [[nodiscard]] bool is_failed(int index) const;
     [[nodiscard]] bool is_lost(int index) const;
@@ -133,8 +134,12 @@ void LegJudge::judge_in_sync(int index) {
         record(member, LogicalDisk::STALE, trouble_of(member));
         return;
     }
-    if (!reach_.is_there(member) || !(holds(member) || is_dead(member)))
-        return;
+    if (reach_.is_there(member) && (holds(member) || is_dead(member)))
+        ask_once_more(member);
+}
+
+/// It may only have been away, and be back by the time that anybody looks.
+void LegJudge::ask_once_more(const LogicalDisk& member) {
     decisions_.holds = true;
     if (!history_.released.contains(member.uuid()))
         decisions_.release.insert(member.uuid());
@@ -160,13 +165,15 @@ bool LegJudge::is_lost(int index) const {
 void LegJudge::judge_rebuilding(int index) {
     const LogicalDisk& member = leg_.members(index);
     const bool begun = reach_.is_in_array(leg_, member);
-    const bool fails = begun && (is_failed(index) || holds(member));
+    const bool fails = begun && is_lost(index);
     const bool gone = !begun && !reach_.is_there(member);
     if (!reach_.runs(leg_) || fails || gone) {
         record(member, LogicalDisk::STALE,
                fails || gone ? trouble_of(member) : LogicalDisk::TROUBLE_UNSPECIFIED);
         return;
     }
+    if (begun && holds(member))
+        return ask_once_more(member);
     const RaidHealth* raid = reach_.raid(leg_);
     if (!begun || raid == nullptr || !raid->idle || letter(index) != kInSync)
         return;

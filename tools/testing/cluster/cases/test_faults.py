@@ -29,6 +29,8 @@ APART_S = (0, 0, 1, 4, 15)
 OF_ONE_BURST = 8
 # How many one load sees: its history has to fit into the host's memory.
 OF_ONE_LOAD = 40
+# A member that failed twice in a row rests for ten minutes.
+WELL_S = 1200
 
 BAD = "delay 200ms 50ms loss 30%"
 # What this node sends to the other is lost, and what it is sent arrives.
@@ -119,7 +121,7 @@ class Faults(Apart):
             time.sleep(chance.choice(APART_S))
         for fault_under_way in under_way.values():
             fault_under_way.end()
-        wait_until("all is well again", self.is_well)
+        wait_until("all is well again", self.is_well, WELL_S)
         print(f", well after {time.monotonic() - began:.0f} s", end="", flush=True)
 
     @contextmanager

@@ -148,7 +148,8 @@ TEST_P(DeathsOfOne, Resize) {
     std::uint64_t before = 0;
     walk([&](int steps) {
         before = volume().size_bytes();
-        return is_whole_or_gone_after(steps, [&] { return node("n1").run(resize_volume, request); });
+        return is_whole_or_gone_after(steps,
+                                      [&] { return node("n1").run(resize_volume, request); });
     });
     EXPECT_EQ(volume().size_bytes(), before + request.add_bytes());
 }
@@ -161,7 +162,9 @@ TEST_P(DeathsOfOne, ChangeOfOwner) {
             const std::uint32_t other = 1 - volume().owner();
             died |= dies(
                 steps, [&] { return node("n1").activate("v1", other); },
-                [this] { return is_whole_or_gone() && list_jobs(node("n3").observe()).jobs().empty(); });
+                [this] {
+                    return is_whole_or_gone() && list_jobs(node("n3").observe()).jobs().empty();
+                });
         }
         return died;
     });

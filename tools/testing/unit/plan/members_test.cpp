@@ -417,10 +417,25 @@ TEST_F(Members, ARebuildThatFailsIsOver) {
         if (!there)
             unplug(1);
         gate(1).leg = 'H';
+        history_.released = {member(1).uuid()};
         EXPECT_THAT(recorded(), ElementsAre(there ? "1 STALE ERRORS" : "1 STALE ABSENT"));
         carry_out();
         EXPECT_THAT(raid().table[0].params, testing::EndsWith(" - -"));
     }
+}
+
+/// Else one that was only away would rest as after errors, and then get everything anew.
+TEST_F(Members, OneThatIsBeingRebuiltIsAskedOnceMoreToo) {
+    member(1).set_sync(LogicalDisk::STALE);
+    run();
+    carry_out();
+    raid().raid = RaidHealth{.letters = "AA", .idle = true};
+    history_.synced = {member(1).uuid()};
+    gate(1).leg = 'H';
+    EXPECT_THAT(recorded(), IsEmpty()) << "it lacks what is held";
+    EXPECT_THAT(decide().release, ElementsAre(member(1).uuid()));
+    carry_out();
+    EXPECT_EQ(gate(1).leg, 'L');
 }
 
 /// What was under way when the node went down counts for nothing.
