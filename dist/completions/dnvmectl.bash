@@ -28,10 +28,11 @@ _dnvmectl_options() {
 	node\ create | node\ add) echo "--portal --label --dry-run" ;;
 	disk\ create | disk\ add) echo "--name --node --label --force --dry-run" ;;
 	node\ set | disk\ set) echo "--label --remove-label --dry-run" ;;
+	node\ list | disk\ list | volume\ list) echo "--label" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
-		--standby-nodes --lease-ms --thin --include --exclude --anti-affinity --preferred-site \
-		--place --dry-run" ;;
-	volume\ set) echo "--preferred-site --no-preferred-site --dry-run" ;;
+		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
+		--preferred-site --place --dry-run" ;;
+	volume\ set) echo "--label --remove-label --preferred-site --no-preferred-site --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;

@@ -55,7 +55,7 @@ class Remote : public Machine {
     }
     /// What its owner waits for comes after it was asked for.
     void create_served() {
-        EXPECT_FALSE(create()) << "nobody can use it yet";
+        EXPECT_FALSE(create("n1")) << "nobody can use it yet";
         offer();
         ASSERT_TRUE(agent_->reconcile().settled());
     }
