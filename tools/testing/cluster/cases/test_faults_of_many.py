@@ -18,6 +18,7 @@ VOLUMES = {
     "spread": "--size 64M --legs 3 --redundancy raid1 --actives 3 --node store3 --standbys 1",
     "plain": "--size 64M --node store1 --standbys 1 --place 0.0=disk3",
 }
+CONTROLLERS = {"copies": 3, "thin": 2, "spread": 3, "plain": 2}
 # What is written to the thin one at a time, behind the blocks of the load; and how often.
 FILL = "dd if=/dev/zero of={device} bs=1M seek={at} count=32 oflag=direct"
 MOST_FILLS = 6
@@ -37,7 +38,7 @@ class FaultsOfManyTest(Faults):
     def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
         for name, options in VOLUMES.items():
             self.nodes[0].ctl(f"volume create {name} {options}")
-        self.connected = {name: self.attached(name) for name in VOLUMES}
+        self.connected = {name: self.attached(name, CONTROLLERS[name]) for name in VOLUMES}
         self.fills: list[Command] = []
         self.endure(*(device for device, _ in self.connected.values()))
         for fill in self.fills:

@@ -34,10 +34,10 @@ class Apart(ClusterCase):
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
         return self.attached("v1")
 
-    def attached(self, volume: str) -> tuple[str, str]:
+    def attached(self, volume: str, controllers: int = 2) -> tuple[str, str]:
         """The same of any volume, through all its controllers."""
         lines = self.nodes[0].ctl(f"volume attach {volume} host1").stdout.splitlines()
-        self.assertGreater(len(lines), 1)
+        self.assertEqual(len(lines), controllers)
         (nqn,) = {argument_of(line, "-n") for line in lines}
         device = self.host.connect(lines[0])
         self.host.machine.run(" && ".join(lines[1:]))
