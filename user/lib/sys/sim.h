@@ -54,6 +54,11 @@ class Simulator final : public Kernel {
     void fail_matching(std::string text, int sys_errno);
     /// Member @p index of the array with dm uuid @p raid_uuid shows as failed.
     void fail_member(const std::string& raid_uuid, std::size_t index);
+    /// Ids of thin volumes, by the metadata device of their pool.
+    using Thins = std::map<std::string, std::set<std::uint32_t>>;
+    [[nodiscard]] const Thins& thins() const { return thins_; }
+    /// Another machine has made them, on members that this one may get.
+    void find_thins(const Thins& thins) { thins_.insert(thins.begin(), thins.end()); }
     /// Of what a thin pool has now no more is free than its low-water mark.
     void fill_pool(const std::string& dm_uuid) {
         filled_[dm_uuid] = kernel_.dm.at(dm_uuid).sectors();
@@ -98,7 +103,7 @@ class Simulator final : public Kernel {
     SimGates gates_;
     SimHeads heads_;
     SimRemotes remotes_;
-    std::map<std::string, std::set<std::uint32_t>> thins_;     ///< by the pool's metadata device
+    Thins thins_;
     std::map<std::string, std::set<std::size_t>> failed_;      ///< raid uuid -> member indices
     std::map<std::string, std::set<std::size_t>> rebuilding_;  ///< the same
     std::map<std::string, std::uint64_t> filled_;              ///< dm uuid -> sectors then

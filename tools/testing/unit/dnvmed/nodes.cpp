@@ -286,34 +286,25 @@ void Wires::add_exports(const plan::KernelState& kernel, std::map<std::string, O
     }
 }
 
-/// What one machine has written to members another one finds there: the thin volume of a pool.
-void Wires::carry_thins(const plan::KernelState& kernel, sys::Simulator& machine) {
-    for (const auto& [uuid, device] : kernel.dm) {
-        for (const plan::DmTarget& target : device.table) {
-            if (target.type == "thin") {
-                const std::size_t end = target.params.find('}');
-                thins_.insert(target.params.substr(4, end - 4));
-            }
-        }
-        if (thins_.contains(uuid)) {
-            (void)machine.run(plan::CreateThin{.pool_uuid = uuid, .thin_id = 0});
-        }
-    }
-}
-
-/// All machines see what there is now.
+/// All machines see what there is now, and what another one has written to members before they can
+/// reach these.
 void Wires::carry() {
     std::map<std::string, Offers> by_nqn;
     for (const auto& [name, node] : nodes_) {
         add_exports(node->kernel(), by_nqn);
     }
+    sys::Simulator::Thins thins;
+    for (const auto& [name, node] : nodes_) {
+        node->hurt([&](const sys::Simulator& machine) {
+            thins.insert(machine.thins().begin(), machine.thins().end());
+        });
+    }
     for (const auto& [name, node] : nodes_) {
         const Offers now = by_nqn[node->nqn()];
         const Offers before = std::exchange(offers_[name], now);
-        const plan::KernelState kernel = node->kernel();
         node->hurt([&](sys::Simulator& machine) {
             machine.finish_rebuilds();
-            carry_thins(kernel, machine);
+            machine.find_thins(thins);
             for (const auto& [uuid, bytes] : before) {
                 if (!now.contains(uuid)) {
                     machine.remotes().withdraw(uuid);

@@ -6,7 +6,6 @@
 #include <limits>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -137,11 +136,9 @@ class Wires {
 
     void carry();
     static void add_exports(const plan::KernelState& kernel, std::map<std::string, Offers>& offers);
-    void carry_thins(const plan::KernelState& kernel, sys::Simulator& machine);
 
     const TestNodes& nodes_;
     std::map<std::string, Offers> offers_;  ///< by name of the node that may connect
-    std::set<std::string> thins_;  ///< dm uuids of the pools in which some machine made one
 };
 
 }  // namespace dnvme::daemon
