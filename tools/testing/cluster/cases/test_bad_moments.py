@@ -145,11 +145,7 @@ class HungDiskTest(Apart):
 
     def in_sync(self) -> list[str]:
         """Names of the disks of such members, sorted."""
-        asked = self.nodes[1]
-        names = {view["disk"]["uuid"]: view["disk"]["name"]
-                 for view in asked.ctl_json("disk list")["disks"]}
-        (leg,) = asked.ctl_json("volume show v1")["volume"]["legs"]
-        return sorted(names[one["disk_uuid"]] for one in leg["members"] if one["sync"] == "in-sync")
+        return sorted(disk for _, disk in self.members(asked=1, sync="in-sync"))
 
 
 @soak_only

@@ -4,8 +4,7 @@ dm-stripe over dm-raid behind the kernel's target, on both nodes. The load has t
 
 from __future__ import annotations
 
-from cases.test_fronts import LOSE_ANSWERS
-from cases.test_unfenced import ANSWERS, CONNECTIONS, SIZE
+from cases.test_unfenced import SIZE, lose_answers, return_after_overwrite
 from stage import Host, StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import ClusterCase
@@ -41,15 +40,10 @@ class StockPartsTest(ClusterCase):
     def test_old_writes_land(self) -> None:
         first, second = self.nodes
         load = Load(self.host, self.connected_stack(), size=SIZE)
-        second.machine.run(LOSE_ANSWERS.format(answers=ANSWERS.format(to=first.machine.address)))
+        lose_answers(second, to=first)
         wait_until("writes wait for an answer", lambda: self.under_way(first) > 0)
         first.machine.pause()
-        load.wait_writes(share=1)
-        load.end()
-        wait_until("nothing can be answered", lambda: not second.machine.run(
-            CONNECTIONS.format(to=first.machine.address)).stdout)
-        second.machine.run("nft delete table inet answers")
-        first.machine.resume()
+        return_after_overwrite(first, second, load)
         wait_until("they were sent again", lambda: self.under_way(first) == 0)
         load.assert_lost_writes()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from cases.test_fronts import LOSE_ANSWERS
 from cases.test_handover import Apart
-from stage import wait_until
+from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.load import Load
 
@@ -27,6 +27,22 @@ done
 WAIT_FOR_THE_CONNECTION = "echo 600 | tee /sys/class/nvme/*/fast_io_fail_tmo"
 
 
+def lose_answers(disks: StorageNode, to: StorageNode) -> None:
+    """Of the node that has the disks."""
+    disks.machine.run(LOSE_ANSWERS.format(answers=ANSWERS.format(to=to.machine.address)))
+
+
+def return_after_overwrite(paused: StorageNode, disks: StorageNode, load: Load) -> None:
+    """The node whose answers were lost goes on, when the load has overwritten all and ended."""
+    load.wait_writes(share=1)
+    # What lands from now on stays. What is answered now would not be sent again.
+    load.end()
+    wait_until("nothing can be answered", lambda: not disks.machine.run(
+        CONNECTIONS.format(to=paused.machine.address)).stdout)
+    disks.machine.run("nft delete table inet answers")
+    paused.machine.resume()
+
+
 class Returns(Apart):
     """Of store1, whose kernel stood still and knows of nothing: its daemon is dead."""
 
@@ -39,20 +55,13 @@ class Returns(Apart):
                   "--place 0.0=disk2 --place 0.1=disk2b")
         device, _ = self.connected_volume()
         load = Load(self.host, device, size=SIZE)
-        second.machine.run(LOSE_ANSWERS.format(
-            answers=ANSWERS.format(to=first.machine.address)))
+        lose_answers(second, to=first)
         wait_until("writes wait for an answer", lambda: self.under_way() > 1)
         first.stop_daemon("KILL")
         first.machine.run(WAIT_FOR_THE_CONNECTION)
         first.machine.pause()
         self.wait_served_by(1)
-        load.wait_writes(share=1)
-        # What lands from now on stays. What is answered now would not be sent again.
-        load.end()
-        wait_until("nothing can be answered", lambda: not second.machine.run(
-            CONNECTIONS.format(to=first.machine.address)).stdout)
-        second.machine.run("nft delete table inet answers")
-        first.machine.resume()
+        return_after_overwrite(first, second, load)
         wait_until("they were sent again, or refused", self.are_through)
         return load
 

@@ -118,12 +118,13 @@ class ClusterCase(SharedCase):
         """Those of the node to other nodes."""
         return node.machine.run(CONNECTIONS).stdout
 
-    def members(self) -> list[tuple[str, str]]:
-        """Of volume v1: uuid of each, and the name of its disk."""
+    def members(self, asked: int = 0, sync: str = "") -> list[tuple[str, str]]:
+        """Of volume v1, all or those with this sync: uuid of each, and the name of its disk."""
         disks = {view["disk"]["uuid"]: view["disk"]["name"]
-                 for view in self.nodes[0].ctl_json("disk list")["disks"]}
-        (leg,) = self.nodes[0].ctl_json("volume show v1")["volume"]["legs"]
-        return [(member["uuid"], disks[member["disk_uuid"]]) for member in leg["members"]]
+                 for view in self.nodes[asked].ctl_json("disk list")["disks"]}
+        (leg,) = self.nodes[asked].ctl_json("volume show v1")["volume"]["legs"]
+        return [(member["uuid"], disks[member["disk_uuid"]]) for member in leg["members"]
+                if sync in ("", member["sync"])]
 
     def objects(self, node: StorageNode) -> str:
         """Everything of dnvme in its kernel."""

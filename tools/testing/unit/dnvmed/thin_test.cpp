@@ -7,6 +7,7 @@
 #include "model/growth.h"
 #include "model/names.h"
 #include "model/places.h"
+#include "plan/grow_legs.h"
 #include "plan/place_legs.h"
 #include "plan/stock.h"
 #include "store/records.h"
@@ -147,6 +148,17 @@ TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
     agent_->reconcile();
     EXPECT_EQ(pool_bytes(), 150 * model::kGiB);
     EXPECT_EQ(view_volume(observe(), volume()).problem(), "");
+}
+
+TEST_F(ThinTest, RebuildBeginsAnewWhenAMirrorGrows) {
+    furnish();
+    ASSERT_DONE(create_thin(16 * model::kGiB));
+    v1::Volume rebuilding = volume();
+    rebuilding.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::REBUILDING);
+    const auto grown = plan::grow_pools(cluster(), rebuilding);
+    ASSERT_TRUE(grown) << grown.error().message();
+    EXPECT_EQ(grown->legs(0).members(1).sync(), v1::LogicalDisk::STALE);
+    EXPECT_EQ(grown->legs(0).members(1).size_bytes(), grown->legs(0).members(0).size_bytes());
 }
 
 TEST_F(ThinTest, MirrorGrowsWithoutAMemberThatIsAway) {
