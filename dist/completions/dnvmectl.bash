@@ -32,7 +32,8 @@ _dnvmectl_options() {
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
 		--preferred-site --place --dry-run" ;;
-	volume\ set) echo "--label --remove-label --preferred-site --no-preferred-site --dry-run" ;;
+	volume\ set) echo "--standbys --standby-nodes --label --remove-label --preferred-site \
+		--no-preferred-site --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;

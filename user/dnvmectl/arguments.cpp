@@ -89,6 +89,14 @@ CLI::Option* add_remove_labels(CLI::App& verb, std::vector<std::string>& keys) {
         ->allow_extra_args(false);
 }
 
+CLI::Option* add_standby_nodes(CLI::App& verb, std::vector<std::string>& nodes,
+                               const std::string& description) {
+    return verb.add_option("--standby-nodes", nodes, description)
+        ->type_name("NODE,...")
+        ->delimiter(',')
+        ->allow_extra_args(false);
+}
+
 void add_name(CLI::App& verb, std::string& name, const std::string& description) {
     verb.add_option("NAME", name, description)->type_name("")->required();
 }
@@ -127,6 +135,14 @@ std::optional<std::uint32_t> parse_number(const std::string& text) {
         return std::nullopt;
     }
     return number;
+}
+
+Result<std::uint32_t> parse_standbys(const std::string& text) {
+    const auto standbys = parse_number(text);
+    if (!standbys) {
+        return fail(Code::invalid, fmt::format("'{}' is no number of standbys: give 0 to 4", text));
+    }
+    return *standbys;
 }
 
 }  // namespace dnvme::ctl

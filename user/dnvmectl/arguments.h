@@ -62,6 +62,9 @@ CLI::Option* add_size(CLI::App& verb, const std::string& name, std::uint64_t& by
 CLI::Option* add_labels(CLI::App& verb, std::map<std::string, std::string>& labels);
 /// --remove-label KEY, repeatable.
 CLI::Option* add_remove_labels(CLI::App& verb, std::vector<std::string>& keys);
+/// --standby-nodes NODE,...
+CLI::Option* add_standby_nodes(CLI::App& verb, std::vector<std::string>& nodes,
+                               const std::string& description);
 void add_name(CLI::App& verb, std::string& name, const std::string& description);
 void add_dry_run(CLI::App& verb, const std::function<void()>& set);
 void add_dry_run(CLI::App& verb, bool& dry_run);
@@ -80,5 +83,7 @@ void add_head_and_path(CLI::App& verb, std::string& head, std::string& path);
 
 /// Digits only, no sign.
 std::optional<std::uint32_t> parse_number(const std::string& text);
+/// The same; whether so many are possible is for the daemon to say.
+Result<std::uint32_t> parse_standbys(const std::string& text);
 
 }  // namespace dnvme::ctl

@@ -90,15 +90,18 @@ std::map<std::string, double> steps(const v1::VolumeView& view) {
     const v1::Opening opening = opening_of(view);
     const std::int64_t first =
         handover.lost_unix_ms() != 0 ? handover.lost_unix_ms() : handover.decided_unix_ms();
+    std::int64_t fenced = 0;
     std::int64_t receipts = 0;
     for (const v1::Receipt& receipt : handover.receipts()) {
+        fenced = std::max(fenced, receipt.fenced_unix_ms());
         receipts = std::max(receipts, receipt.at_unix_ms());
     }
     std::map<std::string, double> taken;
     for (const auto& [step, at] :
          {std::pair("decided", handover.decided_unix_ms()),
-          std::pair("released", handover.released_unix_ms()), std::pair("receipts", receipts),
-          std::pair("assembled", opening.assembled_unix_ms()),
+          std::pair("released", handover.released_unix_ms()), std::pair("fenced", fenced),
+          std::pair("receipts", receipts), std::pair("assembled", opening.assembled_unix_ms()),
+          std::pair("optimized", opening.optimized_unix_ms()),
           std::pair("served", handover.served_unix_ms()),
           std::pair("first_io", opening.first_io_unix_ms())}) {
         if (at != 0) {

@@ -59,6 +59,35 @@ std::vector<Moment> beginning(const v1::VolumeView& view, const std::string& own
     return moments;
 }
 
+void add_receipt(std::vector<Moment>& moments, const v1::Receipt& receipt,
+                 const std::string& place) {
+    if (receipt.fenced_unix_ms() != 0) {
+        moments.push_back(
+            {receipt.fenced_unix_ms(),
+             fmt::format("fence at {}: {} in flight, drained within {:.1f} ms", place,
+                         receipt.in_flight(), static_cast<double>(receipt.fence_us()) / 1000)});
+    }
+    const std::string idle =
+        receipt.idle_ms() == 0 ? "" : fmt::format(", idle for {} ms", receipt.idle_ms());
+    moments.push_back(
+        {receipt.at_unix_ms(),
+         fmt::format("{}receipt of {}{}", receipt.drained() ? "" : "no ", place, idle)});
+}
+
+void add_opening(std::vector<Moment>& moments, const v1::Opening& opening,
+                 const std::string& owner) {
+    if (opening.assembled_unix_ms() == 0) {
+        return;
+    }
+    moments.push_back({opening.assembled_unix_ms(), owner + " had assembled the legs"});
+    if (opening.optimized_unix_ms() != 0) {
+        moments.push_back({opening.optimized_unix_ms(), "hosts were told: ANA state optimized"});
+    }
+    moments.push_back({opening.first_io_unix_ms(), opening.first_io_unix_ms() != 0
+                                                       ? "the first I/O of a host was done"
+                                                       : "no host has had an I/O done"});
+}
+
 }  // namespace
 
 std::vector<Moment> timeline(const v1::VolumeView& view, const DisksByUuid& disks) {
@@ -68,19 +97,9 @@ std::vector<Moment> timeline(const v1::VolumeView& view, const DisksByUuid& disk
         fmt::format("controller {} on node {}", volume.owner(), node_of(view, volume.owner()));
     std::vector<Moment> moments = beginning(view, owner);
     for (const v1::Receipt& receipt : handover.receipts()) {
-        moments.push_back({receipt.at_unix_ms(),
-                           fmt::format("{}receipt of {}{}", receipt.drained() ? "" : "no ",
-                                       place_of(view, disks, receipt.member()),
-                                       receipt.idle_ms() == 0
-                                           ? ""
-                                           : fmt::format(", idle for {} ms", receipt.idle_ms()))});
+        add_receipt(moments, receipt, place_of(view, disks, receipt.member()));
     }
-    if (const v1::Opening opening = opening_of(view); opening.assembled_unix_ms() != 0) {
-        moments.push_back({opening.assembled_unix_ms(), owner + " had assembled the legs"});
-        moments.push_back({opening.first_io_unix_ms(), opening.first_io_unix_ms() != 0
-                                                           ? "the first I/O of a host was done"
-                                                           : "no host has had an I/O done"});
-    }
+    add_opening(moments, opening_of(view), owner);
     moments.push_back({handover.served_unix_ms(), handover.served_unix_ms() != 0
                                                       ? owner + " served"
                                                       : owner + " does not serve yet"});

@@ -82,14 +82,6 @@ Result<std::uint32_t> parse_actives(const std::string& text) {
     return *actives;
 }
 
-Result<std::uint32_t> parse_standbys(const std::string& text) {
-    const auto standbys = parse_number(text);
-    if (!standbys) {
-        return fail(Code::invalid, fmt::format("'{}' is no number of standbys: give 0 to 4", text));
-    }
-    return *standbys;
-}
-
 Result<std::optional<std::uint32_t>> parse_lease(const std::string& text) {
     const auto lease = parse_number(text);
     if (!lease) {
@@ -185,11 +177,8 @@ void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
     verb.add_option("--node", arguments.node,
                     "Of its first controller (where most of its disks are)")
         ->type_name("NODE");
-    verb.add_option("--standby-nodes", arguments.standby_nodes,
-                    "Of its standbys, one each (the daemon's choice)")
-        ->type_name("NODE,...")
-        ->delimiter(',')
-        ->allow_extra_args(false);
+    add_standby_nodes(verb, arguments.standby_nodes,
+                      "Of its standbys, one each (the daemon's choice)");
     add_parsed(verb, "--lease-ms", arguments.lease_ms,
                "What a standby waits out, 500 to 10000 (2000)", parse_lease)
         ->type_name("MS");

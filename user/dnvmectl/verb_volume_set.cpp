@@ -9,6 +9,8 @@ namespace {
 struct VolumeSetOptions {
     std::string name;
     std::optional<std::string> preferred_site;  ///< empty: none from now on
+    std::optional<std::uint32_t> standbys;
+    std::vector<std::string> standby_nodes;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
     bool dry_run = false;
@@ -20,6 +22,11 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     if (arguments.preferred_site) {
         request.set_preferred_site(*arguments.preferred_site);
     }
+    if (arguments.standbys) {
+        request.set_standbys(*arguments.standbys);
+    }
+    request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
+                                            arguments.standby_nodes.end());
     request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
     request.mutable_remove()->Assign(arguments.remove.begin(), arguments.remove.end());
     request.set_dry_run(arguments.dry_run);
@@ -34,14 +41,26 @@ Status set(Session& session, const v1::SetVolumeRequest& request) {
                         });
 }
 
+CLI::Option* add_standbys(CLI::App& verb, VolumeSetOptions& arguments) {
+    CLI::Option* standbys = add_taken(
+                                verb, "--standbys", parse_standbys,
+                                [&arguments](std::uint32_t count) { arguments.standbys = count; },
+                                "Controllers that can take over, 0 to 4")
+                                ->type_name("N");
+    add_standby_nodes(verb, arguments.standby_nodes, "Of those added (the daemon's choice)")
+        ->needs(standbys);
+    return standbys;
+}
+
 }  // namespace
 
 void add_volume_set(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeSetOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "set", "Change its labels, or where it is to be served",
+        add_verb(volume, line, "set", "Change its standbys, labels, or preferred site",
                  [arguments](Session& session) { return set(session, make_request(*arguments)); });
     add_name(*verb, arguments->name, "Name of the volume");
+    CLI::Option* standbys = add_standbys(*verb, *arguments);
     CLI::Option* labels =
         add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
     CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
@@ -52,7 +71,7 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
         "--no-preferred-site", [arguments] { arguments->preferred_site = ""; },
         "It stays where it is");
     none->excludes(site);
-    require_any(*verb, {labels, remove, site, none});
+    require_any(*verb, {standbys, labels, remove, site, none});
     add_dry_run(*verb, arguments->dry_run);
 }
 

@@ -19,7 +19,8 @@ dnvme_add_library(dnvme_daemon
             operations/head.cpp operations/head_set.cpp operations/heads.cpp operations/host.cpp
             operations/labels.cpp operations/maintenance.cpp operations/node.cpp
             operations/node_drain.cpp operations/node_fill.cpp operations/others.cpp operations/runner.cpp
-            operations/spread_design.cpp operations/volume.cpp operations/volume_activate.cpp
+            operations/spread_design.cpp operations/standbys.cpp operations/volume.cpp
+            operations/volume_activate.cpp
             operations/volume_design.cpp operations/volume_rename.cpp operations/volume_resize.cpp
             operations/volume_set.cpp operations/volumes.cpp operations/waiting.cpp
     DEPS dnvme_store dnvme_sys dnvme_plan dnvme_proto CLI11::CLI11 PkgConfig::systemd

@@ -182,6 +182,7 @@ class Agent {
     std::size_t write(Round& round, const Owners& owners, std::size_t first);
     void take(Round& round, const Owners& owners, std::size_t first, const plan::Batch& batch);
     void note_opening(const Round& round, const plan::Action& action);
+    void note_access(const Round& round, const plan::Action& action);
     void keep(Round& round);
     Result<Observation> look(Round& round);
     Result<Observation> show(Round& round);

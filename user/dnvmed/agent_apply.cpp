@@ -8,6 +8,7 @@
 #include <spdlog/spdlog.h>
 
 #include "agent_round.h"
+#include "base/unix_time.h"
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/redundancy.h"
@@ -68,11 +69,11 @@ void Agent::Round::note_fenced_legs() {
     }
 }
 
-void Agent::Round::note_receipt(const std::string& gate, const sys::FenceReceipt& receipt) {
+void Agent::Round::note_receipt(const std::string& gate, const v1::Receipt& said) {
     for (plan::Action& action : plan) {
         auto* record = std::get_if<plan::RecordReceipt>(&action);
         if (record != nullptr && model::dm_uuid(model::DmKind::gate, record->member_uuid) == gate) {
-            record->idle_ms = receipt.idle_ms;
+            record->said = said;
         }
     }
 }
@@ -125,6 +126,7 @@ Status Agent::apply(Round& round) {
             if (auto ran = kernel_.run(round.plan[i]); !ran) {
                 round.fail(owner, for_caller(ran.error()));
             } else {
+                note_access(round, round.plan[i]);
                 round.finish(i);
             }
             ++i;
@@ -186,10 +188,17 @@ std::size_t Agent::fence(Round& round, const Owners& owners, std::size_t first) 
         }
         fences.push_back(*fence);
     }
+    v1::Receipt said;
+    said.set_fenced_unix_ms(unix_now_ms());
+    const auto began = clock_();
     const auto results = kernel_.fence_all(fences);
+    said.set_fence_us(
+        static_cast<std::uint64_t>((clock_() - began) / std::chrono::microseconds(1)));
     for (std::size_t i = 0; i < fences.size(); ++i) {
         if (results[i]) {
-            round.note_receipt(fences[i].uuid, *results[i]);
+            said.set_idle_ms(results[i]->idle_ms);
+            said.set_in_flight(results[i]->in_flight);
+            round.note_receipt(fences[i].uuid, said);
             round.finish(first + i);
         } else {
             const Status why = pass(results[i].error(), plan::describe(fences[i]));
@@ -218,6 +227,23 @@ void Agent::note_opening(const Round& round, const plan::Action& action) {
         if (volume.has_handover() &&
             device.uuid == model::dm_uuid(model::DmKind::front, model::owner_of(volume).uuid())) {
             openings_.note(volume, device.uuid);
+        }
+    }
+}
+
+/// If it was a port that now tells its hosts to send their I/O there.
+void Agent::note_access(const Round& round, const plan::Action& action) {
+    const auto* access = std::get_if<plan::SetAccess>(&action);
+    if (access == nullptr || access->inaccessible) {
+        return;
+    }
+    for (const std::string& nqn : round.actual.ports.at(access->port).subsystems) {
+        const auto subsystem = round.actual.subsystems.find(nqn);
+        if (subsystem == round.actual.subsystems.end()) {
+            continue;
+        }
+        for (const auto& [nsid, exported] : subsystem->second.namespaces) {
+            openings_.note_optimized(exported.device_uuid);
         }
     }
 }

@@ -63,7 +63,7 @@ struct Agent::Round {
     /// Fills stand_on_fenced, once there is a plan.
     void note_fenced_legs();
     /// What is behind the fence of a member's gate in the plan is to record this.
-    void note_receipt(const std::string& gate, const sys::FenceReceipt& receipt);
+    void note_receipt(const std::string& gate, const v1::Receipt& said);
     /// Whether a step goes behind what comes of those that were taken, in the next run.
     [[nodiscard]] bool is_for_later(const plan::Action& action) const;
     /// An action of the plan.

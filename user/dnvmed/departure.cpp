@@ -102,6 +102,10 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
     if (!is_online(node_)) {
         return "the node is offline and cannot hand it over";
     }
+    if (volume.standbys().empty() && !model::is_spread(volume)) {
+        return fmt::format("it has no standby: 'dnvmectl volume set {} --standbys 1' gives it one",
+                           volume.name());
+    }
     return is_whole(volume) ? "it has no standby on another node that is online and stays"
                             : "it cannot change its owner until all its members are there";
 }

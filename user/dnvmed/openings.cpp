@@ -25,6 +25,14 @@ void Openings::note(const v1::Volume& volume, const std::string& front) {
     }
 }
 
+void Openings::note_optimized(const std::string& front) {
+    for (const auto& [volume, waiting] : waiting_) {
+        if (waiting.front == front) {
+            openings_[volume].set_optimized_unix_ms(unix_now_ms());
+        }
+    }
+}
+
 bool Openings::look() {
     std::erase_if(waiting_, [&](const auto& entry) {
         const auto& [volume, waiting] = entry;

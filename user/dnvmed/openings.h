@@ -13,15 +13,17 @@
 
 namespace dnvme::daemon {
 
-/// Remembers when fronts got their legs from another node, and when hosts had their first I/O done
-/// after that: the end of a failover. What it forgets when the daemon ends is missing from the
-/// timeline. State thread only.
+/// Remembers when fronts got their legs from another node, when hosts were told, and when they had
+/// their first I/O done: the end of a failover. What it forgets when the daemon ends is missing
+/// from the timeline. State thread only.
 class Openings {
   public:
     Openings(sys::Kernel& kernel, Clock clock) : kernel_(kernel), clock_(std::move(clock)) {}
 
     /// The front with this dm uuid has its legs since now; no host reaches it yet.
     void note(const v1::Volume& volume, const std::string& front);
+    /// The port of that front has just told its hosts that it is optimized.
+    void note_optimized(const std::string& front);
     /// Looks for I/O where there was none. Returns whether to look again soon: after a minute
     /// without any nobody looks any more.
     bool look();

@@ -131,7 +131,7 @@ Status take_step(Draft& draft, const std::string& uuid, std::uint64_t epoch,
 
 Status run(Draft& draft, const plan::RecordReceipt& action) {
     return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
-        model::record_receipt(volume, action.member_uuid, unix_now_ms(), action.idle_ms);
+        model::record_receipt(volume, action.member_uuid, unix_now_ms(), action.said);
     });
 }
 

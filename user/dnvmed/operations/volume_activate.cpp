@@ -55,6 +55,12 @@ Status check_handover(const Context& context, const v1::Volume& volume,
     if (auto stays = check_takes_new(context.cluster, next); !stays && model::are_apart(volume)) {
         return stays;
     }
+    if (model::lacks_lease(volume) && request.controller() != volume.owner()) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' has not served since it got a standby: until it has, "
+                                "nothing would stop its owner from answering reads",
+                                volume.name()));
+    }
     if (!model::may_hand_over(volume, request.controller())) {
         return fail(Code::precondition,
                     fmt::format("node '{}', from which volume '{}' was taken, has yet to let go of "

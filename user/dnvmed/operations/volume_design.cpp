@@ -17,9 +17,9 @@
 #include "operations/disk_checks.h"
 #include "operations/labels.h"
 #include "operations/spread_design.h"
+#include "operations/standbys.h"
 #include "plan/place_legs.h"
 #include "plan/placement/request.h"
-#include "plan/stock.h"
 
 namespace dnvme::daemon {
 
@@ -46,18 +46,10 @@ Result<Wish> fill_in(const v1::CreateVolumeRequest& request) {
     };
 }
 
-Result<std::uint32_t> count_standbys(const v1::CreateVolumeRequest& request) {
+NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
     const auto named = static_cast<std::uint32_t>(request.standby_nodes_size());
-    const std::uint32_t standbys = request.standbys() == 0 ? named : request.standbys();
-    if (standbys > model::kMaxStandbys) {
-        return fail(Code::invalid, fmt::format("{} standbys are not possible: expected 0 to {}",
-                                               standbys, model::kMaxStandbys));
-    }
-    if (named != 0 && named != standbys) {
-        return fail(Code::invalid, fmt::format("{} nodes are named for {} standbys: name as many",
-                                               named, standbys));
-    }
-    return standbys;
+    return {.count = request.standbys() == 0 ? named : request.standbys(),
+            .nodes = {request.standby_nodes().begin(), request.standby_nodes().end()}};
 }
 
 /// The cluster with only those disks that are there, and the names of the others. Of the disks of
@@ -86,21 +78,6 @@ Result<plan::Pins> pins_of(const v1::CreateVolumeRequest& request, const Wish& w
         pins.push_back({.leg = pin.leg(), .member = pin.member(), .disk = pin.disk()});
     }
     return plan::make_pins(pins, wish.legs, wish.shape.members);
-}
-
-/// As if these took their leave: whatever chooses nodes passes over such ones.
-model::Cluster without(model::Cluster cluster, const std::set<std::string>& nodes) {
-    for (const std::string& node : nodes) {
-        cluster.nodes.at(node).mutable_leave();
-    }
-    return cluster;
-}
-
-/// Where controllers may go unasked.
-model::Cluster for_controllers(const Context& context, const v1::Volume& volume) {
-    std::set<std::string> shunned = offline_nodes(context);
-    shunned.merge(plan::excluded_nodes(context.cluster, volume.placement()));
-    return without(context.cluster, shunned);
 }
 
 /// Copies do not come to share a node for good because another one is away for a while.
@@ -158,34 +135,6 @@ v1::Volume make_volume(const std::string& name, const Wish& wish, std::uint64_t 
     return volume;
 }
 
-/// As named, or else as chosen; none if all controllers are on @p node.
-Result<std::vector<std::string>> nodes_of_standbys(const Context& context,
-                                                   const v1::CreateVolumeRequest& request,
-                                                   const v1::Volume& volume,
-                                                   const std::string& node) {
-    const std::vector<std::string> named(request.standby_nodes().begin(),
-                                         request.standby_nodes().end());
-    if (named.empty()) {
-        return model::standby_nodes(for_controllers(context, volume), volume, node,
-                                    request.standbys());
-    }
-    std::set<std::string> taken{node};
-    for (const std::string& name : named) {
-        if (auto known = find(context.cluster.nodes, "node", name); !known) {
-            return pass(known.error());
-        }
-        if (auto stays = check_takes_new(context.cluster, name); !stays) {
-            return pass(stays.error());
-        }
-        if (!taken.insert(name).second) {
-            return fail(Code::invalid, fmt::format("node '{}' would have two controllers of the "
-                                                   "volume: name others, each once",
-                                                   name));
-        }
-    }
-    return named;
-}
-
 /// Its first controller, on @p node, is where it is served from.
 Status check_site(const model::Cluster& cluster, const v1::Volume& volume,
                   const std::string& node) {
@@ -205,18 +154,19 @@ Status check_site(const model::Cluster& cluster, const v1::Volume& volume,
 
 /// A volume that has its legs, as its only owner.
 Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequest& request,
-                              v1::Volume volume, std::uint32_t standbys) {
+                              v1::Volume volume) {
+    const NewStandbys standbys = standbys_of(request);
     const std::string home = request.node().empty()
                                  ? model::first_node(for_controllers(context, volume), volume)
                                  : request.node();
     if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
         return pass(preferred.error());
     }
-    const auto nodes = nodes_of_standbys(context, request, volume, home);
+    const auto nodes = nodes_of_standbys(context, volume, home, standbys);
     if (!nodes) {
         return pass(nodes.error());
     }
-    if (auto added = model::add_controllers(context.cluster, volume, home, standbys, *nodes);
+    if (auto added = model::add_controllers(context.cluster, volume, home, standbys.count, *nodes);
         !added) {
         return pass(added.error());
     }
@@ -226,12 +176,12 @@ Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequ
 /// A volume that has its legs; then its parts, if it has any.
 Result<std::vector<v1::Volume>> with_controllers(const Context& context,
                                                  const v1::CreateVolumeRequest& request,
-                                                 v1::Volume volume, std::uint32_t standbys) {
+                                                 v1::Volume volume) {
     if (request.actives() > 1) {
         const model::Cluster cluster = for_controllers(context, volume);
-        return design_spread(cluster, request, std::move(volume), standbys);
+        return design_spread(cluster, request, std::move(volume), standbys_of(request).count);
     }
-    return finish_one(context, request, std::move(volume), standbys).map([](v1::Volume made) {
+    return finish_one(context, request, std::move(volume)).map([](v1::Volume made) {
         return std::vector{std::move(made)};
     });
 }
@@ -293,9 +243,8 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     if (!wish) {
         return pass(wish.error());
     }
-    const auto standbys = count_standbys(request);
-    if (!standbys) {
-        return pass(standbys.error());
+    if (auto possible = check_new_standbys(standbys_of(request)); !possible) {
+        return pass(possible.error());
     }
     if (auto possible = check_actives(request); !possible) {
         return pass(possible.error());
@@ -320,7 +269,7 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
     record_rules(request, volume);
-    auto volumes = with_controllers(context, request, std::move(volume), *standbys);
+    auto volumes = with_controllers(context, request, std::move(volume));
     if (!volumes) {
         return pass(volumes.error());
     }

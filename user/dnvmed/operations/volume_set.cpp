@@ -6,6 +6,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "operations/labels.h"
+#include "operations/standbys.h"
 #include "operations/volumes.h"
 
 namespace dnvme::daemon {
@@ -54,11 +55,21 @@ Status prefer(const model::Cluster& cluster, const std::string& site, v1::Volume
     return site.empty() ? Status() : send_home(places, volume);
 }
 
+Status check(const v1::SetVolumeRequest& request) {
+    if (!request.has_standbys() && !request.standby_nodes().empty()) {
+        return fail(Code::invalid, "nodes are named for standbys: say how many it is to have");
+    }
+    if (!request.has_standbys() && !request.has_preferred_site() && request.labels().empty() &&
+        request.remove().empty()) {
+        return fail(Code::invalid,
+                    "nothing to change: give a number of standbys, a site, or labels to set or to "
+                    "remove");
+    }
+    return {};
+}
+
 Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
               v1::Volume& volume) {
-    if (!request.has_preferred_site() && request.labels().empty() && request.remove().empty()) {
-        return fail(Code::invalid, "nothing to change: give a site, or labels to set or to remove");
-    }
     if (request.has_preferred_site()) {
         if (auto possible = prefer(cluster, request.preferred_site(), volume); !possible) {
             return possible;
@@ -75,10 +86,23 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (!volume) {
         return pass(volume.error());
     }
+    if (auto sound = check(request); !sound) {
+        return pass(sound.error());
+    }
+    Intent intent;
+    if (request.has_standbys()) {
+        auto notes =
+            change_standbys(context, *volume, request.standbys(),
+                            {request.standby_nodes().begin(), request.standby_nodes().end()});
+        if (!notes) {
+            return pass(notes.error());
+        }
+        intent.notes = std::move(*notes);
+        intent.owners = {volume->uuid()};
+    }
     if (auto possible = change(context.cluster, request, *volume); !possible) {
         return pass(possible.error());
     }
-    Intent intent;
     intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits = {*volume};
     intent.without = bystanders(context, *volume);

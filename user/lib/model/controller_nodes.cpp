@@ -136,13 +136,16 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
         return chosen;
     Ranking ranking(cluster, volume);
     ranking.take(node);
+    for (const v1::Controller& standby : volume.standbys())
+        ranking.take(standby.node());
+    const auto had = static_cast<std::uint32_t>(volume.standbys_size());
     if (const std::size_t spare = ranking.spare().size(); spare < count)
         return fail(
             Code::precondition,
             fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
                         "node of its own",
-                        count, count + 1, cluster.nodes.size(),
-                        spare + 1 < cluster.nodes.size()
+                        had + count, had + count + 1, cluster.nodes.size(),
+                        had + spare + 1 < cluster.nodes.size()
                             ? ", not all of which are online, let in by its rules and take new ones"
                             : ""));
     while (chosen.size() < count) {

@@ -15,9 +15,9 @@ namespace dnvme::model {
 /// For controller 0 of a new volume: one with members. If the volume has a preferred site one of
 /// that, even without any members; empty if none there takes new ones.
 std::string first_node(const Cluster& cluster, const v1::Volume& volume);
-/// For @p count standbys of a volume whose controller 0 is on @p node: others, none that takes its
-/// leave. In a cluster of one node that one: then there is none. Errors: precondition (too few
-/// nodes).
+/// For @p count further standbys of a volume whose controller 0 is on @p node: others, none that
+/// has a standby of it or takes its leave. In a cluster of one node that one: then there is none.
+/// Errors: precondition (too few nodes).
 Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
                                                const std::string& node, std::uint32_t count);
 /// Nodes that can take one of its controllers, which is to leave its own: those without any, the

@@ -77,6 +77,21 @@ bool has_lease(const v1::Volume& volume) {
     return are_apart(volume) && volume.redundancy() != v1::REDUNDANCY_SPREAD;
 }
 
+void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms) {
+    volume.clear_handover();
+    v1::Handover& handover = *volume.mutable_handover();
+    handover.set_from(volume.owner());
+    handover.set_released(true);
+    handover.set_gains_lease(true);
+    handover.set_reason("it got a standby");
+    record_decision(volume, now_unix_ms);
+    volume.set_epoch(next_epoch(volume.epoch()));
+}
+
+bool lacks_lease(const v1::Volume& volume) {
+    return volume.handover().gains_lease() && volume.handover().served_unix_ms() == 0;
+}
+
 bool has_let_go(const v1::Volume& volume) {
     return !volume.has_handover() || volume.handover().released() || volume.handover().forced();
 }
@@ -97,6 +112,15 @@ bool is_handed_over(const v1::Volume& volume) {
                                       return member.sync() != v1::LogicalDisk::IN_SYNC ||
                                              is_fenced_off(volume, member);
                                   });
+           });
+}
+
+bool is_over(const v1::Volume& volume) {
+    return has_let_go(volume) && is_released(volume) && volume.unreleased().empty() &&
+           std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+               return std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& member) {
+                   return is_fenced_off(volume, member);
+               });
            });
 }
 
@@ -125,6 +149,8 @@ bool has_to_let_go(const v1::Volume& volume, const std::string& node) {
 }
 
 bool may_hand_over(const v1::Volume& volume, std::uint32_t owner) {
+    if (lacks_lease(volume))
+        return owner == volume.owner();
     const bool is_awaited = !has_let_go(volume) && volume.handover().from() == owner;
     return is_awaited || !has_to_let_go(volume, node_of(volume, owner));
 }
@@ -221,13 +247,13 @@ void force_handover(v1::Volume& volume) {
 }
 
 void record_receipt(v1::Volume& volume, const std::string& member_uuid, std::int64_t now_unix_ms,
-                    std::uint64_t idle_ms) {
+                    const v1::Receipt& said) {
     for (v1::Receipt& receipt : *volume.mutable_handover()->mutable_receipts()) {
         if (receipt.member() != member_uuid || receipt.drained())
             continue;
+        receipt.MergeFrom(said);
         receipt.set_drained(true);
         receipt.set_at_unix_ms(now_unix_ms);
-        receipt.set_idle_ms(idle_ms);
     }
 }
 

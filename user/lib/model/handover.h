@@ -31,6 +31,11 @@ std::chrono::milliseconds lease_over(const v1::Leg& leg);
 /// on reading from a copy, or answering that a block was never written, which dm-thin knows by
 /// heart.
 bool has_lease(const v1::Volume& volume);
+/// Its owner is to build these gates under a front that had none: the epoch rises, and it says when
+/// it serves again. Precondition: is_over().
+void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms);
+/// Whether it has yet to say so. Who took its place would wait for a lease that may not run.
+bool lacks_lease(const v1::Volume& volume);
 
 /// Whether the owner before has let go or is not waited for. True where there was no handover.
 bool has_let_go(const v1::Volume& volume);
@@ -39,6 +44,9 @@ bool has_let_go(const v1::Volume& volume);
 bool is_fenced_off(const v1::Volume& volume, const v1::LogicalDisk& member);
 /// Whether the legs are the owner's: all members that are in-sync are fenced off.
 bool is_handed_over(const v1::Volume& volume);
+/// Whether nothing depends on the record of the last handover any more: all owners before have let
+/// go, and all members are fenced off.
+bool is_over(const v1::Volume& volume);
 
 /// Whether the owner after a handover can start the leg while only the members with true in @p
 /// there have receipts, or can give any. Parity needs all that are in-sync.
@@ -49,7 +57,8 @@ bool is_released(const v1::Volume& volume);
 /// Whether @p node has owned the volume, and has yet to say that it has nothing of its legs.
 bool has_to_let_go(const v1::Volume& volume, const std::string& node);
 /// Whether controller @p owner may become the owner. One that was not waited for has to let go
-/// first: it may still have what it built, and would take that for its own.
+/// first: it may still have what it built, and would take that for its own. Nobody else may while
+/// the volume lacks_lease().
 bool may_hand_over(const v1::Volume& volume, std::uint32_t owner);
 /// Before the handover is replaced, or the controller of the owner before gets another node: what
 /// its node has yet to do goes to Volume.unreleased. Precondition: has_let_go().
@@ -84,9 +93,9 @@ void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms = 0);
 void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t now_unix_ms = 0);
 /// The owner before is not waited for. Precondition: as record_let_go().
 void force_handover(v1::Volume& volume);
-/// Precondition: as record_let_go().
+/// @p said: by the gate, when it was fenced. Precondition: as record_let_go().
 void record_receipt(v1::Volume& volume, const std::string& member_uuid,
-                    std::int64_t now_unix_ms = 0, std::uint64_t idle_ms = 0);
+                    std::int64_t now_unix_ms = 0, const v1::Receipt& said = {});
 /// What was left of lease_over(), at most, by the receipts of the members that are in-sync.
 std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg);
 /// The new owner serves. Precondition: as record_let_go().

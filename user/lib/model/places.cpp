@@ -154,6 +154,11 @@ Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& n
     if (!port)
         return pass(port.error());
     volume.set_port_offset(*port);
+    return add_standbys(std::move(cluster), volume, node, standbys, others);
+}
+
+Status add_standbys(Cluster cluster, v1::Volume& volume, const std::string& node,
+                    std::uint32_t standbys, const std::vector<std::string>& others) {
     for (std::uint32_t i = 0; i < standbys; i++) {
         cluster.volumes[volume.name()] = volume;
         const auto next = free_port_offset(cluster);

@@ -77,11 +77,14 @@ class Places {
     std::map<std::string, std::string> racks_;       ///< the same
 };
 
-/// Gives a volume that has its legs its controllers, each on a TCP port of its own: 0 on @p node,
-/// and
-/// @p standbys more, on @p others if these are given, else on that node, too. Errors: as settle().
+/// Gives a volume that has its legs its controllers: 0 on @p node, and the others as by
+/// add_standbys(). Errors: as settle().
 Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& node,
                        std::uint32_t standbys, const std::vector<std::string>& others);
+/// So many more, each on a TCP port of its own: on @p others if these are given, else beside
+/// controller 0, which is on @p node. Errors: as settle().
+Status add_standbys(Cluster cluster, v1::Volume& volume, const std::string& node,
+                    std::uint32_t standbys, const std::vector<std::string>& others);
 /// Controller 0 of a volume that has its legs and standbys is on @p node. Gives the members that
 /// some controller reaches through the network, or may one day, their TCP ports. Errors: as
 /// free_port_offset().

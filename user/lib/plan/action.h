@@ -240,8 +240,8 @@ struct RecordReceipt {
     std::uint64_t epoch = 0;
     std::string member_uuid;
     std::string where;  ///< "disk d2 on node n1"
-    /// Known when the gate is fenced: see v1::Receipt.
-    std::uint64_t idle_ms = 0;
+    /// What the gate has said, once it is fenced.
+    v1::Receipt said{};
 };
 /// Store: this node, whose controller owned the volume before, has nothing of its legs any more.
 /// Refused as RecordReceipt.

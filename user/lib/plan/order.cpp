@@ -15,6 +15,17 @@ namespace dnvme::plan {
 
 using model::DmKind;
 
+namespace {
+
+/// That of a standby, also of one that is in no record any more.
+bool is_bare_front(const KernelState& state, const std::string& uuid) {
+    const auto device = state.dm.find(uuid);
+    return device != state.dm.end() && model::is_kind(uuid, {DmKind::front}) &&
+           dm_devices_below(device->second).empty();
+}
+
+}  // namespace
+
 /// What the store does not have is not done either: it is the rest of their volumes' plan that
 /// stops where one of these fails.
 void Orderer::record() {
@@ -112,17 +123,18 @@ void Orderer::fail_held() {
 /// their legs. Also one that is not fenced now: an earlier attempt may have done that, and stopped
 /// there. The end of the export would wait for what came since.
 void Orderer::fail_late() {
-    std::set<std::string> exported;
-    for (const auto& [nqn, nsid] : diff_.remove_namespaces)
-        exported.insert(actual_.subsystems.at(nqn).namespaces.at(nsid).device_uuid);
+    std::set<std::string> may_hold;
     for (const auto& [name, volume] : cluster_.volumes) {
         if (volume.standbys().empty() && !model::is_active_active(volume))
             continue;
-        for (const std::string& front : front_parts(volume)) {
-            if (exported.contains(front) &&
-                (!diff_.fence.contains(front) || moved_.contains(front)))
-                add(FailHeld{.uuid = front});
-        }
+        for (std::string& front : front_parts(volume))
+            may_hold.insert(std::move(front));
+    }
+    for (const auto& [nqn, nsid] : diff_.remove_namespaces) {
+        const std::string& front = actual_.subsystems.at(nqn).namespaces.at(nsid).device_uuid;
+        if ((may_hold.contains(front) || is_bare_front(actual_, front)) &&
+            (!diff_.fence.contains(front) || moved_.contains(front)))
+            add(FailHeld{.uuid = front});
     }
 }
 

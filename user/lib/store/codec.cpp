@@ -5,6 +5,7 @@
 
 #include "model/controllers.h"
 #include "model/growth.h"
+#include "model/handover.h"
 #include "model/redundancy.h"
 #include "store/records.h"
 
@@ -34,6 +35,8 @@ constexpr std::uint32_t kNinthVersion = 9;
 constexpr std::uint32_t kTenthVersion = 10;
 /// Volumes that owners before the last one have yet to let go of.
 constexpr std::uint32_t kEleventhVersion = 11;
+/// Volumes whose owner has yet to build the gates with a lease.
+constexpr std::uint32_t kTwelfthVersion = 12;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -43,6 +46,9 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (model::lacks_lease(volume)) {
+        return kTwelfthVersion;
+    }
     if (!volume.unreleased().empty()) {
         return kEleventhVersion;
     }

@@ -248,8 +248,10 @@ class NodeLossTest(Apart):
         load.wait_writes()
         wait_until("the timeline has its end", lambda: "the first I/O of a host was done" in
                    second.ctl("failover show v1").stdout)
-        idle = re.findall(r"receipt of disk disk2 on node store2, idle for (\d+) ms",
-                          second.ctl("failover show v1").stdout)
+        timeline = second.ctl("failover show v1").stdout
+        self.assertRegex(timeline, "(?s)was offline.*fence at disk disk2.*receipt of disk disk2.*"
+                                   "assembled the legs.*ANA state optimized.*first I/O")
+        idle = re.findall(r"receipt of disk disk2 on node store2, idle for (\d+) ms", timeline)
         self.assertGreater(int(idle[0]), 2500, "nothing is left of the lease")
         first.boot()
         wait_until("store1 has let go", lambda: self.has_let_go(second))

@@ -71,6 +71,9 @@ v1::VolumeView make_moved_view() {
     handover.mutable_receipts(1)->set_drained(true);
     handover.mutable_receipts(1)->set_at_unix_ms(1'800'000'001'700);
     handover.mutable_receipts(1)->set_idle_ms(5000);
+    handover.mutable_receipts(1)->set_fenced_unix_ms(1'800'000'001'600);
+    handover.mutable_receipts(1)->set_fence_us(2300);
+    handover.mutable_receipts(1)->set_in_flight(4);
     return view;
 }
 
@@ -86,6 +89,8 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
               "2027-01-15 08:00:00 UTC  0 ms     node n1 was offline\n"
               "2027-01-15 08:00:01 UTC  1500 ms  decided: controller 1 on node n2 is the owner, "
               "under epoch 2\n"
+              "2027-01-15 08:00:01 UTC  1600 ms  fence at disk d2 on node n2: 4 in flight, drained "
+              "within 2.3 ms\n"
               "2027-01-15 08:00:01 UTC  1700 ms  receipt of disk d2 on node n2, idle for 5000 ms\n"
               "2027-01-15 08:00:09 UTC  9250 ms  controller 1 on node n2 served\n"
               "-                        -        node n1 has yet to let go\n"
@@ -97,11 +102,13 @@ TEST_F(FormatTableTest, FailoverEndsWithTheFirstIo) {
     view.mutable_opening()->set_assembled_unix_ms(1'800'000'009'000);
     EXPECT_THAT(text([&](Formatter& to) { to.failover(view, {}); }),
                 testing::HasSubstr("-        no host has had an I/O done\n"));
+    view.mutable_opening()->set_optimized_unix_ms(1'800'000'009'100);
     view.mutable_opening()->set_first_io_unix_ms(1'800'000'010'100);
     EXPECT_THAT(
         text([&](Formatter& to) { to.failover(view, {}); }),
         testing::HasSubstr(
             "2027-01-15 08:00:09 UTC  9000 ms   controller 1 on node n2 had assembled the legs\n"
+            "2027-01-15 08:00:09 UTC  9100 ms   hosts were told: ANA state optimized\n"
             "2027-01-15 08:00:09 UTC  9250 ms   controller 1 on node n2 served\n"
             "2027-01-15 08:00:10 UTC  10100 ms  the first I/O of a host was done\n"));
     // Of an earlier time when it was the owner.

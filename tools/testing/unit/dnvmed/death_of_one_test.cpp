@@ -7,6 +7,7 @@
 
 #include "jobs.h"
 #include "machine.h"
+#include "model/handover.h"
 #include "model/layout.h"
 #include "model/names.h"
 #include "three_nodes.h"
@@ -152,6 +153,29 @@ TEST_P(DeathsOfOne, Resize) {
                                       [&] { return node("n1").run(resize_volume, request); });
     });
     EXPECT_EQ(volume().size_bytes(), before + request.add_bytes());
+}
+
+/// It loses its only one, and gets one again.
+TEST_P(DeathsOfOne, Standbys) {
+    v1::SetVolumeRequest request;
+    request.set_name("v1");
+    const auto has_them = [this] {
+        const v1::Volume wanted = volume();
+        const bool exported =
+            node("n2").kernel().subsystems.contains(model::subsystem_nqn(wanted.uuid()));
+        return view().health() == v1::HEALTH_OK && shows("n1", wanted) &&
+               !model::lacks_lease(wanted) &&
+               (wanted.standbys().empty() ? !exported : shows("n2", wanted));
+    };
+    walk([&](int steps) {
+        bool died = false;
+        for (int turn = 0; turn < 2; ++turn) {
+            request.set_standbys(volume().standbys().empty() ? 1 : 0);
+            died |= dies(
+                steps, [&] { return node("n1").run(set_volume, request); }, has_them);
+        }
+        return died;
+    });
 }
 
 /// There and back in turn, so that it is the old owner and the new one.

@@ -123,7 +123,8 @@ TEST_F(DrainTest, WhatCannotLeaveIsNamedWithTheReason) {
     lonely.set_name("lonely");
     lonely.clear_standbys();
     cluster.volumes["lonely"] = lonely;
-    EXPECT_THAT(refusal("n1"), HasSubstr("volume 'lonely': it has no standby on another node"));
+    EXPECT_THAT(refusal("n1"), HasSubstr("volume 'lonely': it has no standby: 'dnvmectl volume set "
+                                         "lonely --standbys 1' gives it one"));
     cluster.volumes.erase("lonely");
     statuses.online.erase("n4");
     EXPECT_THAT(refusal("n1"), HasSubstr("volume 'v': its controller 0 has nowhere to go"));

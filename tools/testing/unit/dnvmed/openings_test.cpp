@@ -34,6 +34,14 @@ TEST_F(OpeningsTest, TellTheFirstIoAfterTheLegsWereThere) {
     EXPECT_GE(opening().first_io_unix_ms(), opening().assembled_unix_ms());
 }
 
+TEST_F(OpeningsTest, TellWhenThePortOfThatFrontWasOptimized) {
+    openings.note(volume, kFront);
+    openings.note_optimized("another");
+    EXPECT_EQ(opening().optimized_unix_ms(), 0);
+    openings.note_optimized(kFront);
+    EXPECT_GE(opening().optimized_unix_ms(), opening().assembled_unix_ms());
+}
+
 TEST_F(OpeningsTest, NobodyLooksForEver) {
     openings.note(volume, kFront);
     now += std::chrono::minutes(2);

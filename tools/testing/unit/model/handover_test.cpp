@@ -39,6 +39,29 @@ TEST(Handover, IsNoneWhereTheOwnerStaysOnItsNode) {
     EXPECT_TRUE(is_handed_over(volume));
 }
 
+TEST(Handover, WaitsUntilAnOwnerThatGotAStandbyHasItsLease) {
+    v1::Volume volume = sample();
+    gain_lease(volume, 1);
+    EXPECT_EQ(volume.epoch(), 5U);
+    EXPECT_TRUE(is_over(volume)) << "the owner keeps its legs";
+    EXPECT_FALSE(may_hand_over(volume, 1));
+    record_served(volume, 2);
+    EXPECT_TRUE(may_hand_over(volume, 1));
+}
+
+TEST(Handover, IsOverWithTheReceiptsOfStaleMembersToo) {
+    v1::Volume volume = changed();
+    force_handover(volume);
+    record_receipt(volume, "m0");
+    volume.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
+    record_let_go(volume);
+    EXPECT_FALSE(is_over(volume));
+    record_receipt(volume, "m1");
+    EXPECT_TRUE(is_over(volume));
+    volume.mutable_handover()->set_released(false);
+    EXPECT_FALSE(is_over(volume)) << "the owner before may still have what it built";
+}
+
 TEST(Handover, LeavesTheLegsTheirEpochUntilTheOwnerBeforeHasLetGo) {
     v1::Volume volume = changed();
     EXPECT_EQ(volume.epoch(), 5U);
@@ -67,7 +90,9 @@ TEST(Handover, ShortensALeaseByTheReceiptOfAMemberThatIsInSync) {
     force_handover(volume);
     record_receipt(volume, "m0");
     EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}));
-    record_receipt(volume, "m1", 0, 700);
+    v1::Receipt said;
+    said.set_idle_ms(700);
+    record_receipt(volume, "m1", 0, said);
     EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}) - std::chrono::milliseconds(700));
     volume.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
     EXPECT_EQ(lease_left(volume, volume.legs(0)), lease_over({}));

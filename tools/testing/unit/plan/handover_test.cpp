@@ -494,6 +494,44 @@ TEST(Lost, ItsLegsFailWhatTheyHoldWhenItIsBack) {
     }));
 }
 
+TEST(Apart, AStandbyThatGoesFailsWhatItHoldsBeforeItsExportEnds) {
+    Apart world;
+    world.volume().mutable_standbys()->RemoveLast();
+    const auto plan = world.plan("n4");
+    const auto first = std::ranges::find_if(plan, [](const Action& action) {
+        return std::holds_alternative<FailHeld>(action) ||
+               std::holds_alternative<RemoveNamespace>(action);
+    });
+    ASSERT_NE(first, plan.end());
+    EXPECT_TRUE(std::holds_alternative<FailHeld>(*first));
+}
+
+class FirstStandby : public testing::TestWithParam<v1::Redundancy> {};
+INSTANTIATE_TEST_SUITE_P(Redundancies, FirstStandby,
+                         testing::Values(v1::REDUNDANCY_NONE, v1::REDUNDANCY_RAID1,
+                                         v1::REDUNDANCY_RAID5));
+
+/// L5, with an agent that dies after any step.
+TEST_P(FirstStandby, MayOwnOnlyWhenTheFrontStandsOnALease) {
+    for (std::size_t steps = 0; steps < 30 && !HasFailure(); steps++) {
+        Apart world(GetParam());
+        world.volume().clear_standbys();
+        world.run("n1", steps);
+        world.settle();
+        ASSERT_EQ(world.lease("n1"), "");
+        add_standby(world.volume(), "n2");
+        model::gain_lease(world.volume(), 1);
+        world.run("n1", steps);
+        const auto is_leased = [&] {
+            return dm_devices_below(world.kernels.at("n1").dm.at(world.front(0)))
+                .contains(model::dm_uuid(DmKind::leg, world.volume().legs(0).uuid()));
+        };
+        EXPECT_TRUE(is_leased() || !model::may_hand_over(world.volume(), 1)) << steps;
+        world.settle();
+        EXPECT_TRUE(is_leased() && model::may_hand_over(world.volume(), 1)) << steps;
+    }
+}
+
 class ApartAtRandom : public testing::TestWithParam<unsigned> {};
 INSTANTIATE_TEST_SUITE_P(Seeds, ApartAtRandom, testing::Range(0U, 60U));
 

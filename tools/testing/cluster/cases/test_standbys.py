@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume that was made without a standby gets one, and loses it, while a stock host writes."""
+
+from __future__ import annotations
+
+from cases.test_handover import Apart
+from stage import wait_until
+from stage.case import soak_only
+from stage.load import Load
+
+
+@soak_only
+class StandbysTest(Apart):
+    """store1 owns the volume, store2 gets the standby."""
+
+    def test_mirror(self) -> None:
+        self.get_one_and_lose_it("--redundancy raid1 --place 0.0=disk1 --place 0.1=disk2")
+
+    def test_volume_on_one_node(self) -> None:
+        """Its only member gets a gate, below a thin pool that is in use."""
+        self.get_one_and_lose_it("--place 0.0=disk1")
+
+    def get_one_and_lose_it(self, options: str) -> None:
+        first, second = self.nodes
+        first.ctl(f"volume create v1 --size 64M --node store1 {options}")
+        device, nqn = self.attached("v1", controllers=1)
+        load = Load(self.host, device)
+        second.ctl("volume set v1 --standbys 1")
+        self.assertTrue(self.has_lease())
+        (portal,) = first.ctl_json("volume show v1")["controllers"][1]["portals"]
+        self.host.machine.run(
+            f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
+        for controller in (1, 0):
+            load.wait_writes()
+            wait_until("the last change is done", lambda: not first.ctl_json("job list")["jobs"])
+            self.activate(first, controller)
+        load.wait_writes()
+        wait_until("the last change is done", lambda: not first.ctl_json("job list")["jobs"])
+        second.ctl("volume set v1 --standbys 0")
+        self.assertFalse(self.has_lease())
+        self.assertNotIn("dnvme-front-", second.leftovers())
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def has_lease(self) -> bool:
+        return "lease_ms" in self.nodes[0].machine.run("dmsetup table --target dnvme").stdout

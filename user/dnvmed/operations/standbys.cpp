@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "operations/standbys.h"
+
+#include <fmt/format.h>
+
+#include "base/unix_time.h"
+#include "model/controller_nodes.h"
+#include "model/handover.h"
+#include "model/places.h"
+#include "model/redundancy.h"
+#include "plan/stock.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+std::uint32_t standbys_of(const v1::Volume& volume) {
+    return static_cast<std::uint32_t>(volume.standbys_size());
+}
+
+Status check_at_rest(const v1::Volume& volume) {
+    if (model::is_spread(volume)) {
+        return fail(Code::precondition,
+                    "it has several active controllers: their standbys stay as they were made");
+    }
+    if (volume.has_growth()) {
+        return fail(Code::conflict, "it is being resized: try again when that is done");
+    }
+    return {};
+}
+
+/// Before the record of the last handover is given up.
+Status check_over(const v1::Volume& volume) {
+    if (model::is_over(volume)) {
+        return {};
+    }
+    return fail(Code::conflict,
+                fmt::format("its last change of owner is not done on all nodes: 'dnvmectl failover "
+                            "show {}' tells which one it waits for",
+                            volume.name()));
+}
+
+/// Those that are beside controller 0 get their like.
+Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted) {
+    const std::string home = model::Places(context.cluster).node_of(volume, 0);
+    const bool had_lease = model::has_lease(volume);
+    if (!volume.standbys().empty() && !had_lease) {
+        if (!wanted.nodes.empty()) {
+            return fail(Code::precondition,
+                        fmt::format("its standbys are all on node '{}': take them away first, "
+                                    "with --standbys 0",
+                                    home));
+        }
+        return model::add_standbys(context.cluster, volume, home, wanted.count, {});
+    }
+    const auto nodes = nodes_of_standbys(context, volume, home, wanted);
+    if (!nodes) {
+        return pass(nodes.error());
+    }
+    if (!had_lease && !nodes->empty()) {
+        if (auto over = check_over(volume); !over) {
+            return over;
+        }
+        model::gain_lease(volume, unix_now_ms());
+    }
+    return model::add_standbys(context.cluster, volume, home, wanted.count, *nodes);
+}
+
+Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count) {
+    if (count == standbys_of(volume)) {
+        return {};
+    }
+    if (volume.owner() > count) {
+        return fail(Code::precondition,
+                    fmt::format("controller {} would go, and owns it: first 'dnvmectl volume "
+                                "activate {} --controller 0'",
+                                volume.owner(), volume.name()));
+    }
+    if (count == 0 || volume.handover().from() > count) {
+        if (auto over = check_over(volume); !over) {
+            return over;
+        }
+        volume.clear_handover();
+    }
+    if (volume.home() > count) {
+        volume.clear_home();
+    }
+    const std::string home = model::Places(context.cluster).node_of(volume, 0);
+    auto& standbys = *volume.mutable_standbys();
+    standbys.erase(standbys.begin() + count, standbys.end());
+    return model::settle(context.cluster, volume, home);
+}
+
+std::vector<std::string> differences(const model::Places& places, const v1::Volume& before,
+                                     const v1::Volume& after) {
+    std::vector<std::string> words;
+    for (auto number = standbys_of(before) + 1; number <= standbys_of(after); ++number) {
+        words.push_back(fmt::format("controller {} comes to node {}: hosts connect to it there",
+                                    number, places.node_of(after, number)));
+    }
+    for (auto number = standbys_of(after) + 1; number <= standbys_of(before); ++number) {
+        words.push_back(fmt::format("controller {} on node {} goes: hosts disconnect from it",
+                                    number, places.node_of(before, number)));
+    }
+    if (before.standbys().empty() != after.standbys().empty() && !after.hosts().empty()) {
+        words.emplace_back("hosts are cut off once, and their I/O waits until they have reconnected");
+    }
+    return words;
+}
+
+}  // namespace
+
+model::Cluster without(model::Cluster cluster, const std::set<std::string>& nodes) {
+    for (const std::string& node : nodes) {
+        cluster.nodes.at(node).mutable_leave();
+    }
+    return cluster;
+}
+
+model::Cluster for_controllers(const Context& context, const v1::Volume& volume) {
+    std::set<std::string> shunned = offline_nodes(context);
+    shunned.merge(plan::excluded_nodes(context.cluster, volume.placement()));
+    return without(context.cluster, shunned);
+}
+
+Status check_new_standbys(const NewStandbys& wanted, std::uint32_t has) {
+    if (has + wanted.count > model::kMaxStandbys) {
+        return fail(Code::invalid, fmt::format("{} standbys are not possible: expected 0 to {}",
+                                               has + wanted.count, model::kMaxStandbys));
+    }
+    if (!wanted.nodes.empty() && wanted.nodes.size() != wanted.count) {
+        return fail(Code::invalid,
+                    fmt::format("{} nodes are named for {} {}standbys: name as many",
+                                wanted.nodes.size(), wanted.count, has == 0 ? "" : "further "));
+    }
+    return {};
+}
+
+Result<std::vector<std::string>> nodes_of_standbys(const Context& context, const v1::Volume& volume,
+                                                   const std::string& node,
+                                                   const NewStandbys& wanted) {
+    if (wanted.nodes.empty()) {
+        return model::standby_nodes(for_controllers(context, volume), volume, node, wanted.count);
+    }
+    std::set<std::string> taken{node};
+    for (const v1::Controller& standby : volume.standbys()) {
+        taken.insert(standby.node());
+    }
+    for (const std::string& name : wanted.nodes) {
+        if (auto known = find(context.cluster.nodes, "node", name); !known) {
+            return pass(known.error());
+        }
+        if (auto stays = check_takes_new(context.cluster, name); !stays) {
+            return pass(stays.error());
+        }
+        if (!taken.insert(name).second) {
+            return fail(Code::invalid, fmt::format("node '{}' would have two controllers of the "
+                                                   "volume: name others, each once",
+                                                   name));
+        }
+    }
+    return wanted.nodes;
+}
+
+Result<std::vector<std::string>> change_standbys(const Context& context, v1::Volume& volume,
+                                                 std::uint32_t count,
+                                                 const std::vector<std::string>& nodes) {
+    const v1::Volume before = volume;
+    const std::uint32_t has = standbys_of(volume);
+    const NewStandbys wanted{.count = count > has ? count - has : 0, .nodes = nodes};
+    const Status changed =
+        check_new_standbys(wanted, has)
+            .and_then([&] { return check_at_rest(volume); })
+            .and_then([&] {
+                return count > has ? add(context, volume, wanted) : keep_only(context, volume, count);
+            });
+    if (!changed) {
+        return pass(changed.error(), fmt::format("volume '{}'", volume.name()));
+    }
+    return differences(model::Places(context.cluster), before, volume);
+}
+
+}  // namespace dnvme::daemon
