@@ -131,20 +131,34 @@ class Cluster:
         so many times."""
         return [self._switch(device, number) for number in [1, 0] * rounds]
 
-    def fence(self, rounds: int) -> list[float]:
-        """Seconds from when an owner has let go of 64 idle members until all have receipts."""
+    def follow(self, rounds: int) -> list[float]:
+        """Seconds from a request to one node until two others have carried it out, and it has said
+        so: a host is attached to a volume of theirs, and detached."""
+        asked = self.nodes[2]
+        asked.ctl(f"volume create followed --size 4M {MIRROR}")
+        times = [took(partial(asked.ctl, f"volume {verb} followed host1"))
+                 for verb in ["attach", "detach"] * rounds]
+        asked.ctl("volume delete followed --yes")
+        return times
+
+    def fence(self, rounds: int) -> tuple[list[float], list[float]]:
+        """Of 64 idle members: seconds from the first fence command of a node until its last gate
+        has answered, for the slowest node; and from when the owner has let go until all receipts
+        are in the store."""
         asked = self.nodes[0]
         asked.ctl("volume create wide --size 128M --legs 32 --redundancy raid1 --standbys 1")
         ahead = {node.machine.name: clock_ahead(node) for node in self.nodes}
-        times = []
+        fences, times = [], []
         for _ in range(rounds):
             asked.ctl("volume failover wide")
+            receipts = asked.ctl_json("volume show wide")["volume"]["handover"]["receipts"]
+            fences.append(max(int(receipt["fence_us"]) for receipt in receipts) / 1e6)
             moments = [step["at_unix_ms"] / 1000 - ahead[re.findall(r"store\d", step["step"])[0]]
                        for step in asked.ctl_json("failover show wide")["steps"]
                        if re.search("let go|receipt", step["step"])]
             times.append(max(moments) - min(moments))
         asked.ctl("volume delete wide --yes")
-        return times
+        return fences, times
 
     def lose(self, device: str) -> float:
         """The same while the owner's node, with one of both copies, loses its power."""
