@@ -16,6 +16,21 @@ namespace dnvme::daemon {
 
 namespace {
 
+/// How many are connected to the controller of a volume on @p node; nothing if that does not tell.
+std::optional<int> count_hosts(const store::Statuses& statuses, const std::string& node,
+                               const v1::Volume& volume) {
+    const auto status = statuses.online.find(node);
+    if (status == statuses.online.end()) {
+        return std::nullopt;
+    }
+    for (const v1::ConnectedHosts& hosts : status->second.connected()) {
+        if (std::ranges::count(hosts.volumes(), volume.uuid()) != 0) {
+            return hosts.addresses_size();
+        }
+    }
+    return std::nullopt;
+}
+
 /// What there is to say about the volumes of one node.
 class Departure {
   public:
@@ -88,7 +103,11 @@ std::optional<std::uint32_t> Departure::successor(const v1::Volume& volume) cons
             able.push_back(number);
         }
     }
-    return places_.first_choice(volume, able);
+    std::vector<std::uint32_t> reached = able;
+    std::erase_if(reached, [&](std::uint32_t number) {
+        return !check_hosts_follow(places_, statuses_, volume, number);
+    });
+    return places_.first_choice(volume, reached.empty() ? able : reached);
 }
 
 /// Empty: it is not.
@@ -166,6 +185,20 @@ bool is_served_without(const model::Cluster& cluster, const store::Statuses& sta
 
 bool may_change_owner(const v1::Volume& volume) {
     return model::is_handed_over(volume) && !model::lacks_served(volume);
+}
+
+Status check_hosts_follow(const model::Places& places, const store::Statuses& statuses,
+                          const v1::Volume& volume, std::uint32_t next) {
+    const std::string node = places.node_of(volume, next);
+    const auto here = count_hosts(statuses, places.node_of(volume), volume);
+    const auto there = count_hosts(statuses, node, volume);
+    if (!here || !there || *there >= *here) {
+        return {};
+    }
+    return fail(Code::conflict,
+                fmt::format("it waits for its hosts to connect to node {}, as {} of {} have: run "
+                            "'dnvmectl host connect --all' on them",
+                            node, *there, *here));
 }
 
 Result<v1::Volume> hand_over(const model::Cluster& cluster, const store::Statuses& statuses,

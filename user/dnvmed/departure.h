@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "model/cluster.h"
+#include "model/places.h"
 #include "store/statuses.h"
 
 /// What happens to volumes when a node takes its leave (v1::Leave). Pure.
@@ -33,6 +34,11 @@ bool is_served_without(const model::Cluster& cluster, const store::Statuses& sta
 
 /// Whether its owner may change now: one change after the other.
 bool may_change_owner(const v1::Volume& volume);
+
+/// Whether as many hosts are connected to controller @p next as to the owner, as far as their nodes
+/// tell. Errors: conflict (those that are not would wait without an end if it got the volume).
+Status check_hosts_follow(const model::Places& places, const store::Statuses& statuses,
+                          const v1::Volume& volume, std::uint32_t next);
 
 /// The volume, which @p node owns, with an owner on another node. Errors: precondition (why there
 /// is none).

@@ -122,6 +122,9 @@ Result<Step> Drain::give_away(const v1::Volume& volume) {
     if (!changed) {
         return pass(changed.error());
     }
+    if (auto follow = check_hosts_follow(places_, statuses_, volume, changed->owner()); !follow) {
+        return pass(follow.error());
+    }
     model::record_decision(*changed, unix_now_ms());
     const std::string words =
         fmt::format("volume {} goes to node {}", volume.name(), places_.node_of(*changed));
@@ -239,6 +242,15 @@ v1::Volume finished(v1::Volume volume) {
     return volume;
 }
 
+/// Hosts that have yet to connect are no reason to refuse: they are waited for, and nodes tell of
+/// them seconds later.
+store::Statuses with_hosts_everywhere(store::Statuses statuses) {
+    for (auto& [node, status] : statuses.online) {
+        status.clear_connected();
+    }
+    return statuses;
+}
+
 }  // namespace
 
 std::vector<Step> next_steps(const model::Cluster& recorded, const store::Statuses& statuses) {
@@ -285,7 +297,8 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
                                            const std::string& node) {
     std::vector<std::string> words;
     std::vector<std::string> reasons;
-    Drain drain(cluster, statuses, node);
+    const store::Statuses connected = with_hosts_everywhere(statuses);
+    Drain drain(cluster, connected, node);
     for (auto& [name, volume] : cluster.volumes) {
         auto step = drain.next(name);
         while (step && *step) {

@@ -103,7 +103,8 @@ std::vector<std::string> differences(const model::Places& places, const v1::Volu
                                     number, places.node_of(before, number)));
     }
     if (before.standbys().empty() != after.standbys().empty() && !after.hosts().empty()) {
-        words.emplace_back("hosts are cut off once, and their I/O waits until they have reconnected");
+        words.emplace_back(
+            "hosts are cut off once, and their I/O waits until they have reconnected");
     }
     return words;
 }
@@ -168,12 +169,12 @@ Result<std::vector<std::string>> change_standbys(const Context& context, v1::Vol
     const v1::Volume before = volume;
     const std::uint32_t has = standbys_of(volume);
     const NewStandbys wanted{.count = count > has ? count - has : 0, .nodes = nodes};
-    const Status changed =
-        check_new_standbys(wanted, has)
-            .and_then([&] { return check_at_rest(volume); })
-            .and_then([&] {
-                return count > has ? add(context, volume, wanted) : keep_only(context, volume, count);
-            });
+    const Status changed = check_new_standbys(wanted, has)
+                               .and_then([&] { return check_at_rest(volume); })
+                               .and_then([&] {
+                                   return count > has ? add(context, volume, wanted)
+                                                      : keep_only(context, volume, count);
+                               });
     if (!changed) {
         return pass(changed.error(), fmt::format("volume '{}'", volume.name()));
     }

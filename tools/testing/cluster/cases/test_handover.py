@@ -43,6 +43,12 @@ class Apart(ClusterCase):
         self.host.machine.run(" && ".join(lines[1:]))
         return device, nqn
 
+    def connect_to(self, controller: int, nqn: str) -> None:
+        """The host, to one that has come to its node since the volume was attached."""
+        (portal,) = self.nodes[0].ctl_json("volume show v1")["controllers"][controller]["portals"]
+        self.host.machine.run(
+            f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
+
     def connected_mirror(self, options: str = "") -> tuple[str, str]:
         """The same of a new one with a member on each node."""
         self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "

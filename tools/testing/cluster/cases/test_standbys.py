@@ -27,9 +27,7 @@ class StandbysTest(Apart):
         load = Load(self.host, device)
         second.ctl("volume set v1 --standbys 1")
         self.assertTrue(self.has_lease())
-        (portal,) = first.ctl_json("volume show v1")["controllers"][1]["portals"]
-        self.host.machine.run(
-            f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
+        self.connect_to(1, nqn)
         for controller in (1, 0):
             load.wait_writes()
             wait_until("the last change is done", lambda: not first.ctl_json("job list")["jobs"])

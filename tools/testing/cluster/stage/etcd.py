@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import shlex
 
@@ -59,6 +60,12 @@ class Etcd:
             return bool(status["leader"] == status["header"]["member_id"])
 
         return next(filter(leads, range(len(self.members))))
+
+    def value(self, key: str) -> bytes:
+        """Of a key that is there."""
+        request = json.dumps({"key": base64.b64encode(key.encode()).decode()})
+        (entry,) = json.loads(self._ask(0, "/v3/kv/range", request))["kvs"]
+        return base64.b64decode(entry["value"])
 
     def part(self) -> None:
         """The members hear nothing of each other, though clients reach all of them."""

@@ -46,6 +46,14 @@ struct DrainTest : Mirror {
         const auto steps = all_steps(cluster, statuses, node);
         return steps ? "" : steps.error().message();
     }
+    void connect(const std::string& node, int hosts) {
+        statuses.online.at(node).clear_connected();
+        v1::ConnectedHosts& told = *statuses.online.at(node).add_connected();
+        told.add_volumes(volume().uuid());
+        for (int host = 0; host < hosts; ++host) {
+            told.add_addresses("192.0.2." + std::to_string(100 + host));
+        }
+    }
     bool has_part(const std::string& node) {
         return model::Places(cluster).nodes_of(volume()).contains(node);
     }
@@ -74,6 +82,20 @@ TEST_F(DrainTest, InMaintenanceOnlyTheOwnerLeaves) {
     EXPECT_EQ(go_on(), "volume v goes to node n2");
     EXPECT_THAT(found(), IsEmpty());
     EXPECT_TRUE(has_part("n1"));
+}
+
+TEST_F(DrainTest, OwnerWaitsUntilItsHostsReachAStandby) {
+    connect("n1", 2);
+    connect("n2", 1);
+    connect("n3", 0);
+    drain("n1");
+    EXPECT_EQ(refusal("n1"), "");
+    EXPECT_THAT(found(), IsEmpty());
+    EXPECT_THAT(
+        obstacles(cluster, statuses, "n1"),
+        ElementsAre(HasSubstr("waits for its hosts to connect to node n2, as 1 of 2 have")));
+    connect("n3", 2);
+    EXPECT_EQ(go_on(), "volume v goes to node n3");
 }
 
 TEST_F(DrainTest, MembersMoveOneAfterTheOther) {
