@@ -103,8 +103,10 @@ std::vector<Moment> timeline(const v1::VolumeView& view, const DisksByUuid& disk
     moments.push_back({handover.served_unix_ms(), handover.served_unix_ms() != 0
                                                       ? owner + " served"
                                                       : owner + " does not serve yet"});
-    std::ranges::stable_sort(moments, {}, [](const Moment& one) {
-        return one.at_unix_ms == 0 ? INT64_MAX : one.at_unix_ms;
+    // What follows from the decision stands behind it, also by a clock that is slow.
+    std::ranges::stable_sort(moments, {}, [&](const Moment& one) {
+        return one.at_unix_ms == 0 ? INT64_MAX
+                                   : std::max(one.at_unix_ms, handover.decided_unix_ms());
     });
     return moments;
 }

@@ -97,6 +97,14 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
               "-                        -        no receipt of disk d1 on node n1\n");
 }
 
+TEST_F(FormatTableTest, FailoverHasNoFenceBeforeItsDecision) {
+    v1::VolumeView view = make_moved_view();
+    v1::Handover& handover = *view.mutable_volume()->mutable_handover();
+    handover.mutable_receipts(1)->set_fenced_unix_ms(handover.decided_unix_ms() - 100);
+    const std::string shown = text([&](Formatter& to) { to.failover(view, {}); });
+    EXPECT_LT(shown.find("decided"), shown.find("fence at"));
+}
+
 TEST_F(FormatTableTest, FailoverEndsWithTheFirstIo) {
     v1::VolumeView view = make_moved_view();
     view.mutable_opening()->set_assembled_unix_ms(1'800'000'009'000);
