@@ -54,12 +54,20 @@ class Etcd:
         self.members[number].kill("KILL")
 
     def leader(self) -> int:
-        """The number of the member that the others follow; all of them must live."""
-        def leads(number: int) -> bool:
-            status = json.loads(self._ask(number, "/v3/maintenance/status", "{}"))
-            return bool(status["leader"] == status["header"]["member_id"])
+        """The number of the member that all follow; all of them must live. Waits for one: a member
+        that comes back from a partition calls an election, also after the others have answered."""
+        leaders: list[int] = []
 
-        return next(filter(leads, range(len(self.members))))
+        def agreed() -> bool:
+            views = [json.loads(self._ask(number, "/v3/maintenance/status", "{}") or "{}")
+                     for number in range(len(self.members))]
+            followed = {view.get("leader") for view in views}
+            leaders[:] = [number for number, view in enumerate(views)
+                          if view and followed == {view["header"]["member_id"]}]
+            return bool(leaders)
+
+        wait_until("the members of etcd agree on a leader", agreed)
+        return leaders[0]
 
     def value(self, key: str) -> bytes:
         """Of a key that is there."""
