@@ -9,7 +9,6 @@
 #ifndef _UAPI_LINUX_NVMET_MPATH_EXT_H
 #define _UAPI_LINUX_NVMET_MPATH_EXT_H
 
-#include <linux/ioctl.h>
 #include <linux/types.h>
 
 #define NVMET_MPATH_EXT_DEVICE		"nvmet-mpath-ext"
@@ -78,64 +77,5 @@ struct nvmet_mpath_ext_answer {
 
 #define NVMET_MPATH_EXT_STATUS_MASK	0x07ff
 #define NVMET_MPATH_EXT_DNR		0x4000	/* do not retry */
-
-/**
- * struct nvmet_mpath_ext_layout - where nvmet keeps what the module must know
- * @head: version and size
- * @req_cmd: offset in bytes of nvmet_req.cmd
- * @req_cqe: of nvmet_req.cqe
- * @req_sq: of nvmet_req.sq
- * @req_execute: of nvmet_req.execute
- * @req_ops: of nvmet_req.ops
- * @ops_type: of nvmet_fabrics_ops.type
- * @ops_install_queue: of nvmet_fabrics_ops.install_queue
- * @sq_ctrl: of nvmet_sq.ctrl
- * @sq_qid: of nvmet_sq.qid
- * @ctrl_subsys: of nvmet_ctrl.subsys
- * @ctrl_cntlid: of nvmet_ctrl.cntlid
- * @ctrl_hostnqn: of nvmet_ctrl.hostnqn
- * @ctrl_ops: of nvmet_ctrl.ops
- * @ctrl_subsys_entry: of nvmet_ctrl.subsys_entry
- * @subsys_type: of nvmet_subsys.type
- * @subsys_lock: of nvmet_subsys.lock
- * @subsys_ctrls: of nvmet_subsys.ctrls
- * @subsys_subsysnqn: of nvmet_subsys.subsysnqn
- * @queue_sock: of nvmet_tcp_queue.sock
- * @queue_nvme_sq: of nvmet_tcp_queue.nvme_sq
- *
- * Read from the type information of the running kernel by whoever arms the module:
- * /sys/kernel/btf/nvmet_tcp has all of them.
- */
-struct nvmet_mpath_ext_layout {
-	struct nvmet_mpath_ext_head head;
-	__u32 req_cmd;
-	__u32 req_cqe;
-	__u32 req_sq;
-	__u32 req_execute;
-	__u32 req_ops;
-	__u32 ops_type;
-	__u32 ops_install_queue;
-	__u32 sq_ctrl;
-	__u32 sq_qid;
-	__u32 ctrl_subsys;
-	__u32 ctrl_cntlid;
-	__u32 ctrl_hostnqn;
-	__u32 ctrl_ops;
-	__u32 ctrl_subsys_entry;
-	__u32 subsys_type;
-	__u32 subsys_lock;
-	__u32 subsys_ctrls;
-	__u32 subsys_subsysnqn;
-	__u32 queue_sock;
-	__u32 queue_nvme_sq;
-};
-
-/*
- * Arms the module: from now on nvmet takes the command. Fails with EINVAL, and
- * names the field in the kernel's log, if the layout is not the one that the
- * module was built for; with EBUSY if somebody else holds the hook. Arming an
- * armed module succeeds.
- */
-#define NVMET_MPATH_EXT_ARM	_IOW('N', 0xfe, struct nvmet_mpath_ext_layout)
 
 #endif /* _UAPI_LINUX_NVMET_MPATH_EXT_H */

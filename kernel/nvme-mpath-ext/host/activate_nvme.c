@@ -128,7 +128,7 @@ static void tell(const struct activation_path *path, const struct sna_reply *rep
 	pr_notice("%s: path %s: activation: %s (status %#x)\n", path->head, path->path,
 		  sna_verdict_name(reply->verdict), reply->status);
 	if (reply->verdict == SNA_UNKNOWN)
-		pr_notice("%s: path %s: is nvmet-mpath-ext loaded and armed at the target, with opcode %#x?\n",
+		pr_notice("%s: path %s: is nvmet-mpath-ext loaded at the target, with opcode %#x?\n",
 			  path->head, path->path, path->opcode);
 }
 

@@ -8,21 +8,16 @@
 
 #include "command.h"
 #include "chardev.h"
-#include "hook.h"
 #include "pending.h"
 
-/* Only who may read is the reader; others can arm the module. */
 static int device_open(struct inode *inode, struct file *file)
 {
-	int r = file->f_mode & FMODE_READ ? pending_open() : 0;
-
-	return r ?: stream_open(inode, file);
+	return pending_open() ?: stream_open(inode, file);
 }
 
 static int device_release(struct inode *inode, struct file *file)
 {
-	if (file->f_mode & FMODE_READ)
-		pending_close();
+	pending_close();
 	return 0;
 }
 
@@ -56,11 +51,6 @@ static ssize_t device_read(struct file *file, char __user *buffer, size_t len, l
 	return sizeof(command);
 }
 
-static bool head_fits(const struct nvmet_mpath_ext_head *head, size_t size)
-{
-	return head->version == NVMET_MPATH_EXT_VERSION && head->size == size;
-}
-
 static ssize_t device_write(struct file *file, const char __user *buffer, size_t len, loff_t *pos)
 {
 	struct nvmet_mpath_ext_answer answer;
@@ -70,7 +60,7 @@ static ssize_t device_write(struct file *file, const char __user *buffer, size_t
 		return -EINVAL;
 	if (copy_from_user(&answer, buffer, sizeof(answer)))
 		return -EFAULT;
-	if (!head_fits(&answer.head, sizeof(answer)))
+	if (answer.head.version != NVMET_MPATH_EXT_VERSION || answer.head.size != sizeof(answer))
 		return -EINVAL;
 	r = command_check_answer(&answer);
 	if (!r)
@@ -84,19 +74,6 @@ static __poll_t device_poll(struct file *file, poll_table *table)
 	return EPOLLOUT | EPOLLWRNORM | (pending_available() ? EPOLLIN | EPOLLRDNORM : 0);
 }
 
-static long device_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
-{
-	struct nvmet_mpath_ext_layout layout;
-
-	if (cmd != NVMET_MPATH_EXT_ARM)
-		return -ENOTTY;
-	if (copy_from_user(&layout, (const void __user *)arg, sizeof(layout)))
-		return -EFAULT;
-	if (!head_fits(&layout.head, sizeof(layout)))
-		return -EINVAL;
-	return hook_arm(&layout);
-}
-
 static const struct file_operations device_fops = {
 	.owner = THIS_MODULE,
 	.open = device_open,
@@ -104,8 +81,6 @@ static const struct file_operations device_fops = {
 	.read = device_read,
 	.write = device_write,
 	.poll = device_poll,
-	.unlocked_ioctl = device_ioctl,
-	.compat_ioctl = compat_ptr_ioctl,
 };
 
 static struct miscdevice device = {

@@ -4,6 +4,7 @@
 #include <linux/kprobes.h>
 #include <linux/module.h>
 #include <linux/mutex.h>
+#include <linux/notifier.h>
 #include <linux/nvme-mpath-ext.h>
 #include <linux/rcupdate.h>
 #include <linux/workqueue.h>
@@ -50,7 +51,7 @@ static u16 notrace accept(struct nvmet_req *req)
 
 /*
  * Only a command without data: the transports execute it right after nvmet has
- * taken it, which hook_disarm() relies on. nvmet asks for I/O commands here too.
+ * taken it, which disarm() relies on. nvmet asks for I/O commands here too.
  * Not over nvme-loop: its host side gives up a request, and its memory, while the
  * target still has it.
  */
@@ -110,25 +111,9 @@ static struct kprobe probes[] = {
 	},
 };
 
-/* A probe ends with the module that it is in. */
-static bool has_lost_one(void)
-{
-	unsigned int i;
-
-	for (i = 0; i < ARRAY_SIZE(probes); i++)
-		if (kprobe_gone(&probes[i]))
-			return true;
-	return false;
-}
-
 static int get_armed(char *buffer, const struct kernel_param *param)
 {
-	int length;
-
-	mutex_lock(&arming);
-	length = sysfs_emit(buffer, "%c\n", armed && !has_lost_one() ? 'Y' : 'N');
-	mutex_unlock(&arming);
-	return length;
+	return sysfs_emit(buffer, "%c\n", READ_ONCE(armed) ? 'Y' : 'N');
 }
 
 static const struct kernel_param_ops armed_ops = {
@@ -153,14 +138,20 @@ static int hook(struct kprobe *probe)
 	else
 		pr_err("%s cannot be hooked (%d): is it used by a livepatch or another tracer?\n",
 		       probe->symbol_name, r);
-	return r == -ENOENT ? r : -EBUSY;
+	return r == -ENOENT ? -ENODEV : -EBUSY;
 }
 
 static int arm(void)
 {
 	unsigned int i;
-	int r = 0;
+	int r;
 
+	lockdep_assert_held(&arming);
+	if (armed)
+		return 0;
+	r = layout_check();
+	if (r)
+		return r;
 	for (i = 0; i < ARRAY_SIZE(probes) && !r; i++)
 		r = hook(&probes[i]);
 	if (r) {
@@ -183,6 +174,9 @@ static void disarm(void)
 {
 	unsigned int i;
 
+	lockdep_assert_held(&arming);
+	if (!armed)
+		return;
 	WRITE_ONCE(armed, false);
 	for (i = 0; i < ARRAY_SIZE(probes); i++)
 		unregister_kprobe(&probes[i]);
@@ -190,31 +184,44 @@ static void disarm(void)
 	flush_workqueue(nvmet_wq);
 }
 
-int hook_arm(const struct nvmet_mpath_ext_layout *running)
+/* A probe ends with the module that it is in, and the next nvmet-tcp may be another one. */
+static int follow_transport(struct notifier_block *block, unsigned long state, void *data)
 {
-	const char *field;
-	u32 there, here;
-	int r;
+	const struct module *module = data;
 
-	r = layout_check(running, &field, &there, &here);
-	if (r) {
-		pr_err("not armed: %s is at byte %u in the running kernel, but at %u for this module: it was made for another kernel\n",
-		       field, there, here);
-		return r;
-	}
+	if (strcmp(module->name, "nvmet_tcp"))
+		return NOTIFY_DONE;
 	mutex_lock(&arming);
-	if (armed && has_lost_one())
+	if (state == MODULE_STATE_GOING)
 		disarm();
-	if (!armed)
-		r = arm();
+	else if (state == MODULE_STATE_COMING && arm())
+		pr_err("not armed: this nvmet-tcp runs without Set Namespace Active\n");
+	mutex_unlock(&arming);
+	return NOTIFY_OK;
+}
+
+static struct notifier_block transport_follower = {
+	.notifier_call = follow_transport,
+	/* After the kernel has published the types of a module that comes. */
+	.priority = -1,
+};
+
+int hook_init(void)
+{
+	int r = register_module_notifier(&transport_follower);
+
+	if (r)
+		return r;
+	mutex_lock(&arming);
+	r = arm();
 	mutex_unlock(&arming);
 	return r;
 }
 
-void hook_disarm(void)
+void hook_exit(void)
 {
+	unregister_module_notifier(&transport_follower);
 	mutex_lock(&arming);
-	if (armed)
-		disarm();
+	disarm();
 	mutex_unlock(&arming);
 }

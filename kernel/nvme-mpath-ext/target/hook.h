@@ -8,18 +8,17 @@
 #ifndef NVMET_MPATH_EXT_HOOK_H
 #define NVMET_MPATH_EXT_HOOK_H
 
-#include <linux/nvmet-mpath-ext.h>
-
 /*
- * Returns 0 also if armed already. -EINVAL: another layout; -EBUSY: a hook is taken;
- * -ENOENT: nvmet-tcp is not loaded.
+ * Checks the layout and arms the probes, now and whenever nvmet-tcp is loaded again.
+ * -EINVAL: another layout; -EBUSY: a hook is taken; -ENODEV: nvmet-tcp is not loaded.
+ * The log says more. hook_exit() must follow in any case.
  */
-int hook_arm(const struct nvmet_mpath_ext_layout *running);
+int hook_init(void);
 
 /*
  * Claims nothing any more. Afterwards no claimed command is left to be executed, and
  * reconnect_install() has been begun for the last time. May sleep.
  */
-void hook_disarm(void);
+void hook_exit(void);
 
 #endif /* NVMET_MPATH_EXT_HOOK_H */

@@ -1,51 +1,124 @@
 // SPDX-License-Identifier: GPL-2.0-only
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/errno.h>
+#include <linux/fs.h>
 #include <linux/kernel.h>
+#include <linux/moduleparam.h>
+#include <linux/sizes.h>
+#include <linux/vmalloc.h>
 
 #include "layout.h"
+#include "types.h"
 
-#define FIELD(_member, _here) \
-	{ #_member, offsetof(struct nvmet_mpath_ext_layout, _member), (_here) }
+#define MAX_BTF_BYTES SZ_64M
 
-static const struct {
-	const char *name;
-	size_t member;
-	u32 here;
+static char *btf[] = { "/sys/kernel/btf/vmlinux", "/sys/kernel/btf/nvmet_tcp" };
+/* Where nvmet-tcp is built in, its types are among the kernel's. */
+static unsigned int btf_count = IS_BUILTIN(CONFIG_NVME_TARGET_TCP) ? 1 : 2;
+module_param_array(btf, charp, &btf_count, 0444);
+MODULE_PARM_DESC(btf, "the types of nvmet-tcp, for a kernel that has none in /sys/kernel/btf: a file of BTF, or a base and what is split from it");
+
+static const struct field {
+	const char *structure;
+	const char *member;
+	int offset;
 } fields[] = {
-	FIELD(req_cmd, NVMET_REQ_CMD),
-	FIELD(req_cqe, NVMET_REQ_CQE),
-	FIELD(req_sq, NVMET_REQ_SQ),
-	FIELD(req_execute, NVMET_REQ_EXECUTE),
-	FIELD(req_ops, NVMET_REQ_OPS),
-	FIELD(ops_type, NVMET_OPS_TYPE),
-	FIELD(ops_install_queue, NVMET_OPS_INSTALL_QUEUE),
-	FIELD(sq_ctrl, NVMET_SQ_CTRL),
-	FIELD(sq_qid, NVMET_SQ_QID),
-	FIELD(ctrl_subsys, NVMET_CTRL_SUBSYS),
-	FIELD(ctrl_cntlid, NVMET_CTRL_CNTLID),
-	FIELD(ctrl_hostnqn, NVMET_CTRL_HOSTNQN),
-	FIELD(ctrl_ops, NVMET_CTRL_OPS),
-	FIELD(ctrl_subsys_entry, NVMET_CTRL_SUBSYS_ENTRY),
-	FIELD(subsys_type, NVMET_SUBSYS_TYPE),
-	FIELD(subsys_lock, NVMET_SUBSYS_LOCK),
-	FIELD(subsys_ctrls, NVMET_SUBSYS_CTRLS),
-	FIELD(subsys_subsysnqn, NVMET_SUBSYS_SUBSYSNQN),
-	FIELD(queue_sock, NVMET_TCP_QUEUE_SOCK),
-	FIELD(queue_nvme_sq, NVMET_TCP_QUEUE_SQ),
+	{ "nvmet_req", "cmd", NVMET_REQ_CMD },
+	{ "nvmet_req", "cqe", NVMET_REQ_CQE },
+	{ "nvmet_req", "sq", NVMET_REQ_SQ },
+	{ "nvmet_req", "execute", NVMET_REQ_EXECUTE },
+	{ "nvmet_req", "ops", NVMET_REQ_OPS },
+	{ "nvmet_fabrics_ops", "type", NVMET_OPS_TYPE },
+	{ "nvmet_fabrics_ops", "install_queue", NVMET_OPS_INSTALL_QUEUE },
+	{ "nvmet_sq", "ctrl", NVMET_SQ_CTRL },
+	{ "nvmet_sq", "qid", NVMET_SQ_QID },
+	{ "nvmet_ctrl", "subsys", NVMET_CTRL_SUBSYS },
+	{ "nvmet_ctrl", "cntlid", NVMET_CTRL_CNTLID },
+	{ "nvmet_ctrl", "hostnqn", NVMET_CTRL_HOSTNQN },
+	{ "nvmet_ctrl", "ops", NVMET_CTRL_OPS },
+	{ "nvmet_ctrl", "subsys_entry", NVMET_CTRL_SUBSYS_ENTRY },
+	{ "nvmet_subsys", "type", NVMET_SUBSYS_TYPE },
+	{ "nvmet_subsys", "lock", NVMET_SUBSYS_LOCK },
+	{ "nvmet_subsys", "ctrls", NVMET_SUBSYS_CTRLS },
+	{ "nvmet_subsys", "subsysnqn", NVMET_SUBSYS_SUBSYSNQN },
+	{ "nvmet_tcp_queue", "sock", NVMET_TCP_QUEUE_SOCK },
+	{ "nvmet_tcp_queue", "nvme_sq", NVMET_TCP_QUEUE_SQ },
 };
 
-int layout_check(const struct nvmet_mpath_ext_layout *running, const char **field,
-		 u32 *there, u32 *here)
+static ssize_t read_all(struct file *file, void **data)
 {
-	unsigned int i;
+	loff_t size = i_size_read(file_inode(file)), at = 0;
+	ssize_t got;
 
-	for (i = 0; i < ARRAY_SIZE(fields); i++) {
-		*field = fields[i].name;
-		*there = *(const u32 *)((const void *)running + fields[i].member);
-		*here = fields[i].here;
-		if (*there != *here)
-			return -EINVAL;
+	if (!S_ISREG(file_inode(file)->i_mode) || !size || size > MAX_BTF_BYTES)
+		return -EINVAL;
+	*data = vmalloc(size);
+	if (!*data)
+		return -ENOMEM;
+	do {
+		got = kernel_read(file, *data + at, size - at, &at);
+	} while (got > 0 && at < size);
+	return got < 0 ? got : at;
+}
+
+/* Not by kernel_read_file(): that wants one of its purposes named, and IPE warns of any other. */
+static ssize_t read_file(const char *path, void **data)
+{
+	struct file *file = filp_open(path, O_RDONLY | O_NONBLOCK, 0);
+	ssize_t size;
+
+	if (IS_ERR(file))
+		return PTR_ERR(file);
+	size = read_all(file, data);
+	filp_close(file, NULL);
+	return size;
+}
+
+/* *@data, NULL before, is the caller's to vfree(), whatever is returned. */
+static int read_types(const char *path, void **data, struct types *types, const struct types *base)
+{
+	ssize_t size = read_file(path, data);
+
+	if (size < 0) {
+		pr_err("%s cannot be read (%pe), so the layout of nvmet is not known: load nvmet-tcp first; the kernel needs CONFIG_DEBUG_INFO_BTF_MODULES, or this module the parameter btf\n",
+		       path, ERR_PTR(size));
+		return -EINVAL;
+	}
+	if (types_parse(types, *data, size, base)) {
+		pr_err("%s is no BTF that this module can read\n", path);
+		return -EINVAL;
 	}
 	return 0;
+}
+
+static int check_field(const struct types *types, const struct field *field)
+{
+	int offset = types_offset(types, field->structure, field->member);
+
+	if (offset == field->offset)
+		return 0;
+	if (offset < 0)
+		pr_err("the running kernel has no %s.%s: this module was made for another kernel\n",
+		       field->structure, field->member);
+	else
+		pr_err("%s.%s is at byte %d in the running kernel, but at %d for this module: it was made for another kernel\n",
+		       field->structure, field->member, offset, field->offset);
+	return -EINVAL;
+}
+
+int layout_check(void)
+{
+	struct types types[ARRAY_SIZE(btf)];
+	void *data[ARRAY_SIZE(btf)] = { };
+	unsigned int i;
+	int r = 0;
+
+	for (i = 0; i < btf_count && !r; i++)
+		r = read_types(btf[i], &data[i], &types[i], i ? &types[i - 1] : NULL);
+	for (i = 0; i < ARRAY_SIZE(fields) && !r; i++)
+		r = check_field(&types[btf_count - 1], &fields[i]);
+	for (i = 0; i < btf_count; i++)
+		vfree(data[i]);
+	return r;
 }

@@ -8,7 +8,6 @@
 #define NVMET_MPATH_EXT_LAYOUT_H
 
 #include <linux/nvme.h>
-#include <linux/nvmet-mpath-ext.h>
 #include <linux/types.h>
 
 #include "../../compat/nvmet.h"
@@ -61,12 +60,10 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #endif
 
 /*
- * Compares what user space read from the running kernel's type information.
- * Returns 0, or -EINVAL with the name of a field that does not fit in *@field
- * and its place there and here.
+ * Compares these with the type information of the running kernel. Returns 0, or -EINVAL if
+ * one differs or nothing is known; the log says which. May sleep.
  */
-int layout_check(const struct nvmet_mpath_ext_layout *running, const char **field,
-		 u32 *there, u32 *here);
+int layout_check(void);
 
 static inline void *layout_pointer(const void *object, unsigned int offset)
 {

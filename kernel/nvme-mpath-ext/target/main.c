@@ -14,22 +14,34 @@
 #include "pending.h"
 #include "reconnect.h"
 
-static int __init nvmet_mpath_ext_init(void)
-{
-	return chardev_register();
-}
-
 /*
  * Nobody has the device open, so nothing waits for an answer. The last grace
  * period is for those who are about to return from the module.
  */
-static void __exit nvmet_mpath_ext_exit(void)
+static void leave_nvmet(void)
 {
-	chardev_unregister();
-	hook_disarm();
+	hook_exit();
 	pending_exit();
 	reconnect_exit();
 	synchronize_rcu_tasks();
+}
+
+/* The device comes last: once somebody has opened it, loading must not fail. */
+static int __init nvmet_mpath_ext_init(void)
+{
+	int r = hook_init();
+
+	if (!r)
+		r = chardev_register();
+	if (r)
+		leave_nvmet();
+	return r;
+}
+
+static void __exit nvmet_mpath_ext_exit(void)
+{
+	chardev_unregister();
+	leave_nvmet();
 }
 
 MODULE_SOFTDEP("pre: nvmet-tcp");

@@ -10,10 +10,10 @@
 #include <fmt/format.h>
 #include <linux/nvmet-mpath-ext.h>
 #include <poll.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "sys/nvmet_layout.h"
+#include "model/names.h"
+#include "sys/modules.h"
 #include "sys/refused.h"
 #include "sys/text_file.h"
 
@@ -33,27 +33,6 @@ tl::unexpected<Error> not_opened(int error) {
                                                     "hosts get no answer from this one",
                                                     kPath));
     return refused(error, std::string("open ") + kPath);
-}
-
-tl::unexpected<Error> not_armed(int error) {
-    const std::string what = refused(error, "arm nvmet-mpath-ext").value().message();
-    return fail(Code::precondition,
-                error == EBUSY
-                    ? fmt::format("{}: another kprobe, ftrace or livepatch user holds one of the "
-                                  "functions that it needs; dmesg names it: end that one",
-                                  what)
-                    : fmt::format("{}: the module was built for another kernel; dmesg names the "
-                                  "field: build it for this one",
-                                  what));
-}
-
-Status arm_by(const Fd& fd) {
-    const auto layout = running_layout();
-    if (!layout)
-        return pass(layout.error());
-    if (::ioctl(fd.get(), NVMET_MPATH_EXT_ARM, &*layout) < 0)
-        return not_armed(errno);
-    return {};
 }
 
 /// Up to the zero byte, which a broken module might have forgotten.
@@ -87,17 +66,24 @@ bool CommandDevice::is_armed() {
     return text_of("/sys/module/nvmet_mpath_ext/parameters/armed").starts_with('Y');
 }
 
-Status CommandDevice::arm() {
-    const Fd fd(::open(kPath, O_WRONLY | O_CLOEXEC));
-    return fd.valid() ? arm_by(fd) : not_opened(errno);
+Status CommandDevice::load() {
+    // A module that is loaded already would not bring it along.
+    for (const char* module : {"nvmet_tcp", model::command_module}) {
+        if (Status loaded = load_module(module); !loaded)
+            return loaded;
+    }
+    if (!is_armed())
+        return fail(
+            Code::precondition,
+            "module nvmet-mpath-ext is loaded, but could not take up its work when "
+            "nvmet-tcp was loaded again: dmesg says why; remove the cause, then the module");
+    return {};
 }
 
 Result<CommandDevice> CommandDevice::open() {
     Fd fd(::open(kPath, O_RDWR | O_NONBLOCK | O_CLOEXEC));
     if (!fd.valid())
         return not_opened(errno);
-    if (Status armed = arm_by(fd); !armed)
-        return pass(armed.error());
     return CommandDevice(std::move(fd));
 }
 

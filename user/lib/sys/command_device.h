@@ -23,10 +23,10 @@ class CommandDevice {
     /// Whether the module is at work: it takes commands, and orders what hosts send again when they
     /// connect anew.
     static bool is_armed();
-    /// Arms it, whoever has the device. Errors as of open().
-    static Status arm();
-    /// Opens the device and arms the module. Errors: unavailable (the module is not loaded),
-    /// precondition (another process has it; the module and this kernel do not fit).
+    /// Loads the module, which then is armed. Errors: those of load_module(), also where it does
+    /// not fit this kernel; precondition (it was loaded before, and is not armed).
+    static Status load();
+    /// Errors: unavailable (the module is not loaded), precondition (another process has it).
     static Result<CommandDevice> open();
     /// @p fd speaks as the device does: one record a read or write, without blocking.
     explicit CommandDevice(Fd fd) : fd_(std::move(fd)) {}

@@ -84,8 +84,7 @@ struct LinuxKernel::Runner {
     LinuxKernel& kernel;
 
     Status operator()(const plan::LoadModule& a) const {
-        const Status loaded = load_module(a.module);
-        return loaded && a.module == model::command_module ? CommandDevice::arm() : loaded;
+        return a.module == model::command_module ? CommandDevice::load() : load_module(a.module);
     }
     Status operator()(const plan::CreateDm& a) const {
         const auto device = kernel.with_numbers(a.device);

@@ -152,7 +152,7 @@ Status LinuxKernel::probe_modules(plan::KernelState& state) {
     if (!modules)
         return pass(modules.error());
     state.modules = *std::move(modules);
-    // Loaded by somebody else it does nothing yet.
+    // Without nvmet-tcp it does nothing.
     if (!CommandDevice::is_armed())
         state.modules.erase(model::command_module);
     return {};

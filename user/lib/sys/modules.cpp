@@ -64,7 +64,7 @@ Status insert(kmod_list* found, const std::string& module) {
         if (error == -ENOENT)
             return missing(module);
         if (error < 0)
-            return refused(-error, "load module " + module);
+            return refused(-error, "load module " + module + " (dmesg may say why it refuses)");
     }
     return {};
 }

@@ -17,7 +17,7 @@ from pathlib import Path
 
 SELFTESTS = Path(__file__).resolve().parents[2] / "selftests/nvme-mpath-ext"
 sys.path.append(str(SELFTESTS))
-from agent import ANSWER, COMMAND, DEVICE, VERSION, arm  # noqa: E402
+from agent import ANSWER, COMMAND, DEVICE, VERSION  # noqa: E402
 
 NVMET = Path("/sys/kernel/config/nvmet")
 PORT = NVMET / "ports/1"
@@ -59,7 +59,6 @@ class Relay:
     def __init__(self, side: str, address: tuple[str, int]) -> None:
         self.side, self.address = side, address
         self.fd = os.open(DEVICE, os.O_RDWR)
-        arm(self.fd, {})
         self.target = Target()
         self.connection: socket.socket | None = None
 

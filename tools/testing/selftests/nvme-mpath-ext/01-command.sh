@@ -20,7 +20,6 @@ answered() {
 
 begin
 check "a target and its host" target
-check "the module is armed" "$HERE/agent.py" arm
 
 agent serve
 check "a query" sna 1 0

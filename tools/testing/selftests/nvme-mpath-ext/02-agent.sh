@@ -18,7 +18,6 @@ ask() {
 
 begin
 check "a target and its host" target
-check "the module is armed" "$HERE/agent.py" arm
 
 agent serve delay=600
 ask
@@ -55,7 +54,6 @@ for round in 1 2 3 4; do
 	end_agent KILL
 	check "round $round: the module is unloaded under traffic" wait_for rmmod_quietly
 	check "and loaded" modprobe nvmet-mpath-ext
-	check "and armed" "$HERE/agent.py" arm
 done
 kill "$TRAFFIC"
 wait "$TRAFFIC" 2>/dev/null

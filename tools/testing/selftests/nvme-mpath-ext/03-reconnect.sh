@@ -51,15 +51,15 @@ check "a target and its host" target /dev/mapper/slow
 
 # The target of 6.1 waits for connections that have ended, but not for those that it thinks well.
 if [[ $(uname -r) != 6.1.* ]]; then
+	check "the module is unloaded" wait_for rmmod_quietly
 	check "a write is under way" stuck_write
 	reset
-	check "before the module is armed, the host is served all the same" wait_for made
+	check "the host is served all the same" wait_for made
 	check "and the write ends" end_write
 	wait
+	check "the module is loaded" modprobe nvmet-mpath-ext
 fi
 
-check "the module is armed" "$HERE/agent.py" arm
-same "and says so" Y "$(cat /sys/module/nvmet_mpath_ext/parameters/armed)"
 check "a write is under way" stuck_write
 reset
 check "the host connects anew" wait_for logged "host $HOST_NQN connects anew to $NQN"

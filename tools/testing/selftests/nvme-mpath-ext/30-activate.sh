@@ -36,7 +36,6 @@ traced() {
 
 begin
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 same "the layout is that of this kernel" "$FITS" "$(cat "$LAYOUT")"
 
 make_head h activation=nvme
@@ -101,8 +100,7 @@ check "the first path is well again" wait_for reads path_state h/paths/a ready
 end_agent
 check "the head is removed" remove_head h
 rmmod nvmet-mpath-ext
-modprobe nvmet-mpath-ext opcode=0xc2
-check "with another opcode" arm
+check "with another opcode" modprobe nvmet-mpath-ext opcode=0xc2
 check "the gates have a keeper" keeper
 command_head h 1 opcode=0xc2
 check "the head comes up too" start_head h

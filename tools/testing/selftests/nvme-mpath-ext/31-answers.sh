@@ -11,7 +11,6 @@ lose_a() { nvme disconnect -n "$(nqn a)"; }
 
 begin
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 check "the gates have a keeper" keeper
 command_head h 1 activation_timeout_ms=20000
 check "the head is up" start_head h

@@ -14,7 +14,6 @@ waiting_head() {
 
 begin
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 # Neither end is to lose its patience.
 echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 echo 600000 >/sys/module/nvme_mpath_ext/parameters/command_timeout_ms

@@ -33,7 +33,6 @@ activations() {
 
 begin
 check "two targets and their host" two_targets $NAMESPACES
-check "the target's module is armed" arm
 keeper delay=1
 check "$NAMESPACES heads through the same controllers" each make_one
 check "all of them are enabled" each enable_one

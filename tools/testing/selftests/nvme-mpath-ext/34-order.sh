@@ -11,7 +11,6 @@ SEED=${DNVME_SEED:-1}
 
 begin
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 check "the gates have a keeper" keeper
 command_head h
 check "the head is up" start_head h

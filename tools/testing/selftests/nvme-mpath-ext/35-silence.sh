@@ -29,7 +29,6 @@ other_head() {
 begin
 modprobe nf_tables || skip "this kernel has no packet filter"
 check "two targets and their host, which is patient" patient_host
-check "the target's module is armed" arm
 check "the gates have a keeper" keeper
 command_head h 1 silence_timeout_ms=4000
 check "the head is up" start_head h

@@ -36,7 +36,6 @@ END
 begin
 modprobe -a sch_netem nf_tables || skip "this kernel has no slow networks, or no packet filter"
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 check "the gates have a keeper" keeper
 command_head h
 check "the head is up" start_head h

@@ -15,7 +15,6 @@ activations() { echo $(($(commands "$ACTIVATE" a) + $(commands "$ACTIVATE" b)));
 
 begin
 check "two targets and their host" two_targets
-check "the target's module is armed" arm
 check "the gates have a keeper" keeper
 command_head h 1 failover_interval_ms=0 max_tries=0
 check "the head is up" start_head h

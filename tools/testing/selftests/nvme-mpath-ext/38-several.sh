@@ -13,7 +13,6 @@ letters() { echo "$(read_letter /dev/nullb0 1)$(read_letter /dev/nullb0 2)"; }
 begin
 check "two targets and their host" two_targets
 check "both can be written to" eval "open_side a && open_side b"
-check "the target's module is armed" arm
 check "it has an agent" agent serve epoch=2
 command_head h 1 policy=round-robin
 check "the head is up" start_head h

@@ -119,8 +119,6 @@ command_head() {
 
 # ---- agents ------------------------------------------------------------------
 
-arm() { "$HERE/agent.py" arm; }
-
 # keeper [WORD]...: keeper.py has the device from now on; what it does is in $TMP/agent.
 keeper() {
 	run_agent "$HERE/keeper.py" holds="$TMP" "$@"

@@ -2,7 +2,7 @@
 dnvme_add_test(sys_test
     SOURCES aside_test.cpp block_users_test.cpp command_device_test.cpp disk_label_test.cpp dm_refs_test.cpp
             dm_text_test.cpp fake_nvmet.cpp fence_all_test.cpp
-            head_configfs_test.cpp initiator_test.cpp nvmet_configfs_test.cpp nvmet_layout_test.cpp
+            head_configfs_test.cpp initiator_test.cpp nvmet_configfs_test.cpp
             peers_test.cpp pieces_test.cpp raid_superblock_test.cpp run_beside_test.cpp samples.cpp sim_test.cpp
             slow_steps_test.cpp
     DEPS dnvme_sys)

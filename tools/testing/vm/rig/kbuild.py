@@ -23,9 +23,9 @@ TARBALL = Path("/usr/src") / f"{SOURCE_PACKAGE}.tar.xz"
 CONFIG_DIR = VM_DIR / "config"
 # Raise this when the recipe below changes what is built.
 RECIPE = "2"
-# Without BTF, which would double the time: an object whose debug information has what the agent of
-# nvmet-mpath-ext wants to know of nvmet.
-TYPES = "nvmet-tcp-types.o"
+# Without BTF, which would double the time: only that of nvmet-tcp, by which nvmet-mpath-ext checks
+# its layout.
+TYPES = "nvmet-tcp.btf"
 TYPES_OF = "drivers/nvme/target/tcp.c"
 # Where the NVMe host has the fields that nvme-mpath-ext uses, as its parameter wants it told: they
 # are elsewhere than in the stock kernels.
@@ -86,10 +86,14 @@ def build(name: str, jobs: int, out: Print) -> Path:
 
 
 def make_types(kernel: Path, out: Print) -> None:
-    """An object that has nvmet's types, and those that only nvmet-tcp knows."""
+    """A file that has nvmet's types, and those that only nvmet-tcp knows."""
     source = subprocess.run(["tar", "-x", "-O", "-f", str(TARBALL), f"{SOURCE_PACKAGE}/{TYPES_OF}"],
                             check=True, stdout=subprocess.PIPE, text=True).stdout
-    (kernel / TYPES).write_bytes(compile_part(kernel, source, TYPES, out))
+    with tempfile.TemporaryDirectory(dir=kernel) as directory:
+        compiled, types = Path(directory, "types.o"), Path(directory, TYPES)
+        compiled.write_bytes(compile_part(kernel, source, compiled.name, out))
+        subprocess.run(["pahole", f"--btf_encode_detached={types}", str(compiled)], check=True)
+        types.rename(kernel / TYPES)
 
 
 def make_layout(kernel: Path, out: Print) -> None:

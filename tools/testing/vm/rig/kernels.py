@@ -41,8 +41,6 @@ class Kernel:
     modules: Path
     build_dir: Path
     arguments: tuple[str, ...] = ()
-    # An object file that tells nvmet's types, where the kernel itself does not.
-    types: Path | None = None
 
 
 def ask_setup(question: str, name: str) -> str:
@@ -108,13 +106,13 @@ def fill_entry(release: str, version: str, entry: Path) -> None:
 
 def load_built(name: str, directory: Path) -> Kernel:
     """A self-built kernel: the directory that kernel-build made."""
-    if not (directory / kbuild.LAYOUT).exists():  # what is made last
+    if not all((directory / last).exists() for last in (kbuild.TYPES, kbuild.LAYOUT)):
         raise RigError(f"no kernel in {directory}: 'dnvme-vm kernel-build {name}' makes it")
     release = (directory / "release").read_text(encoding="ascii").strip()
     layout = (directory / kbuild.LAYOUT).read_text(encoding="ascii")
     return Kernel(name, release, directory / "vmlinux", directory / "lib" / "modules" / release,
-                  directory / "build", (*BUILT_ARGUMENTS, f"nvme_mpath_ext.layout={layout}"),
-                  directory / kbuild.TYPES)
+                  directory / "build", (*BUILT_ARGUMENTS, f"nvme_mpath_ext.layout={layout}",
+                                        f"nvmet_mpath_ext.btf={directory / kbuild.TYPES}"))
 
 
 @functools.cache

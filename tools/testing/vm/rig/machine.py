@@ -256,7 +256,6 @@ class Machine:
             "DM_DISABLE_UDEV": "1", "DNVME_SRC": str(SOURCE),
             "DNVME_RESULTS": f"{GUEST_SHARE}/results",
             "DNVME_BREAK_MODULES": f"{GUEST_SHARE}/break",
-            "DNVME_NVMET_TYPES": str(self.kernel.types or ""),
         }
         lines = [f"{name}={shlex.quote(value)}\n" for name, value in values.items()]
         (self.files.share / "guest.env").write_text("".join(lines), encoding="utf-8")

@@ -1,0 +1,74 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# The module is loaded only where the layout of the running kernel fits and nobody else has its hook;
+# then nvmet takes the command.
+
+# shellcheck source=tools/testing/selftests/nvme-mpath-ext/lib.sh
+. "$(dirname "$(readlink -f "$0")")/lib.sh"
+
+INVALID_OPCODE="0x4001 0 0"
+PARAMETERS=/sys/module/nvmet_mpath_ext/parameters
+
+# load_with FILE: in place of the types of nvmet-tcp.
+load_with() { modprobe nvmet-mpath-ext btf="$BASE$1"; }
+
+# load_falsified STRUCT.MEMBER moved|nameless
+load_falsified() { "$HERE/falsify.py" "$TYPES" "$1" "$2" >"$TMP/types"; load_with "$TMP/types"; }
+
+begin
+TYPES=$(cat $PARAMETERS/btf)
+BASE=${TYPES%"${TYPES##*,}"}
+same "it is armed as soon as it is loaded" Y "$(cat $PARAMETERS/armed)"
+check "nvmet-tcp is unloaded" rmmod nvmet-tcp
+same "then it is not" N "$(cat $PARAMETERS/armed)"
+check "nvmet-tcp is loaded again" modprobe nvmet-tcp
+same "then it is again" Y "$(cat $PARAMETERS/armed)"
+check "a target and its host" target
+like "the command is known" "^0x783 " "$(sna 1 0)"
+check "the module is unloaded" wait_for rmmod_quietly
+
+for field in nvmet_req.cmd nvmet_req.execute nvmet_ctrl.hostnqn nvmet_tcp_queue.nvme_sq; do
+	refused "it is not loaded where $field is elsewhere" load_falsified "$field" moved
+	check "and the log names it" logged "$field is at byte 4 in the running kernel"
+done
+refused "nor where a field is missing" load_falsified nvmet_sq.qid nameless
+check "and the log names it" logged "the running kernel has no nvmet_sq.qid"
+refused "nor without types" load_with "$TMP/none"
+check "and the log says what to do" logged "$TMP/none cannot be read"
+head -c 1000 "${TYPES##*,}" >"$TMP/part"
+refused "nor with a part of them" load_with "$TMP/part"
+check "and the log names the file" logged "$TMP/part is no BTF"
+# Not with the debug kernel, where nobody else could.
+if [ -n "${DNVME_BREAK_MODULES:-}" ] && grep -q ' register_ftrace_function$' /proc/kallsyms; then
+	check "somebody else changes the function that it hooks" \
+		insmod "$DNVME_BREAK_MODULES/break-activation/hook-taker.ko"
+	refused "then it is not loaded" modprobe nvmet-mpath-ext
+	check "and the log says why" logged "cannot be hooked (-16): is it used by a livepatch"
+	check "the other one lets go" rmmod hook-taker
+fi
+refused "no device is left of all that" test -e /dev/nvmet-mpath-ext
+same "and nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
+
+cat "${TYPES##*,}" >"$TMP/types"
+check "it is loaded with a true copy of the types" load_with "$TMP/types"
+like "now the command is known" "^0x783 " "$(sna 1 0)"
+same "on the admin queue only" "$INVALID_OPCODE" "$(CONTROLLER=/dev/nvme0n1 sna 1 0 queue=io)"
+same "and without data only" "$INVALID_OPCODE" "$(sna 1 0 data_len=4096)"
+same "other commands are as unknown as before" "$INVALID_OPCODE" "$(sna 1 0 opcode=0xfa)"
+if modprobe nvme-loop 2>/dev/null; then
+	check "a second way to the target, over nvme-loop" loop_target
+	same "there the command is unknown" "$INVALID_OPCODE" "$(CONTROLLER=$(loop_controller) sna 1 0)"
+fi
+check "the namespace serves I/O" write_block /dev/nvme0n1 0 x
+
+agent open
+same "a second reader is refused" EBUSY "$("$HERE/agent.py" serve 2>&1)"
+refused "the module stays while it has a reader" rmmod nvmet-mpath-ext
+end_agent
+check "the module is unloaded" wait_for rmmod_quietly
+same "then nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
+refused "an opcode that is not vendor specific is refused" modprobe nvmet-mpath-ext opcode=0x06
+check "another vendor specific one is not" modprobe nvmet-mpath-ext opcode=0xc2
+like "the command has that opcode" "^0x783 " "$(sna 1 0 opcode=0xc2)"
+same "and not the other" "$INVALID_OPCODE" "$(sna 1 0)"
+end

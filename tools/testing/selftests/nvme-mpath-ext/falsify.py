@@ -1,0 +1,43 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Prints the types of a kernel that differs from the running one in one member of a structure.
+
+falsify.py [BASE,]FILE STRUCT.MEMBER moved|nameless
+
+FILE is BTF, split from BASE if that is given. A member that is moved is at byte 4.
+"""
+import struct
+import sys
+from pathlib import Path
+
+HEADER = struct.Struct("=4x5I")
+# A type (name, kind and number of members, size) and a member (name, type, place) alike.
+RECORD = struct.Struct("=3I")
+KIND_STRUCT = 4
+
+
+def main() -> None:
+    files, field, change = sys.argv[1:]
+    strings = b""
+    for name in files.split(","):
+        data = bytearray(Path(name).read_bytes())
+        begin, types_at, types_size, strings_at, strings_size = HEADER.unpack_from(data)
+        strings += data[begin + strings_at:][:strings_size]
+    structure, member = (f"{name}\0".encode() for name in field.split("."))
+    # Every word is tried as the beginning of a record: no need to know how long the others are.
+    for at in range(begin + types_at, begin + types_at + types_size, 4):
+        called, info, _ = RECORD.unpack_from(data, at)
+        if info >> 24 & 0x1F != KIND_STRUCT or not strings.startswith(structure, called):
+            continue
+        for place in range(at + RECORD.size, at + RECORD.size * (1 + info % 0x10000), RECORD.size):
+            called, kind, bits = RECORD.unpack_from(data, place)
+            if strings.startswith(member, called):
+                changed = {"moved": (called, kind, 4 * 8), "nameless": (0, kind, bits)}
+                RECORD.pack_into(data, place, *changed[change])
+                sys.stdout.buffer.write(data)
+                return
+    sys.exit(f"no {field} in {files}")
+
+
+if __name__ == "__main__":
+    main()
