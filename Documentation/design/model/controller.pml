@@ -15,7 +15,7 @@
 #ifdef NO_LEASE
 #define LEASE_HOLDS(c) (true)
 #else
-#define LEASE_HOLDS(c) (controller[c].lease != RAN_OUT)
+#define LEASE_HOLDS(c) (controller[c].unleased || controller[c].lease != RAN_OUT)
 #endif
 
 #ifdef NO_RECORD
@@ -41,7 +41,8 @@ inline stop_serving()
 	C.epoch = 0;
 	C.list = 0;
 	C.done = 0;
-	C.lease = RAN_OUT
+	C.lease = RAN_OUT;
+	C.unleased = 0
 }
 
 proctype controllers(byte c)
@@ -165,7 +166,11 @@ proctype controllers(byte c)
 #ifndef WITHOUT_READS
 	/* The lease: runs out at any time, is renewed by a probe of all members. */
 	:: atomic { C.lease != RAN_OUT -> C.lease = RAN_OUT }
-	:: atomic { C.epoch && C.lease != FRESH && PASSES(0) && PASSES(1) -> C.lease = FRESH }
+	:: atomic { C.epoch && !C.unleased && C.lease != FRESH && PASSES(0) && PASSES(1) -> C.lease = FRESH }
+
+	/* It hears of its first standby and builds the gate with the lease; later it records that. */
+	:: atomic { C.unleased -> C.unleased = 0 }
+	:: atomic { IS_OWNER && !C.unleased && store.unleased -> store.unleased = 0 }
 #endif
 
 	/* It hears of a later epoch: holds and cuts; then fails what it held, and nobody hears it. */

@@ -24,6 +24,12 @@
 #define LET_IN(m) LEFT_IN(m)
 #endif
 
+#ifdef NO_FIRST_LEASE
+#define MAY_CHANGE (true)
+#else
+#define MAY_CHANGE (!was.unleased)
+#endif
+
 #define AGE(lease) if :: lease == FRESH -> lease = OLD :: else fi
 #define LEASES_OUT (controller[0].lease != OLD && controller[1].lease != OLD)
 
@@ -66,7 +72,7 @@ proctype coordinators()
 
 	/* It raises the epoch, whatever has become of the change before. */
 	:: atomic {
-		was.epoch && was.epoch < EPOCHS && !waits ->
+		was.epoch && was.epoch < EPOCHS && !waits && MAY_CHANGE ->
 		if
 		:: UNCHANGED(was) -> raise_epoch(0)
 		:: UNCHANGED(was) -> raise_epoch(1)

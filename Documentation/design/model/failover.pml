@@ -44,7 +44,10 @@ init
 		controller[0].epoch = 1;
 		controller[0].last = 1;
 		controller[0].list = 3;
-#ifndef WITHOUT_READS
+#ifdef FIRST_STANDBY
+		store.unleased = 1;
+		controller[0].unleased = 1;
+#elif !defined(WITHOUT_READS)
 		controller[0].lease = FRESH;
 #endif
 		host.next = 1;

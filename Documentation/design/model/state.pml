@@ -11,6 +11,7 @@ typedef Record {
 	byte member[MEMBERS];
 	bit ready;	/* receipts are in: the owner may be let in */
 	bit wait;	/* a member was left out without a receipt: the lease is to be waited out */
+	bit unleased;	/* the volume has got its first standby, and the owner has not served since */
 };
 
 Record store;
@@ -44,6 +45,7 @@ typedef Controller {
 	byte job;	/* the write that it has from the host */
 	byte done;	/* the members that have answered */
 	byte lease;
+	bit unleased;	/* it serves as it did while there was no standby: without a lease */
 };
 
 Controller controller[CONTROLLERS];
