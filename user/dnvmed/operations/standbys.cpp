@@ -14,7 +14,7 @@ namespace dnvme::daemon {
 
 namespace {
 
-std::uint32_t standbys_of(const v1::Volume& volume) {
+std::uint32_t count_standbys(const v1::Volume& volume) {
     return static_cast<std::uint32_t>(volume.standbys_size());
 }
 
@@ -67,7 +67,7 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
 }
 
 Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count) {
-    if (count == standbys_of(volume)) {
+    if (count == count_standbys(volume)) {
         return {};
     }
     if (volume.owner() > count) {
@@ -94,11 +94,11 @@ Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count
 std::vector<std::string> differences(const model::Places& places, const v1::Volume& before,
                                      const v1::Volume& after) {
     std::vector<std::string> words;
-    for (auto number = standbys_of(before) + 1; number <= standbys_of(after); ++number) {
+    for (auto number = count_standbys(before) + 1; number <= count_standbys(after); ++number) {
         words.push_back(fmt::format("controller {} comes to node {}: hosts connect to it there",
                                     number, places.node_of(after, number)));
     }
-    for (auto number = standbys_of(after) + 1; number <= standbys_of(before); ++number) {
+    for (auto number = count_standbys(after) + 1; number <= count_standbys(before); ++number) {
         words.push_back(fmt::format("controller {} on node {} goes: hosts disconnect from it",
                                     number, places.node_of(before, number)));
     }
@@ -167,7 +167,7 @@ Result<std::vector<std::string>> change_standbys(const Context& context, v1::Vol
                                                  std::uint32_t count,
                                                  const std::vector<std::string>& nodes) {
     const v1::Volume before = volume;
-    const std::uint32_t has = standbys_of(volume);
+    const std::uint32_t has = count_standbys(volume);
     const NewStandbys wanted{.count = count > has ? count - has : 0, .nodes = nodes};
     const Status changed = check_new_standbys(wanted, has)
                                .and_then([&] { return check_at_rest(volume); })

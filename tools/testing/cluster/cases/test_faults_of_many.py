@@ -57,7 +57,7 @@ class FaultsOfManyTest(Faults):
 
     def are_volumes_well(self) -> bool:
         return (set(self.healths().values()) == {"ok"}
-                and not self.nodes[1].ctl_json("job list")["jobs"])
+                and not self.jobs(asked=1))
 
     # --- what else can happen to a node ---
 

@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
@@ -94,11 +92,6 @@ class LeaveTest(Apart):
         self.assertEqual(view["volume_count"], 0)
         self.wait_empty(node)
         self.wait_served_by(0)
-
-    def jobs(self) -> list[dict[str, Any]]:
-        jobs = self.nodes[0].ctl_json("job list")["jobs"]
-        assert isinstance(jobs, list)
-        return jobs
 
     def connect_anew(self, left: StorageNode, nqn: str) -> None:
         """As `host connect` does: the way to the controller's old place is given up first."""

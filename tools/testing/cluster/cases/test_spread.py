@@ -78,4 +78,4 @@ class SpreadTest(Apart):
         done = self.nodes[2].ctl(f"{noun} failover {volume} --controller {controller}", check=False)
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
         wait_until("the new owner serves", lambda: self.nodes[1].health("v1") == "ok" and
-                   self.nodes[1].ctl_json("job list")["jobs"] == [])
+                   self.jobs(asked=1) == [])

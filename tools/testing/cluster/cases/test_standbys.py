@@ -30,10 +30,10 @@ class StandbysTest(Apart):
         self.connect_to(1, nqn)
         for controller in (1, 0):
             load.wait_writes()
-            wait_until("the last change is done", lambda: not first.ctl_json("job list")["jobs"])
+            wait_until("the last change is done", lambda: self.jobs() == [])
             self.activate(first, controller)
         load.wait_writes()
-        wait_until("the last change is done", lambda: not first.ctl_json("job list")["jobs"])
+        wait_until("the last change is done", lambda: self.jobs() == [])
         second.ctl("volume set v1 --standbys 0")
         self.assertFalse(self.has_lease())
         self.assertNotIn("dnvme-front-", second.leftovers())

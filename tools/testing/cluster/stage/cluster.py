@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from rig import Disk
 
@@ -125,6 +125,10 @@ class ClusterCase(SharedCase):
         (leg,) = self.nodes[asked].ctl_json("volume show v1")["volume"]["legs"]
         return [(member["uuid"], disks[member["disk_uuid"]]) for member in leg["members"]
                 if sync in ("", member["sync"])]
+
+    def jobs(self, asked: int = 0) -> list[dict[str, Any]]:
+        """What is under way in the cluster, as that node tells."""
+        return list(self.nodes[asked].ctl_json("job list")["jobs"])
 
     def objects(self, node: StorageNode) -> str:
         """Everything of dnvme in its kernel."""
