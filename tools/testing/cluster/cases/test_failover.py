@@ -64,6 +64,14 @@ class FailoverTest(FailoverCase):
         self.all_well()
 
     @soak_only
+    def test_target_is_shut_down(self) -> None:
+        self.a.close_port()
+        self.moves_to("b")
+        self.assertEqual(self.host.of("last_failover").split()[1:4], ["error", "a", "b"])
+        self.a.open_port()
+        self.all_well()
+
+    @soak_only
     def test_target_loses_its_power(self) -> None:
         self.a.machine.power_cut()
         self.moves_to("b")

@@ -16,6 +16,7 @@ from stage.conditions import wait_until
 GUEST = "tools/testing/cluster/guest"
 STAMPER = "tools/testing/selftests/nvme-mpath-ext/stamper.py"
 HEAD = "/sys/kernel/config/nvme_mpath_ext/h"
+NVMET = "/sys/kernel/config/nvmet"
 IDENTITY = "6f1b0c52-8a3e-4b0f-9d0a-3c1f5f7a0001"
 SIZE_MIB = 64
 # The last MiB is for who is not the head.
@@ -95,6 +96,14 @@ class Target:
         relay = self.machine.start([f"{GUEST}/relay.py", self.side, self.storage.address,
                                     str(GATEKEEPER_PORT)])
         wait_until(f"the relay of {self.side}", lambda: is_ready(relay))
+
+    def close_port(self) -> None:
+        """Its connections end at once, and new ones are answered with a reset."""
+        self.machine.run(f"rm {NVMET}/ports/1/subsystems/{self.nqn}")
+
+    def open_port(self) -> None:
+        """Hosts can connect again."""
+        self.machine.run(f"ln -s {NVMET}/subsystems/{self.nqn} {NVMET}/ports/1/subsystems/")
 
     def is_idle(self) -> bool:
         """Its own connection to the disk is well, and nothing is in flight there."""
