@@ -73,10 +73,10 @@ Status CommandDevice::load() {
             return loaded;
     }
     if (!is_armed())
-        return fail(
-            Code::precondition,
-            "module nvmet-mpath-ext is loaded, but could not take up its work when "
-            "nvmet-tcp was loaded again: dmesg says why; remove the cause, then the module");
+        return fail(Code::precondition,
+                    "module nvmet-mpath-ext is loaded, but could not take up its work when "
+                    "nvmet-tcp was loaded again: dmesg says why; once that is mended, unload it "
+                    "with 'rmmod nvmet-mpath-ext'");
     return {};
 }
 

@@ -12,20 +12,28 @@ PARAMETERS=/sys/module/nvmet_mpath_ext/parameters
 # load_with FILE: in place of the types of nvmet-tcp.
 load_with() { modprobe nvmet-mpath-ext btf="$BASE$1"; }
 
-# load_falsified STRUCT.MEMBER moved|nameless
-load_falsified() { "$HERE/falsify.py" "$TYPES" "$1" "$2" >"$TMP/types"; load_with "$TMP/types"; }
+# falsify STRUCT.MEMBER moved|nameless: makes $TMP/types.
+falsify() { "$HERE/falsify.py" "$TYPES" "$1" "$2" >"$TMP/types"; }
+load_falsified() { falsify "$@"; load_with "$TMP/types"; }
 
 begin
 TYPES=$(cat $PARAMETERS/btf)
 BASE=${TYPES%"${TYPES##*,}"}
 same "it is armed as soon as it is loaded" Y "$(cat $PARAMETERS/armed)"
-check "nvmet-tcp is unloaded" rmmod nvmet-tcp
-same "then it is not" N "$(cat $PARAMETERS/armed)"
-check "nvmet-tcp is loaded again" modprobe nvmet-tcp
-same "then it is again" Y "$(cat $PARAMETERS/armed)"
+
+cat "${TYPES##*,}" >"$TMP/true"
+check "both are unloaded" rmmod nvmet-mpath-ext nvmet-tcp
+refused "it is not loaded without nvmet-tcp" insmod "$(modinfo -n nvmet-mpath-ext)" btf="$BASE$TMP/true"
+check "and the log says what to do" logged "there is no nvmet_tcp_install_queue: load nvmet-tcp first"
+cp "$TMP/true" "$TMP/types"
+check "modprobe brings that along" load_with "$TMP/types"
+falsify nvmet_subsys.lock moved
+check "another nvmet-tcp comes" eval "rmmod nvmet-tcp && modprobe nvmet-tcp"
+same "for which it is not armed" N "$(cat $PARAMETERS/armed)"
+check "and the log names the field" logged "nvmet_subsys.lock is at byte 4 in the running kernel"
 check "a target and its host" target
-like "the command is known" "^0x783 " "$(sna 1 0)"
-check "the module is unloaded" wait_for rmmod_quietly
+same "nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
+check "the module is unloaded" rmmod nvmet-mpath-ext
 
 for field in nvmet_req.cmd nvmet_req.execute nvmet_ctrl.hostnqn nvmet_tcp_queue.nvme_sq; do
 	refused "it is not loaded where $field is elsewhere" load_falsified "$field" moved
@@ -35,7 +43,7 @@ refused "nor where a field is missing" load_falsified nvmet_sq.qid nameless
 check "and the log names it" logged "the running kernel has no nvmet_sq.qid"
 refused "nor without types" load_with "$TMP/none"
 check "and the log says what to do" logged "$TMP/none cannot be read"
-head -c 1000 "${TYPES##*,}" >"$TMP/part"
+head -c 1000 "$TMP/true" >"$TMP/part"
 refused "nor with a part of them" load_with "$TMP/part"
 check "and the log names the file" logged "$TMP/part is no BTF"
 # Not with the debug kernel, where nobody else could.
@@ -49,8 +57,7 @@ fi
 refused "no device is left of all that" test -e /dev/nvmet-mpath-ext
 same "and nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
 
-cat "${TYPES##*,}" >"$TMP/types"
-check "it is loaded with a true copy of the types" load_with "$TMP/types"
+check "with the kernel's own types it is loaded" modprobe nvmet-mpath-ext
 like "now the command is known" "^0x783 " "$(sna 1 0)"
 same "on the admin queue only" "$INVALID_OPCODE" "$(CONTROLLER=/dev/nvme0n1 sna 1 0 queue=io)"
 same "and without data only" "$INVALID_OPCODE" "$(sna 1 0 data_len=4096)"
@@ -71,4 +78,10 @@ refused "an opcode that is not vendor specific is refused" modprobe nvmet-mpath-
 check "another vendor specific one is not" modprobe nvmet-mpath-ext opcode=0xc2
 like "the command has that opcode" "^0x783 " "$(sna 1 0 opcode=0xc2)"
 same "and not the other" "$INVALID_OPCODE" "$(sna 1 0)"
+
+remove_target
+check "nvmet-tcp is unloaded" wait_for rmmod nvmet-tcp
+same "then the module is not armed" N "$(cat $PARAMETERS/armed)"
+check "nvmet-tcp comes back, with a target" target /dev/nullb0
+like "which knows the command" "^0x783 " "$(sna 1 0 opcode=0xc2)"
 end
