@@ -45,31 +45,6 @@ class LeaveTest(Apart):
         for node in self.nodes:
             self.wait_empty(node)
 
-    def test_volume_without_a_standby_leaves(self) -> None:
-        """It is given one, and stays where it is until its host has connected there."""
-        first, second, third = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --exclude "
-                  "node=store3")
-        device, nqn = self.attached("v1", controllers=1)
-        load = Load(self.host, device)
-        refused = third.ctl("node maintenance store1 on", check=False)
-        self.assertIn("'dnvmectl volume set v1 --standbys 1' gives it one", refused.stderr)
-        third.ctl("volume set v1 --standbys 1")
-        load.wait_writes()
-        wait_until("the standby can take over", lambda: self.jobs() == [])
-        wait_until("store1 tells of its host", lambda: self.host.machine.address.encode() in
-                   self.etcd.value("/dnvme/status/store1"))
-        self.assertEqual(third.ctl("node maintenance store1 on", check=False).status, GOES_ON)
-        (job,) = self.jobs()
-        self.assertIn("waits for its hosts to connect to node store2", str(job))
-        self.assert_served_by(0)
-        self.connect_to(1, nqn)
-        self.wait_served_by(1)
-        load.wait_writes()
-        load.assert_verified()
-        second.ctl("node maintenance store1 off")
-        self.delete_leaves_nothing(nqn)
-
     def maintain(self, node: StorageNode) -> None:
         """Its volume goes to store2, and stays there."""
         change = f"node maintenance {node.machine.name} on"
@@ -99,3 +74,37 @@ class LeaveTest(Apart):
         gone = run(CONTROLLER.format(address=left.machine.address)).stdout.strip()
         run(["nvme", "disconnect", "-d", gone])
         self.connect_to(1, nqn)
+
+
+@soak_only
+class FirstStandbyLeaveTest(Apart):
+    """With guests of its own: of those of LeaveTest a node is deleted."""
+
+    leaves_guests = False
+    storage_nodes = 3
+    further_disks = []
+
+    def test_volume_without_a_standby_leaves(self) -> None:
+        """It is given one, and stays where it is until its host has connected there."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --exclude "
+                  "node=store3")
+        device, nqn = self.attached("v1", controllers=1)
+        load = Load(self.host, device)
+        refused = third.ctl("node maintenance store1 on", check=False)
+        self.assertIn("'dnvmectl volume set v1 --standbys 1' gives it one", refused.stderr)
+        third.ctl("volume set v1 --standbys 1")
+        load.wait_writes()
+        wait_until("the standby can take over", lambda: self.jobs() == [])
+        wait_until("store1 tells of its host", lambda: self.host.machine.address.encode() in
+                   self.etcd.value("/dnvme/status/store1"))
+        self.assertEqual(third.ctl("node maintenance store1 on", check=False).status, GOES_ON)
+        (job,) = self.jobs()
+        self.assertIn("waits for its hosts to connect to node store2", str(job))
+        self.assert_served_by(0)
+        self.connect_to(1, nqn)
+        self.wait_served_by(1)
+        load.wait_writes()
+        load.assert_verified()
+        second.ctl("node maintenance store1 off")
+        self.delete_leaves_nothing(nqn)
