@@ -12,11 +12,11 @@ from rig import Machine, Result
 from rig.guest import Command
 
 from stage.conditions import wait_until
+from stage.node import NVMET
 
 GUEST = "tools/testing/cluster/guest"
 STAMPER = "tools/testing/selftests/nvme-mpath-ext/stamper.py"
 HEAD = "/sys/kernel/config/nvme_mpath_ext/h"
-NVMET = "/sys/kernel/config/nvmet"
 IDENTITY = "6f1b0c52-8a3e-4b0f-9d0a-3c1f5f7a0001"
 SIZE_MIB = 64
 # The last MiB is for who is not the head.
