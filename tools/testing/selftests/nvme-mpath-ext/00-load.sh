@@ -7,6 +7,8 @@
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 
 INVALID_OPCODE="0x4001 0 0"
+EINVAL="could not insert .*: Invalid argument"
+EBUSY="could not insert .*: Device or resource busy"
 PARAMETERS=/sys/module/nvmet_mpath_ext/parameters
 
 # load_with FILE: in place of the types of nvmet-tcp.
@@ -35,22 +37,23 @@ check "a target and its host" target
 same "nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
 check "the module is unloaded" rmmod nvmet-mpath-ext
 
-for field in nvmet_req.cmd nvmet_req.execute nvmet_ctrl.hostnqn nvmet_tcp_queue.nvme_sq; do
-	refused "it is not loaded where $field is elsewhere" load_falsified "$field" moved
+for field in nvmet_req.cmd nvmet_req.execute nvmet_sq.qid nvmet_ctrl.hostnqn nvmet_subsys.subsysnqn \
+	nvmet_tcp_queue.nvme_sq; do
+	like "it is not loaded where $field is elsewhere" "$EINVAL" "$(load_falsified "$field" moved 2>&1)"
 	check "and the log names it" logged "$field is at byte 4 in the running kernel"
 done
-refused "nor where a field is missing" load_falsified nvmet_sq.qid nameless
+like "nor where a field is missing" "$EINVAL" "$(load_falsified nvmet_sq.qid nameless 2>&1)"
 check "and the log names it" logged "the running kernel has no nvmet_sq.qid"
-refused "nor without types" load_with "$TMP/none"
+like "nor without types" "$EINVAL" "$(load_with "$TMP/none" 2>&1)"
 check "and the log says what to do" logged "$TMP/none cannot be read"
 head -c 1000 "$TMP/true" >"$TMP/part"
-refused "nor with a part of them" load_with "$TMP/part"
+like "nor with a part of them" "$EINVAL" "$(load_with "$TMP/part" 2>&1)"
 check "and the log names the file" logged "$TMP/part is no BTF"
 # Not with the debug kernel, where nobody else could.
 if [ -n "${DNVME_BREAK_MODULES:-}" ] && grep -q ' register_ftrace_function$' /proc/kallsyms; then
 	check "somebody else changes the function that it hooks" \
 		insmod "$DNVME_BREAK_MODULES/break-activation/hook-taker.ko"
-	refused "then it is not loaded" modprobe nvmet-mpath-ext
+	like "then it is not loaded" "$EBUSY" "$(modprobe nvmet-mpath-ext 2>&1)"
 	check "and the log says why" logged "cannot be hooked (-16): is it used by a livepatch"
 	check "the other one lets go" rmmod hook-taker
 fi
