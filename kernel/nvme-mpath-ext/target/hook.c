@@ -116,7 +116,15 @@ static int get_armed(char *buffer, const struct kernel_param *param)
 	return sysfs_emit(buffer, "%c\n", READ_ONCE(armed) ? 'Y' : 'N');
 }
 
+/* Whatever the mode of its file, modprobe can name a parameter. */
+static int set_armed(const char *text, const struct kernel_param *param)
+{
+	pr_err("armed can only be read\n");
+	return -EINVAL;
+}
+
 static const struct kernel_param_ops armed_ops = {
+	.set = set_armed,
 	.get = get_armed,
 };
 

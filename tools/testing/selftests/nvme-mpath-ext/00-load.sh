@@ -57,6 +57,7 @@ if [ -n "${DNVME_BREAK_MODULES:-}" ] && grep -q ' register_ftrace_function$' /pr
 	check "and the log says why" logged "cannot be hooked (-16): is it used by a livepatch"
 	check "the other one lets go" rmmod hook-taker
 fi
+like "nobody can tell it that it is armed" "$EINVAL" "$(modprobe nvmet-mpath-ext armed=1 2>&1)"
 refused "no device is left of all that" test -e /dev/nvmet-mpath-ext
 same "and nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
 
