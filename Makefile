@@ -114,7 +114,7 @@ bench-request: configure-user ## time what dnvmed itself does for a request
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_request_bench
 	@tools/testing/bench/bench-user request --report
 
-soak: modules programs ## run what takes too long for check, and record it in Documentation/evidence
+soak: modules user ## run what takes too long for check, and record it in Documentation/evidence
 	@tools/testing/soak $(SOAK)
 
 clean: ## remove everything that was built (the cache stays)

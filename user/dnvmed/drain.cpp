@@ -12,6 +12,7 @@
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "plan/new_member.h"
@@ -44,8 +45,9 @@ class Drain {
     Result<Step> give_away(const v1::Volume& volume);
     Result<Step> move_standby(v1::Volume volume, std::uint32_t number);
     Result<Step> move_members(v1::Volume volume);
-    [[nodiscard]] Status check_rebuild(const v1::Volume& volume, const v1::Leg& leg,
-                                       const v1::LogicalDisk& member) const;
+    [[nodiscard]] bool has_only_copy_here(const v1::Volume& volume) const;
+    [[nodiscard]] Status check_rebuild(const v1::Volume& volume, plan::MemberNumber number) const;
+    [[nodiscard]] Status check_copy(const v1::Volume& volume, int number) const;
     Result<std::string> move_member(v1::Volume& volume, plan::MemberNumber number);
 
     model::Cluster& cluster_;
@@ -78,6 +80,9 @@ Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     }
     if (!may_change_owner(volume)) {
         return fail(Code::conflict, "its last change of owner is not done yet");
+    }
+    if (for_good && has_only_copy_here(volume)) {
+        return move_members(volume);  // no owner leaves a node that has data which no other has
     }
     if (owns) {
         return give_away(volume);
@@ -163,18 +168,40 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     return Step{.volume = std::move(volume), .words = {words}};
 }
 
+bool Drain::has_only_copy_here(const v1::Volume& volume) const {
+    return volume.redundancy() == v1::REDUNDANCY_NONE &&
+           std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+               return std::ranges::any_of(leg.members(), [&](const auto& m) { return is_here(m); });
+           });
+}
+
+/// Of the leg with this number, which has no redundancy.
+Status Drain::check_copy(const v1::Volume& volume, int number) const {
+    const v1::Leg& leg = volume.legs(number);
+    const v1::Disk& disk = *places_.disk(leg.members(0).disk_uuid());
+    if (absent_.contains(disk.name())) {
+        return fail(Code::precondition,
+                    fmt::format("it has no redundancy, and disk {} is not there to be copied from",
+                                disk.name()));
+    }
+    if (const auto may = plan::check_may_move(volume, leg); !may) {
+        return fail(Code::conflict, fmt::format("its leg {} {}", number, may.error().message()));
+    }
+    return {};
+}
+
 /// Of each leg one at a time, and only while the others are in sync: it loses no more redundancy
 /// than it has to.
-Status Drain::check_rebuild(const v1::Volume& volume, const v1::Leg& leg,
-                            const v1::LogicalDisk& member) const {
-    if (!model::has_raid(volume.redundancy())) {
-        return fail(Code::precondition,
-                    "it has no redundancy from which its data could be rebuilt elsewhere");
-    }
+Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number) const {
     if (volume.placement().pinned()) {
         return fail(Code::precondition,
                     "its disks were chosen by hand: 'dnvmectl disk replace' moves what is on them");
     }
+    if (plan::is_only_copy(volume, number)) {
+        return check_copy(volume, number.leg);
+    }
+    const v1::Leg& leg = volume.legs(number.leg);
+    const v1::LogicalDisk& member = leg.members(number.member);
     const bool others = std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& other) {
         return is_here(other) || other.sync() == v1::LogicalDisk::IN_SYNC;
     });
@@ -191,7 +218,7 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
         return pass(placed.error(), name);
     }
     const v1::Disk& disk = *places_.disk(placed->disk_uuid());
-    *volume.mutable_legs(number.leg)->mutable_members(number.member) = std::move(*placed);
+    plan::replace_member(volume, number, std::move(*placed));
     // Settled at once, so that the next member finds the disk as it will be.
     if (auto settled = model::settle(cluster_, volume, places_.node_of(volume, 0)); !settled) {
         return pass(settled.error(), name);
@@ -200,7 +227,7 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
                        disk.name(), disk.node());
 }
 
-/// The first one of each leg.
+/// The first one of each leg; but no copy is made to where it could not stay.
 Result<Step> Drain::move_members(v1::Volume volume) {
     Step step{.volume = {}, .words = {}, .rebuilds = true};
     Status last;
@@ -210,12 +237,16 @@ Result<Step> Drain::move_members(v1::Volume volume) {
         if (here == members.end()) {
             continue;
         }
-        if (auto can = check_rebuild(volume, volume.legs(leg), *here); !can) {
+        const bool leaves_too =
+            model::is_moving(volume, volume.legs(leg)) && is_here(members[model::kSuccessor]);
+        const plan::MemberNumber number{
+            .leg = leg,
+            .member = leaves_too ? model::kSuccessor : static_cast<int>(here - members.begin())};
+        if (auto can = check_rebuild(volume, number); !can) {
             last = can;
             continue;
         }
-        const int member = static_cast<int>(here - members.begin());
-        const auto moved = move_member(volume, {.leg = leg, .member = member});
+        const auto moved = move_member(volume, number);
         if (!moved) {
             return pass(moved.error());
         }
@@ -237,6 +268,10 @@ v1::Volume finished(v1::Volume volume) {
             if (member.trouble() == v1::LogicalDisk::TROUBLE_UNSPECIFIED) {
                 member.set_sync(v1::LogicalDisk::IN_SYNC);
             }
+        }
+        if (model::is_moving(volume, leg) &&
+            leg.members(model::kSuccessor).sync() == v1::LogicalDisk::IN_SYNC) {
+            model::end_move(leg);
         }
     }
     return volume;
@@ -300,6 +335,9 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
     const store::Statuses connected = with_hosts_everywhere(statuses);
     Drain drain(cluster, connected, node);
     for (auto& [name, volume] : cluster.volumes) {
+        if (volume.redundancy() == v1::REDUNDANCY_NONE) {
+            volume = finished(volume);  // a copy that is under way
+        }
         auto step = drain.next(name);
         while (step && *step) {
             words.insert(words.end(), (*step)->words.begin(), (*step)->words.end());

@@ -11,7 +11,8 @@
 #include "store/statuses.h"
 
 /// How everything leaves a node for good: owners first, then standbys, then members, each by what
-/// there is for it anyway (a planned change of owner, a new standby, a replaced member). There is
+/// there is for it anyway (a planned change of owner, a new standby, a replaced member). Only
+/// members without redundancy leave before all else. There is
 /// no list of what is to be done: the next step follows from the records, whoever looks at them.
 namespace dnvme::daemon {
 

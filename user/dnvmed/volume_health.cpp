@@ -10,6 +10,7 @@
 #include "base/size.h"
 #include "base/unix_time.h"
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/places.h"
 #include "model/redundancy.h"
@@ -178,6 +179,20 @@ const plan::RaidHealth* raid_of(const Observation& seen, const v1::Leg& leg) {
     return raid == seen.kernel.dm.end() || !raid->second.raid ? nullptr : &*raid->second.raid;
 }
 
+/// A copy that goes its way is none: the leg has all that was asked for.
+std::optional<std::string> move_problem(const Observation& seen, const v1::Leg& leg) {
+    const v1::LogicalDisk& successor = leg.members(model::kSuccessor);
+    if (successor.sync() != v1::LogicalDisk::STALE ||
+        successor.trouble() == v1::LogicalDisk::TROUBLE_UNSPECIFIED) {
+        return std::nullopt;
+    }
+    return fmt::format(
+        "the copy from {} to {} has stopped, and will begin anew: {}",
+        disk_words(seen.cluster, leg.members(0)), disk_words(seen.cluster, successor),
+        successor.trouble() == v1::LogicalDisk::ERRORS ? "one of the two answered with errors"
+                                                       : "the second was away");
+}
+
 std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& leg) {
     const plan::RaidHealth* raid = raid_of(seen, leg);
     const std::string letters = raid == nullptr ? "" : settled_letters(raid->letters);
@@ -236,7 +251,8 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
         return {v1::HEALTH_DOWN, why_down(seen, volume)};
     }
     for (const auto& leg : volume.legs()) {
-        if (auto problem = leg_problem(seen, leg)) {
+        if (auto problem =
+                model::is_moving(volume, leg) ? move_problem(seen, leg) : leg_problem(seen, leg)) {
             return {v1::HEALTH_DEGRADED, *problem};
         }
     }

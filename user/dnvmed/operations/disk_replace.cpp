@@ -5,6 +5,7 @@
 
 #include "base/size.h"
 #include "base/unix_time.h"
+#include "model/moves.h"
 #include "model/places.h"
 #include "operations/disk_checks.h"
 #include "operations/intent.h"
@@ -19,8 +20,13 @@ namespace {
 /// Gives volumes new members on one disk for those on another.
 class Replacement {
   public:
-    Replacement(const model::Cluster& cluster, const v1::Disk& from, const v1::Disk& to)
-        : cluster_(cluster), from_(from), to_(to), space_(plan::free_space(cluster, to)) {}
+    Replacement(const model::Cluster& cluster, const v1::Disk& from, bool is_there,
+                const v1::Disk& to)
+        : cluster_(cluster),
+          from_(from),
+          is_there_(is_there),
+          to_(to),
+          space_(plan::free_space(cluster, to)) {}
 
     Status replace_all() {
         for (const auto& [name, record] : cluster_.volumes) {
@@ -54,48 +60,57 @@ class Replacement {
 
     Status replace_in(v1::Volume& volume, int number) {
         v1::Leg& leg = *volume.mutable_legs(number);
+        if (model::is_moving(volume, leg) && is_on(leg.members(0), to_) &&
+            is_on(leg.members(model::kSuccessor), from_)) {
+            leg.mutable_members()->RemoveLast();
+            notes.push_back(fmt::format("member {}.0 of volume {} stays on disk {} of node {}",
+                                        number, volume.name(), to_.name(), to_.node()));
+            return {};
+        }
         for (int i = 0; i < leg.members_size(); ++i) {
             if (!is_on(leg.members(i), from_)) {
                 continue;
             }
-            if (auto can = check(volume, leg, number); !can) {
-                return can;
-            }
-            const std::string name = fmt::format("member {}.{}", number, i);
-            if (auto moved = move(*leg.mutable_members(i), name); !moved) {
+            const plan::MemberNumber member{.leg = number, .member = i};
+            if (auto moved = check(volume, member).and_then([&] { return move(volume, member); });
+                !moved) {
                 return moved;
             }
-            notes.push_back(fmt::format("{} of volume {} goes to disk {} of node {}, from {} on",
-                                        name, volume.name(), to_.name(), to_.node(),
-                                        format_size(leg.members(i).offset_bytes())));
         }
         return {};
     }
 
-    /// The others have all data, and none of them is where the new one goes.
-    [[nodiscard]] Status check(const v1::Volume& volume, const v1::Leg& leg, int number) const {
+    /// All data can be had, and no member is where the new one goes.
+    [[nodiscard]] Status check(const v1::Volume& volume, plan::MemberNumber number) const {
+        const v1::Leg& leg = volume.legs(number.leg);
         if (volume.deleting()) {
             return fail(Code::precondition, "it is being deleted: try again when it is gone");
+        }
+        const bool is_copied = is_there_ && plan::is_only_copy(volume, number);
+        if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
+            return fail(Code::conflict, fmt::format("leg {} {}: see 'dnvmectl job list'",
+                                                    number.leg, may.error().message()));
         }
         for (const v1::LogicalDisk& member : leg.members()) {
             if (is_on(member, to_)) {
                 return fail(Code::invalid,
                             fmt::format("leg {} has a member on disk '{}' already: choose another "
                                         "disk",
-                                        number, to_.name()));
+                                        number.leg, to_.name()));
             }
         }
-        if (!plan::can_do_without(volume, leg, from_.uuid())) {
+        if (!is_copied && !plan::can_do_without(volume, leg, from_.uuid())) {
             return fail(Code::precondition,
                         fmt::format("leg {} has not all its data without disk '{}': only what "
                                     "other members have can be rebuilt",
-                                    number, from_.name()));
+                                    number.leg, from_.name()));
         }
         return {};
     }
 
-    Status move(v1::LogicalDisk& member, const std::string& name) {
-        const std::uint64_t bytes = member.size_bytes();
+    Status move(v1::Volume& volume, plan::MemberNumber number) {
+        const std::string name = fmt::format("member {}.{}", number.leg, number.member);
+        const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
         const auto offset = space_.take_first(bytes);
         if (!offset) {
             return fail(
@@ -104,29 +119,19 @@ class Replacement {
                             "is free there has {}",
                             name, format_size(bytes), to_.name(), format_size(space_.largest())));
         }
-        member = plan::new_member(to_, *offset, bytes, unix_now());
+        plan::replace_member(volume, number, plan::new_member(to_, *offset, bytes, unix_now()));
+        notes.push_back(fmt::format("{} of volume {} goes to disk {} of node {}, from {} on", name,
+                                    volume.name(), to_.name(), to_.node(), format_size(*offset)));
         return {};
     }
 
     const model::Cluster& cluster_;
     const v1::Disk& from_;
+    const bool is_there_;  ///< from_ can be read
     const v1::Disk& to_;
     plan::placement::FreeSpace space_;
     model::Cluster edited_ = cluster_;
 };
-
-/// Where nothing can be rebuilt, nothing is given up for it.
-Status check_there(const Context& context, const v1::Disk& disk) {
-    const auto present = present_disks(context);
-    if (!present) {
-        return pass(present.error());
-    }
-    if (!present->contains(disk.uuid())) {
-        return fail(Code::precondition,
-                    fmt::format("disk '{}' is not there: see disk show", disk.name()));
-    }
-    return {};
-}
 
 }  // namespace
 
@@ -147,10 +152,16 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
     if (auto stays = check_takes_new(context.cluster, to->node()); !stays) {
         return pass(stays.error());
     }
-    if (auto there = check_there(context, *to); !there) {
-        return pass(there.error());
+    const auto present = present_disks(context);
+    if (!present) {
+        return pass(present.error());
     }
-    Replacement replacement(context.cluster, *from, *to);
+    // Where nothing can be rebuilt, nothing is given up for it.
+    if (!present->contains(to->uuid())) {
+        return fail(Code::precondition,
+                    fmt::format("disk '{}' is not there: see disk show", to->name()));
+    }
+    Replacement replacement(context.cluster, *from, present->contains(from->uuid()), *to);
     if (auto replaced = replacement.replace_all(); !replaced) {
         return pass(replaced.error());
     }

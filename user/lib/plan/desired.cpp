@@ -7,6 +7,7 @@
 
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/desired_builder.h"
@@ -227,6 +228,8 @@ void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
     if (model::has_raid(volume.redundancy()))
         need({"dm_raid", raid_module(volume.redundancy())});
     for (const v1::Leg& leg : volume.legs()) {
+        if (model::is_moving(volume, leg))
+            need({"dm_raid", raid_module(v1::REDUNDANCY_RAID1)});
         for (const v1::LogicalDisk& member : leg.members()) {
             if (places().node_of(member) != settings_.node)
                 need({model::initiator_module});
@@ -259,13 +262,16 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
     }
 }
 
-/// One that is being rebuilt is trusted with nothing: a leg starts without it.
+/// One that is being rebuilt is trusted with nothing: a leg starts without it. Nor is anything
+/// copied to it while writes may still go past the array.
 LeftOut DesiredBuilder::left_out(const v1::Volume& volume, const v1::Leg& leg) const {
     LeftOut uuids;
+    if (!model::has_raid(volume.redundancy()) && !model::is_moving(volume, leg))
+        return uuids;
     for (const v1::LogicalDisk& member : leg.members()) {
-        const bool rebuilds = member.sync() == v1::LogicalDisk::REBUILDING && reach_.runs(leg);
-        if (member.sync() != v1::LogicalDisk::IN_SYNC && !rebuilds &&
-            model::has_raid(volume.redundancy()))
+        const bool rebuilds = member.sync() == v1::LogicalDisk::REBUILDING && reach_.runs(leg) &&
+                              reach_.stands_on_array(leg);
+        if (member.sync() != v1::LogicalDisk::IN_SYNC && !rebuilds)
             uuids.insert(member.uuid());
     }
     return uuids;

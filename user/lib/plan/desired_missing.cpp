@@ -8,6 +8,7 @@
 
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/desired_builder.h"
@@ -28,7 +29,7 @@ std::string why_senseless(const v1::Volume& volume) {
         return fmt::format("its record names controller {} as owner, and it has {}", volume.owner(),
                            volume.standbys_size() + 1);
     for (const v1::Leg& leg : volume.legs()) {
-        if (leg.members_size() != members ||
+        if ((leg.members_size() != members && !model::is_moving(volume, leg)) ||
             (leg.pool_block_bytes() == 0 && !model::is_spread(volume)))
             return fmt::format(
                 "the record of its leg {} has {} members instead of {} or no block "
@@ -66,7 +67,7 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
             absent.insert(reach_.why_absent(member));
     }
     const bool may_lack = leg.formatted() && !model::has_parity(volume.redundancy()) &&
-                          model::has_raid(volume.redundancy());
+                          (model::has_raid(volume.redundancy()) || model::is_moving(volume, leg));
     return may_lack && model::survives(volume.redundancy(), in_sync) ? absent : all;
 }
 

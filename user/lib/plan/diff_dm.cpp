@@ -81,6 +81,26 @@ bool lets_go(const Diff& diff, const std::set<std::string>& fronts, const std::s
            !dm_devices_below(wanted->second).contains(uuid);
 }
 
+/// Whether I/O to device @p uuid comes to device @p below.
+bool leads_to(const Holders& holders, const std::string& uuid, const std::string& below) {
+    const auto above = holders.find(below);
+    return above != holders.end() &&
+           std::ranges::any_of(above->second, [&](const std::string& holder) {
+               return holder == uuid || leads_to(holders, uuid, holder);
+           });
+}
+
+/// A pool goes on with the same blocks when what a move had put between it and a member goes.
+bool steps_down(const Diff& diff, const Holders& holders, const std::string& holder,
+                const std::string& uuid) {
+    const auto wanted = diff.wanted.dm.find(holder);
+    return model::is_kind(holder, {model::DmKind::tmeta, model::DmKind::tdata}) &&
+           wanted != diff.wanted.dm.end() &&
+           std::ranges::any_of(dm_devices_below(wanted->second), [&](const std::string& base) {
+               return leads_to(holders, uuid, base);
+           });
+}
+
 /// A device goes only after whoever holds it.
 void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std::string>& fronts,
                          const std::string& uuid) {
@@ -88,7 +108,7 @@ void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std:
         return;
     if (const auto above = holders.find(uuid); above != holders.end()) {
         for (const std::string& holder : above->second) {
-            if (!lets_go(diff, fronts, holder, uuid))
+            if (!lets_go(diff, fronts, holder, uuid) && !steps_down(diff, holders, holder, uuid))
                 remove_with_holders(diff, holders, fronts, holder);
         }
     }

@@ -7,6 +7,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/redundancy.h"
 
 namespace dnvme::plan {
@@ -17,7 +18,7 @@ using v1::LogicalDisk;
 constexpr char kInSync = 'A';
 constexpr char kFailed = 'D';
 
-/// One leg with redundancy, of a volume that this node serves.
+/// One leg with redundancy, or one that moves, of a volume that this node serves.
 class LegJudge {
   public:
     LegJudge(const v1::Volume& volume, const v1::Leg& leg, const Reach& reach,
@@ -36,6 +37,7 @@ class LegJudge {
         for (int i = 0; i < leg_.members_size(); i++)
             judge(i);
     }
+    void judge_move();
 
   private:
     void judge(int index);
@@ -209,6 +211,26 @@ void LegJudge::judge_stale(int index) {
         record(member, LogicalDisk::REBUILDING, member.trouble());
 }
 
+/// A copy begins anew only when nothing is left of the one before. It ends when the member itself
+/// goes on answering with errors: without the mirror, that of a lost sector is for whoever reads
+/// it.
+void LegJudge::judge_move() {
+    const LogicalDisk& member = leg_.members(0);
+    const LogicalDisk& successor = leg_.members(model::kSuccessor);
+    decisions_.degraded = true;
+    if (successor.sync() != LogicalDisk::REBUILDING) {
+        if (model::has_let_go(volume_) && !reach_.has_array(leg_) && reach_.is_there(member) &&
+            !holds(member) && may_take_back(successor))
+            record(successor, LogicalDisk::REBUILDING, successor.trouble());
+        return;
+    }
+    const bool errs =
+        holds(member) && reach_.is_there(member) && history_.released.contains(member.uuid());
+    if (errs && letter(model::kSuccessor) != kInSync)
+        return record(successor, LogicalDisk::STALE, LogicalDisk::ERRORS);
+    judge_rebuilding(model::kSuccessor);
+}
+
 v1::Leg* leg_of(v1::Volume& volume, const std::string& uuid) {
     auto& legs = *volume.mutable_legs();
     const auto leg =
@@ -283,18 +305,21 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
     for (const auto& [name, volume] : cluster.volumes) {
         if (volume.deleting() || !reach.places().has_legs_on(volume, node))
             continue;
-        if (!model::has_raid(volume.redundancy())) {
+        const bool has_raid = model::has_raid(volume.redundancy());
+        if (!has_raid)
             judge_only_members(volume, reach, history, decisions);
-            continue;
-        }
         const bool lets_go = !model::has_let_go(volume);
         if (!lets_go && !may_judge(volume)) {
             judge_unreceipted(volume, reach, history, decisions);
             continue;
         }
         for (const v1::Leg& leg : volume.legs()) {
-            if (leg.formatted() && (!lets_go || reach.runs(leg)))
+            if (!leg.formatted() || (lets_go && !reach.runs(leg)))
+                continue;
+            if (has_raid)
                 LegJudge(volume, leg, reach, history, now_unix_s, decisions).judge();
+            else if (model::is_moving(volume, leg))
+                LegJudge(volume, leg, reach, history, now_unix_s, decisions).judge_move();
         }
     }
     return decisions;
@@ -337,7 +362,8 @@ bool may_record(const v1::Volume& volume, const RecordMember& change) {
 }
 
 void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t now_unix_s) {
-    for (LogicalDisk& member : *leg_of(volume, change.leg_uuid)->mutable_members()) {
+    v1::Leg& leg = *leg_of(volume, change.leg_uuid);
+    for (LogicalDisk& member : *leg.mutable_members()) {
         if (member.uuid() != change.member_uuid)
             continue;
         // A sector that cannot be read is marked nowhere: it becomes well when it is written.
@@ -350,6 +376,8 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
                            (member.partial() || change.to == LogicalDisk::REBUILDING));
         member.set_sync_since_unix_s(now_unix_s);
     }
+    if (model::is_moving(volume, leg) && change.to == LogicalDisk::IN_SYNC)
+        model::end_move(leg);
 }
 
 model::Cluster with_records(model::Cluster cluster, const std::vector<RecordMember>& records,

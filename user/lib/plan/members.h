@@ -84,7 +84,8 @@ MemberSigns member_signs(const KernelState& actual);
 /// Whether the record may be made: the owner and the member still are what they were, and on the
 /// way to stale the leg has all its data on members that are in-sync.
 bool may_record(const v1::Volume& volume, const RecordMember& change);
-/// The record as it is then. Precondition: may_record().
+/// The record as it is then: a successor that is in-sync is the only member. Precondition:
+/// may_record().
 void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t now_unix_s);
 /// @p cluster with these records. Of those that may not be made, none.
 model::Cluster with_records(model::Cluster cluster, const std::vector<RecordMember>& records,

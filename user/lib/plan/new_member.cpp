@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "model/moves.h"
 #include "model/redundancy.h"
 #include "plan/place_legs.h"
 #include "plan/placement/place_one.h"
@@ -37,8 +38,25 @@ bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::str
     for (const v1::LogicalDisk& member : leg.members())
         rest.push_back(member.disk_uuid() != disk_uuid &&
                        member.sync() == v1::LogicalDisk::IN_SYNC);
-    return leg.formatted() && model::has_raid(volume.redundancy()) &&
-           model::survives(volume.redundancy(), rest);
+    return leg.formatted() && model::survives(volume.redundancy(), rest);
+}
+
+bool is_only_copy(const v1::Volume& volume, MemberNumber number) {
+    return volume.redundancy() == v1::REDUNDANCY_NONE && number.member != model::kSuccessor;
+}
+
+void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member) {
+    v1::Leg& leg = *volume.mutable_legs(number.leg);
+    *(is_only_copy(volume, number) ? leg.add_members() : leg.mutable_members(number.member)) =
+        std::move(member);
+}
+
+Status check_may_move(const v1::Volume& volume, const v1::Leg& leg) {
+    if (model::is_moving(volume, leg))
+        return fail(Code::conflict, "is being copied to another disk");
+    if (!leg.formatted())
+        return fail(Code::conflict, "is still being made");
+    return {};
 }
 
 v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,

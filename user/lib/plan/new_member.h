@@ -9,7 +9,8 @@
 #include "model/cluster.h"
 
 /// Another member in the place of one that a leg gives up: it is rebuilt from the others while
-/// hosts use the volume. Pure but for the uuids that it makes.
+/// hosts use the volume, or, where there are none, copied from that one (model/moves.h). Pure but
+/// for the uuids that it makes.
 namespace dnvme::plan {
 
 /// Whether the others have all data of the leg, which gives up its members on disk @p disk_uuid.
@@ -25,6 +26,14 @@ struct MemberNumber {
     int leg = 0;
     int member = 0;
 };
+
+/// Whether that member has to stay until another one has its data.
+bool is_only_copy(const v1::Volume& volume, MemberNumber number);
+/// Whether the only copy of @p leg can get a successor now. Errors: conflict, in words that follow
+/// the name of the leg.
+Status check_may_move(const v1::Volume& volume, const v1::Leg& leg);
+/// @p member takes the place of that one at once, or becomes the successor of an only copy.
+void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member);
 
 /// One in the place of that member, where the rules of the volume and the failure domains want it.
 /// @p cluster has the volume; @p absent: names of disks that are not to be used. Errors: as

@@ -65,6 +65,13 @@ bool Orderer::is_left_below(const std::string& nqn) const {
            });
 }
 
+/// Something goes that this device stands on now.
+bool Orderer::loses_base(const std::string& uuid) const {
+    return std::ranges::any_of(dm_devices_below(actual_.dm.at(uuid)), [&](const std::string& base) {
+        return diff_.remove_dm.contains(base);
+    });
+}
+
 /// Legs that are volumes are served elsewhere by now. What is in flight to where they were comes
 /// back with an error, and is sent there.
 void Orderer::relocate() {
@@ -75,12 +82,7 @@ void Orderer::relocate() {
                            .is_below_gate = true});
     }
     for (const std::string& gate : diff_.reload_dm) {
-        const auto below = dm_devices_below(actual_.dm.at(gate));
-        const bool moves = model::is_kind(gate, {DmKind::rdata}) &&
-                           std::any_of(below.begin(), below.end(), [&](const std::string& uuid) {
-                               return diff_.remove_dm.contains(uuid);
-                           });
-        if (!moves)
+        if (!model::is_kind(gate, {DmKind::rdata}) || !loses_base(gate))
             continue;
         add(ReloadDm{.device = diff_.wanted.dm.at(gate)});
         moved_.insert(gate);

@@ -7,6 +7,7 @@
 #include "model/handover.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "model/redundancy.h"
 #include "plan/orderer.h"
 #include "plan/parts.h"
 #include "plan/references.h"
@@ -53,7 +54,10 @@ std::vector<std::string> Orderer::leaving(const v1::Leg& leg) const {
 void Orderer::let_go() {
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs()) {
-            let_go(leg);
+            if (model::has_raid(volume.redundancy()))
+                let_go(leg);
+            else
+                end_copy(leg);
             if (!model::has_let_go(volume))
                 fail_stale(leg);
         }
@@ -77,14 +81,50 @@ void Orderer::fail_stale(const v1::Leg& leg) {
             continue;
         probes_stale |= is_probed;
         for (const std::string& gate : member_gates(member)) {
-            if (diff_.remove_dm.contains(gate) && actual_.dm.at(gate).leg != DNVME_STATE_DEAD) {
-                add(FailMember{.uuid = gate});
-                decided_.insert(gate);
-            }
+            if (diff_.remove_dm.contains(gate))
+                fail_member(gate);
         }
     }
     if (probes_stale && diff_.remove_dm.contains(lease->first))
         probe_without(leg, others);
+}
+
+/// Once, and not what has failed already.
+void Orderer::fail_member(const std::string& gate) {
+    const auto there = actual_.dm.find(gate);
+    if (there != actual_.dm.end() && there->second.leg != DNVME_STATE_DEAD &&
+        decided_.insert(gate).second)
+        add(FailMember{.uuid = gate});
+}
+
+/// Of a leg without redundancy whose move is over, or has stopped. The member that it is to do
+/// without gets nothing more, also while the volume is down: its space may be another's by now.
+/// Then what stays steps off what goes.
+void Orderer::end_copy(const v1::Leg& leg) {
+    if (const auto array = actual_.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
+        array != actual_.dm.end()) {
+        std::set<std::string> gates = dm_devices_below(array->second);
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() != v1::LogicalDisk::STALE)
+                gates.erase(model::dm_uuid(DmKind::rdata, member.uuid()));
+        }
+        for (const std::string& gate : gates)
+            fail_member(gate);
+    }
+    if (diff_.remove_dm.empty())
+        return;
+    for (const DmKind kind : {DmKind::leg, DmKind::tmeta, DmKind::tdata})
+        step_off(model::dm_uuid(kind, leg.uuid()));
+}
+
+/// No larger than it is: what it stands on then may not have grown yet.
+void Orderer::step_off(const std::string& uuid) {
+    if (!diff_.reload_dm.contains(uuid) || !loses_base(uuid))
+        return;
+    const DmDevice& wanted = diff_.wanted.dm.at(uuid);
+    add(ReloadDm{.device = cut_to(wanted, actual_.dm.at(uuid).sectors())});
+    if (!grows(wanted))
+        moved_.insert(uuid);
 }
 
 bool Orderer::grows(const DmDevice& wanted) const {
@@ -94,20 +134,15 @@ bool Orderer::grows(const DmDevice& wanted) const {
 
 void Orderer::let_go(const v1::Leg& leg) {
     const std::vector<std::string> gone = leaving(leg);
-    for (const std::string& gate : gone) {
-        if (const auto there = actual_.dm.find(gate);
-            there != actual_.dm.end() && there->second.leg != DNVME_STATE_DEAD)
-            add(FailMember{.uuid = gate});
-    }
+    for (const std::string& gate : gone)
+        fail_member(gate);
     if (gone.empty())
         return;
     DmDevice raid = diff_.wanted.dm.at(model::dm_uuid(DmKind::raid, leg.uuid()));
     for (const v1::LogicalDisk* member : entering(leg))
         raid = without_member(std::move(raid), *member);
     // What it stands on has not grown yet.
-    if (grows(raid))
-        raid.table.at(0).length_sectors = actual_.dm.at(raid.uuid).sectors();
-    add(ReloadDm{.device = raid});
+    add(ReloadDm{.device = cut_to(raid, actual_.dm.at(raid.uuid).sectors())});
     probe_the_rest(leg);
 }
 
@@ -209,15 +244,17 @@ void Orderer::build(const v1::Volume& volume, const v1::Leg& leg) {
         add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, leg.uuid()),
                        .thin_id = model::kThinId});
     build_top(leg);
-    if (diff_.create_dm.contains(model::dm_uuid(DmKind::raid, leg.uuid())))
+    if (model::has_raid(volume.redundancy()) &&
+        diff_.create_dm.contains(model::dm_uuid(DmKind::raid, leg.uuid())))
         hold_errors(leg, entering(leg));
-    if (const auto gate = gate_below_new_pool(leg))
+    if (const auto gate = gate_below_new_pool(volume, leg))
         add(HoldErrors{.uuid = model::dm_uuid(DmKind::thin, leg.uuid()), .gates = {*gate}});
 }
 
 /// Of a leg without redundancy whose thin volume is to be made, for which dm-thin reads there.
-std::optional<std::string> Orderer::gate_below_new_pool(const v1::Leg& leg) const {
-    if (leg.members_size() != 1 ||
+std::optional<std::string> Orderer::gate_below_new_pool(const v1::Volume& volume,
+                                                        const v1::Leg& leg) const {
+    if (model::has_raid(volume.redundancy()) || leg.members().empty() ||
         !diff_.create_dm.contains(model::dm_uuid(DmKind::thin, leg.uuid())))
         return std::nullopt;
     std::string gate = model::dm_uuid(DmKind::rdata, leg.members(0).uuid());
@@ -250,15 +287,17 @@ void Orderer::wipe(const v1::Volume& volume, const v1::Leg& leg) {
 
 void Orderer::build_pool(const v1::Volume& volume, const v1::Leg& leg) {
     const std::string raid = model::dm_uuid(DmKind::raid, leg.uuid());
-    const Members members = entering(leg);
+    // The mirror of a leg that moves reads no superblocks: it is a device like any other.
+    const bool assembles = model::has_raid(volume.redundancy());
+    const Members members = assembles ? entering(leg) : Members();
     std::set<std::string> apart;
     for (const v1::LogicalDisk* member : members) {
         for (std::string& gate : member_gates(*member))
             apart.insert(std::move(gate));
     }
-    const auto only_gate = gate_below_new_pool(leg);
+    const auto only_gate = gate_below_new_pool(volume, leg);
     for (const std::string& uuid : pool_parts(leg)) {
-        if (uuid == raid)
+        if (uuid == raid && assembles)
             build_array(volume, leg);
         else if (uuid == only_gate)
             set(for_assembly(diff_.wanted.dm.at(uuid)));

@@ -86,6 +86,10 @@ class Orderer {
     [[nodiscard]] bool grows(const DmDevice& wanted) const;
     void let_go(const v1::Leg& leg);
     void fail_stale(const v1::Leg& leg);
+    void fail_member(const std::string& gate);
+    void end_copy(const v1::Leg& leg);
+    void step_off(const std::string& uuid);
+    [[nodiscard]] bool loses_base(const std::string& uuid) const;
     void probe_the_rest(const v1::Leg& leg);
     void probe_without(const v1::Leg& leg, const LeftOut& members);
     void release(const v1::LogicalDisk& member);
@@ -99,7 +103,8 @@ class Orderer {
     void assemble(const v1::Volume& volume, const v1::Leg& leg, const Members& members);
     void take_in(const v1::Leg& leg, const Members& members);
     void hold_errors(const v1::Leg& leg, const Members& members);
-    [[nodiscard]] std::optional<std::string> gate_below_new_pool(const v1::Leg& leg) const;
+    [[nodiscard]] std::optional<std::string> gate_below_new_pool(const v1::Volume& volume,
+                                                                 const v1::Leg& leg) const;
     void set(const DmDevice& device);
     [[nodiscard]] Members entering(const v1::Leg& leg) const;
     [[nodiscard]] std::vector<std::string> leaving(const v1::Leg& leg) const;

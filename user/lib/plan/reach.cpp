@@ -2,6 +2,7 @@
 #include "plan/reach.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
@@ -110,10 +111,22 @@ std::string Reach::why_absent(const v1::LogicalDisk& member) const {
 
 bool Reach::runs(const v1::Leg& leg) const {
     const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
-    if (leg.members_size() != 1)
-        return has_thin && actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
+    if (has_array(leg) || leg.members().empty())
+        return has_thin;
     return (has_thin || places_.leg(leg.members(0)) != nullptr) &&
            actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
+}
+
+bool Reach::has_array(const v1::Leg& leg) const {
+    return actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
+}
+
+bool Reach::stands_on_array(const v1::Leg& leg) const {
+    return std::ranges::all_of(std::array{DmKind::tmeta, DmKind::tdata}, [&](DmKind kind) {
+        const auto part = actual_.dm.find(dm_uuid(kind, leg.uuid()));
+        return part != actual_.dm.end() &&
+               dm_devices_below(part->second).contains(dm_uuid(DmKind::raid, leg.uuid()));
+    });
 }
 
 bool Reach::has_part(const v1::Leg& leg) const {

@@ -53,6 +53,10 @@ class Reach {
     [[nodiscard]] bool runs(const v1::Leg& leg) const;
     /// Whether anything of it is built: this kernel has its members.
     [[nodiscard]] bool has_part(const v1::Leg& leg) const;
+    /// One without redundancy has none but while it moves (model/moves.h).
+    [[nodiscard]] bool has_array(const v1::Leg& leg) const;
+    /// Whether all I/O of its pool goes through the array.
+    [[nodiscard]] bool stands_on_array(const v1::Leg& leg) const;
     /// Whether its array, running or not built upon yet, has the member in its table.
     [[nodiscard]] bool is_in_array(const v1::Leg& leg, const v1::LogicalDisk& member) const {
         return is_below(model::DmKind::raid, leg, member);

@@ -13,6 +13,7 @@
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/references.h"
@@ -143,20 +144,44 @@ std::uint64_t low_water_mark(const v1::Leg& leg) {
                : 0;
 }
 
-/// Without redundancy only where the member or the volume may come to be out of reach (L7).
-bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& member,
-                          const RemoteMembers& remote) {
+/// Without redundancy only where the member or the volume may come to be out of reach (L7), and
+/// while the leg moves.
+bool has_only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
+                          const v1::LogicalDisk& member, const RemoteMembers& remote) {
     return !model::has_raid(volume.redundancy()) &&
-           (remote.contains(member.uuid()) || model::has_lease(volume));
+           (remote.contains(member.uuid()) || model::has_lease(volume) ||
+            model::is_moving(volume, leg));
+}
+
+/// Below the mirror of a leg that moves. No error passes, since dm-raid would go on without that
+/// member (L2); and what is copied is on stable media when dm-raid says that it is there.
+DmDevice gate_for_copy(const v1::Leg& leg, const v1::LogicalDisk& member,
+                       const RemoteMembers& remote) {
+    return device(DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
+                  member_gate(leg, member_reference(member, remote), 0));
+}
+
+/// Of a leg that moves. It has no superblocks, which alone could tell that the successor lacks
+/// something: so whenever it is loaded with that one, it copies everything.
+DmDevice copy_device(const v1::Leg& leg, const LeftOut& left_out) {
+    const v1::LogicalDisk& member = leg.members(0);
+    const v1::LogicalDisk& successor = leg.members(model::kSuccessor);
+    const bool alone = left_out.contains(successor.uuid());
+    const DmDevice raid =
+        device(DmKind::raid, leg.uuid(), member.size_bytes(), "raid",
+               fmt::format("raid1 1 0 2 - {} - {}", reference(DmKind::rdata, member.uuid()),
+                           alone ? "-" : reference(DmKind::rdata, successor.uuid())));
+    return alone ? raid : with_rebuild(raid, {model::kSuccessor});
 }
 
 std::string base_reference(const v1::Volume& volume, const v1::Leg& leg,
                            const RemoteMembers& remote) {
-    if (model::has_raid(volume.redundancy()))
+    if (model::has_raid(volume.redundancy()) || model::is_copying(volume, leg))
         return reference(DmKind::raid, leg.uuid());
     const v1::LogicalDisk& member = leg.members(0);
-    return has_only_member_gate(volume, member, remote) ? reference(DmKind::rdata, member.uuid())
-                                                        : member_reference(member, remote);
+    return has_only_member_gate(volume, leg, member, remote)
+               ? reference(DmKind::rdata, member.uuid())
+               : member_reference(member, remote);
 }
 
 }  // namespace
@@ -205,6 +230,13 @@ DmDevice for_assembly(DmDevice gate) {
 
 DmDevice as_assembled(DmDevice gate) {
     return with_option(std::move(gate), DNVME_OPT_HOLD_ON_ERROR_LATER, DNVME_OPT_HOLD_ON_ERROR);
+}
+
+DmDevice cut_to(DmDevice device, std::uint64_t sectors) {
+    std::erase_if(device.table, [&](const DmTarget& one) { return one.start_sectors >= sectors; });
+    for (DmTarget& target : device.table)
+        target.length_sectors = std::min(target.length_sectors, sectors - target.start_sectors);
+    return device;
 }
 
 DmDevice raid_device(const v1::Leg& leg, v1::Redundancy redundancy, const LeftOut& left_out) {
@@ -307,7 +339,9 @@ std::vector<DmDevice> member_devices(const v1::Volume& volume, const v1::Leg& le
         devices.push_back(ld_device(member));
         devices.push_back(gate_device(leg, member, drain_ms));
     }
-    if (has_only_member_gate(volume, member, remote))
+    if (model::is_copying(volume, leg))
+        devices.push_back(gate_for_copy(leg, member, remote));
+    else if (has_only_member_gate(volume, leg, member, remote))
         devices.push_back(only_member_gate(leg, member, remote));
     if (model::has_raid(volume.redundancy())) {
         devices.push_back(rmeta_device(leg, member, remote));
@@ -328,6 +362,8 @@ std::vector<DmDevice> leg_devices(const v1::Volume& volume, const v1::Leg& leg,
     }
     if (model::has_raid(volume.redundancy()))
         devices.push_back(raid_device(leg, volume.redundancy(), left_out));
+    if (model::is_copying(volume, leg))
+        devices.push_back(copy_device(leg, left_out));
     devices.push_back(tmeta_device(volume, leg, remote));
     devices.push_back(tdata_device(volume, leg, remote));
     devices.push_back(pool_device(leg));

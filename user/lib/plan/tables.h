@@ -44,6 +44,9 @@ DmDevice for_assembly(DmDevice gate);
 /// The same gate when that is done.
 DmDevice as_assembled(DmDevice gate);
 
+/// The first @p sectors of @p device, if it has more.
+DmDevice cut_to(DmDevice device, std::uint64_t sectors);
+
 /// Uuids of the members of a leg that it does without.
 using LeftOut = std::set<std::string>;
 DmDevice raid_device(const v1::Leg& leg, v1::Redundancy redundancy, const LeftOut& left_out = {});

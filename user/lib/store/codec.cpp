@@ -6,6 +6,7 @@
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/redundancy.h"
 #include "store/records.h"
 
@@ -37,6 +38,8 @@ constexpr std::uint32_t kTenthVersion = 10;
 constexpr std::uint32_t kEleventhVersion = 11;
 /// Volumes whose owner has yet to build the gates with a lease.
 constexpr std::uint32_t kTwelfthVersion = 12;
+/// Volumes with a leg that moves.
+constexpr std::uint32_t kThirteenthVersion = 13;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -46,6 +49,10 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (std::ranges::any_of(volume.legs(),
+                            [&](const v1::Leg& leg) { return model::is_moving(volume, leg); })) {
+        return kThirteenthVersion;
+    }
     if (model::lacks_lease(volume)) {
         return kTwelfthVersion;
     }

@@ -159,28 +159,27 @@ std::uint64_t sectors_of_each(const plan::DmTarget& target, std::uint64_t device
     return words[0] == "raid1" ? target.length_sectors : target.length_sectors / (devices - parity);
 }
 
-/// Of an array, "-" twice for each.
-std::size_t absent_members(const plan::DmTarget& target) {
+/// What a gate only probes is none of them. Behind its parameters an array has metadata and data
+/// in turn, with "-" for what it lacks; a pool has metadata and then data.
+std::vector<std::string> data_devices(const plan::DmTarget& target) {
+    if (target.type == "dnvme")
+        return references_in(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
     const auto words = split_words(target.params);
-    return static_cast<std::size_t>(std::count(words.begin(), words.end(), "-")) / 2;
+    if (target.type == "thin-pool")
+        return {words.at(1)};
+    std::vector<std::string> devices;
+    for (auto at = 4 + to_number<std::size_t>(words.at(1)).value_or(0); at < words.size(); at += 2)
+        devices.push_back(words[at]);
+    return devices;
 }
 
-/// Those of a raid are metadata and data in turn, those of a pool metadata and then data.
 Status Rules::parts_fit(const plan::DmTarget& target) const {
-    // What a gate only probes may have any size.
-    std::vector<std::string> parts =
-        references_in(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
-    if (target.type != "dnvme") {
-        for (std::size_t i = 0; i < parts.size() / 2; i++)
-            parts[i] = parts[2 * i + 1];
-        parts.resize(parts.size() / 2);
-    }
+    const std::vector<std::string> parts = data_devices(target);
     for (const std::string& part : parts) {
-        const std::uint64_t needed =
-            target.type == "thin-pool"
-                ? target.length_sectors
-                : sectors_of_each(target, parts.size() + absent_members(target));
-        if (size_of(part) / model::kSector < needed)
+        const std::uint64_t needed = target.type == "thin-pool"
+                                         ? target.length_sectors
+                                         : sectors_of_each(target, parts.size());
+        if (part != "-" && size_of(part) / model::kSector < needed)
             return refused(EINVAL, fmt::format("{}: {} is too small", target.type, part));
     }
     return {};

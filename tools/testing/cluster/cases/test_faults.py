@@ -235,6 +235,14 @@ class Faults(Apart):
         yield
         node.daemon.kill("CONT")
 
+    @contextmanager
+    def has_a_disk_that_hangs(self, node: StorageNode) -> Iterator[None]:
+        """None of the usual ones."""
+        disk = f"disk{self.nodes.index(node) + 1}"
+        node.machine.hold_next_write(disk)
+        yield
+        node.machine.release_write(disk)
+
     def gets_the_volume(self, node: StorageNode) -> AbstractContextManager[None]:
         return asked(node, f"volume activate {self.moved} --controller {self.nodes.index(node)}")
 

@@ -83,13 +83,6 @@ class FaultsOfManyTest(Faults):
         return asked(node, f"volume delete {VISITOR} --yes")
 
     @contextmanager
-    def has_a_disk_that_hangs(self, node: StorageNode) -> Iterator[None]:
-        disk = f"disk{self.nodes.index(node) + 1}"
-        node.machine.hold_next_write(disk)
-        yield
-        node.machine.release_write(disk)
-
-    @contextmanager
     def sees_a_volume_fill(self, _node: StorageNode) -> Iterator[None]:
         at = 1 + 32 * (len(self.fills) % MOST_FILLS)
         device, _ = self.connected["thin"]

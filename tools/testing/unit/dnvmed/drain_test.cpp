@@ -54,6 +54,11 @@ struct DrainTest : Mirror {
             told.add_addresses("192.0.2." + std::to_string(100 + host));
         }
     }
+    /// Its only member is on n1.
+    void give_up_redundancy() {
+        volume().mutable_legs(0)->mutable_members()->DeleteSubrange(1, 1);
+        volume().set_redundancy(v1::REDUNDANCY_NONE);
+    }
     bool has_part(const std::string& node) {
         return model::Places(cluster).nodes_of(volume()).contains(node);
     }
@@ -157,9 +162,39 @@ TEST_F(DrainTest, WhatCannotLeaveIsNamedWithTheReason) {
     volume().clear_placement();
     cluster.disks.at("d-n3").set_size_bytes(1 << 20);
     EXPECT_THAT(refusal("n1"), HasSubstr("member 0.0: there is no further disk with 1 MiB free"));
-    volume().mutable_legs(0)->mutable_members()->DeleteSubrange(1, 1);
-    volume().set_redundancy(v1::REDUNDANCY_NONE);
-    EXPECT_THAT(refusal("n1"), HasSubstr("it has no redundancy"));
+    give_up_redundancy();
+    statuses.online.at("n1").clear_disks();
+    EXPECT_THAT(refusal("n1"), HasSubstr("it has no redundancy, and disk d-n1 is not there"));
+}
+
+TEST_F(DrainTest, AnOnlyCopyLeavesBeforeTheOwner) {
+    give_up_redundancy();
+    drain("n1");
+    const auto all = all_steps(cluster, statuses, "n1");
+    ASSERT_TRUE(all) << all.error().message();
+    EXPECT_THAT(*all, ElementsAre(HasSubstr("member 0.0 of volume v goes to disk d-n"),
+                                  "volume v goes to node n2", HasSubstr("controller 0")));
+    const std::string old = member(0).uuid();
+    EXPECT_EQ(go_on(), all->at(0));
+    EXPECT_EQ(member(0).uuid(), old);
+    EXPECT_EQ(member(1).sync(), v1::LogicalDisk::STALE);
+    EXPECT_THAT(found(), IsEmpty());
+    EXPECT_THAT(obstacles(cluster, statuses, "n1"), ElementsAre(HasSubstr("is being copied")));
+    EXPECT_EQ(refusal("n1"), "") << "asked again meanwhile";
+}
+
+TEST_F(DrainTest, NoCopyIsMadeToWhereItCouldNotStay) {
+    give_up_redundancy();
+    volume().clear_standbys();
+    volume().set_node("n2");
+    cluster.disks.erase("d-n2");
+    drain("n1");
+    EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
+    const std::string first = model::Places(cluster).node_of(member(1));
+    drain(first);
+    EXPECT_THAT(go_on(), HasSubstr("member 0.1"));
+    EXPECT_FALSE(has_part(first));
+    EXPECT_TRUE(has_part("n1"));
 }
 
 }  // namespace

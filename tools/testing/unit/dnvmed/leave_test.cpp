@@ -28,6 +28,31 @@ class LeaveTest : public ThreeNodes {
         request.set_cancel(cancel);
         return node(asked).run(drain_node, request);
     }
+    /// Of n1. Each daemon dies after a few writes to the store or actions in the kernel, and the
+    /// next one of its node lives for one more.
+    void drain_among_deaths() {
+        ASSERT_DONE(drain("n3", "n1"));
+        planned_ = node("n3").events.front().plan();
+        std::map<std::string, int> lives;
+        for (const char* name : {"n1", "n2", "n3"}) {
+            nodes_.at(name).reset();
+            start(name, ++lives[name]);
+        }
+        ASSERT_TRUE(wires_.eventually([&] {
+            for (auto& [name, life] : lives) {
+                if (node(name).is_dead()) {
+                    nodes_.at(name).reset();
+                    start(name, ++life);
+                }
+            }
+            return is_served_by("n2") && node("n1").kernel().dm.empty() &&
+                   view_of("n1").volume_count() == 0 &&
+                   list_jobs(node("n3").observe()).jobs().empty();
+        })) << view().problem();
+        EXPECT_GT(lives.at("n1") + lives.at("n2") + lives.at("n3"), 20) << "they hardly died";
+    }
+
+    v1::Plan planned_;
 };
 
 TEST_F(LeaveTest, MaintenanceMovesTheVolumeAwayAndEnds) {
@@ -78,26 +103,23 @@ TEST_F(LeaveTest, DrainGoesOnUntilNothingIsLeft) {
     ASSERT_DONE(node("n2").run(delete_node, request));
 }
 
-/// Each daemon dies after a few writes to the store or actions in the kernel, and the next one of
-/// its node lives for one more.
 TEST_F(LeaveTest, DrainSurvivesDaemonsThatDieAtEachStep) {
-    ASSERT_DONE(drain("n3", "n1"));
-    std::map<std::string, int> lives;
-    for (const char* name : {"n1", "n2", "n3"}) {
-        nodes_.at(name).reset();
-        start(name, ++lives[name]);
-    }
-    ASSERT_TRUE(wires_.eventually([&] {
-        for (auto& [name, life] : lives) {
-            if (node(name).is_dead()) {
-                nodes_.at(name).reset();
-                start(name, ++life);
-            }
-        }
-        return is_served_by("n2") && node("n1").kernel().dm.empty() &&
-               view_of("n1").volume_count() == 0 && list_jobs(node("n3").observe()).jobs().empty();
-    })) << view().problem();
-    EXPECT_GT(lives.at("n1") + lives.at("n2") + lives.at("n3"), 20) << "they hardly died";
+    drain_among_deaths();
+}
+
+TEST_F(LeaveTest, SoDoesThatOfAnOnlyCopy) {
+    ASSERT_DONE(wires_.during([&] { return node("n1").delete_volume("v1"); }));
+    v1::CreateVolumeRequest request;
+    request.set_name("v1");
+    request.set_size_bytes(1ULL << 30);
+    request.set_legs(3);
+    request.set_node("n1");
+    request.add_standby_nodes("n2");
+    ASSERT_DONE(wires_.during([&] { return node("n1").run(daemon::create_volume, request); }));
+    ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n1"); })) << view().problem();
+    ASSERT_EQ(view_of("n1").volume_count(), 1U);
+    drain_among_deaths();
+    EXPECT_THAT(planned_.notes(), Contains(HasSubstr("goes to disk")));
 }
 
 TEST_F(LeaveTest, DrainIsRefusedAsAWholeAndCanBeCancelled) {

@@ -99,7 +99,7 @@ TEST_F(Records, NewerSchemaIsRefused) {
     record.set_schema_version(kSchemaVersion + 1);
     *record.mutable_volume() = volume("v1");
     write_raw("/dnvme/volumes/v1", record.SerializeAsString());
-    expect_refused("/dnvme/volumes/v1", "the record has schema 13 and this dnvmed knows 12");
+    expect_refused("/dnvme/volumes/v1", "the record has schema 14 and this dnvmed knows 13");
 }
 
 std::uint32_t version_of(const std::string& bytes) {
@@ -123,6 +123,17 @@ TEST_F(Records, OnlyVolumesWithStandbysNeedTheNewSchema) {
     EXPECT_EQ(version_of(encode(with)), 5U) << "an older one would serve it before it may";
     EXPECT_EQ(version_of(encode(v1::Host())), 1U);
     EXPECT_EQ(version_of(encode(v1::Head())), 2U);
+}
+
+/// An older daemon would not serve it; when the move is over it does again.
+TEST_F(Records, ALegThatMovesNeedsTheNewSchema) {
+    v1::Volume moving = volume("v1");
+    moving.set_redundancy(v1::REDUNDANCY_NONE);
+    moving.clear_legs();
+    moving.add_legs()->add_members();
+    EXPECT_EQ(version_of(encode(moving)), 1U);
+    moving.mutable_legs(0)->add_members();
+    EXPECT_EQ(version_of(encode(moving)), 13U);
 }
 
 TEST_F(Records, DamagedRecordIsRefused) {

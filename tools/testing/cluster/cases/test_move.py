@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume without redundancy comes to other disks while a stock host uses it."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, contextmanager
+from typing import Iterator
+
+from cases.test_faults import Fault, Faults, asked
+from cases.test_handover import Apart
+from stage import StorageNode, wait_until
+from stage.case import soak_only
+from stage.load import Load
+
+CREATE = "volume create v1 --size 16M --node store1 --place 0.0=disk1"
+# In KiB a second.
+SPEED = "sysctl -w dev.raid.speed_limit_min={0} dev.raid.speed_limit_max={0}"
+CRAWLS, WALKS, RUNS = 1, 1500, 200000
+# Far from the blocks of the load, and written once: only the copy can bring it along.
+AT_REST = "dd bs=1M count=4 iflag=fullblock"
+# The device with the data of the pool.
+DATA = "$(dmsetup ls | grep -o '^dnvme-tdata-[^[:space:]]*')"
+PAST_THE_MIRROR = f"""
+member=$(dmsetup table --target raid | awk '{{ print $(NF - 2) }}')
+dmsetup table {DATA} | awk -v member=$member '{{ $4 = member; print }}' | dmsetup load {DATA} &&
+dmsetup resume {DATA}
+"""
+DO_NOT_WRITE_THROUGH = """
+for gate in $(dmsetup ls | grep -o '^dnvme-rdata-[^[:space:]]*'); do
+    dmsetup table $gate | sed 's/ 2 hold_on_error write_through/ 1 hold_on_error/' |
+        dmsetup load $gate && dmsetup resume $gate
+done
+"""
+
+
+class Moves(Apart):
+    """store1 owns it."""
+
+    def created(self) -> tuple[str, str]:
+        """The host's device, and the subsystem's NQN."""
+        self.nodes[0].ctl(CREATE)
+        return self.attached("v1", controllers=1)
+
+    def disks(self) -> list[str]:
+        return [disk for _, disk in self.members()]
+
+    def mirror(self) -> str:
+        return self.nodes[0].machine.run("dmsetup status --target raid").stdout
+
+    def begin_move(self, disk: str) -> None:
+        """It is being copied there, and gets nowhere before end_move()."""
+        run = self.nodes[0].machine.run
+        run(f"modprobe raid1 && {SPEED.format(CRAWLS)}")
+        self.addCleanup(run, SPEED.format(RUNS), check=False)
+        self.nodes[0].ctl(f"disk replace {self.disks()[0]} {disk}")
+        wait_until("it is being copied", lambda: " Aa " in self.mirror())
+
+    def end_move(self, disk: str) -> None:
+        self.nodes[0].machine.run(SPEED.format(RUNS))
+        wait_until(f"it is on {disk}", lambda: self.disks() == [disk] and not self.is_mirrored())
+
+    def is_mirrored(self) -> bool:
+        return "dnvme-raid-" in self.mirror()
+
+    def copy_without_the_daemon(self) -> None:
+        self.nodes[0].machine.run(SPEED.format(RUNS))
+        wait_until("all is copied", lambda: " AA " in self.mirror())
+
+    def put_at_rest(self, device: str) -> str:
+        self.host.machine.run(f"{AT_REST} if=/dev/urandom of={device} seek=8 oflag=direct")
+        return self.at_rest(device)
+
+    def at_rest(self, device: str) -> str:
+        return self.host.machine.run(f"{AT_REST} if={device} skip=8 iflag=direct | md5sum").stdout
+
+
+class MoveTest(Moves):
+    """Nothing that was written before the copy, during it or after it is lost."""
+
+    def test_to_another_node_and_back(self) -> None:
+        device, nqn = self.created()
+        written = self.put_at_rest(device)
+        load = Load(self.host, device)
+        for disk in ("disk2", "disk1b"):
+            self.begin_move(disk)
+            load.wait_writes()
+            self.end_move(disk)
+            load.wait_writes()
+        load.assert_verified()
+        self.assertEqual(self.at_rest(device), written)
+        self.assertEqual(self.connections(self.nodes[0]), "")
+        self.wait_empty(self.nodes[1])
+        self.delete_leaves_nothing(nqn)
+
+    def test_what_is_written_past_the_mirror_is_lost(self) -> None:
+        """Which is why nothing is copied before the pool stands on it."""
+        owner = self.nodes[0]
+        device, nqn = self.created()
+        load = Load(self.host, device)
+        self.begin_move("disk1b")
+        owner.stop_daemon("KILL")
+        self.copy_without_the_daemon()
+        table = owner.machine.run(f"dmsetup table {DATA}").stdout
+        owner.machine.run(PAST_THE_MIRROR)
+        load.wait_writes()
+        load.end()
+        owner.machine.run(f"dmsetup load {DATA} && dmsetup resume {DATA}", stdin=table.encode())
+        owner.start_daemon()
+        self.end_move("disk1b")
+        load.assert_lost_writes()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class MoveCachesTest(Moves):
+    """The disk that it has come to loses its power at once, and what it had in its cache."""
+
+    further_disks = []
+    volatile = True
+
+    def test_what_was_copied_stays(self) -> None:
+        self.assertTrue(self.outlives_the_power(writes_through=True))
+
+    def test_without_write_through_it_is_lost(self) -> None:
+        self.assertFalse(self.outlives_the_power(writes_through=False))
+
+    def outlives_the_power(self, writes_through: bool) -> bool:
+        owner, other = self.nodes
+        device, nqn = self.created()
+        written = self.put_at_rest(device)
+        self.begin_move("disk2")
+        owner.stop_daemon("KILL")
+        if not writes_through:
+            owner.machine.run(DO_NOT_WRITE_THROUGH)
+        self.copy_without_the_daemon()
+        owner.start_daemon()
+        self.end_move("disk2")
+        other.machine.power_cut()
+        other.boot()
+        found = self.at_rest(device)
+        self.delete_leaves_nothing(nqn)
+        return found == written
+
+
+@soak_only
+class FaultsOfMovesTest(Faults, Moves):
+    """Either node can own it, and it is on its way to another disk most of the time."""
+
+    def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
+        self.nodes[0].ctl(f"{CREATE} --standbys 1")
+        device, nqn = self.connected_volume()
+        written = self.put_at_rest(device)
+        self.visited = {self.members()[0][0]}
+        self.endure(device)
+        self.assertEqual(self.at_rest(device), written)
+        print(f"\n    it was on {len(self.visited)} members at the end of a burst", flush=True)
+        self.assertGreater(len(self.visited), 1, "it never moved")
+        self.delete_leaves_nothing(nqn)
+
+    def hurt(self, numbers: range) -> None:
+        """The copy takes a quarter of a minute, unless a node has been booted since."""
+        for node in self.nodes:
+            node.machine.run(f"modprobe raid1 && {SPEED.format(WALKS)}")
+        with self.moves_the_member(self.nodes[0]):
+            pass
+        super().hurt(numbers)
+        self.visited.add(self.members()[0][0])
+
+    def are_volumes_well(self) -> bool:
+        return super().are_volumes_well() and not self.jobs(asked=1)
+
+    def faults(self) -> list[Fault]:
+        return [*super().faults(), *[self.moves_the_member] * 4, self.has_a_disk_that_hangs]
+
+    @contextmanager
+    def moves_the_member(self, node: StorageNode) -> Iterator[None]:
+        """From wherever it is: all other requests are refused."""
+        disks = ["disk1", "disk1b", "disk2", "disk2b"]
+        to = disks.pop(self.chance.randrange(len(disks)))
+        with ExitStack() as requests:
+            for disk in disks:
+                requests.enter_context(asked(node, f"disk replace {disk} {to}"))
+            yield
