@@ -6,6 +6,7 @@
 
 #include "model/handover.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/orderer.h"
@@ -54,6 +55,7 @@ std::vector<std::string> Orderer::leaving(const v1::Leg& leg) const {
 void Orderer::let_go() {
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs()) {
+            fail_dropped(volume, leg);
             if (model::has_raid(volume.redundancy()))
                 let_go(leg);
             else
@@ -97,20 +99,25 @@ void Orderer::fail_member(const std::string& gate) {
         add(FailMember{.uuid = gate});
 }
 
-/// Of a leg without redundancy whose move is over, or has stopped. The member that it is to do
-/// without gets nothing more, also while the volume is down: its space may be another's by now.
-/// Then what stays steps off what goes.
-void Orderer::end_copy(const v1::Leg& leg) {
-    if (const auto array = actual_.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
-        array != actual_.dm.end()) {
-        std::set<std::string> gates = dm_devices_below(array->second);
-        for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.sync() != v1::LogicalDisk::STALE)
-                gates.erase(model::dm_uuid(DmKind::rdata, member.uuid()));
-        }
-        for (const std::string& gate : gates)
-            fail_member(gate);
+/// Members that an array still has, and its leg does not, get nothing more, also while the volume
+/// is down: their space may be another's by now. Nor does a successor whose copy has stopped.
+void Orderer::fail_dropped(const v1::Volume& volume, const v1::Leg& leg) {
+    const auto array = actual_.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
+    if (array == actual_.dm.end())
+        return;
+    std::set<std::string> gates = dm_devices_below(array->second);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (member.sync() == v1::LogicalDisk::STALE && model::is_moving(volume, leg))
+            continue;
+        for (const std::string& gate : member_gates(member))
+            gates.erase(gate);
     }
+    for (const std::string& gate : gates)
+        fail_member(gate);
+}
+
+/// Of a leg without redundancy whose move is over, or has stopped: what stays steps off what goes.
+void Orderer::end_copy(const v1::Leg& leg) {
     if (diff_.remove_dm.empty())
         return;
     for (const DmKind kind : {DmKind::leg, DmKind::tmeta, DmKind::tdata})

@@ -87,6 +87,7 @@ class Orderer {
     void let_go(const v1::Leg& leg);
     void fail_stale(const v1::Leg& leg);
     void fail_member(const std::string& gate);
+    void fail_dropped(const v1::Volume& volume, const v1::Leg& leg);
     void end_copy(const v1::Leg& leg);
     void step_off(const std::string& uuid);
     [[nodiscard]] bool loses_base(const std::string& uuid) const;

@@ -67,7 +67,8 @@ class MoveTest : public Machine {
     void go_on() {
         now_ += seconds(2);
         agent_->reconcile();
-        if (copies() && leg().members_size() == 2 && successor().sync() == LogicalDisk::REBUILDING) {
+        if (copies() && leg().members_size() == 2 &&
+            successor().sync() == LogicalDisk::REBUILDING) {
             EXPECT_THAT(below(DmKind::tmeta), ElementsAre(part(DmKind::raid)));
             EXPECT_THAT(below(DmKind::tdata), ElementsAre(part(DmKind::raid)));
         }
@@ -239,7 +240,8 @@ TEST_F(MoveTest, WhatCannotBeCopiedIsRefused) {
                    "leg 0 has not all its data without disk 'sim0'");
     sim_.plug("/dev/sim0");
     begin_copy();
-    EXPECT_REFUSED(replace("sim0", "sim2"), Code::conflict, "leg 0 is being copied to another disk");
+    EXPECT_REFUSED(replace("sim0", "sim2"), Code::conflict,
+                   "leg 0 is being copied to another disk");
 }
 
 }  // namespace

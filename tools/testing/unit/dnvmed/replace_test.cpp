@@ -109,6 +109,21 @@ TEST_F(ReplaceTest, AHealthyDiskIsReplacedWhileItIsUsed) {
     }
 }
 
+/// Its space is free, and may be another volume's by the time that this one goes on.
+TEST_F(ReplaceTest, AMemberGetsNothingMoreThoughItsVolumeIsDown) {
+    furnish_mirror();
+    const std::string old = member(0).uuid();
+    const std::string other = disk_of(1);
+    sim_.unplug("/dev/" + other);
+    sim_.err_member(member(1).uuid());
+    (void)replace(disk_of(0), "sim3");
+    ASSERT_NE(member(0).uuid(), old);
+    ASSERT_EQ(shown().health(), v1::HEALTH_DOWN);
+    for (const auto kind : {model::DmKind::rmeta, model::DmKind::rdata}) {
+        EXPECT_EQ(sim_.state().dm.at(model::dm_uuid(kind, old)).leg, 'D');
+    }
+}
+
 TEST_F(ReplaceTest, DryRunTellsThePlanAndDoesNothing) {
     furnish_mirror();
     const Fingerprint before = fingerprint();
