@@ -13,11 +13,11 @@
 namespace dnvme::model {
 
 /// What a device-mapper device of ours is for. The word is part of its name and uuid.
-enum class DmKind { ld, gate, rmeta, rdata, raid, tmeta, tdata, pool, thin, leg, front };
+enum class DmKind { ld, gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, front };
 
 std::string_view to_string(DmKind kind);
 
-/// "DNVME-<kind>-<uuid>": ld, gate, rmeta and rdata carry the uuid of the logical disk; raid,
+/// "DNVME-<kind>-<uuid>": ld, gate, rmeta and rdata carry the uuid of the logical disk; zero, raid,
 /// tmeta, tdata, pool, thin and leg that of the leg; front that of the controller, which for
 /// controller 0 is the volume's.
 std::string dm_uuid(DmKind kind, std::string_view uuid);

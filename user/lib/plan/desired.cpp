@@ -229,7 +229,7 @@ void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
         need({"dm_raid", raid_module(volume.redundancy())});
     for (const v1::Leg& leg : volume.legs()) {
         if (model::is_moving(volume, leg))
-            need({"dm_raid", raid_module(v1::REDUNDANCY_RAID1)});
+            need({"dm_raid", "dm_zero", raid_module(v1::REDUNDANCY_RAID1)});
         for (const v1::LogicalDisk& member : leg.members()) {
             if (places().node_of(member) != settings_.node)
                 need({model::initiator_module});

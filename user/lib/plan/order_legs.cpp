@@ -106,6 +106,7 @@ void Orderer::fail_dropped(const v1::Volume& volume, const v1::Leg& leg) {
     if (array == actual_.dm.end())
         return;
     std::set<std::string> gates = dm_devices_below(array->second);
+    gates.erase(model::dm_uuid(DmKind::zero, leg.uuid()));
     for (const v1::LogicalDisk& member : leg.members()) {
         if (member.sync() == v1::LogicalDisk::STALE && model::is_moving(volume, leg))
             continue;
@@ -294,7 +295,8 @@ void Orderer::wipe(const v1::Volume& volume, const v1::Leg& leg) {
 
 void Orderer::build_pool(const v1::Volume& volume, const v1::Leg& leg) {
     const std::string raid = model::dm_uuid(DmKind::raid, leg.uuid());
-    // The mirror of a leg that moves reads no superblocks: it is a device like any other.
+    // The mirror of a leg that moves reads nothing of its members when it is made: it is a device
+    // like any other.
     const bool assembles = model::has_raid(volume.redundancy());
     const Members members = assembles ? entering(leg) : Members();
     std::set<std::string> apart;

@@ -32,7 +32,8 @@ std::vector<std::string> pool_parts(const v1::Leg& leg) {
     std::vector<std::string> parts;
     for (const v1::LogicalDisk& member : leg.members())
         append(parts, member_gates(member));
-    for (const DmKind kind : {DmKind::raid, DmKind::tmeta, DmKind::tdata, DmKind::pool})
+    for (const DmKind kind :
+         {DmKind::zero, DmKind::raid, DmKind::tmeta, DmKind::tdata, DmKind::pool})
         parts.push_back(dm_uuid(kind, leg.uuid()));
     return parts;
 }

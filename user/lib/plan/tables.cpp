@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -161,17 +162,22 @@ DmDevice gate_for_copy(const v1::Leg& leg, const v1::LogicalDisk& member,
                   member_gate(leg, member_reference(member, remote), 0));
 }
 
-/// Of a leg that moves. It has no superblocks, which alone could tell that the successor lacks
-/// something: so whenever it is loaded with that one, it copies everything.
-DmDevice copy_device(const v1::Leg& leg, const LeftOut& left_out) {
-    const v1::LogicalDisk& member = leg.members(0);
-    const v1::LogicalDisk& successor = leg.members(model::kSuccessor);
-    const bool alone = left_out.contains(successor.uuid());
-    const DmDevice raid =
-        device(DmKind::raid, leg.uuid(), member.size_bytes(), "raid",
-               fmt::format("raid1 1 0 2 - {} - {}", reference(DmKind::rdata, member.uuid()),
-                           alone ? "-" : reference(DmKind::rdata, successor.uuid())));
-    return alone ? raid : with_rebuild(raid, {model::kSuccessor});
+/// Of a leg that moves, with what it stands on beside the gates. It keeps no superblocks, so
+/// whenever it is loaded with the successor it copies everything. But it has to be able to write
+/// them, to nowhere: an array without waits for ever when it has failed a member.
+std::vector<DmDevice> copy_devices(const v1::Leg& leg, const LeftOut& left_out) {
+    const auto mirror = [&](const std::string& members) {
+        return device(DmKind::raid, leg.uuid(), leg.members(0).size_bytes(), "raid",
+                      "raid1 1 0 2 " + members);
+    };
+    const std::string member = reference(DmKind::rdata, leg.members(0).uuid());
+    const std::string& successor = leg.members(model::kSuccessor).uuid();
+    if (left_out.contains(successor))
+        return {mirror(fmt::format("- {} - -", member))};
+    const std::string both = fmt::format("{0} {1} {0} {2}", reference(DmKind::zero, leg.uuid()),
+                                         member, reference(DmKind::rdata, successor));
+    return {device(DmKind::zero, leg.uuid(), model::kRaidMetadata, "zero", ""),
+            with_rebuild(mirror(both), {model::kSuccessor})};
 }
 
 std::string base_reference(const v1::Volume& volume, const v1::Leg& leg,
@@ -363,7 +369,7 @@ std::vector<DmDevice> leg_devices(const v1::Volume& volume, const v1::Leg& leg,
     if (model::has_raid(volume.redundancy()))
         devices.push_back(raid_device(leg, volume.redundancy(), left_out));
     if (model::is_copying(volume, leg))
-        devices.push_back(copy_device(leg, left_out));
+        std::ranges::move(copy_devices(leg, left_out), std::back_inserter(devices));
     devices.push_back(tmeta_device(volume, leg, remote));
     devices.push_back(tdata_device(volume, leg, remote));
     devices.push_back(pool_device(leg));

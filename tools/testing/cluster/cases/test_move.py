@@ -81,16 +81,30 @@ class MoveTest(Moves):
         device, nqn = self.created()
         written = self.put_at_rest(device)
         load = Load(self.host, device)
-        for disk in ("disk2", "disk1b"):
-            self.begin_move(disk)
-            load.wait_writes()
-            self.end_move(disk)
-            load.wait_writes()
+        self.begin_move("disk2")
+        self.lose_the_successor(load)
+        self.end_move("disk2")
+        load.wait_writes()
+        self.begin_move("disk1b")
+        load.wait_writes()
+        self.end_move("disk1b")
+        load.wait_writes()
         load.assert_verified()
         self.assertEqual(self.at_rest(device), written)
         self.assertEqual(self.connections(self.nodes[0]), "")
         self.wait_empty(self.nodes[1])
         self.delete_leaves_nothing(nqn)
+
+    def lose_the_successor(self, load: Load) -> None:
+        """The host goes on without it, and the copy begins anew when it is back."""
+        owner, other = self.nodes
+        self.rig.partition(owner.machine, other.machine)
+        wait_until("the mirror has gone", lambda: not self.is_mirrored())
+        load.wait_writes()
+        self.assertIn("has stopped, and will begin anew", owner.ctl("volume show v1").stdout)
+        self.rig.heal()
+        wait_until("it is being copied again", lambda: " Aa " in self.mirror())
+        load.wait_writes()
 
     def test_what_is_written_past_the_mirror_is_lost(self) -> None:
         """Which is why nothing is copied before the pool stands on it."""

@@ -62,7 +62,7 @@ class MoveTest : public Machine {
         const Observation seen = observe();
         return view_volume(seen, seen.cluster.volumes.at("v1"));
     }
-    bool copies() { return below(DmKind::raid).size() == 2; }
+    bool copies() { return below(DmKind::raid).size() > 1; }
     /// Whatever has failed, and wherever it stands then, no write goes past a copy.
     void go_on() {
         now_ += seconds(2);
