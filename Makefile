@@ -61,7 +61,7 @@ vm: modules programs ## a shell in a virtual machine that has the modules and pr
 	@tools/testing/vm/dnvme-vm shell --kernel $(KERNEL)
 
 demo: modules programs ## a volume used by a host while its node loses its daemon and its power
-	@tools/testing/cluster/demo
+	@$(crowded) tools/testing/cluster/demo
 
 demo-hazard: modules programs ## a late write that destroys a newer one: without dnvme, and with it
 	@tools/testing/cluster/demo-hazard
