@@ -195,3 +195,26 @@ class FaultsOfMovesTest(Faults, Moves):
             for disk in disks:
                 requests.enter_context(asked(node, f"disk replace {disk} {to}"))
             yield
+
+
+@soak_only
+class DrainOfOnlyCopiesTest(Moves):
+    """A stripe over three nodes, whose owner's node is emptied."""
+
+    leaves_guests = False
+    storage_nodes = 3
+    further_disks = []
+
+    def test_member_and_owner_leave_under_load(self) -> None:
+        first, second, _ = self.nodes
+        first.ctl("volume create v1 --size 48M --legs 3 --node store1 --standby-nodes store2")
+        device, nqn = self.connected_volume()
+        written = self.put_at_rest(device)
+        load = Load(self.host, device)
+        self.assertRegex(second.ctl("node drain store1").stdout, r"member \d\.0 of volume v1 goes")
+        wait_until("nothing is to be done any more", lambda: self.jobs() == [])
+        self.wait_empty(first)
+        load.wait_writes()
+        load.assert_verified()
+        self.assertEqual(self.at_rest(device), written)
+        self.delete_leaves_nothing(nqn)
