@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <functional>
+#include <limits>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -28,6 +28,13 @@ constexpr std::size_t kRecoveredAt = 32;     // disk_recovery_offset
 constexpr std::size_t kResyncOffsetAt = 40;  // array_resync_offset
 constexpr std::size_t kArraySectorsAt = 88;  // array_sectors
 constexpr std::size_t kSectorsAt = 112;      // sectors
+// In the superblock of the bitmap.
+constexpr std::size_t kBitmapSuperblockBytes = 256;
+constexpr std::string_view kBitmapMagic = "bitm";
+constexpr std::size_t kBitmapEventsAt = 24;  // events
+constexpr std::size_t kClearedAt = 32;       // events_cleared
+constexpr std::size_t kStateAt = 48;         // state, 32 bits
+constexpr std::uint8_t kStale = 1 << 1;      // BITMAP_STALE, in its first byte
 
 bool is_superblock(const RaidSuperblock& superblock) {
     return std::equal(kMagic.begin(), kMagic.end(), superblock.bytes.begin());
@@ -52,15 +59,12 @@ bool put(RaidSuperblock& superblock, std::size_t at, T value) {
     return changed;
 }
 
-/// What md uses of a metadata device: behind dm-raid's superblock the bitmap, which has one of its
-/// own, and a bit for each region.
-struct alignas(kRaidSuperblockBytes) RaidMetadata {
-    static constexpr std::size_t kBitmapSuperblock = 256;
-    static constexpr std::size_t kClearedAt = 32;  ///< in that one: events_cleared
+/// What md uses of a metadata device: the bitmap has a bit for each region.
+struct RaidMetadata {
     static constexpr std::size_t kPages =
-        (kBitmapSuperblock + model::kMaxRegions / 8) / kRaidSuperblockBytes + 1;
-    RaidSuperblock superblock;
-    std::array<std::uint8_t, kPages * kRaidSuperblockBytes> bitmap{};
+        (kBitmapSuperblockBytes + model::kMaxRegions / 8) / kRaidSuperblockBytes;
+    RaidHead head;
+    std::array<std::uint8_t, kPages * kRaidSuperblockBytes> further_marks{};
 };
 
 Fd open_metadata(const std::string& path, int flags) {
@@ -83,19 +87,17 @@ Status write_block(const Fd& device, const std::string& path, const T& block) {
     return ::fsync(device.get()) == 0 ? Status() : refused(errno, "flush " + path);
 }
 
-/// @p edit says whether the superblock has to be written.
-Status edit_on(const std::string& path, int flags,
-               const std::function<Result<bool>(RaidSuperblock&)>& edit) {
-    const Fd device = open_metadata(path, O_RDWR | flags);
-    if (!device.valid())
-        return refused(errno, "open " + path);
-    RaidSuperblock superblock;
-    if (Status read = read_block(device, path, superblock); !read)
-        return read;
-    const Result<bool> edited = edit(superblock);
-    if (!edited)
-        return pass(edited.error(), path);
-    return *edited ? write_block(device, path, superblock) : Status();
+void mark_all(RaidHead& head) {
+    std::fill(head.bitmap.bytes.begin() + kBitmapSuperblockBytes, head.bitmap.bytes.end(), 0xff);
+}
+
+/// Under the superblock of the bitmap as it is: should this stop half way, it is still out of date.
+Status mark_all_on(const Fd& device, const std::string& path, const RaidHead& head) {
+    const auto metadata = std::make_unique<RaidMetadata>();
+    metadata->head = head;
+    mark_all(metadata->head);
+    metadata->further_marks.fill(0xff);
+    return write_block(device, path, *metadata);
 }
 
 }  // namespace
@@ -103,15 +105,44 @@ Status edit_on(const std::string& path, int flags,
 Status distrust_sync(RaidSuperblock& superblock) {
     if (!is_superblock(superblock))
         return fail(Code::internal, "there is no superblock of dm-raid");
-    put<std::uint64_t>(superblock, kResyncOffsetAt, 0);
+    put(superblock, kResyncOffsetAt, std::uint64_t{0});
+    return {};
+}
+
+bool has_outdated_marks(const RaidHead& head) {
+    const auto& bitmap = head.bitmap.bytes;
+    return (bitmap[kStateAt] & kStale) != 0 ||
+           number_at(bitmap, kBitmapEventsAt) < number_at(head.superblock.bytes, kEventsAt);
+}
+
+/// With the greatest number of events: another member may have a newer superblock than this one.
+Status keep_marks(RaidHead& head) {
+    auto& bitmap = head.bitmap;
+    if (!std::equal(kBitmapMagic.begin(), kBitmapMagic.end(), bitmap.bytes.begin()))
+        return fail(Code::internal, "there is no write-intent bitmap of md");
+    bitmap.bytes[kStateAt] &= static_cast<std::uint8_t>(~kStale);
+    put(bitmap, kBitmapEventsAt, std::numeric_limits<std::uint64_t>::max());
+    put(bitmap, kClearedAt, std::uint64_t{0});
     return {};
 }
 
 Status distrust_sync_on(const std::string& path) {
-    return edit_on(path, O_EXCL, [](RaidSuperblock& superblock) -> Result<bool> {
-        const Status edited = distrust_sync(superblock);
-        return edited ? Result<bool>(true) : pass(edited.error());
-    });
+    const Fd device = open_metadata(path, O_RDWR | O_EXCL);
+    if (!device.valid())
+        return refused(errno, "open " + path);
+    RaidHead head;
+    if (Status read = read_block(device, path, head); !read)
+        return read;
+    RaidHead edited = head;
+    if (Status made = distrust_sync(edited.superblock).and_then([&] { return keep_marks(edited); });
+        !made)
+        return pass(made.error(), path);
+    if (has_outdated_marks(head)) {
+        mark_all(edited);
+        if (Status marked = mark_all_on(device, path, head); !marked)
+            return marked;
+    }
+    return write_block(device, path, edited);
 }
 
 bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes) {
@@ -122,9 +153,13 @@ bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes) {
 }
 
 Status set_sizes_on(const std::string& path, RaidSizes sizes) {
-    return edit_on(path, 0, [&](RaidSuperblock& superblock) -> Result<bool> {
-        return set_sizes(superblock, sizes);
-    });
+    const Fd device = open_metadata(path, O_RDWR);
+    if (!device.valid())
+        return refused(errno, "open " + path);
+    RaidSuperblock superblock;
+    if (Status read = read_block(device, path, superblock); !read)
+        return read;
+    return set_sizes(superblock, sizes) ? write_block(device, path, superblock) : Status();
 }
 
 Status make_returning(RaidSuperblock& superblock, int position, std::uint64_t events_cleared) {
@@ -136,8 +171,8 @@ Status make_returning(RaidSuperblock& superblock, int position, std::uint64_t ev
             Code::unavailable,
             fmt::format("the array has not yet written down that it misses member {}", position));
     put(superblock, kPositionAt, static_cast<std::uint32_t>(position));
-    put<std::uint64_t>(superblock, kEventsAt, 0);
-    put<std::uint64_t>(superblock, kRecoveredAt, 0);
+    put(superblock, kEventsAt, std::uint64_t{0});
+    put(superblock, kRecoveredAt, std::uint64_t{0});
     return {};
 }
 
@@ -148,8 +183,8 @@ Status make_returning_on(const std::string& path, const std::string& in_sync, in
     const auto metadata = std::make_unique<RaidMetadata>();
     if (Status read = read_block(from, in_sync, *metadata); !read)
         return read;
-    const std::uint64_t cleared = number_at(metadata->bitmap, RaidMetadata::kClearedAt);
-    if (Status made = make_returning(metadata->superblock, position, cleared); !made)
+    const std::uint64_t cleared = number_at(metadata->head.bitmap.bytes, kClearedAt);
+    if (Status made = make_returning(metadata->head.superblock, position, cleared); !made)
         return pass(made.error(), in_sync);
     const Fd to = open_metadata(path, O_WRONLY);
     return to.valid() ? write_block(to, path, *metadata) : refused(errno, "open " + path);

@@ -27,7 +27,25 @@ struct alignas(kRaidSuperblockBytes) RaidSuperblock {
 /// Sets array_resync_offset to 0. Pure. Error: internal (that is no superblock of dm-raid).
 Status distrust_sync(RaidSuperblock& superblock);
 
-/// The same on the metadata device at @p path, which nobody may hold.
+/// What a metadata device begins with.
+struct RaidHead {
+    RaidSuperblock superblock;
+    RaidSuperblock bitmap;  ///< its own superblock, and the first of its marks
+};
+
+/// Whether the bitmap is older than the array, and so may lack marks. So it can be after a table
+/// was replaced, until the next mark: the array of the old one writes its bitmap once more when it
+/// ends, which is after the new one has begun. Pure.
+bool has_outdated_marks(const RaidHead& head);
+
+/// Makes md believe the bitmap, and keep its marks while members are missing. A mirror with one
+/// member calls itself in sync whatever distrust_sync() says, and md then drops all marks if the
+/// bitmap is out of date, or if nothing has changed since it last cleared one. Pure. Error:
+/// internal (there is no bitmap).
+Status keep_marks(RaidHead& head);
+
+/// distrust_sync() and keep_marks() on the metadata device at @p path, which nobody may hold. A
+/// bitmap that is out of date gets every mark first.
 Status distrust_sync_on(const std::string& path);
 
 /// Of an array, in sectors.

@@ -26,6 +26,40 @@ TEST(RaidSuperblock, OnlyTheResyncOffsetIsChanged) {
     EXPECT_EQ(edited.bytes, expected.bytes);
 }
 
+/// Of an array with 116 events, whose bitmap has @p events and has cleared a mark just then.
+RaidHead head_with(std::uint8_t events) {
+    RaidHead head{.superblock = superblock_in_sync(), .bitmap = {}};
+    std::fill_n(&head.superblock.bytes[16], 8, 0);
+    head.superblock.bytes[16] = 116;
+    std::ranges::copy(std::string("bitm"), head.bitmap.bytes.begin());
+    head.bitmap.bytes[24] = events;
+    head.bitmap.bytes[32] = events;
+    head.bitmap.bytes[256] = 0b101;  // marks
+    return head;
+}
+
+TEST(RaidSuperblock, ABitmapIsOutOfDateByItsEventsOrItsState) {
+    EXPECT_TRUE(has_outdated_marks(head_with(115)));
+    EXPECT_FALSE(has_outdated_marks(head_with(117)));
+    RaidHead head = head_with(116);
+    EXPECT_FALSE(has_outdated_marks(head));
+    head.bitmap.bytes[48] = 0b10;
+    EXPECT_TRUE(has_outdated_marks(head));
+}
+
+TEST(RaidSuperblock, MarksThatAreKeptAreNeitherOutOfDateNorOlderThanTheLastClearing) {
+    RaidHead edited = head_with(115);
+    edited.bitmap.bytes[48] = 0b110;
+    ASSERT_TRUE(keep_marks(edited));
+    RaidHead expected = head_with(0);
+    std::fill_n(&expected.bitmap.bytes[24], 8, 0xff);
+    expected.bitmap.bytes[48] = 0b100;
+    EXPECT_EQ(edited.bitmap.bytes, expected.bitmap.bytes);
+    EXPECT_EQ(edited.superblock.bytes, expected.superblock.bytes);
+    edited.bitmap.bytes[0] = 'X';
+    EXPECT_EQ(keep_marks(edited).error().code(), Code::internal);
+}
+
 TEST(RaidSuperblock, AMemberThatReturnsIsOlderThanTheOthersAndNotInSync) {
     RaidSuperblock edited = superblock_in_sync();
     ASSERT_TRUE(make_returning(edited, 3, 1));
