@@ -657,8 +657,9 @@ class TableFormatter final : public Formatter {
     }
 
     void replaced(const v1::DiskView& view, const std::string& old) override {
-        say("disk {} is replaced by disk {}: see volume show and status for the rebuild", old,
-            view.disk().name());
+        say("disk {0} is being replaced by disk {1}: see job list; what has no redundancy needs "
+            "{0} until that is done",
+            old, view.disk().name());
     }
 
     void resized(const v1::VolumeView& view) override {

@@ -97,6 +97,9 @@ class MoveTest : public Machine {
         EXPECT_EQ(member.sync(), LogicalDisk::IN_SYNC);
         EXPECT_THAT(below(DmKind::tdata), ElementsAre(model::dm_uuid(DmKind::gate, member.uuid())));
         EXPECT_EQ(sim_.state().dm.size(), devices_);
+        expect_undisturbed();
+    }
+    void expect_undisturbed() {
         EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
         EXPECT_EQ(agent_->reconcile().done, 0U);
         const std::vector steps(sim_.history().begin() + static_cast<std::ptrdiff_t>(began_),

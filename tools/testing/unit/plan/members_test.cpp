@@ -214,13 +214,17 @@ TEST_F(Members, WhatIsHeldGoesToTheDeviceThatTheMemberIsNow) {
                             StartsWith("send what member gate dnvme-rdata-")));
 }
 
-/// The array still has the one before, and cannot let go of it while the other one holds.
+/// The array still has the one before, and cannot let go of it while the other one holds. But
+/// nothing may be written to it any more.
 TEST_F(Members, AMemberThatWasReplacedStaysUntilTheOtherAnswers) {
+    const std::string old = member(1).uuid();
     member(1).set_uuid(sample_uuid("ab", 99));
     member(1).set_sync(LogicalDisk::STALE);
     gate(0).leg = 'H';
     history_.released.insert(member(0).uuid());
-    EXPECT_THAT(sentences(plan()), IsEmpty());
+    EXPECT_THAT(sentences(plan()),
+                ElementsAre("fail what member gate dnvme-rdata-" + old + " gets",
+                            "fail what member gate dnvme-rmeta-" + old + " gets"));
     gate(0).leg = 'L';
     EXPECT_THAT(sentences(plan()), Contains(StartsWith("reload dm device dnvme-raid-")));
 }
