@@ -10,12 +10,23 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 set(DNVME_SANITIZE "" CACHE STRING "sanitizers to build with, such as address,undefined")
 option(DNVME_PCH "precompile headers that nearly every file includes" ON)
 option(DNVME_UNITY "compile the files of a folder eight at a time, which takes half the time" ON)
+option(DNVME_CCACHE "take from ccache, if it is installed, what was compiled before in any clone" ON)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+# No object says where the tree is, so that all clones can share them.
+cmake_path(GET PROJECT_SOURCE_DIR PARENT_PATH tree)
+add_compile_options(-ffile-prefix-map=${tree}=.)
+find_program(DNVME_CCACHE_PROGRAM ccache)
+if(DNVME_CCACHE AND DNVME_CCACHE_PROGRAM)
+    # The sloppiness is what its manual asks for where headers are precompiled.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${tree} CCACHE_NOHASHDIR=1
+        CCACHE_SLOPPINESS=pch_defines,time_macros ${DNVME_CCACHE_PROGRAM})
+endif()
 
 # One code model and threads for libraries and programs alike, so that they can share precompiled
 # headers.
