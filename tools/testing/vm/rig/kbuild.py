@@ -22,7 +22,7 @@ SOURCE_PACKAGE = "linux-source-6.12"
 TARBALL = Path("/usr/src") / f"{SOURCE_PACKAGE}.tar.xz"
 CONFIG_DIR = VM_DIR / "config"
 # Raise this when the recipe below changes what is built.
-RECIPE = "2"
+RECIPE = "3"
 # Without BTF, which would double the time: only that of nvmet-tcp, by which nvmet-mpath-ext checks
 # its layout.
 TYPES = "nvmet-tcp.btf"
@@ -40,6 +40,10 @@ Print = Callable[[str], None]
 # Never compiled here, and half of the source; the Kconfig files of these are still read.
 UNUSED_SOURCES = ("arch/[!x]*", "drivers/gpu/*", "drivers/media/*", "drivers/net/ethernet/*",
                   "drivers/net/wireless/*", "drivers/staging/*", "sound/*")
+# The checkers' own code, which runs with every lock and allocation, is not checked itself.
+UNCHECKED = tuple(f"{checker}_SANITIZE_{name}.o=n" for checker in ("KASAN", "UBSAN")
+                  for name in ("lockdep", "debugobjects", "kmemleak", "stacktrace", "extable",
+                               "trace_preemptirq"))
 # Needed only while the kernel itself is built; modules need headers, scripts and symbols.
 BUILD_ONLY = ("*.o", "*.a", ".*.cmd", "*.c", "*.S", "*.dtsi", "*.dts")
 # Folders that modules are built with, where nothing is removed.
@@ -127,7 +131,7 @@ def make_kernel(name: str, tree: Path, jobs: int, out: Print) -> None:
     out(f"kernel {name}: unpacking {TARBALL.name}")
     unpack(build_dir)
     configure(build_dir, wanted_symbols(name), out)
-    make(build_dir, out, f"-j{jobs}", "vmlinux", "modules")
+    make(build_dir, out, f"-j{jobs}", *UNCHECKED, "vmlinux", "modules")
     shutil.copy2(build_dir / "vmlinux", tree)
     make(build_dir, out, "modules_install", f"INSTALL_MOD_PATH={tree}", "DEPMOD=true")
     release = (build_dir / "include" / "config" / "kernel.release").read_text(encoding="ascii")

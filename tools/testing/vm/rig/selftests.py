@@ -118,7 +118,6 @@ class Runner:
         if not self.machine.running:
             self.rig.boot()
             self.boots += 1
-            self.machine.run([str(GUEST_DIR / "kmemleak"), "clear"])
 
     def _execute(self, script: Path) -> ktap.Report:
         command = self.machine.start([str(script)])
@@ -137,7 +136,7 @@ class Runner:
         """What the script left behind; the guest is of no use for others then."""
         self.machine.check_log()
         left = self._wait_until_clean().splitlines()
-        leaks = self.machine.run([str(GUEST_DIR / "kmemleak"), "scan"]).stdout
+        leaks = self.machine.run([str(GUEST_DIR / "kmemleak")]).stdout
         self.machine.check_log()
         if self.counts_lines:
             self.machine.run([str(GUEST_DIR / "gcov"), f"{GUEST_SHARE}/results/gcov/{self.boots}"])
