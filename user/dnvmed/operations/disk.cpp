@@ -140,7 +140,8 @@ Result<Intent> delete_disk(const Context& context, const v1::DeleteRequest& requ
     }
     if (const auto volumes = volumes_on(context.cluster, *disk); !volumes.empty()) {
         return fail(Code::precondition,
-                    fmt::format("disk '{}' holds parts of volumes: delete them first: {}",
+                    fmt::format("disk '{}' holds parts of volumes ({}): replace it and wait until "
+                                "that is done (see job list), or delete them",
                                 disk->name(), fmt::join(volumes, ", ")));
     }
     if (context.statuses.online.contains(disk->node())) {

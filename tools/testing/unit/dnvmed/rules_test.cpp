@@ -136,7 +136,8 @@ TEST_F(Rules, DiskWithSlicesStays) {
     furnish();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4));
     EXPECT_REFUSED(delete_disk("sim2"), Code::precondition,
-                   "disk 'sim2' holds parts of volumes: delete them first: v1");
+                   "disk 'sim2' holds parts of volumes (v1): replace it and wait until that is "
+                   "done (see job list), or delete them");
 }
 
 TEST_F(Rules, UnknownDiskCannotBeDeleted) {
