@@ -12,8 +12,8 @@
 
 /// How everything leaves a node for good: owners first, then standbys, then members, each by what
 /// there is for it anyway (a planned change of owner, a new standby, a replaced member). Only
-/// members without redundancy leave before all else. There is
-/// no list of what is to be done: the next step follows from the records, whoever looks at them.
+/// members without redundancy leave before all else. There is no list of what is to be done: the
+/// next step follows from the records, whoever looks at them.
 namespace dnvme::daemon {
 
 /// What a volume does next to leave a node.

@@ -169,9 +169,8 @@ void Orderer::probe_the_rest(const v1::Leg& leg) {
 
 /// As large as it is: what it stands on may not have grown yet.
 void Orderer::probe_without(const v1::Leg& leg, const LeftOut& members) {
-    DmDevice gate = lease_device(leg, members);
-    gate.table.at(0).length_sectors = actual_.dm.at(gate.uuid).sectors();
-    add(ReloadDm{.device = gate});
+    const DmDevice gate = lease_device(leg, members);
+    add(ReloadDm{.device = cut_to(gate, actual_.dm.at(gate.uuid).sectors())});
 }
 
 /// Before anything that waits for I/O: what is held is asked for once more.
