@@ -13,6 +13,8 @@ failed=0
 # shellcheck disable=SC2034 # for the steps that run them
 {
 	selftests_for_6_1="05 07 11 14 16 30 37 40"
+	# On neither: they take long, and no negative run stands on them.
+	selftests_for_soak="01-table-errors 23-races 31-log-ext4 31-answers 33-two-heads 36-mend"
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
 	cluster_cases_for_mixed=(KernelsTest)
 	# Steps of their own, beside the others'.

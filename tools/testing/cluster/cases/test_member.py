@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 
 from stage import wait_until
+from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
@@ -67,6 +68,7 @@ class MemberTest(ClusterCase):
         first.ctl("volume delete v1 --yes")
         self.assertEqual(self.leftovers(first), "")
 
+    @soak_only
     def test_disk_of_a_member_hangs(self) -> None:
         """It answers neither with success nor with an error. The connection to it is given up, and
         the volume goes on without; what hung is no harm when it ends."""

@@ -4,11 +4,12 @@
 from __future__ import annotations
 
 from stage import wait_until
-from stage.case import NodeCase
+from stage.case import NodeCase, soak_only
 from stage.host import argument_of
 from stage.load import Load
 
 
+@soak_only
 class ReplaceTest(NodeCase):
     """One node and one host. In the end nothing of the volume is where it was."""
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from cases.test_handover import Apart
+from stage.case import soak_only
 from stage.cluster import Timeouts, start
 from stage.load import Load
 
@@ -14,6 +15,7 @@ NO_NEW_CONNECTIONS = """nft 'table ip closed {
 }'"""
 
 
+@soak_only
 class RollCallTest(Apart):
     """A mirror over both nodes under load; store1 owns it."""
 

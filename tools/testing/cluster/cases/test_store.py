@@ -7,6 +7,7 @@ import time
 from typing import Any
 
 from stage import wait_until
+from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.load import Load
 
@@ -15,6 +16,7 @@ SILENCE = "has not answered since"
 OUTAGE_S = 60
 
 
+@soak_only
 class StoreTest(ClusterCase):
     """etcd has three members, on the machine of the host: it shall not die with a storage node."""
 
