@@ -22,7 +22,7 @@ SOURCE_PACKAGE = "linux-source-6.12"
 TARBALL = Path("/usr/src") / f"{SOURCE_PACKAGE}.tar.xz"
 CONFIG_DIR = VM_DIR / "config"
 # Raise this when the recipe below changes what is built.
-RECIPE = "3"
+RECIPE = "4"
 # Without BTF, which would double the time: only that of nvmet-tcp, by which nvmet-mpath-ext checks
 # its layout.
 TYPES = "nvmet-tcp.btf"
@@ -44,6 +44,8 @@ UNUSED_SOURCES = ("arch/[!x]*", "drivers/gpu/*", "drivers/media/*", "drivers/net
 UNCHECKED = tuple(f"{checker}_SANITIZE_{name}.o=n" for checker in ("KASAN", "UBSAN")
                   for name in ("lockdep", "debugobjects", "kmemleak", "stacktrace", "extable",
                                "trace_preemptirq"))
+# Optimized for size, the entry by PVH would call a checked memcmp() before KASAN has its memory.
+ENTRY = "CFLAGS_enlighten.o=-O2"
 # Needed only while the kernel itself is built; modules need headers, scripts and symbols.
 BUILD_ONLY = ("*.o", "*.a", ".*.cmd", "*.c", "*.S", "*.dtsi", "*.dts")
 # Folders that modules are built with, where nothing is removed.
@@ -131,7 +133,7 @@ def make_kernel(name: str, tree: Path, jobs: int, out: Print) -> None:
     out(f"kernel {name}: unpacking {TARBALL.name}")
     unpack(build_dir)
     configure(build_dir, wanted_symbols(name), out)
-    make(build_dir, out, f"-j{jobs}", *UNCHECKED, "vmlinux", "modules")
+    make(build_dir, out, f"-j{jobs}", *UNCHECKED, ENTRY, "vmlinux", "modules")
     shutil.copy2(build_dir / "vmlinux", tree)
     make(build_dir, out, "modules_install", f"INSTALL_MOD_PATH={tree}", "DEPMOD=true")
     release = (build_dir / "include" / "config" / "kernel.release").read_text(encoding="ascii")
