@@ -22,10 +22,7 @@ rounds() {
 
 begin
 leg 0 64 irqmode=2 completion_nsec=3000000 hw_queue_depth=1024 submit_queues="$CPUS"
-leg 1 64 irqmode=2 completion_nsec=1500000000 hw_queue_depth=4096
-for disk in nullb0 nullb1; do
-	echo none >"/sys/block/$disk/queue/scheduler"
-done
+echo none >/sys/block/nullb0/queue/scheduler
 echo "# DNVME_SEED=$SEED"
 
 gate g /dev/nullb0 drain_ms "$DRAIN_MS" mode held
@@ -39,8 +36,12 @@ load /dev/mapper/s
 rounds s nullb0 $((ROUNDS / 3)) "$FEW"
 same "nothing is left in flight or held" "0 0" "$(status s 4-5)"
 
-# A leg that takes long has thousands in flight. The debug kernel is too slow to begin as many meanwhile.
+# A leg that takes ten seconds has thousands in flight, also in a guest that begins only a few hundred a
+# second. The debug kernel is too slow for that.
 if [ "$DEEP_ROUNDS" -gt 0 ]; then
+	leg 1 64 irqmode=2 completion_nsec=10000000000 hw_queue_depth=4096
+	echo none >/sys/block/nullb1/queue/scheduler
+	echo "$DRAIN_MS" >/sys/block/nullb1/queue/io_timeout
 	gate deep /dev/nullb1 drain_ms "$DRAIN_MS" mode held
 	load /dev/mapper/deep --iodepth=1024
 	rounds deep nullb1 "$DEEP_ROUNDS" "$THOUSANDS"

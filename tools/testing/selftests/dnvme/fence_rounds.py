@@ -20,17 +20,18 @@ from observer import ARRIVED, RETURNED, Observer
 PATIENCE = 2 * int(os.environ["DNVME_PATIENCE"])
 
 
-def check_record(record: str, epoch: int) -> None:
-    """The record of one round, up to the moment before the open."""
+def wrong_in(record: str, epoch: int) -> str:
+    """In the record of one round, up to the moment before the open; or empty."""
     before, mark, after = record.partition(f"fenced {epoch}\n")
     if not mark:
-        sys.exit(f"the mark of epoch {epoch} is not on record: {record[-500:]}")
+        return f"the mark of epoch {epoch} is not on record: {record[-500:]}"
     arrived, returned = before.count(ARRIVED), before.count(RETURNED)
     if arrived != returned:
-        sys.exit(f"late: {arrived} bios had arrived below and {returned} were back when "
-                 f"fence {epoch} said drained")
+        return (f"late: {arrived} bios had arrived below and {returned} were back when "
+                f"fence {epoch} said drained")
     if ARRIVED in after or RETURNED in after:
-        sys.exit(f"late: fence {epoch} said drained, then came\n{after[:2000]}")
+        return f"late: fence {epoch} said drained, then came\n{after[:2000]}"
+    return ""
 
 
 class Rounds:
@@ -51,7 +52,8 @@ class Rounds:
         self._await_load()
         time.sleep(self.rng.random() / 100)
         self._fence(observer)
-        check_record(observer.take(), self.epoch)
+        if wrong := wrong_in(observer.take(), self.epoch):
+            sys.exit(f"{wrong}\n{observer.lost()}".rstrip())
 
     def _fence(self, observer: Observer) -> None:
         self.epoch += 1

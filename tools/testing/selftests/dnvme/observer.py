@@ -63,13 +63,19 @@ class Observer:
         self.arrived += record.count(ARRIVED)
         return record
 
-    def missed(self) -> str:
-        """Why the record cannot be trusted, or empty. While nothing is on its way."""
+    def lost(self) -> str:
+        """What did not fit into the buffer, or empty."""
         for stats in self.directory.glob("per_cpu/cpu*/stats"):
             for line in stats.read_text().splitlines():
                 name, _, count = line.partition(":")
                 if name in ("overrun", "dropped events") and int(count):
                     return f"{stats.parent.name} lost events: {line}"
+        return ""
+
+    def missed(self) -> str:
+        """Why the record cannot be trusted, or empty. While nothing is on its way."""
+        if lost := self.lost():
+            return lost
         counted = bios_of(self.disk) - self.counted_before
         if counted != self.arrived:
             return f"{self.arrived} bios on record, but the block layer counted {counted}"
