@@ -71,6 +71,9 @@ class FaultsOfCopiesTest(Faults):
         self.nodes[1].machine.run(f"dd if=/dev/urandom of={MEMBER} bs={BLOCK} count=1 "
                                   f"seek={start + REGION} oflag=direct,seek_bytes")
         self.assertIn(1, self.regions_that_differ(start), "the test would not see a difference")
+        # The kernel may take long to end those of the last owner, and a detach would say so.
+        wait_until("only the owner has connections",
+                   lambda: not all(self.connections(node) for node in self.nodes))
         self.delete_leaves_nothing(nqn)
 
     def start_of_data(self) -> int:
