@@ -11,7 +11,7 @@ from cases.test_faults import COUNT, OF_ONE_BURST, WELL_S, Faults
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.load import BLOCK, Load
-from stage.raid import RAID_METADATA, REGION, SECTOR
+from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR
 
 # Of the volume. The first one is the load's.
 REGIONS = 16
@@ -29,7 +29,6 @@ for ((n = 0; ; n++)); do
     sleep 5
 done
 """
-MEMBER = "/dev/mapper/$(dmsetup ls | grep -o '^dnvme-ld-[^[:space:]]*')"
 SUMS = f"""
 set -eo pipefail
 member={MEMBER}

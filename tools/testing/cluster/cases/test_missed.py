@@ -11,14 +11,14 @@ import struct
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
-from stage.raid import RAID_METADATA, SECTOR
+from stage.raid import MEMBER, RAID_METADATA, SECTOR
 
 CREATE = ("volume create v1 --size 64M --redundancy raid1 --node store1 --place 0.0=disk1 "
           "--place 0.1=disk2")
 WRITE = ("yes {word} | dd of=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*') "
          "bs=4k count=1 iflag=fullblock oflag=direct")
 # Those of the two words that are on the node's member.
-WORDS = ("dd if=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-ld-[^[:space:]]*') bs=1M count=16 "
+WORDS = (f"dd if={MEMBER} bs=1M count=16 "
          "iflag=direct | grep -axE '(old|new)-{mark}' | sort -u")
 METADATA = "/dev/mapper/dnvme-rmeta-{member}"
 PAGE = 4096

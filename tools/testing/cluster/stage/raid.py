@@ -15,6 +15,8 @@ BITMAP_OFFSET = 4096
 BITMAP_HEADER = 256
 BITMAP_BYTES = 4096 - BITMAP_HEADER
 REGION = 4 * MIB
+# For a shell on a node whose disks have one member: its device.
+MEMBER = "/dev/mapper/$(dmsetup ls | grep -o '^dnvme-ld-[^[:space:]]*')"
 
 
 @dataclass
