@@ -18,7 +18,7 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-# No object says where the tree is, so that all clones can share them.
+# The compiler does not write into objects where the tree is, so that all clones can share them.
 cmake_path(GET PROJECT_SOURCE_DIR PARENT_PATH tree)
 add_compile_options(-ffile-prefix-map=${tree}=.)
 find_program(DNVME_CCACHE_PROGRAM ccache)

@@ -40,7 +40,8 @@ Print = Callable[[str], None]
 # Never compiled here, and half of the source; the Kconfig files of these are still read.
 UNUSED_SOURCES = ("arch/[!x]*", "drivers/gpu/*", "drivers/media/*", "drivers/net/ethernet/*",
                   "drivers/net/wireless/*", "drivers/staging/*", "sound/*")
-# The checkers' own code, which runs with every lock and allocation, is not checked itself.
+# The checkers' own code and what it calls with every lock and allocation is not checked itself.
+# A name means the files of that name in all folders.
 UNCHECKED = tuple(f"{checker}_SANITIZE_{name}.o=n" for checker in ("KASAN", "UBSAN")
                   for name in ("lockdep", "debugobjects", "kmemleak", "stacktrace", "extable",
                                "trace_preemptirq"))
