@@ -5,7 +5,11 @@ from __future__ import annotations
 
 from cases.test_handover import Apart
 from stage import StorageNode
+from stage.load import Load
 
+# At most. md flushes its members whenever it writes their superblocks, as after 200 ms without a
+# write, and a power cut that comes right then finds nothing to lose.
+POWER_CUTS = 6
 # What dnvmed would put back at once if it ran. From the bottom: each device looks whether those
 # below it have a cache when it gets its table.
 DO_NOT_WRITE_THROUGH = """
@@ -45,7 +49,14 @@ class CachesTest(Apart):
 
     def test_without_write_through_some_is_lost(self) -> None:
         """Both nodes lose their power at once."""
-        load, nqn = self.loaded_mirror(flushes=False)
+        device, nqn = self.connected_mirror()
+        self.assertTrue(any(self.loses_writes(device) for _ in range(POWER_CUTS)),
+                        f"{POWER_CUTS} power cuts have done no harm")
+        self.delete_leaves_nothing(nqn)
+
+    def loses_writes(self, device: str) -> bool:
+        """Of a new load, by one power cut."""
+        load = Load(self.host, device, flushes=False)
         for node in self.nodes:
             node.stop_daemon("KILL")
         self.nodes[0].machine.run(DO_NOT_WRITE_THROUGH)
@@ -55,8 +66,7 @@ class CachesTest(Apart):
         load.stop()
         self.boot(*self.nodes)
         self.wait_served_by(0)
-        load.assert_lost_writes()
-        self.delete_leaves_nothing(nqn)
+        return load.has_lost_writes()
 
     @staticmethod
     def boot(*nodes: StorageNode) -> None:
