@@ -4,13 +4,17 @@
 #include "sys/nvmet_configfs.h"
 
 #include <cerrno>
+#include <thread>
 
 #include <fmt/format.h>
 
 #include "model/names.h"
 #include "sys/dm_client.h"
+#include "sys/number.h"
 #include "sys/nvmet_names.h"
+#include "sys/peers.h"
 #include "sys/refused.h"
+#include "sys/text_file.h"
 
 namespace dnvme::sys {
 namespace {
@@ -233,7 +237,17 @@ Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
     return fs_.link(subsystem(nqn), change_port(port) / "subsystems" / nqn);
 }
 
+void NvmetConfigfs::let_hosts_settle(std::uint16_t port) const {
+    constexpr std::chrono::milliseconds kNextLook(20);
+    const auto service = to_number<std::uint16_t>(text_of(port_dir(port) / "addr_trsvcid"));
+    const auto end = std::chrono::steady_clock::now() + 2 * settling_;
+    while (service && std::chrono::steady_clock::now() < end &&
+           is_host_connecting(*service, settling_).value_or(false))
+        std::this_thread::sleep_for(kNextLook);
+}
+
 Status NvmetConfigfs::unlink(std::uint16_t port, const std::string& nqn) {
+    let_hosts_settle(port);
     return fs_.unlink(change_port(port) / "subsystems" / nqn);
 }
 

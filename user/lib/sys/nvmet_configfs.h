@@ -40,9 +40,15 @@ struct NvmetState {
 class NvmetConfigfs {
   public:
     /// @p root: /sys/kernel/config/nvmet but in tests. @p memory: how long they are remembered.
+    /// @p settling: how long a host may take from its last Connect command to a live controller.
     NvmetConfigfs(ConfigFs& fs, Path root,
-                  std::chrono::milliseconds memory = std::chrono::minutes(1))
-        : fs_(fs), root_(std::move(root)), known_subsystems_(memory), known_ports_(memory) {}
+                  std::chrono::milliseconds memory = std::chrono::minutes(1),
+                  std::chrono::milliseconds settling = std::chrono::seconds(1))
+        : fs_(fs),
+          root_(std::move(root)),
+          settling_(settling),
+          known_subsystems_(memory),
+          known_ports_(memory) {}
 
     /// Empty if the module is not loaded.
     Result<NvmetState> probe();
@@ -71,6 +77,9 @@ class NvmetConfigfs {
     Status remove_port(std::uint16_t id);
     Status set_access(std::uint16_t port, bool inaccessible);
     Status link(std::uint16_t port, const std::string& nqn);
+    /// Ends every connection through the port. Linux overlooks that while it sets up a controller,
+    /// which is then "live" for ever and fails what it gets: so a host that is just connecting is
+    /// given its settling time first, and all hosts together twice that.
     Status unlink(std::uint16_t port, const std::string& nqn);
 
   private:
@@ -95,6 +104,8 @@ class NvmetConfigfs {
     Status undo_dir(const Path& dir, Status failed);
     Status fill_port(const Path& dir, const plan::NvmetPort& port);
     Status can_change_ports();
+    /// Not at all if the kernel does not tell who is connected.
+    void let_hosts_settle(std::uint16_t port) const;
     /// Names of their directories. The kernel lets nobody list them while one is being removed.
     Result<std::vector<std::string>> list_ports();
 
@@ -113,6 +124,7 @@ class NvmetConfigfs {
 
     ConfigFs& fs_;
     Path root_;
+    std::chrono::milliseconds settling_;
     Mutex removing_;  ///< namespaces, from what is remembered
     Memory<std::string, std::optional<plan::NvmetSubsystem>> known_subsystems_;
     Memory<std::uint16_t, KnownPort> known_ports_;

@@ -14,7 +14,7 @@
 #include <libmnl/libmnl.h>
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
-#include <netinet/tcp.h>
+#include <linux/tcp.h>
 
 namespace dnvme::sys {
 namespace {
@@ -24,9 +24,17 @@ struct Close {
 };
 using Socket = std::unique_ptr<mnl_socket, Close>;
 
+/// TCP_ESTABLISHED: the header that has it lacks half of tcp_info.
+constexpr unsigned kEstablished = 1;
+/// What a host sends to open a queue: ICReq, then Connect with its data and both digests (NVMe/TCP
+/// transport specification, "Protocol Data Units").
+constexpr std::uint64_t kOpeningBytes = 128 + 72 + 1024 + 2 * 4;
+
 struct Search {
     const std::set<std::uint16_t>& ports;
     plan::Peers found{};
+    /// The least silence of those over which no more has come than opens a queue.
+    std::chrono::milliseconds since_opening = std::chrono::milliseconds::max();
 };
 
 /// @p data: a tcp_info, left as it is by other attributes.
@@ -37,11 +45,11 @@ int read_info(const nlattr* attribute, void* data) {
     return MNL_CB_OK;
 }
 
-/// Nothing has come for so long; none if the kernel does not tell.
-std::chrono::milliseconds silence_of(const nlmsghdr* header) {
+/// Zero what the kernel does not tell.
+tcp_info info_of(const nlmsghdr* header) {
     tcp_info info{};
     mnl_attr_parse(header, sizeof(inet_diag_msg), read_info, &info);
-    return std::chrono::milliseconds(info.tcpi_last_data_recv);
+    return info;
 }
 
 /// Empty if there is no such family.
@@ -62,14 +70,17 @@ int note_peer(const nlmsghdr* header, void* data) {
     const std::string there = words_of(message->idiag_family, &message->id.idiag_dst[0]);
     if (there.empty())
         return MNL_CB_OK;
-    const auto silence = silence_of(header);
+    const tcp_info info = info_of(header);
+    const std::chrono::milliseconds silence(info.tcpi_last_data_recv);
+    if (info.tcpi_bytes_received <= kOpeningBytes)
+        search.since_opening = std::min(search.since_opening, silence);
     auto& least = search.found[{here, port}].try_emplace(there, silence).first->second;
     least = std::min(least, silence);
     return MNL_CB_OK;
 }
 
-/// All established ones: the kernel's own filter takes one port only.
-std::vector<char> make_request(std::uint8_t family) {
+/// For those that are established. The kernel's own filter takes one port only.
+std::vector<char> make_request(std::uint8_t family, const std::set<std::uint16_t>& ports) {
     std::vector<char> buffer(MNL_SOCKET_BUFFER_SIZE);
     nlmsghdr* header = mnl_nlmsg_put_header(buffer.data());
     header->nlmsg_type = SOCK_DIAG_BY_FAMILY;
@@ -78,14 +89,15 @@ std::vector<char> make_request(std::uint8_t family) {
         mnl_nlmsg_put_extra_header(header, sizeof(inet_diag_req_v2)));
     request->sdiag_family = family;
     request->sdiag_protocol = IPPROTO_TCP;
-    request->idiag_states = 1U << TCP_ESTABLISHED;
+    request->idiag_states = 1U << kEstablished;
+    request->id.idiag_sport = ports.size() == 1 ? htons(*ports.begin()) : 0;
     request->idiag_ext = 1U << (INET_DIAG_INFO - 1);
     buffer.resize(header->nlmsg_len);
     return buffer;
 }
 
 Status search_family(mnl_socket* socket, std::uint8_t family, Search& search) {
-    const std::vector<char> request = make_request(family);
+    const std::vector<char> request = make_request(family, search.ports);
     if (mnl_socket_sendto(socket, request.data(), request.size()) < 0)
         return fail_errno(errno, "ask the kernel for TCP connections");
     std::vector<char> answer(MNL_SOCKET_BUFFER_SIZE);
@@ -101,20 +113,34 @@ Status search_family(mnl_socket* socket, std::uint8_t family, Search& search) {
     return {};
 }
 
+Status run_search(Search& search) {
+    const Socket socket(mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC));
+    if (!socket || mnl_socket_bind(socket.get(), 0, MNL_SOCKET_AUTOPID) < 0)
+        return fail_errno(errno, "open a sock_diag socket");
+    for (const std::uint8_t family : {AF_INET, AF_INET6}) {
+        if (Status done = search_family(socket.get(), family, search); !done)
+            return done;
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
     if (ports.empty())
         return plan::Peers();
-    const Socket socket(mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC));
-    if (!socket || mnl_socket_bind(socket.get(), 0, MNL_SOCKET_AUTOPID) < 0)
-        return fail_errno(errno, "open a sock_diag socket");
     Search search{.ports = ports};
-    for (const std::uint8_t family : {AF_INET, AF_INET6}) {
-        if (Status done = search_family(socket.get(), family, search); !done)
-            return pass(done.error());
-    }
+    if (Status done = run_search(search); !done)
+        return pass(done.error());
     return std::move(search.found);
+}
+
+Result<bool> is_host_connecting(std::uint16_t port, std::chrono::milliseconds silence) {
+    const std::set ports{port};
+    Search search{.ports = ports};
+    if (Status done = run_search(search); !done)
+        return pass(done.error());
+    return search.since_opening < silence;
 }
 
 Result<Hangups> Hangups::open() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -18,6 +19,10 @@ namespace dnvme::sys {
 /// several connections from one address the one counts from which something came last. Errors:
 /// not_found (the kernel has no tcp_diag), and whatever the kernel says.
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports);
+
+/// Whether a host is setting up an NVMe/TCP controller through the local @p port: a queue has had
+/// nothing after its Connect command, and has not been silent for @p silence yet. Errors: as above.
+Result<bool> is_host_connecting(std::uint16_t port, std::chrono::milliseconds silence);
 
 /// TCP connections of this machine as they end. The kernel tells of each when it frees the socket,
 /// while it has tcp_diag: at once after a reset, and of one that it closes towards a silent peer

@@ -35,10 +35,20 @@ class Connection {
         EXPECT_EQ(connect(client_.get(), generic, length), 0);
     }
     [[nodiscard]] std::uint16_t port() const { return port_; }
+    /// They are there when it returns.
+    void send(std::size_t bytes) {
+        if (!accepted_.valid()) {
+            accepted_ = Fd(accept4(server_.get(), nullptr, nullptr, SOCK_CLOEXEC));
+        }
+        std::string data(bytes, 'x');
+        EXPECT_EQ(::send(client_.get(), data.data(), bytes, 0), std::ssize(data));
+        EXPECT_EQ(recv(accepted_.get(), data.data(), bytes, MSG_WAITALL), std::ssize(data));
+    }
 
   private:
     const Fd server_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
     const Fd client_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+    Fd accepted_;
     std::uint16_t port_ = 0;
 };
 
@@ -64,6 +74,22 @@ TEST(Peers, AreGoneWithTheirConnections) {
         GTEST_SKIP() << found.error().message();
     }
     EXPECT_THAT(*found, IsEmpty());
+}
+
+TEST(Peers, HostIsConnectingUntilAQueueHasItsFirstCommand) {
+    constexpr std::chrono::hours kLong(1);
+    Connection connection;
+    const Connection to_another_port;
+    const auto at_first = is_host_connecting(connection.port(), kLong);
+    if (!at_first) {
+        GTEST_SKIP() << at_first.error().message();
+    }
+    EXPECT_TRUE(*at_first);
+    connection.send(128 + 72 + 1024);
+    EXPECT_TRUE(is_host_connecting(connection.port(), kLong).value());
+    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value()) << "silent for long enough";
+    connection.send(72);
+    EXPECT_FALSE(is_host_connecting(connection.port(), kLong).value());
 }
 
 TEST(Addresses, AreThoseOfThisMachine) {

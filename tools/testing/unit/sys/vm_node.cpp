@@ -52,7 +52,7 @@ VmNode::VmNode() {
     v1::Host& host = cluster_.hosts["h0"];
     host.set_uuid(make_uuid());
     host.set_name("h0");
-    host.set_nqn("nqn.2014-08.org.example:h0");
+    host.set_nqn("nqn.2014-08.org.nvmexpress:uuid:" + host.uuid());
     LinuxDisks disks;
     for (const char* name : {"vda", "vdb", "vdc", "vdd"})
         add_disk(cluster_, disks, name);
