@@ -72,6 +72,26 @@ bool Orderer::loses_base(const std::string& uuid) const {
     });
 }
 
+/// A gate is opened over a front without legs if these were to be built in the same plan, and that
+/// has failed. Whatever drains, reloads or removes anything above would wait for what came through.
+/// Once more before the gate goes: a daemon may have died between the two steps.
+void Orderer::shut_unserved() {
+    std::set<std::string> fronts;
+    for (const auto& [uuid, device] : actual_.dm) {
+        if (!model::is_kind(uuid, {DmKind::gate}) ||
+            (device.leg == DNVME_STATE_DEAD && !diff_.remove_dm.contains(uuid)))
+            continue;
+        for (const std::string& below : dm_devices_below(device)) {
+            if (is_bare_front(actual_, below))
+                fronts.insert(below);
+        }
+    }
+    for (const std::string& front : fronts) {
+        shut_above(front);
+        add(FailHeld{.uuid = front});
+    }
+}
+
 /// Legs that are volumes are served elsewhere by now. What is in flight to where they were comes
 /// back with an error, and is sent there.
 void Orderer::relocate() {

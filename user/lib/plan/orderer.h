@@ -32,6 +32,7 @@ class Orderer {
         release();
         resume();
         let_go();
+        shut_unserved();
         relocate();
         fence();
         cut();
@@ -59,6 +60,7 @@ class Orderer {
     void resume();
     void release();
     void let_go();
+    void shut_unserved();
     void relocate();
     void fence();
     void cut();
@@ -135,7 +137,7 @@ class Orderer {
     const Diff diff_;
     std::map<std::string, std::set<std::string>> holders_;  ///< of what is still to be removed
     std::set<std::string> moved_;    ///< those that have their new table already
-    std::set<std::string> shut_;     ///< gates over fronts that were fenced
+    std::set<std::string> shut_;     ///< gates over fronts that were fenced, or have no legs
     std::set<std::string> decided_;  ///< gates of members that were released or failed
     std::vector<Action> plan_;
 };

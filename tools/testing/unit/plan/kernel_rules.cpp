@@ -80,7 +80,7 @@ struct Rules {
     std::string operator()(const FailMember& a) const {
         const v1::LogicalDisk* of = member(tail_uuid(a.uuid));
         if (a.uuid.starts_with("DNVME-gate-"))
-            return stands_on_fenced_front(a.uuid) ? "" : "FAILS A LEG THAT IS SERVED";
+            return stands_on_idle_front(a.uuid) ? "" : "FAILS A LEG THAT IS SERVED";
         if (of != nullptr && of->sync() == v1::LogicalDisk::IN_SYNC && !was_taken(a.uuid))
             return "FAILS A MEMBER THAT IS IN-SYNC";
         return kernel.dm.contains(a.uuid) ? "" : "is not there";
@@ -240,7 +240,7 @@ struct Rules {
     [[nodiscard]] std::string remote_is_usable(const DmTarget& target) const;
     [[nodiscard]] std::string linked(const std::string& nqn) const;
     [[nodiscard]] bool was_taken(const std::string& gate) const;
-    [[nodiscard]] bool stands_on_fenced_front(const std::string& gate) const;
+    [[nodiscard]] bool stands_on_idle_front(const std::string& gate) const;
     [[nodiscard]] bool may_hold(const std::string& front) const;
     [[nodiscard]] bool is_served(const v1::Volume& volume) const;
     [[nodiscard]] bool has_part_of(const v1::Volume& volume) const;
@@ -256,11 +256,14 @@ struct Rules {
     [[nodiscard]] v1::Leg* leg_of_member(const std::string& uuid) const;
 };
 
-bool Rules::stands_on_fenced_front(const std::string& gate) const {
+/// One that is fenced, or has no legs.
+bool Rules::stands_on_idle_front(const std::string& gate) const {
     const auto device = kernel.dm.find(gate);
     return device != kernel.dm.end() &&
-           std::any_of(machine.fenced_.begin(), machine.fenced_.end(),
-                       [&](const auto& front) { return refers_to(device->second, front); });
+           std::ranges::any_of(dm_devices_below(device->second), [&](const std::string& below) {
+               return machine.fenced_.contains(below) ||
+                      (below.starts_with("DNVME-front-") && !has_legs(below));
+           });
 }
 
 /// Another owner has the members, and no host is connected that could hear of it.

@@ -4,12 +4,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
 
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/places.h"
 #include "plan/grow_legs.h"
+#include "plan/references.h"
 #include "spread_world.h"
 
 namespace dnvme::plan {
@@ -53,6 +55,59 @@ TEST(Spread, ALegLeavesTheNodeOfTheVolumeAndReturns) {
     EXPECT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
     EXPECT_FALSE(
         world.kernels["n1"].connections.contains(model::logical_disk_nqn(world.member(0))));
+}
+
+/// Leg 0 comes back to n1, which cannot assemble it, and does all the rest of its plan.
+class LegThatFailsToStart : public testing::Test {
+  protected:
+    void SetUp() override {
+        model::change_owner(world.leg(0), 1);
+        world.settle();
+        model::change_owner(world.leg(0), 0);
+        for (int i = 0; i < 12 && !position_of("create dm device " + gate_name()); i++) {
+            for (const char* node : {"n1", "n2", "n3"})
+                world.run(node);
+        }
+        const DmDevice bare = world.kernels["n1"].dm.at(front_uuid());
+        ASSERT_THAT(dm_devices_below(bare), IsEmpty());
+        world.run("n1");
+        world.kernels["n1"].dm.at(front_uuid()) = bare;
+        ASSERT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
+    }
+    std::string front_uuid() { return model::dm_uuid(DmKind::front, world.leg(0).uuid()); }
+    std::string gate_name() { return model::dm_name(DmKind::gate, world.member(0)); }
+    /// In the plan of n1, from 1, of the first step that says so; 0 if none does.
+    std::size_t position_of(const std::string& words) {
+        const auto steps = world.plan("n1");
+        const auto step = std::ranges::find_if(steps, [&](const Action& action) {
+            return describe(action).find(words) != std::string::npos;
+        });
+        return step == steps.end() ? 0 : step - steps.begin() + 1;
+    }
+    void expect_that_nothing_waits_in_it() {
+        EXPECT_EQ(position_of(gate_name() + " gets"), 1U);
+        EXPECT_EQ(position_of(LegsWorld::front(world.leg(0)) + " holds"), 2U);
+    }
+
+    SpreadWorld world;
+};
+
+TEST_F(LegThatFailsToStart, IsShutUntilItIsServed) {
+    expect_that_nothing_waits_in_it();
+    world.settle_without_a_break();
+    const DmDevice& gate = world.kernels["n1"].dm.at(model::dm_uuid(DmKind::gate, world.member(0)));
+    EXPECT_EQ(gate.leg, DNVME_STATE_LIVE);
+}
+
+/// The end of the volume's export would wait for what its hosts have sent to that leg.
+TEST_F(LegThatFailsToStart, HoldsUpNothingWhenItsNodeLosesAll) {
+    for (v1::Volume* volume : {&world.top(), &world.leg(0)}) {
+        model::change_owner(*volume, volume == &world.top() ? 2 : 1);
+        model::force_handover(*volume);
+    }
+    expect_that_nothing_waits_in_it();
+    world.settle();
+    world.expect_one_client();
 }
 
 TEST(Spread, TheVolumeMovesAndItsLegsStay) {
