@@ -67,6 +67,32 @@ class SpreadTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
+    def test_node_lets_go_of_a_leg_that_cannot_start(self) -> None:
+        """The name of its pool is taken on store1, where the volume has a gate over its front
+        all the same. What the host sends there meanwhile must not hold up its return."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                  "--standbys 1 --node store1 --place 0.0=disk1 --place 0.1=disk2 "
+                  "--place 1.0=disk2 --place 1.1=disk3")
+        device, nqn = self.connected_volume()
+        load = Load(self.host, device)
+        self.hand_over("v1/0", 1)
+        (leg,) = second.ctl_json("volume show v1")["legs"][0]["volume"]["legs"]
+        pool = f"dnvme-pool-{leg['uuid']}"
+        first.machine.run(f"dmsetup create {pool} --notable")
+        third.ctl("leg failover v1/0 --controller 0", check=False)
+        refused = f"error: create dm device {pool}"
+        wait_until("it has tried again", lambda: first.log().count(refused) > 2)
+        first.machine.pause()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        first.machine.resume()
+        wait_until("store1 has let go", lambda: self.has_let_go(second))
+        self.wait_served_by(1)
+        first.machine.run(f"dmsetup remove {pool}")
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
     def owners(self) -> list[str]:
         """Of the legs, in their order."""
         legs = self.nodes[1].ctl_json("volume show v1")["legs"]
