@@ -8,7 +8,7 @@ import time
 
 from stage import StorageNode, wait_until
 from stage.case import soak_only
-from stage.cluster import ClusterCase
+from stage.cluster import LONG_LEASE, ClusterCase, start
 from stage.growth import fio_on_the_end, grow
 from stage.host import argument_of
 from stage.load import Load
@@ -204,9 +204,13 @@ class MemberHoldsTest(Apart):
     """Writes of the owner wait for a member, which is well again, when it is to let go."""
 
     automatic = False
+    leaves_guests = False
 
     def test_owner_lets_go(self) -> None:
         first, second = self.nodes
+        # However long it is stopped: a node that is offline is not asked to let go.
+        first.stop_daemon()
+        start(first, self.etcd.endpoints, self.automatic, LONG_LEASE)
         load, nqn = self.loaded_mirror()
         assert first.daemon
         first.daemon.kill("STOP")
@@ -216,7 +220,8 @@ class MemberHoldsTest(Apart):
         wait_until("it is to let go", lambda: bool(
             second.ctl_json("volume show v1")["volume"].get("owner", 0)) or asked.ended())
         first.daemon.kill("CONT")
-        asked.wait()
+        activated = asked.wait()
+        self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
         self.wait_served_by(1)
         self.assert_served_by(1)
         load.wait_writes()

@@ -5,11 +5,9 @@ from __future__ import annotations
 
 from cases.test_handover import Apart
 from stage.case import soak_only
-from stage.cluster import Timeouts, start
+from stage.cluster import LONG_LEASE, start
 from stage.load import Load
 
-# As long as a test waits for anything.
-LONG_LEASE = Timeouts(lease_s=600)
 NO_NEW_CONNECTIONS = """nft 'table ip closed {
     chain input { type filter hook input priority 0; tcp flags == syn drop; }
 }'"""

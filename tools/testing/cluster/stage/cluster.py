@@ -38,6 +38,10 @@ class Timeouts(NamedTuple):
     roll_call_ms: int = 5000
 
 
+# As long as a test waits for anything.
+LONG_LEASE = Timeouts(lease_s=600)
+
+
 def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
           timeouts: Timeouts = Timeouts()) -> None:
     """Start its daemon over etcd; the node has the machine's name."""
