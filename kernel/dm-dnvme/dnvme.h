@@ -82,13 +82,14 @@ enum dnvme_suspending {
 	DNVME_FAIL,		/* flushing suspend, removal: it fails */
 };
 
-/* See lease.h. Constant once constructed, but for @on. */
+/* See lease.h. Constant once constructed, but for @on and @revoked_ns. */
 struct dnvme_lease {
 	s64 ns;			/* 0: none */
 	s64 grain_ns;		/* how long a look is good for; 0: nobody looks */
 	u64 window;		/* of an open leg */
 	bool by_traffic;
 	bool on;		/* between resume and suspend; dnvme->lock */
+	s64 revoked_ns;		/* only a later success counts; written under dnvme->lock */
 	unsigned int nr_probes;
 	struct dnvme_probe *probe;
 	struct page *page;	/* what all probes read into, and nobody looks at */
@@ -129,6 +130,8 @@ struct dnvme {
 	unsigned long last_event;	/* jiffies; used by event_work only */
 
 	struct dnvme_lease lease;
+	struct hlist_node listed;	/* both: see revoke.c */
+	struct list_head found;
 
 	unsigned int nr_all_legs;	/* with the one without a device */
 	struct dnvme_leg leg[];

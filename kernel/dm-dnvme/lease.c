@@ -79,6 +79,25 @@ static void review_now(struct dnvme_leg *leg)
 	spin_unlock_irqrestore(&d->lock, flags);
 }
 
+/* A leg that is held keeps its state, and must not be released on its last look. */
+void dnvme_lease_revoke(struct dnvme *d)
+{
+	struct dnvme_leg *leg;
+	s64 now;
+
+	if (!d->lease.ns)
+		return;
+	spin_lock_irq(&d->lock);
+	now = dnvme_lease_now();
+	WRITE_ONCE(d->lease.revoked_ns, now);
+	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
+		WRITE_ONCE(leg->looked, get_cycles() - d->lease.window);
+		dnvme_lease_review(leg, now);
+	}
+	dnvme_lease_kick(d);
+	spin_unlock_irq(&d->lock);
+}
+
 bool dnvme_lease_look(struct dnvme_leg *leg)
 {
 	const struct dnvme_lease *lease = &leg->dnvme->lease;
@@ -172,6 +191,8 @@ static void probe_end_io(struct bio *bio)
 		take_proof(probe);
 	dnvme_lease_review(leg, now);
 	probe->busy = false;
+	if (probe->sent_ns <= d->lease.revoked_ns)
+		dnvme_lease_kick(d);
 	dnvme_leg_leave(leg);
 	wake_up(&d->drain_wait);
 	spin_unlock_irqrestore(&d->lock, flags);
@@ -408,6 +429,7 @@ int dnvme_lease_init(struct dnvme *d)
 		return 0;
 	INIT_DELAYED_WORK(&lease->work, lease_work);
 	lease->ns = opts->lease_ms * (s64)NSEC_PER_MSEC;
+	lease->revoked_ns = S64_MIN;
 	init_grain(lease, lease->ns / 32);
 	lease->by_traffic = !opts->nr_probes;
 	lease->nr_probes = opts->nr_probes ?: d->geo.nr_legs;

@@ -7,6 +7,7 @@
  *	renewed:	A(t1) S C	valid until t1 + lease
  *	late:		A(t1) S ... C	C after t1 + lease renews nothing
  *	expired:	E H1 H2 P(t) C S1 S2	P is a probe
+ *	revoked:	H1 P(t) C P C S1	revoked after t: that P renews nothing
  *
  * (tokens as in gate.h; E is the expiry.) What counts as success is
  *
@@ -39,7 +40,7 @@
 #ifndef DNVME_LEASE_H
 #define DNVME_LEASE_H
 
-#include <linux/timekeeping.h>
+#include <linux/ktime.h>
 
 #include "break.h"
 #include "dnvme.h"
@@ -51,9 +52,12 @@ static inline s64 dnvme_lease_now(void)
 
 static inline bool dnvme_lease_covers(const struct dnvme_leg *leg, s64 now)
 {
-	s64 ns = leg->dnvme->lease.ns;
+	const struct dnvme_lease *lease = &leg->dnvme->lease;
+	s64 renewed = READ_ONCE(leg->renewed_ns);
 
-	return !ns || now - READ_ONCE(leg->renewed_ns) <= ns || dnvme_break_lease();
+	if (!lease->ns || dnvme_break_lease())
+		return true;
+	return now - renewed <= lease->ns && renewed > READ_ONCE(lease->revoked_ns);
 }
 
 /* For what is no bio and so has no stamp. */
@@ -64,6 +68,9 @@ static inline bool dnvme_lease_valid(const struct dnvme_leg *leg)
 
 /* Moves the leg to or from EXPIRED if its lease says so. With dnvme->lock held. */
 void dnvme_lease_review(struct dnvme_leg *leg, s64 now);
+
+/* No success up to now counts any more, of any leg: see revoke.h. */
+void dnvme_lease_revoke(struct dnvme *d);
 
 /* A bio submitted at @sent_ns, after leg->renew_after_ns, has succeeded. */
 void dnvme_lease_prolong(struct dnvme_leg *leg, s64 sent_ns);

@@ -14,6 +14,7 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "revoke.h"
 
 struct workqueue_struct *dnvme_wq;
 
@@ -184,6 +185,7 @@ static int construct(struct dm_target *ti, const struct dnvme_spec *spec)
 		return r;
 	}
 	init_gate(d);
+	dnvme_revoke_enlist(d);
 	return 0;
 }
 
@@ -216,15 +218,17 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
  *
  * So what is left to do is
  *
- * 4. wait for a release work that has issued its last bio;
- * 5. stop events, the only other user of the target;
- * 6. close the legs and free.
+ * 4. let nobody revoke its lease any more, which starts both of the following;
+ * 5. wait for a release work that has issued its last bio;
+ * 6. stop events, the only other user of the target;
+ * 7. close the legs and free.
  */
 static void dnvme_dtr(struct dm_target *ti)
 {
 	struct dnvme *d = ti->private;
 
 	WARN_ON_ONCE(dnvme_held(d));
+	dnvme_revoke_delist(d);
 	cancel_work_sync(&d->release_work);
 	dnvme_event_exit(d);
 	free_dnvme(d);

@@ -7,6 +7,7 @@
 #include <kunit/test.h>
 
 #include "../lease.h"
+#include "../revoke.h"
 #include "stage.h"
 
 #define LONG_LEASE "lease_ms 600000"
@@ -79,6 +80,26 @@ static void trace_expired(struct kunit *test)
 	stage_expect_trace(stage, "P C H1 H2 P C S1 S2");
 }
 
+static void revoke(struct stage *stage)
+{
+	dnvme_revoke_leases(dnvme_dev(stage_target(stage)));
+}
+
+static void trace_revoked(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, LONG_LEASE);
+
+	look(stage);
+	revoke(stage);
+	stage_arrive(stage, 1);
+	look(stage);
+	stage_answer_probe(stage, BLK_STS_OK);
+	look(stage);
+	stage_answer_probe(stage, BLK_STS_OK);
+	stage_settle(stage);
+	stage_expect_trace(stage, "H1 P C P C S1");
+}
+
 /* ---- Expiry -------------------------------------------------------------- */
 
 static void not_valid_before_the_first_success(struct kunit *test)
@@ -130,6 +151,38 @@ static void a_held_leg_expires_when_it_is_released(struct kunit *test)
 	stage_answer_probe(stage, BLK_STS_OK);
 	stage_settle(stage);
 	stage_expect_trace(stage, "P C leg 0 hold H1 leg 0 release P C S1");
+}
+
+static void a_bio_from_before_renews_no_revoked_lease(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, LONG_LEASE);
+
+	stage_arrive(stage, 1);
+	stage_target(stage)->leg->renew_after_ns = S64_MIN;
+	revoke(stage);
+	look(stage);
+	stage_answer(stage, 1, BLK_STS_OK);
+	stage_arrive(stage, 2);
+	stage_settle(stage);
+	stage_answer_probe(stage, BLK_STS_OK);
+	stage_settle(stage);
+	stage_expect_trace(stage, "P C A1 S1 C1 H2 P C S2");
+}
+
+static void a_held_leg_is_revoked_too(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, LONG_LEASE);
+
+	stage_arrive(stage, 1);
+	stage_answer(stage, 1, BLK_STS_OK);
+	stage_message(stage, "leg 0 hold");
+	revoke(stage);
+	look(stage);
+	stage_message(stage, "leg 0 release");
+	stage_settle(stage);
+	stage_arrive(stage, 2);
+	KUNIT_EXPECT_EQ(test, stage_target(stage)->leg->state, DNVME_LEG_EXPIRED);
+	KUNIT_EXPECT_EQ(test, stage_target(stage)->leg->held, 1);
 }
 
 static void what_expired_and_held_can_fail(struct kunit *test)
@@ -262,10 +315,13 @@ static struct kunit_case lease_cases[] = {
 	KUNIT_CASE(trace_renewed),
 	KUNIT_CASE(trace_late),
 	KUNIT_CASE(trace_expired),
+	KUNIT_CASE(trace_revoked),
 	KUNIT_CASE(not_valid_before_the_first_success),
 	KUNIT_CASE(an_error_renews_nothing),
 	KUNIT_CASE(the_timer_finds_an_idle_leg_expired),
 	KUNIT_CASE(a_held_leg_expires_when_it_is_released),
+	KUNIT_CASE(a_bio_from_before_renews_no_revoked_lease),
+	KUNIT_CASE(a_held_leg_is_revoked_too),
 	KUNIT_CASE(what_expired_and_held_can_fail),
 	KUNIT_CASE(a_fence_waits_for_a_probe),
 	KUNIT_CASE(no_probe_passes_a_gate_that_holds),
