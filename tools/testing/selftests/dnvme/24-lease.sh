@@ -8,11 +8,6 @@
 SECTORS=131072
 LEASE=1000
 
-leg_letter() { status "$1" 7; }
-counter() { dmsetup message "$1" 0 stats | cut -d ' ' -f "$2"; }
-probes() { counter "$1" 10; }
-expiries() { counter "$1" 11; }
-
 # below NAME TABLE: what the device NAME does from now on.
 below() {
 	dmsetup suspend --noflush "$1" && dmsetup reload "$1" --table "0 $SECTORS $2" &&

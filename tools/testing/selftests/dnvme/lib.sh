@@ -228,6 +228,12 @@ receipt() { status "$1" 3; }
 in_flight() { status "$1" 4; }
 held() { status "$1" 5; }
 
+# Of the first leg.
+leg_letter() { status "$1" 7; }
+leg_counter() { dmsetup message "$1" 0 stats | cut -d ' ' -f "$2"; }
+probes() { leg_counter "$1" 10; }
+expiries() { leg_counter "$1" 11; }
+
 # is FUNCTION NAME VALUE, as in: wait_for is held gate 3
 is() {
 	[ "$("$1" "$2")" = "$3" ]

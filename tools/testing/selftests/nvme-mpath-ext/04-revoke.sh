@@ -9,8 +9,6 @@
 # As if the clock stood still: it outlasts the test.
 LEASE=(lease_ms 600000)
 
-leg_letter() { status "$1" 7; }
-expiries() { dmsetup message "$1" 0 stats | cut -d ' ' -f 11; }
 reset() { echo 1 >/sys/class/nvme/nvme0/reset_controller; }
 
 begin
