@@ -15,11 +15,6 @@ from stage.conditions import wait_until
 # An emulated guest stands still now and then: nobody shall be taken for dead for that.
 PROGRAM = "/usr/bin/etcd"
 PATIENCE = ["--heartbeat-interval=500", "--election-timeout=5000"]
-# URL BODY: prints what is answered there.
-READ = """
-import sys, urllib.request as u
-print(u.urlopen(sys.argv[1], sys.argv[2].encode() or None).read().decode())
-"""
 
 
 class Etcd:
@@ -113,6 +108,6 @@ class Etcd:
 
     def _ask(self, number: int, path: str, body: str = "") -> str:
         """What a member answers to a client; an empty text if it does not."""
-        url = self.endpoints[number] + path
-        return self.machines[0].run(["timeout", "60", "python3", "-c", READ, url, body],
-                                    check=False).stdout
+        post = ["--post-data", body] if body else []
+        read = ["/bin/busybox", "wget", "-qO-", "-Y", "off", *post, self.endpoints[number] + path]
+        return self.machines[0].run(["timeout", "60", *read], check=False).stdout

@@ -7,13 +7,15 @@ import stat
 from pathlib import Path
 
 from rig.errors import RigError
-from rig.kernels import Kernel
+from rig.kernels import STOCK, Kernel
 from rig.modules import closure
 from rig.paths import GUEST_DIR, cache_dir, cache_lock, hash_of
 
 BUSYBOX = Path("/bin/busybox")
 ROOT_MODULES = ["virtio_pci", "9pnet_virtio", "9p", "overlay", "virtio_net", "virtio_console",
                 "virtio_blk"]
+# What most guests load anyway: here it is in their snapshot.
+STOCK_MODULES = ["configfs", "crc32c_generic", "ext4"]
 
 
 class Archive:
@@ -66,7 +68,7 @@ def initramfs_for(kernel: Kernel, tree: Path) -> Path:
         raise RigError(f"no {BUSYBOX}: apt-get install busybox-static")
     init = (GUEST_DIR / "initramfs-init").read_bytes()
     busybox = BUSYBOX.read_bytes()
-    modules = closure(tree, ROOT_MODULES)
+    modules = closure(tree, ROOT_MODULES + (STOCK_MODULES if kernel.name in STOCK else []))
     key = hash_of(init, busybox, *(path.read_bytes() for path in modules))
     target = cache_dir() / "initramfs" / f"{kernel.release}-{key}.cpio"
     with cache_lock("initramfs"):

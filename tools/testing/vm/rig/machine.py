@@ -14,7 +14,7 @@ import time
 import uuid
 from pathlib import Path
 
-from rig import accel, cleanup, initramfs, kernels, modules, network, qemu
+from rig import accel, cleanup, initramfs, kernels, modules, network, qemu, snapshot
 from rig.agent import Agent
 from rig.console import Allowed, ConsoleLog
 from rig.disks import Disk, state_disk
@@ -65,10 +65,11 @@ class Machine:
         (self.files.share / "ready").unlink(missing_ok=True)
         for disk in self.hardware.disks:
             disk.power_on(self._qemu_log)
-        argv = qemu.command_line(
-            self.name, self.kernel, initramfs.initramfs_for(self.kernel, tree),
-            qemu.COUNTING if self.counting else accel.choose(), self.hardware, self.files,
-            self.net.qemu_arguments(self.number))
+        initrd = initramfs.initramfs_for(self.kernel, tree)
+        accelerator = qemu.COUNTING if self.counting else accel.choose()
+        argv = qemu.command_line(self.name, self.kernel, initrd, accelerator, self.hardware,
+                                 self.files, self.net.qemu_arguments(self.number))
+        argv += snapshot.resume_arguments(self.kernel, initrd, accelerator, self.hardware)
         self.process = cleanup.launch(argv, self._qemu_log, self.net.files(self.number))
 
     def wait_ready(self, timeout: float = BOOT_TIMEOUT) -> None:

@@ -12,6 +12,7 @@ from rig.kernels import Kernel
 from rig.paths import GUEST_DIR
 from rig.tsc import frequency_khz
 
+PROGRAM = "qemu-system-x86_64"
 # Emulated guests are slow and share cores: the kernel's own watchdogs get bounds that slowness
 # does not reach, so that what they report is real.
 WATCHDOGS = [
@@ -74,14 +75,20 @@ class Files:
 def command_line(name: str, kernel: Kernel, initramfs: Path, accelerator: str,
                  hardware: Hardware, files: Files, network: list[str]) -> list[str]:
     """The whole QEMU command for a guest."""
+    return [*bare_machine(kernel, initramfs, accelerator, hardware), "-name", f"dnvme-{name}",
+            *console_and_monitor(files), *shares(files), *channels(files), *network,
+            *disks(hardware.disks), *hardware.qemu_arguments]
+
+
+def bare_machine(kernel: Kernel, initramfs: Path, accelerator: str,
+                 hardware: Hardware) -> list[str]:
+    """The command for one without anything on its PCI bus."""
     return [
-        "env", HUGE_HEAP, "qemu-system-x86_64", "-name", f"dnvme-{name}", "-machine", "q35",
+        "env", HUGE_HEAP, PROGRAM, "-machine", "q35",
         *acceleration(accelerator), "-smp", str(hardware.cpus), "-m", hardware.memory,
-        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
+        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot", "-device", "vmgenid",
         "-kernel", str(kernel.image), "-initrd", str(initramfs),
         "-append", shlex.join([*kernel_arguments(kernel, hardware), *clock(accelerator)]),
-        *shares(files), *channels(files), *network, *disks(hardware.disks),
-        *hardware.qemu_arguments,
     ]
 
 
@@ -118,15 +125,22 @@ def shares(files: Files) -> list[str]:
             "-virtfs", f"{common},path={files.share},mount_tag=share"]
 
 
+def socket(name: str, path: Path) -> list[str]:
+    """A character device that the rig connects to."""
+    return ["-chardev", f"socket,id={name},path={path},server=on,wait=off"]
+
+
+def console_and_monitor(files: Files) -> list[str]:
+    """What needs no device on the PCI bus."""
+    return ["-chardev", f"file,id=console,path={files.console},append=on",
+            "-serial", "chardev:console",
+            *socket("monitor", files.monitor), "-mon", "chardev=monitor,mode=control"]
+
+
 def channels(files: Files) -> list[str]:
-    """Console, monitor, guest agent, terminal."""
-    sockets = {"monitor": files.monitor, "agent": files.agent, "terminal": files.terminal}
-    options = ["-chardev", f"file,id=console,path={files.console},append=on",
-               "-serial", "chardev:console"]
-    for name, path in sockets.items():
-        options += ["-chardev", f"socket,id={name},path={path},server=on,wait=off"]
+    """Guest agent and terminal."""
     # QEMU polls two descriptors for each port that there could be, with every packet and timer.
-    return [*options, "-mon", "chardev=monitor,mode=control",
+    return [*socket("agent", files.agent), *socket("terminal", files.terminal),
             "-device", "virtio-serial-pci,max_ports=2",
             "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0",
             "-device", "virtconsole,chardev=terminal"]
