@@ -31,10 +31,11 @@ Status confirm_loss(Session& session, v1::ActivateVolumeRequest request) {
     if (auto first = confirm(session, "Lose that?"); !first) {
         return first;
     }
-    return confirm(session,
-                   fmt::format("The newer copies are overwritten when they come back, and no node "
-                               "that has them may still serve volume '{}'. Are you sure?",
-                               request.volume()));
+    return confirm(
+        session,
+        fmt::format("Members that are left out are overwritten when they come back, and no node "
+                    "that has them may still serve volume '{}'. Are you sure?",
+                    request.volume()));
 }
 
 Status activate(Session& session, const VolumeActivateOptions& arguments) {
@@ -81,7 +82,7 @@ CLI::App* add_activate(CLI::App& noun, CommandLine& line, const std::string& wha
     verb->add_flag("--force", arguments->force,
                    "Do not wait for the owner's node, which is offline");
     verb->add_flag("--force-stale", arguments->force_stale,
-                   "Start from old copies; what was written since is lost")
+                   "Start from old copies, or degraded parity; data may be lost")
         ->needs("--controller");
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask; for --force-stale give it twice");
     add_dry_run(*verb, arguments->dry_run);

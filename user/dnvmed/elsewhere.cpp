@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 
 #include "model/controllers.h"
 #include "model/fronts.h"
+#include "model/parity.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
@@ -149,15 +151,33 @@ VolumeState with_record(const v1::Volume& volume, VolumeState state) {
     return state;
 }
 
-VolumeState front_state(const Observation& seen, const v1::Volume& volume) {
-    const model::Places places(seen.cluster);
-    return places.is_served_by(volume, seen.node)
-               ? state_here(seen, volume)
-               : with_record(volume, state_on(seen, places.node_of(volume), volume));
-}
-
 bool is_served(const VolumeState& state) {
     return state.health == v1::HEALTH_OK || state.health == v1::HEALTH_DEGRADED;
+}
+
+/// One that only distrust of its parity keeps from starting would wait for ever, unless somebody is
+/// told.
+VolumeState with_way_out(const Observation& seen, const v1::Volume& volume, VolumeState state) {
+    if (is_served(state) || volume.deleting() || !model::has_parity(volume.redundancy()) ||
+        model::trusts_parity(volume)) {
+        return state;
+    }
+    const bool has_owner = state.health == v1::HEALTH_DOWN;
+    std::set<std::string> disks = seen.disks.uuids();
+    disks.merge(disks_elsewhere(seen.statuses, seen.node));
+    if ((has_owner || model::are_apart(volume)) && model::find_gaps(volume, disks)) {
+        state.problem += "; " + model::how_to_trust_parity(
+                                    volume, has_owner ? std::to_string(volume.owner()) : "N");
+    }
+    return state;
+}
+
+VolumeState front_state(const Observation& seen, const v1::Volume& volume) {
+    const model::Places places(seen.cluster);
+    return with_way_out(seen, volume,
+                        places.is_served_by(volume, seen.node)
+                            ? state_here(seen, volume)
+                            : with_record(volume, state_on(seen, places.node_of(volume), volume)));
 }
 
 /// Of several controllers that serve a volume, one is enough for it to be served.

@@ -6,6 +6,7 @@
 
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "model/parity.h"
 
 namespace dnvme::daemon {
 
@@ -118,7 +119,8 @@ std::optional<Takeover> Judge::decide() const {
     }
     const std::string owner = places_.node_of(volume_);
     if (model::has_let_go(volume_)) {
-        return is_lost(owner) ? replace_owner(owner, true) : std::nullopt;
+        return is_lost(owner) && model::outlives_its_owner(volume_) ? replace_owner(owner, true)
+                                                                    : std::nullopt;
     }
     // In the middle of a change: the owner before has the legs.
     const std::string before = places_.node_of(volume_, volume_.handover().from());

@@ -131,7 +131,8 @@ std::string Owners::of(const plan::Action& action) const {
                 return a.nqn;
             } else if constexpr (std::same_as<A, plan::CreateThin>) {
                 return device(a.pool_uuid);
-            } else if constexpr (std::same_as<A, plan::ResyncDirty>) {
+            } else if constexpr (std::same_as<A, plan::ResyncDirty> ||
+                                 std::same_as<A, plan::TrustParity>) {
                 return device(a.rmeta_uuid);
             } else if constexpr (OneOf<A, plan::CreatePort, plan::RemovePort, plan::SetAccess>) {
                 return port(port_id(a));

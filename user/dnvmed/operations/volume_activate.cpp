@@ -7,7 +7,9 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/old_copies.h"
+#include "model/parity.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 #include "node_status.h"
 #include "operations/disk_checks.h"
 #include "operations/volumes.h"
@@ -15,8 +17,6 @@
 namespace dnvme::daemon {
 
 namespace {
-
-constexpr const char* kFromOldCopies = "started from old copies";
 
 /// Whether the node of the owner is not waited for.
 bool is_forced(const v1::ActivateVolumeRequest& request) {
@@ -38,14 +38,23 @@ Status check_force(const Context& context, const v1::Volume& volume, std::uint32
                     fmt::format("node '{}', which owns volume '{}', is online: do it without force",
                                 owner, volume.name()));
     }
-    if (const auto missed = nodes_missed(places, context.statuses, volume); !missed.empty()) {
-        return fail(
-            Code::precondition,
-            fmt::format("the members of volume '{}' on nodes that are online are not enough "
-                        "to go on with: it needs {}",
-                        volume.name(), fmt::join(missed, ", ")));
-    }
     return {};
+}
+
+/// Of a volume as it is to be recorded, after a change that is forced.
+Status check_enough(const Context& context, const v1::Volume& volume) {
+    const auto missed = nodes_missed(model::Places(context.cluster), context.statuses, volume);
+    if (missed.empty()) {
+        return {};
+    }
+    const std::string way_out =
+        model::has_parity(volume.redundancy())
+            ? "; " + model::how_to_trust_parity(volume, std::to_string(volume.owner()))
+            : "";
+    return fail(Code::precondition,
+                fmt::format("the members of volume '{}' on nodes that are online are not enough "
+                            "to go on with: it needs {}{}",
+                            volume.name(), fmt::join(missed, ", "), way_out));
 }
 
 /// One change after the other.
@@ -66,6 +75,12 @@ Status check_handover(const Context& context, const v1::Volume& volume,
                     fmt::format("node '{}', from which volume '{}' was taken, has yet to let go of "
                                 "it: start its daemon first",
                                 next, volume.name()));
+    }
+    if (!request.force_stale() && model::has_let_go(volume) && !model::outlives_its_owner(volume)) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' would not start on node '{}' before all its members "
+                                "are in sync again; {}",
+                                volume.name(), next, model::how_to_trust_parity(volume, "N")));
     }
     if (is_forced(request)) {
         return check_force(context, volume, request.controller());
@@ -117,29 +132,76 @@ Status check_new_owner(const v1::Volume& volume, std::uint32_t controller) {
     return {};
 }
 
+/// "disk d1 on node n1".
+std::string disk_words(const model::Places& places, const v1::LogicalDisk& member) {
+    const v1::Disk* disk = places.disk(member.disk_uuid());
+    return fmt::format("disk {} on node {}", disk != nullptr ? disk->name() : member.disk_uuid(),
+                       places.node_of(member));
+}
+
 /// Tells what each part of the data goes back to.
+Result<std::vector<std::string>> take_copies(const model::Places& places,
+                                             const std::set<std::string>& disks,
+                                             v1::Volume& volume) {
+    const auto copies = model::take_old_copies(volume, disks, unix_now());
+    if (!copies) {
+        return pass(copies.error());
+    }
+    std::vector<std::string> notes;
+    for (const auto& [leg, member] : *copies) {
+        notes.push_back(fmt::format(
+            "leg {} goes back to what {} had at {}: all that was written since then is lost", leg,
+            disk_words(places, member), time_words(member.sync_since_unix_s())));
+    }
+    return notes;
+}
+
+Result<std::vector<std::string>> tell_gaps(const model::Places& places,
+                                           const std::set<std::string>& disks,
+                                           const v1::Volume& volume) {
+    const auto gaps = model::find_gaps(volume, disks);
+    if (!gaps) {
+        return pass(gaps.error());
+    }
+    std::vector<std::string> notes;
+    for (const auto& [leg, member] : *gaps) {
+        notes.push_back(
+            fmt::format("leg {} starts without {}: if writes were under way when it stopped, that "
+                        "member's part "
+                        "of their stripes may read back wrong, without an error, however long ago "
+                        "it was written",
+                        leg, disk_words(places, member)));
+    }
+    return notes;
+}
+
+/// Before the change of owner. Tells what is given up.
 Result<std::vector<std::string>> give_up_lost(const Context& context, v1::Volume& volume) {
     const auto disks = present_disks(context);
     if (!disks) {
         return pass(disks.error());
     }
-    const auto copies = model::take_old_copies(volume, *disks, unix_now());
-    if (!copies) {
-        return pass(copies.error(), fmt::format("volume '{}'", volume.name()));
-    }
     const model::Places places(context.cluster);
-    std::vector<std::string> notes;
-    for (const auto& [leg, member] : *copies) {
-        notes.push_back(
-            fmt::format("leg {} goes back to what disk {} on node {} had at {}: all "
-                        "that was written since then is lost",
-                        leg, places.disk(member.disk_uuid())->name(), places.node_of(member),
-                        time_words(member.sync_since_unix_s())));
+    const auto notes = model::has_parity(volume.redundancy()) ? tell_gaps(places, *disks, volume)
+                                                              : take_copies(places, *disks, volume);
+    if (!notes) {
+        return pass(notes.error(), fmt::format("volume '{}'", volume.name()));
     }
-    return notes;
+    return *notes;
 }
 
-/// The present owner starts anew, from copies that are old.
+/// Behind it. Returns what the volume starts from.
+std::string note_loss(v1::Volume& volume) {
+    const bool has_parity = model::has_parity(volume.redundancy());
+    if (has_parity) {
+        model::trust_parity(volume);
+    }
+    std::string from = has_parity ? "from parity that may not fit" : "from old copies";
+    volume.mutable_handover()->set_reason("started " + from);
+    return from;
+}
+
+/// The present owner starts anew, from what is left.
 Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     if (auto stopped = check_same_owner(context, volume); !stopped) {
         return pass(stopped.error());
@@ -149,9 +211,9 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
         return pass(notes.error());
     }
     model::restart(volume, "", unix_now_ms());
-    volume.mutable_handover()->set_reason(kFromOldCopies);
+    const std::string from = note_loss(volume);
     Intent intent;
-    intent.what = fmt::format("start volume '{}' from old copies", volume.name());
+    intent.what = fmt::format("start volume '{}' {}", volume.name(), from);
     intent.notes = std::move(*notes);
     intent.edits = {volume};
     intent.owners = {volume.uuid()};
@@ -229,7 +291,10 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     }
     model::record_decision(*volume, unix_now_ms());
     if (request.force_stale()) {
-        volume->mutable_handover()->set_reason(kFromOldCopies);
+        note_loss(*volume);
+    }
+    if (auto enough = is_forced(request) ? check_enough(context, *volume) : Status(); !enough) {
+        return pass(enough.error());
     }
     intent.what =
         fmt::format("activate controller {} of volume '{}'", volume->owner(), volume->name());

@@ -12,6 +12,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/layout.h"
+#include "model/parity.h"
 #include "model/places.h"
 #include "node_status.h"
 #include "operations/disk_checks.h"
@@ -236,6 +237,26 @@ Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDe
     return design;
 }
 
+/// Whoever asks for standbys expects them to take over.
+void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>& volumes,
+                    std::vector<std::string>& notes) {
+    const model::Places places(cluster);
+    for (const v1::Volume& volume : volumes) {
+        const std::string node = places.node_of(volume);
+        const auto has_member_there = [&](const v1::Leg& leg) {
+            return std::ranges::any_of(
+                leg.members(), [&](const auto& member) { return places.node_of(member) == node; });
+        };
+        if (model::has_parity(volume.redundancy()) && model::are_apart(volume) &&
+            std::ranges::any_of(volume.legs(), has_member_there)) {
+            notes.push_back(
+                fmt::format("no standby takes over {} by itself if node {} is lost, which has "
+                            "members of it: {}",
+                            volume.name(), node, model::how_to_trust_parity(volume, "N")));
+        }
+    }
+}
+
 }  // namespace
 
 Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolumeRequest& request) {
@@ -274,6 +295,7 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
         return pass(volumes.error());
     }
     *volumes->front().mutable_labels() = request.labels();
+    warn_of_parity(context.cluster, *volumes, legs->notes);
     return with_lease(request, {.volumes = std::move(*volumes), .notes = std::move(legs->notes)});
 }
 

@@ -11,6 +11,7 @@
 #include "model/controllers.h"
 #include "model/fronts.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 
 namespace dnvme::model {
 namespace {
@@ -34,10 +35,14 @@ class Ranking {
     [[nodiscard]] std::vector<std::string> spare() const;
     /// All that have members, the best first.
     [[nodiscard]] std::vector<std::string> with_members() const;
+    /// A storage node whose loss takes no member from a volume with parity, which would not start
+    /// without it.
+    [[nodiscard]] bool stands_aside(const std::string& node) const;
 
   private:
     struct Node {
         int members = 0;
+        bool has_disks = false;
         Duties alike;  ///< volumes with the same anti-affinity key
         Duties all;
     };
@@ -47,6 +52,7 @@ class Ranking {
 
     const Cluster& cluster_;
     const Places places_;
+    const bool has_parity_;
     std::map<std::string, Node> nodes_;
     std::set<std::string> taken_;
     std::set<std::string> sites_;   ///< of those taken
@@ -54,9 +60,11 @@ class Ranking {
 };
 
 Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
-    : cluster_(cluster), places_(cluster) {
+    : cluster_(cluster), places_(cluster), has_parity_(has_parity(volume.redundancy())) {
     for (const auto& [name, node] : cluster.nodes)
         nodes_[name] = {};
+    for (const auto& [name, disk] : cluster.disks)
+        nodes_[disk.node()].has_disks = true;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members())
             nodes_[places_.node_of(member)].members++;
@@ -87,10 +95,15 @@ void Ranking::take(const std::string& node) {
     racks_.insert(places_.rack_of(node));
 }
 
+bool Ranking::stands_aside(const std::string& node) const {
+    return has_parity_ && nodes_.at(node).has_disks && nodes_.at(node).members == 0;
+}
+
 std::vector<std::string> Ranking::sorted(std::vector<std::string> names) const {
     const auto rank = [&](const std::string& name) {
         const Node& node = nodes_.at(name);
-        return std::tuple(-node.members, sites_.contains(places_.site_of(name)),
+        return std::tuple(!stands_aside(name), -node.members,
+                          sites_.contains(places_.site_of(name)),
                           racks_.contains(places_.rack_of(name)), node.alike, node.all, name);
     };
     std::sort(names.begin(), names.end(),
@@ -120,11 +133,12 @@ std::vector<std::string> Ranking::with_members() const {
 
 std::string first_node(const Cluster& cluster, const v1::Volume& volume) {
     const Ranking ranking(cluster, volume);
-    const bool prefers = !volume.placement().preferred_site().empty();
-    auto nodes = prefers ? ranking.spare() : ranking.with_members();
-    if (prefers) {
+    auto nodes = ranking.spare();
+    if (!volume.placement().preferred_site().empty()) {
         const Places places(cluster);
         std::erase_if(nodes, [&](const auto& node) { return !places.is_preferred(volume, node); });
+    } else if (nodes.empty() || !ranking.stands_aside(nodes.front())) {
+        nodes = ranking.with_members();
     }
     return nodes.empty() ? "" : nodes.front();
 }

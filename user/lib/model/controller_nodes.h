@@ -12,7 +12,8 @@
 /// specified in Documentation/design/placement.rst, "Controllers". Pure.
 namespace dnvme::model {
 
-/// For controller 0 of a new volume: one with members. If the volume has a preferred site one of
+/// For controller 0 of a new volume: one with members, but with parity rather a storage node
+/// without any. If the volume has a preferred site one of
 /// that, even without any members; empty if none there takes new ones.
 std::string first_node(const Cluster& cluster, const v1::Volume& volume);
 /// For @p count further standbys of a volume whose controller 0 is on @p node: others, none that

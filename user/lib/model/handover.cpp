@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/controllers.h"
+#include "model/parity.h"
 #include "model/redundancy.h"
 
 namespace dnvme::model {
@@ -133,8 +134,7 @@ bool is_enough(const v1::Volume& volume, const v1::Leg& leg, const std::vector<b
         usable.push_back(in_sync && is_there);
         all &= !in_sync || is_there;
     }
-    const bool may_lack =
-        leg.formatted() && has_raid(volume.redundancy()) && !has_parity(volume.redundancy());
+    const bool may_lack = leg.formatted() && may_start_degraded(volume);
     return all || (may_lack && survives(volume.redundancy(), usable));
 }
 

@@ -49,7 +49,7 @@ bool is_handed_over(const v1::Volume& volume);
 bool is_over(const v1::Volume& volume);
 
 /// Whether the owner after a handover can start the leg while only the members with true in @p
-/// there have receipts, or can give any. Parity needs all that are in-sync.
+/// there have receipts, or can give any. Parity needs all that are in-sync: see parity.h.
 bool is_enough(const v1::Volume& volume, const v1::Leg& leg, const std::vector<bool>& there);
 
 /// Whether the owner before has let go in fact, or is waited for until it does.

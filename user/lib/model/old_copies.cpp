@@ -44,12 +44,6 @@ void set_sync(LogicalDisk& member, LogicalDisk::Sync sync, std::int64_t now_unix
     member.set_sync_since_unix_s(now_unix_s);
 }
 
-/// An old copy knows nothing of what was written without it, which others may have.
-void forget_bitmaps(v1::Leg& leg) {
-    for (LogicalDisk& member : *leg.mutable_members())
-        member.set_bitmap_covers(false);
-}
-
 }  // namespace
 
 Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<std::string>& disks,
@@ -81,6 +75,7 @@ Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<
             }
             set_sync(*old, LogicalDisk::IN_SYNC, now_unix_s);
         }
+        // An old copy knows nothing of what was written without it, which others may have.
         if (taken.size() > before)
             forget_bitmaps(*volume.mutable_legs(leg));
     }

@@ -94,6 +94,11 @@ bool is_in_sync(const v1::Volume& volume) {
     });
 }
 
+void forget_bitmaps(v1::Leg& leg) {
+    for (v1::LogicalDisk& member : *leg.mutable_members())
+        member.set_bitmap_covers(false);
+}
+
 bool survives(v1::Redundancy redundancy, const std::vector<bool>& there) {
     const auto missing = std::count(there.begin(), there.end(), false);
     if (has_parity(redundancy))

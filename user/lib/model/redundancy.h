@@ -51,6 +51,9 @@ bool has_stripes(v1::Redundancy redundancy);
 /// Whether all members of the volume are in-sync according to its record.
 bool is_in_sync(const v1::Volume& volume);
 
+/// Members that are not in sync get everything when they are back, whatever is marked.
+void forget_bitmaps(v1::Leg& leg);
+
 /// Whether a leg that runs has all its data while only the members with true are there.
 bool survives(v1::Redundancy redundancy, const std::vector<bool>& there);
 

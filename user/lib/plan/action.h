@@ -69,6 +69,11 @@ struct WipeRemote {
 struct ResyncDirty {
     std::string rmeta_uuid;
 };
+/// In its place, where an array with parity starts without a member: md refuses one that has
+/// anything to resync. See model/parity.h.
+struct TrustParity {
+    std::string rmeta_uuid;
+};
 /// Fails what a member gate holds and whatever it gets from then on: dm-raid goes on without that
 /// member, which the store has as stale by then. Of the gate of a leg that goes: whatever waits for
 /// a lease that nobody will get any more. Of the gate over a front that has no legs any more: its
@@ -147,7 +152,8 @@ struct LinkSubsystem {
     std::uint16_t port = 0;
     std::string nqn;
 };
-/// Unlinks a subsystem from a port: every connection through it breaks at once (the cut).
+/// Unlinks a subsystem from a port: every connection through it breaks (the cut). It waits, for two
+/// seconds at most, while a host is just connecting.
 struct UnlinkSubsystem {
     std::uint16_t port = 0;
     std::string nqn;
@@ -302,8 +308,8 @@ struct ForgetHead {
 
 using Action =
     std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailHeld, ResumeDm, RemoveDm, WipeDm,
-                 WipeRemote, ResyncDirty, FailMember, ReleaseMember, HoldErrors, CreateThin,
-                 CreateNvmetHost, RemoveNvmetHost, CreateSubsystem, RemoveSubsystem,
+                 WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
+                 CreateThin, CreateNvmetHost, RemoveNvmetHost, CreateSubsystem, RemoveSubsystem,
                  CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost, DisallowHost,
                  CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem, Connect,
                  Disconnect, CreateHead, SetHead, EnableHead, DisableHead, RemoveHead, CreatePath,

@@ -11,6 +11,7 @@
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "model/parity.h"
 #include "model/places.h"
 #include "plan/parts.h"
 
@@ -85,7 +86,8 @@ class Decision {
             (!place_.owns() && !model::is_handed_over(place_.volume)))
             return {say(NVME_MPATH_EXT_SC_IN_PROGRESS, kRetry)};
         if (place_.owns() || readiness_.down.contains(uuid_) ||
-            !model::may_hand_over(place_.volume, place_.number))
+            !model::may_hand_over(place_.volume, place_.number) ||
+            !model::outlives_its_owner(place_.volume))
             return {conclude()};
         return {{}, {changed()}};
     }

@@ -111,6 +111,7 @@ class Applier {
     void operator()(const WipeDm& /*a*/) const {}
     void operator()(const WipeRemote& /*a*/) const {}
     void operator()(const ResyncDirty& /*a*/) const {}
+    void operator()(const TrustParity& /*a*/) const {}
     void operator()(const CreateThin& /*a*/) const {}
     void operator()(const MarkFormatted& /*a*/) const {}
     void operator()(const RecordMember& /*a*/) const {}

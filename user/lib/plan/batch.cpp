@@ -36,6 +36,7 @@ class Touching {
     bool touch(const WipeDm& a) { return touch_all_of(a.uuid); }
     bool touch(const WipeRemote& a) { return touch_all_of(a.logical_disk); }
     bool touch(const ResyncDirty& a) { return touch_all_of(a.rmeta_uuid); }
+    bool touch(const TrustParity& a) { return touch_all_of(a.rmeta_uuid); }
     bool touch(const HoldErrors& a) { return touch_all_of(a.uuid); }
     bool touch(const CreateThin& a) { return touch_all_of(a.pool_uuid); }
     bool touch(const Connect& a) {

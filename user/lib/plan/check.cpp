@@ -70,6 +70,7 @@ class Checker {
     Status operator()(const WipeDm& a) const;
     Status operator()(const WipeRemote& a) const;
     Status operator()(const ResyncDirty& a) const;
+    Status operator()(const TrustParity& a) const { return (*this)(ResyncDirty{a.rmeta_uuid}); }
     Status operator()(const FailMember& a) const;
     Status operator()(const ReleaseMember& a) const;
     Status operator()(const CreateSubsystem& a) const;
@@ -334,6 +335,8 @@ std::set<std::string> must_be_free(const std::vector<Action>& plan) {
             uuids.insert(wipe->uuid);
         else if (const auto* resync = std::get_if<ResyncDirty>(&action))
             uuids.insert(resync->rmeta_uuid);
+        else if (const auto* trust = std::get_if<TrustParity>(&action))
+            uuids.insert(trust->rmeta_uuid);
     }
     return uuids;
 }

@@ -82,6 +82,11 @@ std::string sentence(const ResyncDirty& a) {
     return fmt::format("have dirty regions of dm device {} resynced", name_of(a.rmeta_uuid));
 }
 
+std::string sentence(const TrustParity& a) {
+    return fmt::format("note on dm device {} that all parity is taken as it is",
+                       name_of(a.rmeta_uuid));
+}
+
 std::string sentence(const FailMember& a) {
     const bool leg = model::is_kind(a.uuid, {model::DmKind::leg});
     return fmt::format("fail what {} gate {} gets", leg ? "leg" : "member", name_of(a.uuid));

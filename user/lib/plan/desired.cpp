@@ -9,6 +9,7 @@
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/names.h"
+#include "model/parity.h"
 #include "model/redundancy.h"
 #include "plan/desired_builder.h"
 #include "plan/parts.h"
@@ -54,10 +55,12 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
 /// way, and nothing tells it from what this one sends. So which kernel has them is recorded before
 /// the first write, and where it is another one they are fenced off first: then this returns true.
 /// What is built here already is ours, whatever the record says; while an owner before has yet to
-/// let go, the record is about that one.
+/// let go, the record is about that one. Trust in parity ends with the kernel that got it, too,
+/// wherever the members are.
 bool DesiredBuilder::has_restarted(const v1::Volume& volume) {
     if (places().node_of(volume) != settings_.node || volume.boot() == settings_.boot ||
-        !model::has_let_go(volume) || places().remote_members(volume).empty())
+        !model::has_let_go(volume) ||
+        (places().remote_members(volume).empty() && !model::trusts_parity(volume)))
         return false;
     const bool is_built = std::any_of(volume.legs().begin(), volume.legs().end(),
                                       [&](const v1::Leg& leg) { return reach_.has_part(leg); });

@@ -10,6 +10,7 @@
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/names.h"
+#include "model/parity.h"
 #include "model/redundancy.h"
 #include "plan/desired_builder.h"
 
@@ -52,9 +53,7 @@ std::string DesiredBuilder::why_unusable(const v1::LogicalDisk& member) const {
 }
 
 /// Members that are recorded in-sync are waited for until they are there, or recorded stale; those
-/// that are not are left out where the rest is enough: old data is never served. What parity gives
-/// for a missing member is right only if nothing was being written when the leg stopped, which
-/// nobody knows.
+/// that are not are left out where the rest is enough: old data is never served.
 std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
                                                        const v1::Leg& leg) const {
     std::vector<bool> in_sync;
@@ -66,8 +65,8 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
         if (in_sync.back())
             absent.insert(reach_.why_absent(member));
     }
-    const bool may_lack = leg.formatted() && !model::has_parity(volume.redundancy()) &&
-                          (model::has_raid(volume.redundancy()) || model::is_moving(volume, leg));
+    const bool may_lack =
+        leg.formatted() && (model::may_start_degraded(volume) || model::is_moving(volume, leg));
     return may_lack && model::survives(volume.redundancy(), in_sync) ? absent : all;
 }
 

@@ -8,6 +8,7 @@
 
 #include "model/handover.h"
 #include "model/moves.h"
+#include "model/parity.h"
 #include "model/redundancy.h"
 
 namespace dnvme::plan {
@@ -147,10 +148,9 @@ void LegJudge::ask_once_more(const LogicalDisk& member) {
         decisions_.release.insert(member.uuid());
 }
 
-/// A leg with parity starts with all its members, or not at all.
+/// Only a leg that may start without it does so for a limited time.
 bool LegJudge::waits_for(const LogicalDisk& member) const {
-    return !reach_.runs(leg_) && !reach_.is_there(member) &&
-           !model::has_parity(volume_.redundancy());
+    return !reach_.runs(leg_) && !reach_.is_there(member) && model::may_start_degraded(volume_);
 }
 
 /// The leg can have no more of it, unless it cannot do without.
@@ -369,6 +369,7 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
         // A sector that cannot be read is marked nowhere: it becomes well when it is written.
         member.set_bitmap_covers(change.to != LogicalDisk::IN_SYNC &&
                                  change.trouble != LogicalDisk::ERRORS &&
+                                 !model::trusts_parity(volume) &&
                                  (member.bitmap_covers() || change.from == LogicalDisk::IN_SYNC));
         member.set_sync(change.to);
         member.set_trouble(change.trouble);

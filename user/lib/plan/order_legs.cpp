@@ -332,8 +332,15 @@ void Orderer::assemble(const v1::Volume& volume, const v1::Leg& leg, const Membe
         for (const std::string& gate : member_gates(*member))
             set(for_assembly(diff_.wanted.dm.at(gate)));
     }
-    for (const v1::LogicalDisk* member : is_unformatted(leg) ? Members() : members)
-        add(ResyncDirty{.rmeta_uuid = model::dm_uuid(DmKind::rmeta, member->uuid())});
+    const bool needs_parity =
+        model::has_parity(volume.redundancy()) && std::ssize(members) < leg.members_size();
+    for (const v1::LogicalDisk* member : is_unformatted(leg) ? Members() : members) {
+        const std::string rmeta = model::dm_uuid(DmKind::rmeta, member->uuid());
+        if (needs_parity)
+            add(TrustParity{.rmeta_uuid = rmeta});
+        else
+            add(ResyncDirty{.rmeta_uuid = rmeta});
+    }
     add(CreateDm{.device =
                      is_unformatted(leg) ? for_first_assembly(raid, volume.redundancy()) : raid});
 }

@@ -7,6 +7,7 @@
 
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "model/redundancy.h"
 #include "store/codec.h"
 #include "store/notes.h"
 #include "store/records.h"
@@ -88,8 +89,10 @@ v1::Volume made_safe(v1::Volume volume, const Witness& seen) {
     for (v1::Leg& leg : *volume.mutable_legs()) {
         leg.set_epoch(above(leg.uuid(), leg.epoch()));
         leg.set_formatted(true);
-        for (v1::LogicalDisk& member : *leg.mutable_members())
-            member.set_bitmap_covers(false);  // whoever was in sync since may be another one
+        model::forget_bitmaps(leg);  // whoever was in sync since may be another one
+    }
+    if (volume.has_handover()) {
+        volume.mutable_handover()->clear_trusts_parity();  // it may have served since
     }
     if (!volume.node().empty()) {
         model::record_boot(volume, kUnknownBoot);

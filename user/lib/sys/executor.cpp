@@ -126,6 +126,10 @@ struct LinuxKernel::Runner {
         const auto device = kernel.dm_.info(a.rmeta_uuid);
         return device ? distrust_sync_on(dm_path(device->name)) : pass(device.error());
     }
+    Status operator()(const plan::TrustParity& a) const {
+        const auto device = kernel.dm_.info(a.rmeta_uuid);
+        return device ? trust_sync_on(dm_path(device->name)) : pass(device.error());
+    }
     Status operator()(const plan::FailMember& a) const {
         return kernel.dm_.message(a.uuid, tell_leg(DNVME_MSG_LEG_FAIL));
     }

@@ -100,13 +100,31 @@ Status mark_all_on(const Fd& device, const std::string& path, const RaidHead& he
     return write_block(device, path, *metadata);
 }
 
+/// @p edit gets the device, and a T from its start.
+template <class T, class Edit>
+Status with_block(const std::string& path, int flags, Edit edit) {
+    const Fd device = open_metadata(path, flags);
+    if (!device.valid())
+        return refused(errno, "open " + path);
+    T block;
+    return read_block(device, path, block).and_then([&] { return edit(device, block); });
+}
+
+Status set_in_sync_up_to(RaidSuperblock& superblock, std::uint64_t sector) {
+    if (!is_superblock(superblock))
+        return fail(Code::internal, "there is no superblock of dm-raid");
+    put(superblock, kResyncOffsetAt, sector);
+    return {};
+}
+
 }  // namespace
 
 Status distrust_sync(RaidSuperblock& superblock) {
-    if (!is_superblock(superblock))
-        return fail(Code::internal, "there is no superblock of dm-raid");
-    put(superblock, kResyncOffsetAt, std::uint64_t{0});
-    return {};
+    return set_in_sync_up_to(superblock, 0);
+}
+
+Status trust_sync(RaidSuperblock& superblock) {
+    return set_in_sync_up_to(superblock, std::numeric_limits<std::uint64_t>::max());
 }
 
 bool has_outdated_marks(const RaidHead& head) {
@@ -127,22 +145,28 @@ Status keep_marks(RaidHead& head) {
 }
 
 Status distrust_sync_on(const std::string& path) {
-    const Fd device = open_metadata(path, O_RDWR | O_EXCL);
-    if (!device.valid())
-        return refused(errno, "open " + path);
-    RaidHead head;
-    if (Status read = read_block(device, path, head); !read)
-        return read;
-    RaidHead edited = head;
-    if (Status made = distrust_sync(edited.superblock).and_then([&] { return keep_marks(edited); });
-        !made)
-        return pass(made.error(), path);
-    if (has_outdated_marks(head)) {
-        mark_all(edited);
-        if (Status marked = mark_all_on(device, path, head); !marked)
-            return marked;
-    }
-    return write_block(device, path, edited);
+    return with_block<RaidHead>(
+        path, O_RDWR | O_EXCL, [&](const Fd& device, const RaidHead& head) -> Status {
+            RaidHead edited = head;
+            if (Status made =
+                    distrust_sync(edited.superblock).and_then([&] { return keep_marks(edited); });
+                !made)
+                return pass(made.error(), path);
+            if (has_outdated_marks(head)) {
+                mark_all(edited);
+                if (Status marked = mark_all_on(device, path, head); !marked)
+                    return marked;
+            }
+            return write_block(device, path, edited);
+        });
+}
+
+Status trust_sync_on(const std::string& path) {
+    return with_block<RaidSuperblock>(
+        path, O_RDWR | O_EXCL, [&](const Fd& device, RaidSuperblock& superblock) {
+            const Status made = trust_sync(superblock);
+            return made ? write_block(device, path, superblock) : pass(made.error(), path);
+        });
 }
 
 bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes) {
@@ -153,13 +177,10 @@ bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes) {
 }
 
 Status set_sizes_on(const std::string& path, RaidSizes sizes) {
-    const Fd device = open_metadata(path, O_RDWR);
-    if (!device.valid())
-        return refused(errno, "open " + path);
-    RaidSuperblock superblock;
-    if (Status read = read_block(device, path, superblock); !read)
-        return read;
-    return set_sizes(superblock, sizes) ? write_block(device, path, superblock) : Status();
+    return with_block<RaidSuperblock>(
+        path, O_RDWR, [&](const Fd& device, RaidSuperblock& superblock) {
+            return set_sizes(superblock, sizes) ? write_block(device, path, superblock) : Status();
+        });
 }
 
 Status make_returning(RaidSuperblock& superblock, int position, std::uint64_t events_cleared) {

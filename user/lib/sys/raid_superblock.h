@@ -48,6 +48,11 @@ Status keep_marks(RaidHead& head);
 /// bitmap that is out of date gets every mark first.
 Status distrust_sync_on(const std::string& path);
 
+/// The opposite of distrust_sync(): nothing is left to resync. Pure. The same error.
+Status trust_sync(RaidSuperblock& superblock);
+/// The same on the metadata device at @p path, which nobody may hold.
+Status trust_sync_on(const std::string& path);
+
 /// Of an array, in sectors.
 struct RaidSizes {
     std::uint64_t array = 0;

@@ -47,6 +47,7 @@ class Rules {
     Status operator()(const plan::WipeDm& a) const;
     Status operator()(const plan::WipeRemote& a) const;
     Status operator()(const plan::ResyncDirty& a) const { return device_closed(a.rmeta_uuid); }
+    Status operator()(const plan::TrustParity& a) const { return device_closed(a.rmeta_uuid); }
     Status operator()(const plan::FailMember& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::ReleaseMember& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::HoldErrors& a) const { return device_exists(a.uuid); }

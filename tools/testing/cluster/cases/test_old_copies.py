@@ -22,7 +22,6 @@ class OldCopiesTest(NodeCase):
 
     def test_host_waits_for_the_new_copies(self) -> None:
         """It gets neither an error nor old data while only those are there that were lost."""
-        everything = list(self.node.machine.hardware.disks)
         self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")
         line, host = self.attach("v1"), self.host[0]
         load = Load(host, host.connect(line))
@@ -30,14 +29,12 @@ class OldCopiesTest(NodeCase):
         wait_until("it goes on with two copies", lambda: self.node.health("v1") == "degraded")
         load.wait_writes()
 
-        self.node.machine.hardware.disks[:] = everything
         self.boot_without("disk2", "disk3")
         done = host.writes_done(load.device)
         time.sleep(BEYOND_PATIENCE_S)
         self.assertEqual(self.node.health("v1"), "down")
         self.assertEqual(host.writes_done(load.device), done)
 
-        self.node.machine.hardware.disks[:] = everything
         self.boot_without()
         load.wait_writes()
         wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
@@ -47,14 +44,12 @@ class OldCopiesTest(NodeCase):
 
     def test_lost_copies_are_not_taken_for_new(self) -> None:
         """Two of four are lost, writing goes on, and then only those two are there."""
-        everything = list(self.node.machine.hardware.disks)
         self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")
         self.write("O")
         self.boot_without("disk0", "disk1")
         wait_until("it goes on with two copies", lambda: self.node.health("v1") == "degraded")
         self.write("N")
 
-        self.node.machine.hardware.disks[:] = everything
         self.boot_without("disk2", "disk3")
         view = self.node.ctl_json("volume show v1")
         self.assertEqual(view["health"], "down")
@@ -69,20 +64,10 @@ class OldCopiesTest(NodeCase):
         wait_until("it has started", lambda: self.node.health("v1") == "degraded")
         self.assertEqual(self.read(), "O")
 
-        self.node.machine.hardware.disks[:] = everything
         self.boot_without()
         wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
         self.assertEqual(self.read(), "O")
         self.delete("v1")
-
-    def boot_without(self, *serials: str) -> None:
-        """Power off, disks out, power on."""
-        machine = self.node.machine
-        machine.power_cut()
-        machine.hardware.disks[:] = [disk for disk in machine.hardware.disks
-                                     if disk.serial not in serials]
-        machine.boot()
-        self.node.start_daemon()
 
     def write(self, letter: str) -> None:
         self.node.machine.run(f"head -c 4096 /dev/zero | tr '\\0' {letter} | dd of=$(ls {FRONT}) "

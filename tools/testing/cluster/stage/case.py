@@ -36,6 +36,7 @@ class NodeCase(SharedCase):
     host_arguments: list[str] = []
     node: StorageNode
     host: list[Host]
+    all_disks: list[Disk]
 
     @classmethod
     def make_guests(cls) -> None:
@@ -45,6 +46,7 @@ class NodeCase(SharedCase):
         guests = [cls.rig.machine(f"host{i + 1}", kernel=kernel(), memory="1G",
                                   kernel_arguments=cls.host_arguments) for i in range(cls.hosts)]
         cls.rig.boot()
+        cls.all_disks = list(machine.hardware.disks)
         cls.node = StorageNode(machine)
         cls.host = [Host(guest) for guest in guests]
         cls._give_disks()
@@ -87,6 +89,13 @@ class NodeCase(SharedCase):
         ).stdout.strip()
 
     # --- words for tests ---
+
+    def boot_without(self, *serials: str) -> None:
+        """Power off, all disks in but these, power on."""
+        machine = self.node.machine
+        machine.power_cut()
+        machine.hardware.disks[:] = [disk for disk in self.all_disks if disk.serial not in serials]
+        self.node.boot()
 
     def attach(self, volume: str, number: int = 1) -> str:
         """Attach a volume to host<number>; returns the line that the host runs to connect."""

@@ -4,7 +4,7 @@ dnvme_add_test(dnvmed_test
             death_of_one_test.cpp death_test.cpp departure_test.cpp drain_test.cpp failover_test.cpp failure_test.cpp fill_test.cpp
             fronts_test.cpp happenings_test.cpp head_test.cpp leave_test.cpp machine.cpp
             member_test.cpp member_watch_test.cpp move_test.cpp node_status_test.cpp nodes.cpp
-            offline_test.cpp old_copies_test.cpp
+            offline_test.cpp old_copies_test.cpp parity_test.cpp
             open_store_test.cpp openings_test.cpp operations_test.cpp others_test.cpp owner_choice_test.cpp
             owner_test.cpp parts_test.cpp placed_test.cpp portals_test.cpp relay_test.cpp remote_test.cpp
             rename_test.cpp replace_test.cpp resize_test.cpp rival_test.cpp roll_call_test.cpp

@@ -64,6 +64,19 @@ TEST_F(FailoverTest, ParityNeedsAllMembers) {
     EXPECT_THAT(found(), IsEmpty());
 }
 
+/// If its owner was only cut off, the leg still runs there; elsewhere it would not start.
+TEST_F(FailoverTest, ParityThatLacksAMemberStaysWhereItIs) {
+    v1::LogicalDisk third = member(1);
+    third.set_disk_uuid("uuid-n3");
+    *volume().mutable_legs(0)->add_members() = third;
+    member(0).set_disk_uuid("uuid-n3");
+    volume().set_redundancy(v1::REDUNDANCY_RAID5);
+    lose("n1", {"n2", "n3"});
+    EXPECT_THAT(found(), SizeIs(1));
+    member(0).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_THAT(found(), IsEmpty());
+}
+
 TEST_F(FailoverTest, StandbyThatIsOfflineIsPassedOver) {
     member(1).set_disk_uuid("uuid-n3");
     lose("n2", {});

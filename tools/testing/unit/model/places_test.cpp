@@ -178,6 +178,19 @@ TEST(StandbyNodes, ThoseWithFewerControllersComeFirst) {
     EXPECT_THAT(standby_nodes(cluster, volume_on({"d1"}), "n1", 1).value(), ElementsAre("n3"));
 }
 
+TEST(FirstNode, WithParityIsAStorageNodeWithoutMembers) {
+    Cluster cluster = three_nodes();
+    for (const char* name : {"host", "n1", "n2", "n3"})
+        cluster.nodes[name].set_name(name);
+    v1::Volume volume = volume_on({"d1", "d1", "d2"});
+    EXPECT_EQ(first_node(cluster, volume), "n1");
+    volume.set_redundancy(v1::REDUNDANCY_RAID5);
+    EXPECT_EQ(first_node(cluster, volume), "n3");
+    EXPECT_THAT(standby_nodes(cluster, volume, "n2", 2).value(), ElementsAre("n3", "n1"));
+    cluster.nodes["n3"].mutable_leave();
+    EXPECT_EQ(first_node(cluster, volume), "n1");
+}
+
 TEST(FirstNode, IsInThePreferredSite) {
     Cluster cluster = three_nodes();
     v1::Volume volume = volume_on({"d1", "d3"});

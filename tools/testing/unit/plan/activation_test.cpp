@@ -167,6 +167,22 @@ TEST(Activation, GarbageIsAnInvalidField) {
     }
 }
 
+TEST(Activation, NoHostTakesAVolumeToWhereItWouldNotStart) {
+    model::Cluster cluster = sample_cluster();
+    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID5);
+    volume.set_node("n1");
+    add_standby(volume, "n2");
+    attach(volume, "h0");
+    Readiness standby = serving();
+    standby.node = "n2";
+    const ActivationCommand command = ask(kActivate, 0);
+    EXPECT_FALSE(decide(command, cluster, standby).changes.empty());
+    volume.mutable_legs(0)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
+    const Verdict verdict = decide(command, cluster, standby);
+    EXPECT_TRUE(verdict.changes.empty());
+    EXPECT_EQ(verdict.answer.status, kNotFenced);
+}
+
 TEST(Activation, PlannedOneIsTakenToo) {
     ActivationCommand command = ask(kActivate, 0);
     command.flags = NVME_MPATH_EXT_PLANNED;

@@ -12,6 +12,7 @@
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "model/parity.h"
 #include "plan/members.h"
 #include "plan/references.h"
 #include "size_rules.h"
@@ -118,6 +119,7 @@ struct Rules {
     std::string operator()(const WipeDm& a) const;
     std::string operator()(const WipeRemote& a) const;
     std::string operator()(const ResyncDirty& a) const;
+    std::string operator()(const TrustParity& a) const;
     std::string operator()(const Connect& a) const {
         return kernel.connections.contains(a.connection.nqn) ? "is there"
                                                              : needs_module("nvme_tcp");
@@ -430,13 +432,24 @@ std::string Rules::first_sync_is_right(const DmDevice& device) const {
     const bool parity = params.starts_with("raid5") || params.starts_with("raid6");
     if (of == nullptr || nosync == (of->formatted() || parity))
         return "nosync is wrong";
+    const bool needs_parity = parity && params.find(" - -") != std::string::npos;
+    const auto trusts = [&](const auto& entry) {
+        return model::trusts_parity(entry.second) &&
+               std::ranges::any_of(entry.second.legs(),
+                                   [&](const v1::Leg& one) { return &one == of; });
+    };
+    if (needs_parity && std::ranges::none_of(machine.cluster_.volumes, trusts))
+        return "STARTS FROM PARITY THAT MAY NOT FIT";
     for (const v1::LogicalDisk& member : of->members()) {
         if (!refers_to(device, "DNVME-rdata-" + member.uuid()))
             continue;
         if (member.sync() != v1::LogicalDisk::IN_SYNC)
             return "STARTS WITH STALE DATA";
         // Each assembly needs it again.
-        if (machine.resynced_.erase("DNVME-rmeta-" + member.uuid()) == 0 && of->formatted())
+        const std::string rmeta = "DNVME-rmeta-" + member.uuid();
+        if (needs_parity && machine.trusted_.erase(rmeta) == 0)
+            return "cannot start dirty degraded array";
+        if (!needs_parity && machine.resynced_.erase(rmeta) == 0 && of->formatted())
             return "its halves may stay different";
     }
     return "";
@@ -596,7 +609,15 @@ std::string Rules::operator()(const ResyncDirty& a) const {
     if (!kernel.dm.contains(a.rmeta_uuid))
         return "is not there";
     machine.resynced_.insert(a.rmeta_uuid);
+    machine.trusted_.erase(a.rmeta_uuid);
     return holder_of(a.rmeta_uuid);
+}
+
+std::string Rules::operator()(const TrustParity& a) const {
+    std::string refusal = (*this)(ResyncDirty{a.rmeta_uuid});
+    machine.resynced_.erase(a.rmeta_uuid);
+    machine.trusted_.insert(a.rmeta_uuid);
+    return refusal;
 }
 
 std::string Rules::operator()(const RemoveNvmetHost& a) const {

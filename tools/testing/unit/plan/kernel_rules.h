@@ -33,6 +33,7 @@ class StrictMachine {
     std::set<std::string> fenced_;    ///< dm uuids of fronts with their receipt
     std::set<std::string> failing_;   ///< dm uuids of gates and fronts that fail what they hold
     std::set<std::string> resynced_;  ///< dm uuids of rmetas marked since their array last ran
+    std::set<std::string> trusted_;   ///< the same, marked as in sync
 };
 
 }  // namespace dnvme::plan

@@ -26,6 +26,15 @@ TEST(RaidSuperblock, OnlyTheResyncOffsetIsChanged) {
     EXPECT_EQ(edited.bytes, expected.bytes);
 }
 
+TEST(RaidSuperblock, TrustUndoesThat) {
+    RaidSuperblock edited = superblock_in_sync();
+    ASSERT_TRUE(distrust_sync(edited));
+    ASSERT_TRUE(trust_sync(edited));
+    EXPECT_EQ(edited.bytes, superblock_in_sync().bytes);
+    RaidSuperblock foreign;
+    EXPECT_FALSE(trust_sync(foreign));
+}
+
 /// Of an array with 116 events, whose bitmap has @p events and has cleared a mark just then.
 RaidHead head_with(std::uint8_t events) {
     RaidHead head{.superblock = superblock_in_sync(), .bitmap = {}};

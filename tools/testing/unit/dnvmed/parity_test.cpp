@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+// A volume with parity that loses a member together with its owner, or before it.
+#include <gmock/gmock.h>
+
+#include "base/unix_time.h"
+#include "three_nodes.h"
+
+namespace dnvme::daemon {
+namespace {
+
+using testing::AllOf;
+using testing::Contains;
+using testing::HasSubstr;
+
+/// Volume v1 is a raid5 over all three, owned by n1, with a standby on n2.
+class Parity : public ThreeNodes {
+  protected:
+    void SetUp() override {
+        for (const char* name : {"n1", "n2", "n3"}) {
+            start(name);
+        }
+        create_nodes();
+        ASSERT_DONE(node("n3").create_disk("/dev/sim0", "d3"));
+        ASSERT_TRUE(eventually([&] { return has_found_disk("n3"); }));
+        ASSERT_DONE(
+            wires_.during([&] { return node("n1").create_volume("v1", 1, v1::REDUNDANCY_RAID5); }));
+        ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n1"); })) << view().problem();
+    }
+    void stop(const std::string& name) {
+        nodes_.erase(name);
+        ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(name); }));
+    }
+    bool becomes(v1::Health health) {
+        return wires_.eventually([&] { return view().health() == health; });
+    }
+    /// Its member on n2 has answered with errors.
+    void degrade() {
+        const store::Loaded now = loaded();
+        v1::Volume changed = now.cluster.volumes.at("v1");
+        for (v1::LogicalDisk& member : *changed.mutable_legs(0)->mutable_members()) {
+            if (member.disk_uuid() == now.cluster.disks.at("d2").uuid()) {
+                member.set_sync(v1::LogicalDisk::STALE);
+                member.set_trouble(v1::LogicalDisk::ERRORS);
+                member.set_sync_since_unix_s(unix_now());
+            }
+        }
+        ASSERT_DONE(store::Change(now).put(changed).commit(*store_));
+        ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED)) << view().problem();
+    }
+    Status force_stale(std::uint32_t controller) {
+        v1::ActivateVolumeRequest request;
+        request.set_volume("v1");
+        request.set_controller(controller);
+        request.set_force_stale(true);
+        return wires_.during([&] { return node("n3").run(activate_volume, request); });
+    }
+    static std::string why_not(const Status& done) {
+        return done ? "it was done" : done.error().message();
+    }
+};
+
+TEST_F(Parity, WhoeverMakesItIsToldWhatItsStandbyCannotDo) {
+    EXPECT_THAT(node("n1").events.front().plan().notes(),
+                Contains(HasSubstr("no standby takes over v1 by itself if node n1 is lost")));
+}
+
+TEST_F(Parity, IsNotTrustedWhereNothingIsMissingOrTooMuch) {
+    EXPECT_THAT(why_not(force_stale(1)), HasSubstr("nothing is missing"));
+    stop("n1");
+    stop("n2");
+    EXPECT_THAT(why_not(force_stale(1)), HasSubstr("lacks more members than its parity"));
+    EXPECT_THAT(view().problem(), testing::Not(HasSubstr("--force-stale")));
+}
+
+TEST_F(Parity, StartsOnAnotherNodeWhenToldAndIsMadeWhole) {
+    stop("n1");
+    EXPECT_THAT(view().problem(), HasSubstr("activate v1 --controller N --force-stale"));
+    EXPECT_THAT(why_not(node("n3").activate("v1", 1, true)),
+                AllOf(HasSubstr("are not enough"), HasSubstr("--controller 1 --force-stale")));
+    // The lease is waited for longer than the request does.
+    (void)force_stale(1);
+    EXPECT_THAT(node("n3").events.front().plan().notes(),
+                Contains(HasSubstr("leg 0 starts without disk d1 on node n1")));
+    ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED)) << view().problem();
+    EXPECT_EQ(volume().handover().reason(), "started from parity that may not fit");
+
+    start("n1");
+    ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
+}
+
+TEST_F(Parity, KeepsItsOwnerWhileItLacksAMember) {
+    degrade();
+    const std::uint64_t epoch = volume().epoch();
+    EXPECT_THAT(why_not(node("n3").activate("v1", 1)), HasSubstr("would not start on node 'n2'"));
+    EXPECT_EQ(volume().epoch(), epoch);
+}
+
+TEST_F(Parity, StartsAgainOnItsOwnNodeWhenTold) {
+    degrade();
+    stop("n1");
+    machines_.at("n1")->reboot();
+    start("n1");
+    ASSERT_TRUE(becomes(v1::HEALTH_DOWN));
+    EXPECT_THAT(view().problem(), HasSubstr("activate v1 --controller 0 --force-stale"));
+    ASSERT_DONE(force_stale(0));
+    EXPECT_EQ(view().health(), v1::HEALTH_DEGRADED);
+}
+
+}  // namespace
+}  // namespace dnvme::daemon
