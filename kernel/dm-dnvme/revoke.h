@@ -4,9 +4,10 @@
  *
  * A machine that stood still together with its clock takes its leases for valid,
  * while others have waited them out and written since. It cannot tell; but a host
- * that has written elsewhere has given up its connection, and makes a new one
- * before it reads here again. So whoever accepts a connection revokes the leases
- * below it, and what comes through it waits for a success that is newer.
+ * that has written elsewhere has, as a rule, given up its connection, and makes a
+ * new one before it reads here again. So whoever accepts a connection revokes the
+ * leases below it, and what comes through it waits for a success that is newer.
+ * A connection that has outlasted the pause gets no such protection.
  */
 #ifndef DNVME_REVOKE_H
 #define DNVME_REVOKE_H

@@ -28,7 +28,7 @@ Status confirm_loss(Session& session, v1::ActivateVolumeRequest request) {
     for (const std::string& note : rehearsed->plan.notes()) {
         session.streams.err << note << "\n";
     }
-    if (auto first = confirm(session, "Lose that?"); !first) {
+    if (auto first = confirm(session, "Accept that?"); !first) {
         return first;
     }
     return confirm(
@@ -82,7 +82,7 @@ CLI::App* add_activate(CLI::App& noun, CommandLine& line, const std::string& wha
     verb->add_flag("--force", arguments->force,
                    "Do not wait for the owner's node, which is offline");
     verb->add_flag("--force-stale", arguments->force_stale,
-                   "Start from old copies, or degraded parity; data may be lost")
+                   "Start from what is left, at a risk to data that is told first")
         ->needs("--controller");
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask; for --force-stale give it twice");
     add_dry_run(*verb, arguments->dry_run);

@@ -13,6 +13,7 @@
 
 #include "model/controllers.h"
 #include "model/fronts.h"
+#include "model/handover.h"
 #include "model/parity.h"
 #include "model/places.h"
 #include "model/redundancy.h"
@@ -155,29 +156,47 @@ bool is_served(const VolumeState& state) {
     return state.health == v1::HEALTH_OK || state.health == v1::HEALTH_DEGRADED;
 }
 
-/// One that only distrust of its parity keeps from starting would wait for ever, unless somebody is
-/// told.
-VolumeState with_way_out(const Observation& seen, const v1::Volume& volume, VolumeState state) {
-    if (is_served(state) || volume.deleting() || !model::has_parity(volume.redundancy()) ||
-        model::trusts_parity(volume)) {
-        return state;
-    }
-    const bool has_owner = state.health == v1::HEALTH_DOWN;
+/// @p disks: uuids.
+bool has_all_data_on(const v1::Volume& volume, const std::set<std::string>& disks) {
+    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+        std::vector<bool> there;
+        for (const v1::LogicalDisk& member : leg.members()) {
+            there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC &&
+                            disks.contains(member.disk_uuid()));
+        }
+        return model::survives(volume.redundancy(), there);
+    });
+}
+
+/// For one that has all its data and would wait for ever, unless somebody takes a risk. Else empty.
+std::string way_out(const Observation& seen, const v1::Volume& volume) {
     std::set<std::string> disks = seen.disks.uuids();
     disks.merge(disks_elsewhere(seen.statuses, seen.node));
-    if ((has_owner || model::are_apart(volume)) && model::find_gaps(volume, disks)) {
-        state.problem += "; " + model::how_to_trust_parity(
-                                    volume, has_owner ? std::to_string(volume.owner()) : "N");
+    if (volume.deleting() || model::is_spread(volume) || !has_all_data_on(volume, disks)) {
+        return "";
     }
-    return state;
+    const std::string owner = model::Places(seen.cluster).node_of(volume);
+    const bool has_owner = owner == seen.node || seen.statuses.online.contains(owner);
+    if (!has_owner && volume.leg_of().empty() &&
+        (!model::has_lease(volume) || model::lacks_lease(volume))) {
+        return model::how_to_rescue(volume);
+    }
+    if (model::has_parity(volume.redundancy()) && !model::trusts_parity(volume) &&
+        model::find_gaps(volume, disks)) {
+        return model::how_to_trust_parity(volume, has_owner ? std::to_string(volume.owner()) : "N");
+    }
+    return "";
 }
 
 VolumeState front_state(const Observation& seen, const v1::Volume& volume) {
     const model::Places places(seen.cluster);
-    return with_way_out(seen, volume,
-                        places.is_served_by(volume, seen.node)
+    VolumeState state = places.is_served_by(volume, seen.node)
                             ? state_here(seen, volume)
-                            : with_record(volume, state_on(seen, places.node_of(volume), volume)));
+                            : with_record(volume, state_on(seen, places.node_of(volume), volume));
+    if (const std::string how = is_served(state) ? "" : way_out(seen, volume); !how.empty()) {
+        state.problem += "; " + how;
+    }
+    return state;
 }
 
 /// Of several controllers that serve a volume, one is enough for it to be served.

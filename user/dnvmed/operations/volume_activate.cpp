@@ -64,13 +64,13 @@ Status check_handover(const Context& context, const v1::Volume& volume,
     if (auto stays = check_takes_new(context.cluster, next); !stays && model::are_apart(volume)) {
         return stays;
     }
-    if (model::lacks_lease(volume) && request.controller() != volume.owner()) {
+    if (model::lacks_lease(volume) && !request.force_stale()) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' has not served since it got a standby: until it has, "
-                                "nothing would stop its owner from answering reads",
-                                volume.name()));
+                                "nothing would stop its owner from answering reads; {}",
+                                volume.name(), model::how_to_rescue(volume)));
     }
-    if (!model::may_hand_over(volume, request.controller())) {
+    if (!model::lacks_lease(volume) && !model::may_hand_over(volume, request.controller())) {
         return fail(Code::precondition,
                     fmt::format("node '{}', from which volume '{}' was taken, has yet to let go of "
                                 "it: start its daemon first",
@@ -223,6 +223,63 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     return intent;
 }
 
+/// Whether a request with force_stale is about data that is missing. Else it is only about an owner
+/// that has no lease.
+bool means_loss(const Context& context, const v1::Volume& volume) {
+    return !model::lacks_lease(volume) || !model::outlives_its_owner(volume) ||
+           !nodes_missed(model::Places(context.cluster), context.statuses, volume).empty();
+}
+
+/// Before the change of owner: what is given up, and what is risked.
+Result<std::vector<std::string>> accept_risks(const Context& context, v1::Volume& volume,
+                                              bool loses) {
+    auto notes = loses ? give_up_lost(context, volume) : std::vector<std::string>();
+    if (notes && model::lacks_lease(volume)) {
+        notes->push_back(fmt::format(
+            "node {} has no lease: if it still runs, hosts that reach it may read old data there",
+            model::Places(context.cluster).node_of(volume)));
+    }
+    return notes;
+}
+
+Result<Intent> give_to_another(const Context& context, v1::Volume volume,
+                               const v1::ActivateVolumeRequest& request) {
+    Intent intent;
+    const bool loses = request.force_stale() && means_loss(context, volume);
+    if (request.force_stale()) {
+        auto notes = accept_risks(context, volume, loses);
+        if (!notes) {
+            return pass(notes.error());
+        }
+        intent.notes = std::move(*notes);
+    }
+    if (auto can = check_handover(context, volume, request); !can) {
+        return pass(can.error());
+    }
+    model::change_owner(volume, request.controller());
+    if (is_forced(request)) {
+        model::force_handover(volume);
+        intent.without = offline_nodes(context);
+    } else if (!model::are_apart(volume)) {
+        intent.needs = volume.uuid();
+    }
+    model::record_decision(volume, unix_now_ms());
+    if (loses) {
+        note_loss(volume);
+    } else if (request.force_stale()) {
+        volume.mutable_handover()->set_reason("taken from an owner without a lease");
+    }
+    if (auto enough = is_forced(request) ? check_enough(context, volume) : Status(); !enough) {
+        return pass(enough.error());
+    }
+    intent.what =
+        fmt::format("activate controller {} of volume '{}'", volume.owner(), volume.name());
+    intent.edits = {volume};
+    intent.owners = {volume.uuid()};
+    intent.finish = show_served(volume.name());
+    return intent;
+}
+
 Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& volume) {
     const model::Places places(context.cluster);
     std::vector<std::uint32_t> able;
@@ -269,39 +326,7 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     if (auto possible = check_new_owner(*volume, request.controller()); !possible) {
         return pass(possible.error());
     }
-    Intent intent;
-    if (request.force_stale()) {
-        auto notes = give_up_lost(context, *volume);
-        if (!notes) {
-            return pass(notes.error());
-        }
-        intent.notes = std::move(*notes);
-    }
-    if (auto can = check_handover(context, *volume, request); !can) {
-        return pass(can.error());
-    }
-    if (is_forced(request)) {
-        intent.without = offline_nodes(context);
-    } else if (!model::are_apart(*volume)) {
-        intent.needs = volume->uuid();
-    }
-    model::change_owner(*volume, request.controller());
-    if (is_forced(request)) {
-        model::force_handover(*volume);
-    }
-    model::record_decision(*volume, unix_now_ms());
-    if (request.force_stale()) {
-        note_loss(*volume);
-    }
-    if (auto enough = is_forced(request) ? check_enough(context, *volume) : Status(); !enough) {
-        return pass(enough.error());
-    }
-    intent.what =
-        fmt::format("activate controller {} of volume '{}'", volume->owner(), volume->name());
-    intent.edits = {*volume};
-    intent.owners = {volume->uuid()};
-    intent.finish = show_served(volume->name());
-    return intent;
+    return give_to_another(context, *volume, request);
 }
 
 }  // namespace dnvme::daemon

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "operations/labels.h"
@@ -90,6 +91,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
         return pass(sound.error());
     }
     Intent intent;
+    const bool had_lease = model::has_lease(*volume);
     if (request.has_standbys()) {
         auto notes =
             change_standbys(context, *volume, request.standbys(),
@@ -103,9 +105,11 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (auto possible = change(context.cluster, request, *volume); !possible) {
         return pass(possible.error());
     }
+    const bool gains_lease = !had_lease && model::has_lease(*volume);
     intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits = {*volume};
-    intent.without = bystanders(context, *volume);
+    // Standbys are the only way out for a volume whose owner does not come back.
+    intent.without = gains_lease ? offline_nodes(context) : bystanders(context, *volume);
     intent.finish = show_volume(volume->name());
     return intent;
 }

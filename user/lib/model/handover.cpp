@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "model/controllers.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
@@ -91,6 +93,17 @@ void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms) {
 
 bool lacks_lease(const v1::Volume& volume) {
     return volume.handover().gains_lease() && volume.handover().served_unix_ms() == 0;
+}
+
+std::string how_to_rescue(const v1::Volume& volume) {
+    const std::string first =
+        has_lease(volume)
+            ? ""
+            : fmt::format("'dnvmectl volume set {} --standbys 1' and then ", volume.name());
+    return fmt::format(
+        "if its node is gone for good, it goes to another by {}'dnvmectl volume activate {} "
+        "--controller 1 --force-stale'",
+        first, volume.name());
 }
 
 bool has_let_go(const v1::Volume& volume) {

@@ -36,6 +36,8 @@ bool has_lease(const v1::Volume& volume);
 void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms);
 /// Whether it has yet to say so. Who took its place would wait for a lease that may not run.
 bool lacks_lease(const v1::Volume& volume);
+/// What people type to take it from an owner without a lease, in words for a message.
+std::string how_to_rescue(const v1::Volume& volume);
 
 /// Whether the owner before has let go or is not waited for. True where there was no handover.
 bool has_let_go(const v1::Volume& volume);

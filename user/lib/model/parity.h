@@ -19,8 +19,8 @@ namespace dnvme::model {
 bool trusts_parity(const v1::Volume& volume);
 /// Whether a leg that was in use starts with some of its members, if these have all its data.
 bool may_start_degraded(const v1::Volume& volume);
-/// Whether another controller could serve it, if all members that are in-sync were there. One on the
-/// same node takes the legs as they run.
+/// Whether another controller could serve it, if all members that are in-sync were there. One on
+/// the same node takes the legs as they run.
 bool outlives_its_owner(const v1::Volume& volume);
 
 /// A member that a leg is to start without.

@@ -45,7 +45,7 @@ class Apart(ClusterCase):
 
     def connect_to(self, controller: int, nqn: str) -> None:
         """The host, to one that has come to its node since the volume was attached."""
-        (portal,) = self.nodes[0].ctl_json("volume show v1")["controllers"][controller]["portals"]
+        (portal,) = self.nodes[1].ctl_json("volume show v1")["controllers"][controller]["portals"]
         self.host.machine.run(
             f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
 

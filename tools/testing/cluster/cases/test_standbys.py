@@ -20,6 +20,28 @@ class StandbysTest(Apart):
         """Its only member gets a gate, below a thin pool that is in use."""
         self.get_one_and_lose_it("--place 0.0=disk1")
 
+    def test_mirror_whose_owner_is_gone_already(self) -> None:
+        """The host's writes wait until it has the new controller, and it sees no error."""
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 64M --node store1 --redundancy raid1 "
+                  "--place 0.0=disk1 --place 0.1=disk2")
+        device, nqn = self.attached("v1", controllers=1)
+        load = Load(self.host, device)
+        first.machine.power_cut()
+        wait_until("it says what can be done",
+                   lambda: "--standbys 1" in second.ctl_json("volume show v1").get("problem", ""))
+        second.ctl("volume set v1 --standbys 1")
+        forced = second.ctl("volume activate v1 --controller 1 --force", check=False)
+        self.assertIn("nothing would stop its owner", forced.stderr)
+        second.ctl("volume activate v1 --controller 1 --force-stale -yy", check=False)
+        self.wait_served_by(1, "degraded")
+        self.connect_to(1, nqn)
+        load.wait_writes()
+        first.boot()
+        self.wait_served_by(1)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
     def get_one_and_lose_it(self, options: str) -> None:
         first, second = self.nodes
         first.ctl(f"volume create v1 --size 64M --node store1 {options}")

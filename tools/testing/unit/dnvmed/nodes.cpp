@@ -11,9 +11,6 @@ namespace dnvme::daemon {
 
 namespace {
 
-constexpr std::chrono::seconds kLimit{120};
-constexpr std::chrono::milliseconds kPoll{20};
-
 tl::unexpected<Error> no_answer() {
     return fail(Code::unavailable, "the line is cut");
 }
@@ -71,17 +68,6 @@ class SharedKernel final : public sys::Kernel {
 };
 
 }  // namespace
-
-bool eventually(const std::function<bool()>& condition) {
-    const auto limit = std::chrono::steady_clock::now() + kLimit;
-    while (!condition()) {
-        if (std::chrono::steady_clock::now() > limit) {
-            return false;
-        }
-        std::this_thread::sleep_for(kPoll);
-    }
-    return true;
-}
 
 Result<store::Snapshot> Line::list(const std::string& prefix) {
     return *cut ? no_answer() : ForwardingStore::list(prefix);
@@ -319,7 +305,7 @@ void Wires::carry() {
 }
 
 bool Wires::eventually(const std::function<bool()>& condition) {
-    return daemon::eventually([&] {
+    return dnvme::eventually([&] {
         carry();
         return condition();
     });
@@ -327,7 +313,7 @@ bool Wires::eventually(const std::function<bool()>& condition) {
 
 Status Wires::during(const std::function<Status()>& request) {
     auto done = std::async(std::launch::async, request);
-    (void)eventually([&] { return done.wait_for(kPoll) == std::future_status::ready; });
+    (void)eventually([&] { return done.wait_for(kTestPoll) == std::future_status::ready; });
     return done.get();
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "daemon.h"
+#include "eventually.h"
 #include "life.h"
 #include "relayed.h"
 #include "store/forwarding.h"
@@ -20,9 +21,6 @@
 namespace dnvme::daemon {
 
 constexpr int kForever = std::numeric_limits<int>::max();
-
-/// Waits, with a generous limit. False: it did not come true.
-bool eventually(const std::function<bool()>& condition);
 
 /// The way of one daemon to the store, which a test can cut.
 class Line : public store::ForwardingStore {

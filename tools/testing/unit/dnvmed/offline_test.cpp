@@ -11,6 +11,7 @@ namespace dnvme::daemon {
 namespace {
 
 using testing::ElementsAre;
+using testing::HasSubstr;
 using testing::IsEmpty;
 
 class OfflineTest : public ThreeNodes {
@@ -114,6 +115,52 @@ TEST_F(OfflineTest, VolumeOfAnOwnerThatIsGoneIsDeletedByForce) {
     EXPECT_TRUE(becomes_empty("n2"));
     ASSERT_DONE(remove(delete_disk, "d1"));
     ASSERT_DONE(remove(delete_node, "n1"));
+}
+
+class RescueTest : public OfflineTest {
+  protected:
+    Status set_standbys(std::uint32_t count) {
+        v1::SetVolumeRequest request;
+        request.set_name("v1");
+        request.set_standbys(count);
+        return wires_.during([&] { return node("n3").run(set_volume, request); });
+    }
+    Status force_stale() {
+        v1::ActivateVolumeRequest request;
+        request.set_volume("v1");
+        request.set_controller(1);
+        request.set_force_stale(true);
+        return wires_.during([&] { return node("n3").run(activate_volume, request); });
+    }
+    /// Its kernel goes on as it was.
+    void lose_the_only_controller() {
+        ASSERT_DONE(set_standbys(0));
+        stop("n1");
+        EXPECT_THAT(view().problem(), HasSubstr("'dnvmectl volume set v1 --standbys 1' and then"));
+        ASSERT_DONE(set_standbys(1));
+    }
+};
+
+TEST_F(RescueTest, MirrorWithoutAStandbyOutlivesItsOwner) {
+    ASSERT_NO_FATAL_FAILURE(lose_the_only_controller());
+    EXPECT_REFUSED(node("n3").activate("v1", 1, true), Code::precondition,
+                   "--controller 1 --force-stale");
+    // Receipts are waited for longer than the request does.
+    (void)force_stale();
+    EXPECT_THAT(node("n3").events.front().plan().notes(),
+                ElementsAre(HasSubstr("node n1 has no lease")));
+    ASSERT_TRUE(wires_.eventually([&] { return view().health() == v1::HEALTH_DEGRADED; }))
+        << view().problem();
+    start("n1");
+    EXPECT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
+}
+
+TEST_F(RescueTest, OwnerThatComesBackInTimeKeepsIt) {
+    ASSERT_NO_FATAL_FAILURE(lose_the_only_controller());
+    start("n1");
+    ASSERT_TRUE(wires_.eventually([&] { return !model::lacks_lease(volume()); }));
+    EXPECT_REFUSED(force_stale(), Code::precondition, "nothing is missing");
+    EXPECT_TRUE(wires_.eventually([&] { return is_served_by("n1"); })) << view().problem();
 }
 
 TEST_F(OfflineTest, OwnerThatIsGoneIsDrainedAndForgotten) {

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "eventually.h"
 #include "sys/initiator.h"
 #include "sys/modules.h"
 #include "sys/nvmet_configfs.h"
@@ -23,22 +24,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kPatience = 300s;
 constexpr const char* kNvmet = "/sys/kernel/config/nvmet";
 constexpr const char* kNiceOfResets = "/sys/devices/virtual/workqueue/nvme-reset-wq/nice";
 /// The guest has no others.
 constexpr const char* kController = "/sys/class/nvme/nvme0";
 constexpr const char* kDevice = "/dev/nvme0n1";
-
-bool comes_true(const std::function<bool()>& condition, std::chrono::seconds within = kPatience) {
-    const auto end = std::chrono::steady_clock::now() + within;
-    while (!condition()) {
-        if (std::chrono::steady_clock::now() > end)
-            return false;
-        std::this_thread::sleep_for(20ms);
-    }
-    return true;
-}
 
 bool is_live() {
     return text_of(Path(kController) / "state") == "live";
@@ -76,12 +66,12 @@ class CutOnKernel : public ::testing::Test {
         ASSERT_TRUE(load_module("nvme-tcp"));
         const Status connected = connect_by_fabrics(connection, true);
         ASSERT_TRUE(connected) << connected.error().message();
-        ASSERT_TRUE(comes_true(can_read));
+        ASSERT_TRUE(eventually(can_read));
         ASSERT_TRUE(fs_.write(kNiceOfResets, "19"));
     }
     void TearDown() override {
         EXPECT_TRUE(fs_.write(Path(kController) / "delete_controller", "1"));
-        EXPECT_TRUE(comes_true([] { return !ConfigFs::exists(kController); }));
+        EXPECT_TRUE(eventually([] { return !ConfigFs::exists(kController); }));
         node_.restart();
         node_.tear_down();
     }
@@ -105,7 +95,7 @@ class CutOnKernel : public ::testing::Test {
     }
     void export_again() {
         EXPECT_TRUE(NvmetConfigfs(fs_, kNvmet).link(port_.id, nqn_));
-        EXPECT_TRUE(comes_true(is_live));
+        EXPECT_TRUE(eventually(is_live));
     }
 
   private:
@@ -116,8 +106,8 @@ class CutOnKernel : public ::testing::Test {
 };
 
 TEST_F(CutOnKernel, IsNoticedByAHostThatWasConnecting) {
-    cut_during_reset(kPatience, can_read);
-    EXPECT_TRUE(comes_true([] { return !is_live(); }));
+    cut_during_reset(kTestPatience, can_read);
+    EXPECT_TRUE(eventually([] { return !is_live(); }));
 }
 
 /// The negative run. No I/O: it would go round and round, and leave the guest no time for more.
@@ -126,7 +116,7 @@ TEST_F(CutOnKernel, IsOverlookedIfItComesAtOnce) {
     for (int tries = 0; tries < kTries; ++tries) {
         cut_during_reset(0ms, [] {});
         // Longer than the keep-alive time-out.
-        if (!comes_true([] { return !is_live(); }, 8s))
+        if (!eventually([] { return !is_live(); }, 8s))
             return;
         export_again();
     }
