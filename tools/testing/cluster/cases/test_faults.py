@@ -179,9 +179,8 @@ class Faults(Apart):
         """What its kernel still has goes its way, until the daemon hears what has happened."""
         assert node.daemon
         node.daemon.kill("STOP")
-        node.machine.pause()
-        yield
-        node.machine.resume()
+        with self.stands_still(node):
+            yield
         time.sleep(WAKES_S)
         node.daemon.kill("CONT")
 
@@ -274,6 +273,8 @@ for path in {HEAD}/paths/*; do
     [ $(cat $path/state) != off ] || echo 1 > $path/enable
 done
 """
+# Nobody takes the place of a node that has been silent for no longer.
+NOT_REPLACED_S = 3
 
 
 @soak_only
@@ -288,6 +289,18 @@ class FaultsOfFrontsTest(Faults, AskedFronts):
         self.endure(device)
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
+
+    @contextmanager
+    def stands_still(self, node: StorageNode) -> Iterator[None]:
+        """Briefly, or until the host has given up its connection. One whose clock has stopped and
+        whose connection has lasted answers reads with old data: L5 assumes that clocks run."""
+        state = f"cat {self.host.controller_to(node.machine)}/state"
+        with super().stands_still(node):
+            began = time.monotonic()
+            yield
+            if time.monotonic() - began > NOT_REPLACED_S:
+                wait_until("the host has given up its connection",
+                           lambda: self.host.machine.run(state).stdout.strip() != "live")
 
     def is_well(self) -> bool:
         self.host.machine.run(TAKE_PATHS, check=False)

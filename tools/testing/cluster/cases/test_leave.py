@@ -9,9 +9,6 @@ from stage.case import soak_only
 from stage.load import Load
 from stage.node import GOES_ON
 
-# The host's controller that leads to an address.
-CONTROLLER = "basename $(dirname $(grep -l traddr={address}, /sys/class/nvme/*/address))"
-
 
 @soak_only
 class LeaveTest(Apart):
@@ -70,9 +67,8 @@ class LeaveTest(Apart):
 
     def connect_anew(self, left: StorageNode, nqn: str) -> None:
         """As `host connect` does: the way to the controller's old place is given up first."""
-        run = self.host.machine.run
-        gone = run(CONTROLLER.format(address=left.machine.address)).stdout.strip()
-        run(["nvme", "disconnect", "-d", gone])
+        gone = self.host.controller_to(left.machine)
+        self.host.machine.run(f"nvme disconnect -d $(basename {gone})")
         self.connect_to(1, nqn)
 
 

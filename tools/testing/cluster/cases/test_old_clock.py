@@ -3,8 +3,11 @@
 
 from __future__ import annotations
 
+from typing import Callable
+
 from rig.guest import Command
 
+from cases.test_fronts import PATIENCE, AskedFronts
 from cases.test_handover import Apart
 from stage import wait_until
 from stage.case import soak_only
@@ -13,9 +16,12 @@ from stage.case import soak_only
 # on a slow machine it may run out before.
 LEASE_MS = 10000
 TRIES = 4
-FILL = "tr '\\0' {letter} </dev/zero | dd of={device} bs=4096 count=1 iflag=fullblock oflag=direct"
+FILL = "tr '\\0' {letter} </dev/zero | dd of={device} bs=1M count=4 iflag=fullblock oflag=direct"
 READ = "dd if={device} bs=4096 count=1 iflag=direct status=none | head -c 1"
-CONTROLLER = "$(dirname $(grep -lF traddr={address}, /sys/class/nvme/*/address))"
+# All at once, so that the mirrors send some to each member.
+READS = 16
+READ_ALL = (f"for block in $(seq 0 61 {61 * (READS - 1)}); do dd if={{device}} bs=4096 skip=$block "
+            "count=1 iflag=direct status=none | head -c 1 & done; wait")
 HELD = "dmsetup status --noflush --target dnvme | awk '/^dnvme-leg-/ { print $9 }'"
 
 
@@ -41,7 +47,7 @@ class OldClockTest(Apart):
         first.machine.pause()
         self.wait_served_by(1, "degraded")
         run(FILL.format(letter="n", device=device))
-        run(f"echo 1 >{CONTROLLER.format(address=second.machine.address)}/delete_controller")
+        run(f"echo 1 >{self.host.controller_to(second.machine)}/delete_controller")
         first.machine.resume()
         read = self.read_from_the_first(device)
         first.start_daemon()
@@ -59,3 +65,43 @@ class OldClockTest(Apart):
         wait_until("the read has arrived",
                    lambda: read.ended() or int(self.nodes[0].machine.run(HELD).stdout) > 0)
         return read
+
+
+@soak_only
+class PausedFrontTest(AskedFronts):
+    """Both nodes serve the volume, and the host keeps its connection to the one that stands still.
+    Nothing but that one's clock is between the host and its copies."""
+
+    def test_clock_that_jumps_ends_the_lease(self) -> None:
+        machine = self.nodes[1].machine
+        self.assertNotIn("o", self.read_after_the_return(machine.freeze, machine.thaw))
+
+    def test_clock_that_has_stopped_does_not(self) -> None:
+        """What L5 does not promise."""
+        machine = self.nodes[1].machine
+        self.assertTrue(any("o" in self.read_after_the_return(machine.pause, machine.resume)
+                            for _ in range(TRIES)))
+
+    def read_after_the_return(self, stop: Callable[[], None], go_on: Callable[[], None]) -> str:
+        """The letters that it answers, of blocks that were o when it stopped, and are n since."""
+        second, run = self.nodes[1], self.host.machine.run
+        self.create()
+        nqn = self.connect_through_both("ask", PATIENCE)
+        near, far = (self.host.controller_to(node.machine).rpartition("/")[2] + "n1"
+                     for node in self.nodes)
+        wait_until("both namespaces are there",
+                   lambda: run(["ls", f"/dev/{near}", f"/dev/{far}"], check=False).ok)
+        run(FILL.format(letter="o", device=f"/dev/{near}"))
+        second.stop_daemon("KILL")
+        stop()
+        run(FILL.format(letter="n", device=f"/dev/{near}"))
+        reads = self.host.machine.start(READ_ALL.format(device=f"/dev/{far}"))
+        wait_until("all reads are on their way", lambda: reads.ended() or int(
+            run(["cat", f"/sys/block/{far}/inflight"]).stdout.split()[0]) == READS)
+        self.assertFalse(reads.ended(), "the host has given up its connection")
+        go_on()
+        second.start_daemon()
+        letters = reads.wait().stdout
+        self.wait_serving("store1", "store2")
+        self.delete_leaves_nothing(nqn)
+        return letters

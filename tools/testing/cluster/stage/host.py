@@ -55,6 +55,11 @@ class Host:
         """All NVMe over Fabrics controllers, one a line."""
         return self.machine.run("grep -l tcp /sys/class/nvme/*/transport 2>/dev/null; true").stdout
 
+    def controller_to(self, node: Machine) -> str:
+        """The directory in sysfs of its only connection there."""
+        return self.machine.run(f"dirname $(grep -lF traddr={node.address}, "
+                                "/sys/class/nvme/*/address)").stdout.strip()
+
     def states(self) -> set[str]:
         """Of all its NVMe controllers: "live", "connecting", ..."""
         return set(self.machine.run("cat /sys/class/nvme/*/state").stdout.split())

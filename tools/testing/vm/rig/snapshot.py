@@ -48,7 +48,7 @@ def resume_arguments(kernel: Kernel, initramfs: Path, accelerator: str,
 
 
 def key(kernel: Kernel, initramfs: Path, hardware: qemu.Hardware) -> str:
-    """Of all that is in a snapshot. The clock's speed is measured a little differently each time."""
+    """Of all that is in a snapshot. The clock's speed differs a little with each measurement."""
     programs = [Path(shutil.which(qemu.PROGRAM) or qemu.PROGRAM), kernel.image]
     return hash_of(*(str(program.stat().st_mtime_ns) for program in programs),
                    Path(qemu.__file__).read_bytes(), str(initramfs), hardware.memory,
