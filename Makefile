@@ -81,7 +81,7 @@ lint: ## run the lint set
 check: ## run every test: builds, lint, unit tests, tests in virtual machines (STEPS=)
 	@tools/testing/run-check $(STEPS)
 
-bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-volumes ## what dnvme costs (KERNEL=)
+bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes ## what dnvme costs (KERNEL=)
 
 bench-kernel: modules ## count the instructions of a write (KERNEL=)
 	@tools/testing/bench/bench-kernel $(bench-options)
@@ -103,6 +103,9 @@ bench-cluster: modules programs ## time what people wait for in a cluster (KERNE
 bench-losses: modules programs ## time what a host waits for an owner that is lost (KERNEL=)
 	@tools/testing/bench/bench-losses $(bench-options)
 
+bench-reads: modules programs ## count reads with and without confirm_reads (KERNEL=)
+	@tools/testing/bench/bench-reads $(bench-options)
+
 bench-volumes: modules programs ## time a new volume beside many others (KERNEL=)
 	@$(crowded) tools/testing/bench/bench-volumes $(bench-options)
 
@@ -120,4 +123,4 @@ soak: modules user ## run what takes too long for check, and record it in Docume
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help setup modules configure-user user programs install deb vm demo demo-hazard unit kunit selftests lint check bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-volumes bench-placement bench-request soak clean
+.PHONY: help setup modules configure-user user programs install deb vm demo demo-hazard unit kunit selftests lint check bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean

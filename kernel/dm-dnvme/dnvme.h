@@ -69,6 +69,7 @@ struct dnvme_leg {
 
 	enum dnvme_leg_state state;	/* this and what is held: dnvme->lock */
 	struct bio_list held_bios;	/* in order of arrival */
+	struct bio_list unconfirmed;	/* reads, in the same order; see confirm.h */
 	unsigned int held;
 	unsigned long held_ever;
 	unsigned long expiries;
@@ -82,14 +83,14 @@ enum dnvme_suspending {
 	DNVME_FAIL,		/* flushing suspend, removal: it fails */
 };
 
-/* See lease.h. Constant once constructed, but for @on and @revoked_ns. */
+/* See lease.h. Constant once constructed, but for @on. */
 struct dnvme_lease {
 	s64 ns;			/* 0: none */
 	s64 grain_ns;		/* how long a look is good for; 0: nobody looks */
 	u64 window;		/* of an open leg */
 	bool by_traffic;
+	bool confirms;		/* reads */
 	bool on;		/* between resume and suspend; dnvme->lock */
-	s64 revoked_ns;		/* only a later success counts; written under dnvme->lock */
 	unsigned int nr_probes;
 	struct dnvme_probe *probe;
 	struct page *page;	/* what all probes read into, and nobody looks at */
@@ -130,8 +131,6 @@ struct dnvme {
 	unsigned long last_event;	/* jiffies; used by event_work only */
 
 	struct dnvme_lease lease;
-	struct hlist_node listed;	/* both: see revoke.c */
-	struct list_head found;
 
 	unsigned int nr_all_legs;	/* with the one without a device */
 	struct dnvme_leg leg[];

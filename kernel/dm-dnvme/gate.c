@@ -2,6 +2,7 @@
 
 #include <linux/ktime.h>
 
+#include "confirm.h"
 #include "gate.h"
 #include "hold.h"
 #include "lease.h"
@@ -55,6 +56,7 @@ void dnvme_leg_shut(struct dnvme_leg *leg)
 	WRITE_ONCE(leg->window, 0);
 	WRITE_ONCE(leg->shut, true);
 	smp_mb(); /* (B) pairs with (A) and (C) in gate.h */
+	dnvme_hold_unconfirmed(leg);
 }
 
 void dnvme_leg_unshut(struct dnvme_leg *leg)

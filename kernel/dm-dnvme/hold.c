@@ -2,6 +2,7 @@
 
 #include <linux/blkdev.h>
 
+#include "confirm.h"
 #include "gate.h"
 #include "hold.h"
 #include "lease.h"
@@ -10,6 +11,7 @@
 enum verdict {
 	ADMIT,		/* the leg was opened meanwhile */
 	WOULD_BLOCK,
+	CONFIRM,
 	KEEP,
 	PUSH_BACK,
 	FAIL,
@@ -60,24 +62,31 @@ static bool may_say_would_block(const struct bio *bio)
 
 static enum verdict judge(const struct dnvme_leg *leg, const struct bio *bio)
 {
-	if (!leg->shut)
+	if (!leg->shut && !dnvme_must_confirm(leg, bio))
 		return ADMIT;
 	if (must_fail(leg))
 		return FAIL;
 	if (may_say_would_block(bio))
 		return WOULD_BLOCK;
+	if (!leg->shut)
+		return CONFIRM;
 	return may_push_back(leg) ? PUSH_BACK : KEEP;
+}
+
+/* For a work item to send it, where nobody polls and which may wait. */
+static struct bio *deferred(struct bio *bio)
+{
+	bio_clear_polled(bio);
+	bio->bi_opf &= ~REQ_NOWAIT;
+	return bio;
 }
 
 static void keep(struct dnvme_leg *leg, struct bio *bio)
 {
-	/* Released by a work item, where nobody polls and which may wait. */
-	bio_clear_polled(bio);
-	bio->bi_opf &= ~REQ_NOWAIT;
 	if (dnvme_break_order())
-		bio_list_add_head(&leg->held_bios, bio);
+		bio_list_add_head(&leg->held_bios, deferred(bio));
 	else
-		bio_list_add(&leg->held_bios, bio);
+		bio_list_add(&leg->held_bios, deferred(bio));
 	leg->held++;
 	leg->held_ever++;
 }
@@ -101,6 +110,7 @@ static int carry_out(enum verdict verdict, struct bio *bio)
 	case FAIL:
 		bio_io_error(bio);
 		break;
+	case CONFIRM:
 	case KEEP:
 		break;
 	}
@@ -118,6 +128,8 @@ int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio)
 	verdict = judge(leg, bio);
 	if (verdict == ADMIT)
 		admit(leg, bio);
+	else if (verdict == CONFIRM)
+		dnvme_confirm_read(leg, deferred(bio));
 	else if (verdict == KEEP)
 		keep(leg, bio);
 	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
@@ -216,16 +228,16 @@ bool dnvme_held_review(struct dnvme *d, struct dnvme_leaving *leaving)
 	bool release = false;
 
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
-		if (must_fail(leg))
-			dnvme_held_take(leg, &leaving->failing);
-		else if (may_push_back(leg))
-			dnvme_held_take(leg, &leaving->returning);
 		if (fate(leg) != DNVME_IS_ADMITTED)
 			dnvme_leg_shut(leg);
 		else if (leg->held)
 			release = true;
 		else
 			dnvme_leg_unshut(leg);
+		if (must_fail(leg))
+			dnvme_held_take(leg, &leaving->failing);
+		else if (may_push_back(leg))
+			dnvme_held_take(leg, &leaving->returning);
 	}
 	return release;
 }
@@ -294,9 +306,27 @@ static bool may_release(struct dnvme_leg *leg, s64 now)
 }
 
 /*
- * Takes the oldest held bio as admitted, and those that must not be sent any
- * more to @failing; opens the leg behind the last.
+ * Takes the oldest held bio that may be sent, and those that must not be sent
+ * any more to @failing; opens the leg behind the last.
  */
+static struct bio *next_held(struct dnvme_leg *leg, struct bio_list *failing)
+{
+	struct bio *bio;
+
+	while ((bio = bio_list_pop(&leg->held_bios))) {
+		leg->held--;
+		if (is_too_old(leg->dnvme, bio))
+			bio_list_add(failing, bio);
+		else if (dnvme_must_confirm(leg, bio))
+			dnvme_confirm_read(leg, bio);
+		else
+			return bio;
+	}
+	dnvme_leg_unshut(leg);
+	return NULL;
+}
+
+/* Takes it as admitted. */
 static struct bio *next_released(struct dnvme_leg *leg, struct bio_list *failing)
 {
 	s64 now = leg->dnvme->lease.grain_ns ? dnvme_lease_now() : 0;
@@ -305,18 +335,13 @@ static struct bio *next_released(struct dnvme_leg *leg, struct bio_list *failing
 	lockdep_assert_held(&leg->dnvme->lock);
 	if (!may_release(leg, now))
 		return NULL;
-	while ((bio = bio_list_pop(&leg->held_bios))) {
-		leg->held--;
-		if (!is_too_old(leg->dnvme, bio)) {
-			dnvme_bio_io(bio)->sent_ns = now;
-			WRITE_ONCE(leg->looked_ns, now);
-			admit(leg, bio);
-			return bio;
-		}
-		bio_list_add(failing, bio);
-	}
-	dnvme_leg_unshut(leg);
-	return NULL;
+	bio = dnvme_take_confirmed(leg) ?: next_held(leg, failing);
+	if (!bio)
+		return NULL;
+	dnvme_bio_io(bio)->sent_ns = now;
+	WRITE_ONCE(leg->looked_ns, now);
+	admit(leg, bio);
+	return bio;
 }
 
 /* A bio that came back once has lost its cgroup on the way. */

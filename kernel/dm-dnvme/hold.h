@@ -28,7 +28,7 @@ struct dnvme_leaving {
 #define DNVME_NONE_LEAVING \
 	{ .failing = BIO_EMPTY_LIST, .returning = BIO_EMPTY_LIST }
 
-/* Takes a bio whose leg was shut a moment ago. Returns a DM_MAPIO_*. */
+/* Takes a bio whose leg was shut a moment ago, or a read to confirm. Returns a DM_MAPIO_*. */
 int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio);
 
 /* Takes an admitted bio that came back with an error; it leaves. Returns a DM_ENDIO_*. */

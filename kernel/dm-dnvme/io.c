@@ -4,6 +4,7 @@
 #include <linux/blk-integrity.h>
 #include <linux/blkdev.h>
 
+#include "confirm.h"
 #include "gate.h"
 #include "hold.h"
 #include "io.h"
@@ -88,10 +89,10 @@ static void record(struct dnvme_io *io, struct bio *bio, bool plain)
 	io->iter = bio->bi_iter;
 }
 
-/* A leg that is shut, or on whose clock somebody must look. */
+/* A leg that is shut, on whose clock somebody must look, or that confirms reads. */
 static noinline int send_slowly(struct dnvme_leg *leg, struct bio *bio)
 {
-	if (dnvme_lease_look(leg) &&
+	if (dnvme_lease_look(leg) && !dnvme_must_confirm(leg, bio) &&
 	    dnvme_leg_enter(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size)) {
 		dnvme_bio_io(bio)->sent_ns = READ_ONCE(leg->looked_ns);
 		return DM_MAPIO_REMAPPED;

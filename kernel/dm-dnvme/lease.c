@@ -5,6 +5,7 @@
 #include <linux/gfp.h>
 #include <linux/slab.h>
 
+#include "confirm.h"
 #include "cycles.h"
 #include "gate.h"
 #include "lease.h"
@@ -36,6 +37,22 @@ struct dnvme_probe {
 static struct dnvme_probe *probes_end(const struct dnvme *d)
 {
 	return d->lease.probe + d->lease.nr_probes;
+}
+
+static bool probes_are_back(const struct dnvme *d)
+{
+	const struct dnvme_probe *probe;
+
+	for (probe = d->lease.probe; probe < probes_end(d); probe++)
+		if (READ_ONCE(probe->busy))
+			return false;
+	return true;
+}
+
+/* A time of whose success no lease is left. */
+static s64 long_ago(const struct dnvme *d)
+{
+	return -d->lease.ns - 1;
 }
 
 /* ---- Expiry and renewal -------------------------------------------------- */
@@ -77,25 +94,6 @@ static void review_now(struct dnvme_leg *leg)
 	spin_lock_irqsave(&d->lock, flags);
 	dnvme_lease_review(leg, dnvme_lease_now());
 	spin_unlock_irqrestore(&d->lock, flags);
-}
-
-/* A leg that is held keeps its state, and must not be released on its last look. */
-void dnvme_lease_revoke(struct dnvme *d)
-{
-	struct dnvme_leg *leg;
-	s64 now;
-
-	if (!d->lease.ns)
-		return;
-	spin_lock_irq(&d->lock);
-	now = dnvme_lease_now();
-	WRITE_ONCE(d->lease.revoked_ns, now);
-	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
-		WRITE_ONCE(leg->looked, get_cycles() - d->lease.window);
-		dnvme_lease_review(leg, now);
-	}
-	dnvme_lease_kick(d);
-	spin_unlock_irq(&d->lock);
 }
 
 bool dnvme_lease_look(struct dnvme_leg *leg)
@@ -170,6 +168,13 @@ static void take_proof(struct dnvme_probe *probe)
 		WRITE_ONCE(leg->renewed_ns, probe->sent_ns);
 }
 
+/* Reads that wait for it would keep a suspend waiting: now they are held. */
+static void drop_proof(struct dnvme_probe *probe)
+{
+	probe->proved_ns = long_ago(probe->leg->dnvme);
+	WRITE_ONCE(probe->leg->renewed_ns, probe->proved_ns);
+}
+
 /*
  * All under the lock: once the last probe is no longer busy, and the lock is
  * free, the target may go away.
@@ -189,10 +194,11 @@ static void probe_end_io(struct bio *bio)
 			  div_u64(now - probe->sent_ns, NSEC_PER_USEC));
 	if (!error)
 		take_proof(probe);
+	else if (d->lease.confirms)
+		drop_proof(probe);
 	dnvme_lease_review(leg, now);
 	probe->busy = false;
-	if (probe->sent_ns <= d->lease.revoked_ns)
-		dnvme_lease_kick(d);
+	dnvme_confirm_review(leg);
 	dnvme_leg_leave(leg);
 	wake_up(&d->drain_wait);
 	spin_unlock_irqrestore(&d->lock, flags);
@@ -224,24 +230,30 @@ static bool is_due(const struct dnvme_probe *probe, s64 now)
 	const struct dnvme_lease *lease = &probe->leg->dnvme->lease;
 	s64 proved = lease->by_traffic ? READ_ONCE(probe->leg->renewed_ns) : probe->proved_ns;
 
-	if (probe->busy || !may_probe(probe->leg))
-		return false;
 	return probe->leg->state == DNVME_LEG_EXPIRED || now - proved >= lease->grain_ns;
 }
 
+/* For reads all at once: no device is asked more often than the slowest answers. */
 static void send_due_probes(struct dnvme *d, s64 now)
 {
+	bool round = dnvme_confirm_wanted(d->leg) && probes_are_back(d);
 	struct dnvme_probe *probe;
 
 	lockdep_assert_held(&d->lock);
 	for (probe = d->lease.probe; probe < probes_end(d); probe++) {
-		if (!is_due(probe, now))
+		if (probe->busy || !may_probe(probe->leg) || !(round || is_due(probe, now)))
 			continue;
 		probe->busy = true;
 		probe->sent_ns = now;
 		dnvme_leg_count(probe->leg, DNVME_PROBES, 0);
 		queue_work(dnvme_wq, &probe->work);
 	}
+}
+
+void dnvme_lease_probe(struct dnvme *d)
+{
+	if (d->lease.on)
+		send_due_probes(d, dnvme_lease_now());
 }
 
 /* A third of the lease; sooner if a leg expires before, or has expired. */
@@ -296,16 +308,6 @@ void dnvme_lease_start(struct dnvme *d)
 	d->lease.on = true;
 	dnvme_lease_kick(d);
 	spin_unlock_irq(&d->lock);
-}
-
-static bool probes_are_back(const struct dnvme *d)
-{
-	const struct dnvme_probe *probe;
-
-	for (probe = d->lease.probe; probe < probes_end(d); probe++)
-		if (READ_ONCE(probe->busy))
-			return false;
-	return true;
 }
 
 /*
@@ -393,11 +395,11 @@ static void init_legs_unlimited(struct dnvme *d)
 	}
 }
 
-/* How long a look at the clock is good for. */
+/* How long a look at the clock is good for. Reads to confirm must not pass without one. */
 static void init_grain(struct dnvme_lease *lease, s64 grain_ns)
 {
 	lease->grain_ns = grain_ns;
-	lease->window = dnvme_cycles_are_even() ? dnvme_cycles_in(grain_ns) : 0;
+	lease->window = dnvme_cycles_are_even() && !lease->confirms ? dnvme_cycles_in(grain_ns) : 0;
 }
 
 /* No leg is valid before its first success. */
@@ -406,7 +408,7 @@ static void init_legs_expired(struct dnvme *d)
 	struct dnvme_leg *leg;
 
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
-		leg->renewed_ns = -d->lease.ns - 1;
+		leg->renewed_ns = long_ago(d);
 		if (d->lease.by_traffic)
 			leg->renew_after_ns = S64_MIN;
 		/* The first bio must look, however young the counter is. */
@@ -429,7 +431,7 @@ int dnvme_lease_init(struct dnvme *d)
 		return 0;
 	INIT_DELAYED_WORK(&lease->work, lease_work);
 	lease->ns = opts->lease_ms * (s64)NSEC_PER_MSEC;
-	lease->revoked_ns = S64_MIN;
+	lease->confirms = dnvme_option_given(opts, DNVME_OPTION_CONFIRM_READS);
 	init_grain(lease, lease->ns / 32);
 	lease->by_traffic = !opts->nr_probes;
 	lease->nr_probes = opts->nr_probes ?: d->geo.nr_legs;

@@ -7,7 +7,6 @@
  *	renewed:	A(t1) S C	valid until t1 + lease
  *	late:		A(t1) S ... C	C after t1 + lease renews nothing
  *	expired:	E H1 H2 P(t) C S1 S2	P is a probe
- *	revoked:	H1 P(t) C P C S1	revoked after t: that P renews nothing
  *
  * (tokens as in gate.h; E is the expiry.) What counts as success is
  *
@@ -31,7 +30,7 @@
  *
  * That makes the lease run shorter by up to two grains, never longer. Without a
  * counter that all processors share and that never stops each bio looks. Write
- * safety rests on no clock: see gate.h.
+ * safety rests on no clock: see gate.h. Nor need that of reads: see confirm.h.
  *
  * The same looks tell with idle_time, without any lease, since when nothing has
  * been admitted. Whoever holds a lease that is renewed through this gate has
@@ -40,7 +39,7 @@
 #ifndef DNVME_LEASE_H
 #define DNVME_LEASE_H
 
-#include <linux/ktime.h>
+#include <linux/timekeeping.h>
 
 #include "break.h"
 #include "dnvme.h"
@@ -52,12 +51,9 @@ static inline s64 dnvme_lease_now(void)
 
 static inline bool dnvme_lease_covers(const struct dnvme_leg *leg, s64 now)
 {
-	const struct dnvme_lease *lease = &leg->dnvme->lease;
-	s64 renewed = READ_ONCE(leg->renewed_ns);
+	s64 ns = leg->dnvme->lease.ns;
 
-	if (!lease->ns || dnvme_break_lease())
-		return true;
-	return now - renewed <= lease->ns && renewed > READ_ONCE(lease->revoked_ns);
+	return !ns || now - READ_ONCE(leg->renewed_ns) <= ns || dnvme_break_lease();
 }
 
 /* For what is no bio and so has no stamp. */
@@ -68,9 +64,6 @@ static inline bool dnvme_lease_valid(const struct dnvme_leg *leg)
 
 /* Moves the leg to or from EXPIRED if its lease says so. With dnvme->lock held. */
 void dnvme_lease_review(struct dnvme_leg *leg, s64 now);
-
-/* No success up to now counts any more, of any leg: see revoke.h. */
-void dnvme_lease_revoke(struct dnvme *d);
 
 /* A bio submitted at @sent_ns, after leg->renew_after_ns, has succeeded. */
 void dnvme_lease_prolong(struct dnvme_leg *leg, s64 sent_ns);
@@ -83,6 +76,9 @@ u64 dnvme_idle_ms(const struct dnvme *d);
 
 /* Looks at once at what there is to probe. With dnvme->lock held. */
 void dnvme_lease_kick(struct dnvme *d);
+
+/* Sends the probes that are due, or that reads wait for. With dnvme->lock held. */
+void dnvme_lease_probe(struct dnvme *d);
 
 /* Opens the devices to probe. Returns 0, or an errno with ti->error set. */
 int dnvme_lease_init(struct dnvme *d);

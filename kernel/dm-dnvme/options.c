@@ -140,6 +140,7 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_LEASE_MS] = { DNVME_OPT_LEASE_MS, 1, parse_ms, emit_ms,
 		MS_RANGE(lease_ms, DNVME_LEASE_MS_MIN, DNVME_LEASE_MS_MAX) },
 	[DNVME_OPTION_PROBE] = { DNVME_OPT_PROBE, 1, parse_probe, emit_probe },
+	[DNVME_OPTION_CONFIRM_READS] = { DNVME_OPT_CONFIRM_READS, 0, parse_nothing },
 	[DNVME_OPTION_WRITE_TTL_MS] = { DNVME_OPT_WRITE_TTL_MS, 1, parse_ms, emit_ms,
 		MS_RANGE(write_ttl_ms, DNVME_WRITE_TTL_MS_MIN, DNVME_WRITE_TTL_MS_MAX) },
 	[DNVME_OPTION_DRAIN_MS] = { DNVME_OPT_DRAIN_MS, 1, parse_ms, emit_ms,
@@ -189,6 +190,10 @@ static int check_lease(const struct dnvme_options *opts, unsigned int nr_legs, c
 
 	if (probe && !opts->lease_ms) {
 		*error = "probe needs lease_ms";
+		return -EINVAL;
+	}
+	if (!probe && dnvme_option_given(opts, DNVME_OPTION_CONFIRM_READS)) {
+		*error = "confirm_reads needs probe";
 		return -EINVAL;
 	}
 	if (probe && nr_legs != 1) {

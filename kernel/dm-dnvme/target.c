@@ -14,7 +14,6 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
-#include "revoke.h"
 
 struct workqueue_struct *dnvme_wq;
 
@@ -63,6 +62,7 @@ static int init_legs(struct dnvme *d)
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
 		leg->dnvme = d;
 		bio_list_init(&leg->held_bios);
+		bio_list_init(&leg->unconfirmed);
 		leg->cpu = alloc_percpu(struct dnvme_leg_cpu);
 		if (!leg->cpu) {
 			d->ti->error = "Out of memory";
@@ -185,7 +185,6 @@ static int construct(struct dm_target *ti, const struct dnvme_spec *spec)
 		return r;
 	}
 	init_gate(d);
-	dnvme_revoke_enlist(d);
 	return 0;
 }
 
@@ -218,17 +217,15 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
  *
  * So what is left to do is
  *
- * 4. let nobody revoke its lease any more, which starts both of the following;
- * 5. wait for a release work that has issued its last bio;
- * 6. stop events, the only other user of the target;
- * 7. close the legs and free.
+ * 4. wait for a release work that has issued its last bio;
+ * 5. stop events, the only other user of the target;
+ * 6. close the legs and free.
  */
 static void dnvme_dtr(struct dm_target *ti)
 {
 	struct dnvme *d = ti->private;
 
 	WARN_ON_ONCE(dnvme_held(d));
-	dnvme_revoke_delist(d);
 	cancel_work_sync(&d->release_work);
 	dnvme_event_exit(d);
 	free_dnvme(d);
@@ -350,5 +347,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.4.0");
+MODULE_VERSION("1.5.0");
 MODULE_LICENSE("GPL");

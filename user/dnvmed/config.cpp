@@ -90,7 +90,8 @@ Take number(Number Config::*member, std::int64_t least, std::int64_t most) {
     };
 }
 
-Take yes_or_no(bool Config::*member) {
+template <class Flag>
+Take yes_or_no(Flag Config::*member) {
     return [member](const toml::node& value, Config& config) -> std::optional<std::string> {
         const auto found = value.value_exact<bool>();
         if (!found) {
@@ -116,6 +117,7 @@ const std::vector<Key>& keys() {
         {"store", "password_file", text(&StoreConfig::password_file)},
         {"export", "first_port_id", number(&Config::first_port_id, 1, kMaxFirstPortId)},
         {"gate", "drain_ms", number(&Config::drain_ms, 1, kMaxDrainMs)},
+        {"gate", "confirm_reads", yes_or_no(&Config::confirm_reads)},
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
         {"failover", "failback_s", number(&Config::failback_s, 0, kMaxFailback)},

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,10 @@ struct Config {
     std::uint16_t first_port_id = 1;
     std::uint32_t drain_ms = 3000;
     std::uint32_t patience_s = 30;
-    bool automatic = true;             ///< as leader, give volumes another owner by itself
-    std::uint32_t failback_s = 0;      ///< the same for volumes that can go home; 0: never
-    std::uint32_t roll_call_ms = 500;  ///< patience of a RollCall; 0: nobody is called
+    bool automatic = true;                ///< as leader, give volumes another owner by itself
+    std::uint32_t failback_s = 0;         ///< the same for volumes that can go home; 0: never
+    std::uint32_t roll_call_ms = 500;     ///< patience of a RollCall; 0: nobody is called
+    std::optional<bool> confirm_reads{};  ///< none: where the machine can be paused
     std::string log_level = "info";
 };
 

@@ -6,6 +6,7 @@
 #include <systemd/sd-id128.h>
 
 #include "base/uuid.h"
+#include "base/whole_file.h"
 
 namespace dnvme::daemon {
 
@@ -18,6 +19,13 @@ constexpr sd_id128_t kPurpose = {{0x3f, 0x0e, 0x9c, 0x52, 0x71, 0xd4, 0x4a, 0x8b
 std::string text(sd_id128_t id) {
     std::array<char, SD_ID128_STRING_MAX> buffer{};
     return sd_id128_to_string(id, buffer.data());
+}
+
+/// Only of x86 processors does the kernel tell whether they run under a hypervisor.
+bool can_be_paused() {
+    const auto processors = read_whole("/proc/cpuinfo");
+    return !processors || processors->find("\nflags\t") == std::string::npos ||
+           processors->find(" hypervisor") != std::string::npos;
 }
 
 }  // namespace
@@ -35,8 +43,11 @@ Result<Identity> identify(const std::string& node, bool simulated) {
     if (const int got = sd_id128_get_boot(&boot); got < 0) {
         return fail_errno(-got, "read the id of this boot");
     }
-    return Identity{
-        .node = node, .instance = make_uuid(), .machine = text(machine), .boot = text(boot)};
+    return Identity{.node = node,
+                    .instance = make_uuid(),
+                    .machine = text(machine),
+                    .boot = text(boot),
+                    .can_be_paused = can_be_paused()};
 }
 
 }  // namespace dnvme::daemon

@@ -8,14 +8,22 @@
  */
 #define C controller[c]
 #define HAS(m) (C.list & (1 << m))
-#define PASSES(m) (!HAS(m) || member[m].gate[c].open)
+#define PASSES_FOR(c, m) (!(controller[c].list & (1 << m)) || member[m].gate[c].open)
+#define PASSES(m) PASSES_FOR(c, m)
 #define IS_OWNER (store.epoch == C.epoch && store.owner == c)
 #define OTHER(m) (1 - (m))
 
 #ifdef NO_LEASE
 #define LEASE_HOLDS(c) (true)
 #else
-#define LEASE_HOLDS(c) (controller[c].unleased || controller[c].lease != RAN_OUT)
+#define LEASE_HOLDS(c) (controller[c].unleased || (controller[c].lease != RAN_OUT && CONFIRMED(c)))
+#endif
+
+/* A gate that lets a probe pass was open when the read came, too: none opens again in its epoch. */
+#if defined(CLOCKS_STOP) && !defined(NO_CONFIRM)
+#define CONFIRMED(c) (PASSES_FOR(c, 0) && PASSES_FOR(c, 1))
+#else
+#define CONFIRMED(c) (true)
 #endif
 
 #ifdef NO_RECORD

@@ -31,7 +31,11 @@
 #endif
 
 #define AGE(lease) if :: lease == FRESH -> lease = OLD :: else fi
+#ifdef CLOCKS_STOP
+#define LEASES_OUT (true)	/* as long as the coordinator has waited: it may not be over */
+#else
 #define LEASES_OUT (controller[0].lease != OLD && controller[1].lease != OLD)
+#endif
 
 inline raise_epoch(new_owner)
 {

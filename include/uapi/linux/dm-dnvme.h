@@ -12,7 +12,7 @@
 
 /* Target version: major incompatible, minor feature, patch fix. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		4
+#define DNVME_VERSION_MINOR		5
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -33,6 +33,7 @@
 #define DNVME_OPT_WRITE_THROUGH		"write_through"
 #define DNVME_OPT_LEASE_MS		"lease_ms"	/* <ms> */
 #define DNVME_OPT_PROBE			"probe"		/* <#n> <dev>... */
+#define DNVME_OPT_CONFIRM_READS		"confirm_reads"
 #define DNVME_OPT_WRITE_TTL_MS		"write_ttl_ms"	/* <ms> */
 #define DNVME_OPT_DRAIN_MS		"drain_ms"	/* <ms> */
 #define DNVME_OPT_MODE			"mode"		/* held|live|fenced */

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The lease: a case for each trace in lease.h, named after it. The lease is so
- * long that it never runs out by itself; the tests let it run out.
+ * The lease: a case for each trace in lease.h and confirm.h, named after it. The
+ * lease is so long that it never runs out by itself; the tests let it run out.
  */
 
 #include <kunit/test.h>
 
 #include "../lease.h"
-#include "../revoke.h"
 #include "stage.h"
 
 #define LONG_LEASE "lease_ms 600000"
@@ -80,26 +79,6 @@ static void trace_expired(struct kunit *test)
 	stage_expect_trace(stage, "P C H1 H2 P C S1 S2");
 }
 
-static void revoke(struct stage *stage)
-{
-	dnvme_revoke_leases(dnvme_dev(stage_target(stage)));
-}
-
-static void trace_revoked(struct kunit *test)
-{
-	struct stage *stage = stage_set(test, 1, LONG_LEASE);
-
-	look(stage);
-	revoke(stage);
-	stage_arrive(stage, 1);
-	look(stage);
-	stage_answer_probe(stage, BLK_STS_OK);
-	look(stage);
-	stage_answer_probe(stage, BLK_STS_OK);
-	stage_settle(stage);
-	stage_expect_trace(stage, "H1 P C P C S1");
-}
-
 /* ---- Expiry -------------------------------------------------------------- */
 
 static void not_valid_before_the_first_success(struct kunit *test)
@@ -151,38 +130,6 @@ static void a_held_leg_expires_when_it_is_released(struct kunit *test)
 	stage_answer_probe(stage, BLK_STS_OK);
 	stage_settle(stage);
 	stage_expect_trace(stage, "P C leg 0 hold H1 leg 0 release P C S1");
-}
-
-static void a_bio_from_before_renews_no_revoked_lease(struct kunit *test)
-{
-	struct stage *stage = valid_gate(test, LONG_LEASE);
-
-	stage_arrive(stage, 1);
-	stage_target(stage)->leg->renew_after_ns = S64_MIN;
-	revoke(stage);
-	look(stage);
-	stage_answer(stage, 1, BLK_STS_OK);
-	stage_arrive(stage, 2);
-	stage_settle(stage);
-	stage_answer_probe(stage, BLK_STS_OK);
-	stage_settle(stage);
-	stage_expect_trace(stage, "P C A1 S1 C1 H2 P C S2");
-}
-
-static void a_held_leg_is_revoked_too(struct kunit *test)
-{
-	struct stage *stage = valid_gate(test, LONG_LEASE);
-
-	stage_arrive(stage, 1);
-	stage_answer(stage, 1, BLK_STS_OK);
-	stage_message(stage, "leg 0 hold");
-	revoke(stage);
-	look(stage);
-	stage_message(stage, "leg 0 release");
-	stage_settle(stage);
-	stage_arrive(stage, 2);
-	KUNIT_EXPECT_EQ(test, stage_target(stage)->leg->state, DNVME_LEG_EXPIRED);
-	KUNIT_EXPECT_EQ(test, stage_target(stage)->leg->held, 1);
 }
 
 static void what_expired_and_held_can_fail(struct kunit *test)
@@ -245,6 +192,106 @@ static void with_a_list_traffic_proves_nothing(struct kunit *test)
 	stage_answer(stage, 1, BLK_STS_OK);
 	stage_arrive(stage, 2);
 	stage_expect_trace(stage, "P C A1 S1 C1 H2");
+}
+
+/* ---- The traces of confirm.h --------------------------------------------- */
+
+#define CONFIRMING LONG_LEASE " confirm_reads probe 1 DEV"
+
+static void read_arrives(struct stage *stage, unsigned int number)
+{
+	stage_arrive_as(stage, number, REQ_OP_READ);
+	look(stage);
+}
+
+/* With all that follows from it: a release may send probes. */
+static void probe_returns(struct stage *stage, blk_status_t status)
+{
+	stage_answer_probe(stage, status);
+	stage_settle(stage);
+	look(stage);
+}
+
+static void trace_confirmed(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING);
+
+	read_arrives(stage, 1);
+	stage_arrive(stage, 2);
+	probe_returns(stage, BLK_STS_OK);
+	stage_expect_trace(stage, "P C H1 A2 S2 P C S1");
+	KUNIT_EXPECT_EQ(test, stage_probes(stage), 0);
+}
+
+static void trace_in_rounds(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING);
+
+	read_arrives(stage, 1);
+	read_arrives(stage, 2);
+	read_arrives(stage, 3);
+	probe_returns(stage, BLK_STS_OK);
+	probe_returns(stage, BLK_STS_OK);
+	stage_expect_trace(stage, "P C H1 H2 H3 P C S1 P C S2 S3");
+}
+
+static void trace_unconfirmed(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING);
+
+	read_arrives(stage, 1);
+	probe_returns(stage, BLK_STS_IOERR);
+	stage_arrive(stage, 2);
+	KUNIT_EXPECT_STREQ(test, stage_status(stage), "1 L - 1 2 1 E 1 2 0");
+	probe_returns(stage, BLK_STS_OK);
+	probe_returns(stage, BLK_STS_OK);
+	stage_expect_trace(stage, "P C H1 P E H2 P C S2 P C S1");
+}
+
+static void trace_fenced(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING " drain_ms 0");
+
+	read_arrives(stage, 1);
+	stage_say(stage, "fence 2");
+	KUNIT_EXPECT_TRUE(test, strstarts(stage->answer, "2 undrained 1 1 "));
+	probe_returns(stage, BLK_STS_OK);
+	stage_say(stage, "fail_held");
+	stage_expect_trace(stage, "P C H1 fence 2 P C fail_held X1");
+}
+
+static void every_device_must_confirm(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, LONG_LEASE " confirm_reads probe 2 DEV DEV");
+
+	probe_returns(stage, BLK_STS_OK);
+	read_arrives(stage, 1);
+	probe_returns(stage, BLK_STS_OK);
+	read_arrives(stage, 2);
+	KUNIT_EXPECT_EQ(test, stage_probes(stage), 1);
+	probe_returns(stage, BLK_STS_OK);
+	KUNIT_EXPECT_EQ(test, stage_probes(stage), 2);
+	stage_expect_trace(stage, "P C P C H1 P C H2 P C S1");
+	stage_message(stage, "leg 0 fail");
+}
+
+static void a_read_that_waits_fails_with_its_leg(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING);
+
+	read_arrives(stage, 1);
+	stage_say(stage, "leg 0 fail");
+	stage_expect_trace(stage, "P C H1 leg 0 fail X1");
+}
+
+static void a_suspend_takes_back_what_cannot_be_confirmed(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, CONFIRMING);
+
+	read_arrives(stage, 1);
+	stage_suspend(stage, true);
+	probe_returns(stage, BLK_STS_IOERR);
+	stage_expect_trace(stage, "P C H1 suspend(noflush) P E H1'");
 }
 
 /* ---- For how long nothing was admitted ----------------------------------- */
@@ -315,18 +362,22 @@ static struct kunit_case lease_cases[] = {
 	KUNIT_CASE(trace_renewed),
 	KUNIT_CASE(trace_late),
 	KUNIT_CASE(trace_expired),
-	KUNIT_CASE(trace_revoked),
 	KUNIT_CASE(not_valid_before_the_first_success),
 	KUNIT_CASE(an_error_renews_nothing),
 	KUNIT_CASE(the_timer_finds_an_idle_leg_expired),
 	KUNIT_CASE(a_held_leg_expires_when_it_is_released),
-	KUNIT_CASE(a_bio_from_before_renews_no_revoked_lease),
-	KUNIT_CASE(a_held_leg_is_revoked_too),
 	KUNIT_CASE(what_expired_and_held_can_fail),
 	KUNIT_CASE(a_fence_waits_for_a_probe),
 	KUNIT_CASE(no_probe_passes_a_gate_that_holds),
 	KUNIT_CASE(every_device_of_a_list_must_prove),
 	KUNIT_CASE(with_a_list_traffic_proves_nothing),
+	KUNIT_CASE(trace_confirmed),
+	KUNIT_CASE(trace_in_rounds),
+	KUNIT_CASE(trace_unconfirmed),
+	KUNIT_CASE(trace_fenced),
+	KUNIT_CASE(every_device_must_confirm),
+	KUNIT_CASE(a_read_that_waits_fails_with_its_leg),
+	KUNIT_CASE(a_suspend_takes_back_what_cannot_be_confirmed),
 	KUNIT_CASE(idle_since_the_last_bio),
 	KUNIT_CASE(not_idle_while_it_issues_what_it_held),
 	KUNIT_CASE(a_new_table_was_not_idle),

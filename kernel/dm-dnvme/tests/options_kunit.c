@@ -120,6 +120,7 @@ static const struct refusal refusals[] = {
 	{ "lease_ms 100 probe", 1, "Option lacks its argument" },
 	{ "lease_ms 100 probe 2 a", 1, "probe has fewer devices than announced" },
 	{ "probe 1 a", 1, "probe needs lease_ms" },
+	{ "lease_ms 100 confirm_reads", 1, "confirm_reads needs probe" },
 	{ "probe 1 a lease_ms 100", 2, "probe conflicts with more than one leg" },
 	{ "lease_ms 100", 0, "lease_ms conflicts with zero legs" },
 	{ "mode dead", 1, "mode must be held, live or fenced" },

@@ -40,10 +40,8 @@ static const struct field {
 	{ "nvmet_ctrl", "subsys_entry", NVMET_CTRL_SUBSYS_ENTRY },
 	{ "nvmet_subsys", "type", NVMET_SUBSYS_TYPE },
 	{ "nvmet_subsys", "lock", NVMET_SUBSYS_LOCK },
-	{ "nvmet_subsys", "namespaces", NVMET_SUBSYS_NAMESPACES },
 	{ "nvmet_subsys", "ctrls", NVMET_SUBSYS_CTRLS },
 	{ "nvmet_subsys", "subsysnqn", NVMET_SUBSYS_SUBSYSNQN },
-	{ "nvmet_ns", "bdev", NVMET_NS_BDEV },
 	{ "nvmet_tcp_queue", "sock", NVMET_TCP_QUEUE_SOCK },
 	{ "nvmet_tcp_queue", "nvme_sq", NVMET_TCP_QUEUE_SQ },
 };

@@ -12,16 +12,13 @@
 
 #include "../../compat/nvmet.h"
 
-struct block_device;
 struct list_head;
 struct mutex;
 struct nvmet_ctrl;
-struct nvmet_ns;
 struct nvmet_req;
 struct nvmet_sq;
 struct socket;
 struct workqueue_struct;
-struct xarray;
 
 /* Of nvmet.ko. */
 extern struct workqueue_struct *nvmet_wq;
@@ -47,7 +44,6 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #define NVMET_CTRL_SUBSYS_ENTRY	360
 #define NVMET_CTRL_OPS		624
 #define NVMET_CTRL_HOSTNQN	900
-#define NVMET_SUBSYS_NAMESPACES	160
 #define NVMET_SUBSYS_CTRLS	256
 #define NVMET_SUBSYS_SUBSYSNQN	328
 #define NVMET_TCP_QUEUE_SQ	104
@@ -58,7 +54,6 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #define NVMET_CTRL_SUBSYS_ENTRY	208
 #define NVMET_CTRL_OPS		352
 #define NVMET_CTRL_HOSTNQN	628
-#define NVMET_SUBSYS_NAMESPACES	48
 #define NVMET_SUBSYS_CTRLS	80
 #define NVMET_SUBSYS_SUBSYSNQN	152
 #define NVMET_TCP_QUEUE_SQ	64
@@ -143,21 +138,10 @@ static inline bool layout_is_discovery(const struct nvmet_ctrl *ctrl)
 	return *(const int *)(layout_subsys(ctrl) + NVMET_SUBSYS_TYPE) != NVME_NQN_NVME;
 }
 
-/* Guards the subsystem's namespaces, and its controllers, which are listed as they came. */
-static inline struct mutex *layout_subsys_lock(const struct nvmet_ctrl *ctrl)
+/* Guards the list of the subsystem's controllers, which is in the order in which they came. */
+static inline struct mutex *layout_ctrls_lock(const struct nvmet_ctrl *ctrl)
 {
 	return layout_subsys(ctrl) + NVMET_SUBSYS_LOCK;
-}
-
-static inline struct xarray *layout_namespaces(const struct nvmet_ctrl *ctrl)
-{
-	return layout_subsys(ctrl) + NVMET_SUBSYS_NAMESPACES;
-}
-
-/* NULL: it is a file, or not enabled. */
-static inline struct block_device *layout_bdev(const struct nvmet_ns *ns)
-{
-	return layout_pointer(ns, NVMET_NS_BDEV);
 }
 
 static inline struct list_head *layout_ctrls(const struct nvmet_ctrl *ctrl)

@@ -2,11 +2,9 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/atomic.h>
-#include <linux/blk_types.h>
 #include <linux/delay.h>
 #include <linux/jiffies.h>
 #include <linux/list.h>
-#include <linux/module.h>
 #include <linux/mutex.h>
 #include <linux/net.h>
 #include <linux/slab.h>
@@ -15,7 +13,6 @@
 #include <linux/xarray.h>
 #include <net/ipv6.h>
 
-#include "../../dm-dnvme/revoke.h"
 #include "layout.h"
 #include "pending.h"
 #include "reconnect.h"
@@ -100,7 +97,7 @@ static bool is_replaced(const struct nvmet_ctrl *old, const struct nvmet_ctrl *c
 /* Returns whether there is one that has not ended yet. */
 static bool end_replaced(const struct nvmet_ctrl *ctrl)
 {
-	struct mutex *lock = layout_subsys_lock(ctrl);
+	struct mutex *lock = layout_ctrls_lock(ctrl);
 	struct list_head *entry;
 	bool left = false;
 
@@ -136,23 +133,6 @@ static bool wait_for_replaced(const struct nvmet_ctrl *ctrl)
 	return true;
 }
 
-/* Where dm-dnvme is not loaded there are none. */
-static void revoke_leases(const struct nvmet_ctrl *ctrl)
-{
-	void (*revoke)(dev_t dev) = symbol_get(dnvme_revoke_leases);
-	struct nvmet_ns *ns;
-	unsigned long nsid;
-
-	if (!revoke)
-		return;
-	mutex_lock(layout_subsys_lock(ctrl));
-	xa_for_each(layout_namespaces(ctrl), nsid, ns)
-		if (layout_bdev(ns))
-			revoke(layout_bdev(ns)->bd_dev);
-	mutex_unlock(layout_subsys_lock(ctrl));
-	symbol_put(dnvme_revoke_leases);
-}
-
 /*
  * As if it were an I/O queue: the hook lets these pass, and nvmet-tcp of 6.1 would wait
  * for all connections that end on this node, also for one whose disk does not answer,
@@ -173,10 +153,8 @@ u16 reconnect_install(struct nvmet_sq *sq)
 	u16 status = NVME_SC_CONNECT_CTRL_BUSY;
 
 	atomic_inc(&running);
-	if (!remember_route(sq) && wait_for_replaced(layout_ctrl(sq))) {
-		revoke_leases(layout_ctrl(sq));
+	if (!remember_route(sq) && wait_for_replaced(layout_ctrl(sq)))
 		status = install(sq);
-	}
 	if (atomic_dec_and_test(&running))
 		wake_up_var(&running);
 	return status;

@@ -6,9 +6,6 @@
  * accepted only when the controllers before it of the same host, from the same
  * address and on the same port, have ended, and with them all that they had to do.
  * They are ended here: who connects anew has given them up.
- *
- * It may also have written elsewhere meanwhile, so the leases below the subsystem's
- * namespaces are revoked: see dm-dnvme/revoke.h.
  */
 #ifndef NVMET_MPATH_EXT_RECONNECT_H
 #define NVMET_MPATH_EXT_RECONNECT_H

@@ -167,9 +167,8 @@ Result<std::vector<std::string>> tell_gaps(const model::Places& places,
     for (const auto& [leg, member] : *gaps) {
         notes.push_back(
             fmt::format("leg {} starts without {}: if writes were under way when it stopped, that "
-                        "member's part "
-                        "of their stripes may read back wrong, without an error, however long ago "
-                        "it was written",
+                        "member's part of their stripes may read back wrong, without an error, "
+                        "however long ago it was written",
                         leg, disk_words(places, member)));
     }
     return notes;

@@ -258,7 +258,7 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
     for (DmDevice& device : devices)
         add(std::move(device));
     if (model::has_lease(volume))
-        add(lease_device(leg, without));
+        add(lease_device(leg, without, settings_.confirm_reads));
     for (const v1::LogicalDisk& member : leg.members()) {
         if (!without.contains(member.uuid()) && !reach_.is_there(member))
             keep(member);

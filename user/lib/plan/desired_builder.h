@@ -40,6 +40,7 @@ class DesiredBuilder {
             portals_ = {node->second.portals().begin(), node->second.portals().end()};
         desired_.node_nqn = reach_.node_nqn();
         desired_.drain_ms = settings.drain_ms;
+        desired_.confirm_reads = settings.confirm_reads;
     }
 
     /// Legs that are volumes first: others stand on them.

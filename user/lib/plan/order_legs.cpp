@@ -169,7 +169,7 @@ void Orderer::probe_the_rest(const v1::Leg& leg) {
 
 /// As large as it is: what it stands on may not have grown yet.
 void Orderer::probe_without(const v1::Leg& leg, const LeftOut& members) {
-    const DmDevice gate = lease_device(leg, members);
+    const DmDevice gate = lease_device(leg, members, desired_.confirm_reads);
     add(ReloadDm{.device = cut_to(gate, actual_.dm.at(gate.uuid).sectors())});
 }
 

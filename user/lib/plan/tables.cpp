@@ -305,7 +305,7 @@ DmDevice thin_device(const v1::Leg& leg) {
                   fmt::format("{} {}", reference(DmKind::pool, leg.uuid()), model::kThinId));
 }
 
-DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out) {
+DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out, bool confirm_reads) {
     std::string probed;
     int count = 0;
     for (const v1::LogicalDisk& member : leg.members()) {
@@ -314,10 +314,13 @@ DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out) {
         probed += " " + reference(DmKind::rdata, member.uuid());
         count++;
     }
-    return device(DmKind::leg, leg.uuid(), leg.size_bytes(), "dnvme",
-                  fmt::format("{} {} 1 {} 0 {} {} {} {} {}{}", leg.epoch(), kGateChunkSectors,
-                              reference(DmKind::thin, leg.uuid()), count + 4, DNVME_OPT_LEASE_MS,
-                              model::lease_of(leg).count(), DNVME_OPT_PROBE, count, probed));
+    const std::string options = fmt::format(
+        "{} {}{} {} {}{}", DNVME_OPT_LEASE_MS, model::lease_of(leg).count(),
+        confirm_reads ? " " DNVME_OPT_CONFIRM_READS : "", DNVME_OPT_PROBE, count, probed);
+    return device(
+        DmKind::leg, leg.uuid(), leg.size_bytes(), "dnvme",
+        fmt::format("{} {} 1 {} 0 {} {}", leg.epoch(), kGateChunkSectors,
+                    reference(DmKind::thin, leg.uuid()), split_words(options).size(), options));
 }
 
 DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::uint32_t drain_ms) {

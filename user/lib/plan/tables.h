@@ -68,8 +68,9 @@ DmDevice tdata_device(const v1::Volume& volume, const v1::Leg& leg, const Remote
 DmDevice pool_device(const v1::Leg& leg);
 DmDevice thin_device(const v1::Leg& leg);
 /// What a front reads and writes a leg through, if the volume has a lease: one leg of a dnvme
-/// target over the thin volume, which probes all members of the array.
-DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out);
+/// target over the thin volume, which probes all members of the array. With @p confirm_reads each
+/// read waits for probes of its own, so that L5 holds also if the clock of this node stops.
+DmDevice lease_device(const v1::Leg& leg, const LeftOut& left_out, bool confirm_reads);
 /// The front of one controller, under the volume's epoch: the owner's is the stripe over the legs,
 /// live; every other has no leg and holds.
 DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::uint32_t drain_ms);

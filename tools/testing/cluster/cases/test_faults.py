@@ -273,8 +273,6 @@ for path in {HEAD}/paths/*; do
     [ $(cat $path/state) != off ] || echo 1 > $path/enable
 done
 """
-# Nobody takes the place of a node that has been silent for no longer.
-NOT_REPLACED_S = 3
 
 
 @soak_only
@@ -289,18 +287,6 @@ class FaultsOfFrontsTest(Faults, AskedFronts):
         self.endure(device)
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
-
-    @contextmanager
-    def stands_still(self, node: StorageNode) -> Iterator[None]:
-        """Briefly, or until the host has given up its connection. One whose clock has stopped and
-        whose connection has lasted answers reads with old data: L5 assumes that clocks run."""
-        state = f"cat {self.host.controller_to(node.machine)}/state"
-        with super().stands_still(node):
-            began = time.monotonic()
-            yield
-            if time.monotonic() - began > NOT_REPLACED_S:
-                wait_until("the host has given up its connection",
-                           lambda: self.host.machine.run(state).stdout.strip() != "live")
 
     def is_well(self) -> bool:
         self.host.machine.run(TAKE_PATHS, check=False)

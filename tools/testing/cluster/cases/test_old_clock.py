@@ -32,18 +32,17 @@ class OldClockTest(Apart):
     def test_host_that_connects_anew_reads_nothing_old(self) -> None:
         self.assertEqual(self.read_after_the_return(), "n")
 
-    def test_without_the_module_it_does(self) -> None:
-        self.assertTrue(any(self.read_after_the_return("rmmod nvmet-mpath-ext") == "o"
-                            for _ in range(TRIES)))
+    def test_where_the_clock_is_trusted_it_does(self) -> None:
+        self.trust_clock(self.nodes[0])
+        self.assertTrue(any(self.read_after_the_return() == "o" for _ in range(TRIES)))
 
-    def read_after_the_return(self, before_the_pause: str = ":") -> str:
+    def read_after_the_return(self) -> str:
         """The letter in a block that was o when the owner stopped, and is n since."""
         first, second = self.nodes
         run = self.host.machine.run
         device, nqn = self.connected_mirror(f"--lease-ms {LEASE_MS}")
         run(FILL.format(letter="o", device=device))
         first.stop_daemon()
-        first.machine.run(before_the_pause)
         first.machine.pause()
         self.wait_served_by(1, "degraded")
         run(FILL.format(letter="n", device=device))
@@ -70,17 +69,22 @@ class OldClockTest(Apart):
 @soak_only
 class PausedFrontTest(AskedFronts):
     """Both nodes serve the volume, and the host keeps its connection to the one that stands still.
-    Nothing but that one's clock is between the host and its copies."""
+    Its daemon is gone, too."""
 
-    def test_clock_that_jumps_ends_the_lease(self) -> None:
+    def test_clock_that_has_stopped_lets_nothing_old_be_read(self) -> None:
         machine = self.nodes[1].machine
-        self.assertNotIn("o", self.read_after_the_return(machine.freeze, machine.thaw))
+        self.assertNotIn("o", self.read_after_the_return(machine.pause, machine.resume))
 
-    def test_clock_that_has_stopped_does_not(self) -> None:
-        """What L5 does not promise."""
+    def test_where_it_is_trusted_it_does(self) -> None:
         machine = self.nodes[1].machine
+        self.trust_clock(self.nodes[1])
         self.assertTrue(any("o" in self.read_after_the_return(machine.pause, machine.resume)
                             for _ in range(TRIES)))
+
+    def test_clock_that_jumps_may_be_trusted(self) -> None:
+        machine = self.nodes[1].machine
+        self.trust_clock(self.nodes[1])
+        self.assertNotIn("o", self.read_after_the_return(machine.freeze, machine.thaw))
 
     def read_after_the_return(self, stop: Callable[[], None], go_on: Callable[[], None]) -> str:
         """The letters that it answers, of blocks that were o when it stopped, and are n since."""

@@ -27,6 +27,7 @@ class PartitionTest(Apart):
 
         It is a host itself, so there is one that goes on reading there."""
         first, second = self.nodes
+        self.trust_clock(first)
         load, nqn = self.loaded_mirror()
         reader = self.reader_on(first)
         first.machine.set_link(False)

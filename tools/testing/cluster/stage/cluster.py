@@ -13,6 +13,7 @@ from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.node import StorageNode
 
+CONFIG_PATH = "/etc/dnvme/dnvmed.toml"
 CONFIG = """[node]
 name = "{name}"
 lease_s = {lease_s}
@@ -48,9 +49,17 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
     config = CONFIG.format(name=node.machine.name, endpoints=json.dumps(endpoints),
                            automatic=json.dumps(automatic), **timeouts._asdict())
     # A test may take its power away at once.
-    node.machine.run("mkdir -p /etc/dnvme && cat > /etc/dnvme/dnvmed.toml && "
-                     "sync /etc/dnvme/dnvmed.toml", stdin=config.encode())
+    node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync {CONFIG_PATH}",
+                     stdin=config.encode())
     node.start_daemon()
+
+
+def trust_clock(node: StorageNode, trusts: bool = True) -> None:
+    """Its reads rest on the lease alone, as on a server that is no guest; or it has the default."""
+    gate = "[gate]\nconfirm_reads = false\n" if trusts else ""
+    node.machine.run(f"sed -i '/^.gate/,$d' {CONFIG_PATH} && cat >> {CONFIG_PATH}",
+                     stdin=gate.encode())
+    node.restart_daemon()
 
 
 def join(node: StorageNode, endpoints: list[str], *disks: str, automatic: bool = True,
@@ -116,6 +125,11 @@ class ClusterCase(SharedCase):
             node.restart_daemon()
 
     # --- words for tests ---
+
+    def trust_clock(self, node: StorageNode) -> None:
+        """For this test only."""
+        self.addCleanup(trust_clock, node, False)
+        trust_clock(node)
 
     @staticmethod
     def connections(node: StorageNode) -> str:

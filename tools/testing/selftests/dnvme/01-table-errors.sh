@@ -108,6 +108,7 @@ for ms in 0 99 -1 600001 1s; do
 done
 bad "lease_ms conflicts with zero legs" 1 8 0 2 lease_ms 1000
 bad "probe needs lease_ms" 1 8 1 "$A" 3 probe 1 /dev/nullb1
+bad "confirm_reads needs probe" 1 8 1 "$A" 3 lease_ms 100 confirm_reads
 bad "probe conflicts with more than one leg" 1 8 2 "$A" "$B" 5 lease_ms 1000 probe 1 /dev/nullb1
 for count in 0 65 -1 /dev/nullb1; do
 	bad "probe wants a number of devices" 1 8 1 "$A" 5 lease_ms 1000 probe "$count" /dev/nullb1

@@ -36,6 +36,8 @@ def options(rng: random.Random, nr_legs: int, devices: list[str]) -> list[str]:
     chosen = rng.sample(known, rng.randrange(len(known) + 1))
     if nr_legs == 1 and known[-1] in chosen:
         chosen.insert(rng.randrange(len(chosen) + 1), probe(rng, devices))
+        if rng.random() < 0.5:
+            chosen.insert(rng.randrange(len(chosen) + 1), ["confirm_reads"])
     return [word for option in chosen for word in option]
 
 

@@ -28,6 +28,7 @@ TEST(Config, EmptyFileMeansDefaults) {
     EXPECT_EQ(config->first_port_id, 1);
     EXPECT_EQ(config->lease_s, 5);
     EXPECT_EQ(config->drain_ms, 3000U);
+    EXPECT_EQ(config->confirm_reads, std::nullopt);
     EXPECT_EQ(config->patience_s, 30U);
     EXPECT_EQ(config->failback_s, 0U);
     EXPECT_EQ(config->log_level, "info");
@@ -45,6 +46,7 @@ TEST(Config, EveryKeyIsTaken) {
         first_port_id = 100
         [gate]
         drain_ms = 500
+        confirm_reads = false
         [member]
         patience_s = 0
         [failover]
@@ -61,6 +63,7 @@ TEST(Config, EveryKeyIsTaken) {
     EXPECT_EQ(config->store.path, "/srv/store.db");
     EXPECT_EQ(config->first_port_id, 100);
     EXPECT_EQ(config->drain_ms, 500U);
+    EXPECT_EQ(config->confirm_reads, false);
     EXPECT_EQ(config->patience_s, 0U);
     EXPECT_FALSE(config->automatic);
     EXPECT_EQ(config->failback_s, 300U);

@@ -221,6 +221,20 @@ TEST(Apart, AFrontHasItsLegsThroughAGateThatProbesAllMembers) {
     EXPECT_EQ(world.lease("n2"), "") << "it has no leg";
 }
 
+TEST(Apart, WhereAClockMayStopTheGateConfirmsReads) {
+    Apart world;
+    world.confirm_reads = true;
+    world.settle();
+    EXPECT_THAT(world.lease("n1"), HasSubstr(" 7 lease_ms 2000 confirm_reads probe 2 "));
+
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    for (int steps = 0; world.run("n1", 1) > 0; steps++) {
+        ASSERT_THAT(world.lease("n1"), HasSubstr("confirm_reads")) << "after step " << steps;
+        ASSERT_LT(steps, 100);
+    }
+    EXPECT_THAT(world.lease("n1"), HasSubstr(" 6 lease_ms 2000 confirm_reads probe 1 "));
+}
+
 /// dm-thin reads nothing for a block that it takes for never written (L5).
 TEST(Apart, WithoutRedundancyItHasBothGatesToo) {
     Apart world(v1::REDUNDANCY_NONE);
@@ -297,7 +311,7 @@ TEST(Apart, AMemberThatIsNotProbedIsNotRecordedInSync) {
     ASSERT_THAT(world.decide("n1", history).records, testing::SizeIs(1));
 
     DmDevice& gate = kernel.dm.at(model::dm_uuid(DmKind::leg, leg));
-    gate.table = lease_device(world.volume().legs(0), {world.member(1).uuid()}).table;
+    gate.table = lease_device(world.volume().legs(0), {world.member(1).uuid()}, false).table;
     EXPECT_THAT(world.decide("n1", history).records, IsEmpty());
     world.settle();
     kernel.dm.at(model::dm_uuid(DmKind::raid, leg)).raid = {.letters = "AA", .idle = true};

@@ -128,7 +128,8 @@ std::string World::boot_of(const std::string& node) const {
 }
 
 Desired World::desire(const std::string& node) const {
-    return build_desired(store, disks_of(store, node), {.node = node, .boot = boot_of(node)}, {},
+    return build_desired(store, disks_of(store, node),
+                         {.node = node, .boot = boot_of(node), .confirm_reads = confirm_reads}, {},
                          probe(node));
 }
 

@@ -46,6 +46,7 @@ class World {
 
     model::Cluster store;
     std::map<std::string, KernelState> kernels;  ///< by node
+    bool confirm_reads = false;                  ///< as in Settings
     bool tells_boots = true;  ///< whether agents know that their node has restarted
 
   private:

@@ -1,0 +1,78 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# With confirm_reads no read is answered on a lease alone: the machine may have stood still together
+# with its clock, while another one fenced a member and wrote. Without the option it is.
+
+# shellcheck source=tools/testing/selftests/dnvme/lib.sh
+. "$(dirname "$(readlink -f "$0")")/lib.sh"
+
+# As if the clock stood still: it outlasts the test.
+LEASE=(lease_ms 600000)
+MEMBERS=(probe 2 /dev/nullb0 /dev/mapper/member)
+ROUNDS=5
+
+reads() { leg_counter g 2; }
+
+# read_waits: one more read, in the background; its probe is held by the member's gate.
+read_waits() {
+	read_letter /dev/mapper/g 5 >"$TMP/read" &
+	READER=$!
+	wait_for is held member 1
+}
+
+goes_on() { wait_for at_least reads g $(($(reads) + 50)); }
+
+# As an agent does when it has decided to do without the member, and when that is back.
+probe_instead() {
+	dmsetup reload g --table "0 131072 dnvme 1 8 1 /dev/nullb0 0 $(($# + 3)) ${LEASE[*]} confirm_reads $*" &&
+		dmsetup resume --noflush g
+}
+
+disturb() {
+	local round
+	for ((round = 0; round < ROUNDS; round++)); do
+		goes_on && msg g hold && msg g release && goes_on && msg member leg 0 fail &&
+			wait_for is leg_letter g E && probe_instead probe 1 /dev/nullb0 && goes_on &&
+			msg member leg 0 release && probe_instead "${MEMBERS[@]}" || return
+	done
+}
+
+begin
+for i in 0 1; do leg "$i" 64; done
+gate member /dev/nullb1
+check "a gate that trusts its clock" gate g /dev/nullb0 "${LEASE[@]}" "${MEMBERS[@]}"
+check "is written to" write_block /dev/mapper/g 5 o
+check "a member answers no more" msg member hold
+same "and it reads what may be old" o "$(read_letter /dev/mapper/g 5)"
+check "the member answers again" msg member release
+dmsetup remove g
+
+check "a gate that confirms reads" gate g /dev/nullb0 "${LEASE[@]}" confirm_reads "${MEMBERS[@]}"
+same "reads while all members answer" o "$(read_letter /dev/mapper/g 5)"
+same "but not what must not wait" EAGAIN "$(nowait g read)"
+since=$(reads)
+check "a member answers no more" msg member hold
+check "a read waits for it" read_waits
+check "a write does not" write_block /dev/mapper/g 5 n
+same "the read was not sent" "$since" "$(reads)"
+check "the member answers again" msg member release
+wait "$READER"
+same "and the read has what was written" n "$(cat "$TMP/read")"
+
+check "a member answers no more" msg member hold
+check "another read waits for it" read_waits
+check "its probe fails" msg member leg 0 fail
+check "the member's gate lets it go" msg member release
+check "the read is held" wait_for is held g 1
+same "since the lease is over" E "$(leg_letter g)"
+check "a table without that member" probe_instead probe 1 /dev/nullb0
+wait "$READER"
+same "and the read ends" n "$(cat "$TMP/read")"
+
+check "the member is back" msg member leg 0 release
+check "and is probed" probe_instead "${MEMBERS[@]}"
+load /dev/mapper/g
+check "reads go on through holds, failures and new tables" disturb
+check "the load ends" end_load g
+like "and has seen no error" "err= 0" "$(cat "$TMP/fio")"
+finish
