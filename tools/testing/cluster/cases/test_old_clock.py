@@ -22,7 +22,8 @@ READ = "dd if={device} bs=4096 count=1 iflag=direct status=none | head -c 1"
 READS = 16
 READ_ALL = (f"for block in $(seq 0 61 {61 * (READS - 1)}); do dd if={{device}} bs=4096 skip=$block "
             "count=1 iflag=direct status=none | head -c 1 & done; wait")
-HELD = "dmsetup status --noflush --target dnvme | awk '/^dnvme-leg-/ { print $9 }'"
+# Of that gate alone: a pool that waits for a fenced member tells no status.
+HELD = "dmsetup status --noflush $(dmsetup ls | grep -o '^dnvme-leg-[^[:space:]]*') | cut -d' ' -f8"
 
 
 @soak_only
