@@ -233,7 +233,7 @@ static bool is_due(const struct dnvme_probe *probe, s64 now)
 	return probe->leg->state == DNVME_LEG_EXPIRED || now - proved >= lease->grain_ns;
 }
 
-/* For reads all at once: no device is asked more often than the slowest answers. */
+/* For reads all at once, when the round before is back: a fast device waits for the slowest. */
 static void send_due_probes(struct dnvme *d, s64 now)
 {
 	bool round = dnvme_confirm_wanted(d->leg) && probes_are_back(d);

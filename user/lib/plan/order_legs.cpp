@@ -144,8 +144,13 @@ void Orderer::let_go(const v1::Leg& leg) {
     const std::vector<std::string> gone = leaving(leg);
     for (const std::string& gate : gone)
         fail_member(gate);
-    if (gone.empty())
+    if (gone.empty()) {
+        // A daemon may have died between the two tables.
+        const std::string lease = model::dm_uuid(DmKind::leg, leg.uuid());
+        if (diff_.reload_dm.contains(lease) && loses_base(lease))
+            probe_the_rest(leg);
         return;
+    }
     DmDevice raid = diff_.wanted.dm.at(model::dm_uuid(DmKind::raid, leg.uuid()));
     for (const v1::LogicalDisk* member : entering(leg))
         raid = without_member(std::move(raid), *member);
@@ -271,8 +276,8 @@ std::optional<std::string> Orderer::gate_below_new_pool(const v1::Volume& volume
 /// A member that the array got is probed before it is recorded in-sync.
 void Orderer::build_top(const v1::Leg& leg) {
     for (const std::string& uuid : top_parts(leg)) {
-        const bool done = !leaving(leg).empty() && entering(leg).empty() &&
-                          model::is_kind(uuid, {DmKind::leg}) && diff_.reload_dm.contains(uuid) &&
+        const bool done = model::is_kind(uuid, {DmKind::leg}) && diff_.reload_dm.contains(uuid) &&
+                          (!leaving(leg).empty() || loses_base(uuid)) && entering(leg).empty() &&
                           !grows(diff_.wanted.dm.at(uuid));
         if (!done)
             build(uuid);

@@ -235,6 +235,21 @@ TEST(Apart, WhereAClockMayStopTheGateConfirmsReads) {
     EXPECT_THAT(world.lease("n1"), HasSubstr(" 6 lease_ms 2000 confirm_reads probe 1 "));
 }
 
+/// A gate that still probed it would hold all I/O, and keep the member's own from being removed.
+TEST(Apart, AMemberIsLetGoWhereverTheDaemonDies) {
+    for (const auto redundancy : {v1::REDUNDANCY_RAID1, v1::REDUNDANCY_RAID5}) {
+        Apart before(redundancy);
+        before.member(1).set_sync(v1::LogicalDisk::STALE);
+        for (std::size_t steps = 0; steps < before.plan("n1").size(); steps++) {
+            Apart world = before;
+            world.run("n1", steps);
+            world.settle();
+            EXPECT_THAT(world.lease("n1"), testing::Not(HasSubstr(world.part(DmKind::rdata, 1))))
+                << "after step " << steps;
+        }
+    }
+}
+
 /// dm-thin reads nothing for a block that it takes for never written (L5).
 TEST(Apart, WithoutRedundancyItHasBothGatesToo) {
     Apart world(v1::REDUNDANCY_NONE);
