@@ -28,6 +28,9 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
     if (const auto* connect = std::get_if<plan::Connect>(&action)) {
         return connect->new_volume.empty();
     }
+    if (const auto* disconnect = std::get_if<plan::Disconnect>(&action)) {
+        return disconnect->is_below_gate;
+    }
     return std::holds_alternative<plan::RecordReceipt>(action) ||
            std::holds_alternative<plan::RecordLetGo>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||

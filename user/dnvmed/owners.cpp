@@ -64,13 +64,16 @@ Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
 }
 
 /// Of several fronts that show the same namespace, on several nodes, the one here: it is cut off
-/// from hosts before it changes, and so that is one plan.
+/// from hosts before it changes, and so that is one plan. So it is with a standby that goes, and
+/// is in no record any more.
 void Owners::add_exports(const plan::KernelState& state) {
     for (const auto& [nqn, subsystem] : state.subsystems) {
         for (const auto& [nsid, ns] : subsystem.namespaces) {
-            if (const auto front = model::parse_dm_uuid(ns.device_uuid);
-                front && volumes_.contains(front->uuid)) {
+            const auto front = model::parse_dm_uuid(ns.device_uuid);
+            if (front && volumes_.contains(front->uuid)) {
                 volumes_[nqn] = volumes_.at(front->uuid);
+            } else if (front) {
+                volumes_[front->uuid] = volume_of(nqn);
             }
         }
     }

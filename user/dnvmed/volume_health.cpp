@@ -23,21 +23,6 @@ namespace {
 
 using model::DmKind;
 
-/// "disk d2 on node n1" for a member; its uuid if the record is gone.
-std::string disk_words(const model::Cluster& cluster, const v1::LogicalDisk& member) {
-    const model::Places places(cluster);
-    if (const v1::Volume* leg = places.leg(member)) {
-        return fmt::format("leg {} on node {}", leg->name(), places.node_of(*leg));
-    }
-    const auto disk = std::ranges::find_if(cluster.disks, [&](const auto& entry) {
-        return entry.second.uuid() == member.disk_uuid();
-    });
-    if (disk == cluster.disks.end()) {
-        return fmt::format("disk {}", member.disk_uuid());
-    }
-    return fmt::format("disk {} on node {}", disk->first, disk->second.node());
-}
-
 /// The gate of a leg that is a volume, served here.
 bool stands_on_front(const plan::DmDevice& gate) {
     const auto below = plan::dm_devices_below(gate);
@@ -112,7 +97,7 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
             if (!is_there(seen, member)) {
-                return "waits for " + disk_words(seen.cluster, member);
+                return "waits for " + model::Places(seen.cluster).where(member);
             }
         }
     }
@@ -135,7 +120,7 @@ std::string stale_words(const v1::LogicalDisk& member, bool there) {
 }
 
 std::optional<std::string> sync_problem(const Observation& seen, const v1::LogicalDisk& member) {
-    const std::string disk = disk_words(seen.cluster, member);
+    const std::string disk = model::Places(seen.cluster).where(member);
     switch (member.sync()) {
         case v1::LogicalDisk::STALE:
             return fmt::format("the member on {} {}", disk,
@@ -153,13 +138,13 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
         return sync;
     }
     if (!is_there(seen, member)) {
-        return disk_words(seen.cluster, member) + " is not there";
+        return model::Places(seen.cluster).where(member) + " is not there";
     }
     if (letter == 'D') {
-        return disk_words(seen.cluster, member) + " failed";
+        return model::Places(seen.cluster).where(member) + " failed";
     }
     if (letter == 'a') {
-        return disk_words(seen.cluster, member) + " is being brought up to date";
+        return model::Places(seen.cluster).where(member) + " is being brought up to date";
     }
     return std::nullopt;
 }
@@ -186,11 +171,12 @@ std::optional<std::string> move_problem(const Observation& seen, const v1::Leg& 
         successor.trouble() == v1::LogicalDisk::TROUBLE_UNSPECIFIED) {
         return std::nullopt;
     }
-    return fmt::format(
-        "the copy from {} to {} has stopped, and will begin anew: {}",
-        disk_words(seen.cluster, leg.members(0)), disk_words(seen.cluster, successor),
-        successor.trouble() == v1::LogicalDisk::ERRORS ? "one of the two answered with errors"
-                                                       : "the second was away");
+    return fmt::format("the copy from {} to {} has stopped, and will begin anew: {}",
+                       model::Places(seen.cluster).where(leg.members(0)),
+                       model::Places(seen.cluster).where(successor),
+                       successor.trouble() == v1::LogicalDisk::ERRORS
+                           ? "one of the two answered with errors"
+                           : "the second was away");
 }
 
 std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& leg) {

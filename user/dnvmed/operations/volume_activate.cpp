@@ -133,12 +133,6 @@ Status check_new_owner(const v1::Volume& volume, std::uint32_t controller) {
 }
 
 /// "disk d1 on node n1".
-std::string disk_words(const model::Places& places, const v1::LogicalDisk& member) {
-    const v1::Disk* disk = places.disk(member.disk_uuid());
-    return fmt::format("disk {} on node {}", disk != nullptr ? disk->name() : member.disk_uuid(),
-                       places.node_of(member));
-}
-
 /// Tells what each part of the data goes back to.
 Result<std::vector<std::string>> take_copies(const model::Places& places,
                                              const std::set<std::string>& disks,
@@ -151,7 +145,7 @@ Result<std::vector<std::string>> take_copies(const model::Places& places,
     for (const auto& [leg, member] : *copies) {
         notes.push_back(fmt::format(
             "leg {} goes back to what {} had at {}: all that was written since then is lost", leg,
-            disk_words(places, member), time_words(member.sync_since_unix_s())));
+            places.where(member), time_words(member.sync_since_unix_s())));
     }
     return notes;
 }
@@ -169,7 +163,7 @@ Result<std::vector<std::string>> tell_gaps(const model::Places& places,
             fmt::format("leg {} starts without {}: if writes were under way when it stopped, that "
                         "member's part of their stripes may read back wrong, without an error, "
                         "however long ago it was written",
-                        leg, disk_words(places, member)));
+                        leg, places.where(member)));
     }
     return notes;
 }

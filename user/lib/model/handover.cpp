@@ -261,6 +261,8 @@ void force_handover(v1::Volume& volume) {
 
 void record_receipt(v1::Volume& volume, const std::string& member_uuid, std::int64_t now_unix_ms,
                     const v1::Receipt& said) {
+    if (!volume.has_handover())
+        return;
     for (v1::Receipt& receipt : *volume.mutable_handover()->mutable_receipts()) {
         if (receipt.member() != member_uuid || receipt.drained())
             continue;
@@ -284,7 +286,8 @@ std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& le
 }
 
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms) {
-    volume.mutable_handover()->set_served_unix_ms(now_unix_ms);
+    if (volume.has_handover())
+        volume.mutable_handover()->set_served_unix_ms(now_unix_ms);
 }
 
 bool lacks_served(const v1::Volume& volume) {

@@ -95,12 +95,13 @@ void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms = 0);
 void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t now_unix_ms = 0);
 /// The owner before is not waited for. Precondition: as record_let_go().
 void force_handover(v1::Volume& volume);
-/// @p said: by the gate, when it was fenced. Precondition: as record_let_go().
+/// @p said: by the gate, when it was fenced. Nothing changes where there is no handover any more:
+/// its record goes with a standby, under the same epoch.
 void record_receipt(v1::Volume& volume, const std::string& member_uuid,
                     std::int64_t now_unix_ms = 0, const v1::Receipt& said = {});
 /// What was left of lease_over(), at most, by the receipts of the members that are in-sync.
 std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& leg);
-/// The new owner serves. Precondition: as record_let_go().
+/// The new owner serves. Without a handover as record_receipt().
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms);
 /// Whether that has yet to be recorded.
 bool lacks_served(const v1::Volume& volume);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -46,6 +48,15 @@ const v1::Disk* Places::disk(const std::string& uuid) const {
 const v1::Volume* Places::leg(const v1::LogicalDisk& member) const {
     const auto found = legs_.find(member.disk_uuid());
     return found == legs_.end() ? nullptr : found->second;
+}
+
+std::string Places::where(const v1::LogicalDisk& member) const {
+    if (const v1::Volume* below = leg(member))
+        return fmt::format("leg {} on node {}", below->name(), node_of(*below));
+    const v1::Disk* its = disk(member.disk_uuid());
+    return its == nullptr
+               ? fmt::format("disk {}, which the store does not know", member.disk_uuid())
+               : fmt::format("disk {} on node {}", its->name(), its->node());
 }
 
 std::string Places::node_of(const v1::LogicalDisk& member) const {

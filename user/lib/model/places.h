@@ -29,6 +29,8 @@ class Places {
     [[nodiscard]] const v1::Volume* leg(const v1::LogicalDisk& member) const;
     /// The node of its disk; empty if the store does not know the disk.
     [[nodiscard]] std::string node_of(const v1::LogicalDisk& member) const;
+    /// "disk d2 on node n1", or "leg v1/0 on node n1".
+    [[nodiscard]] std::string where(const v1::LogicalDisk& member) const;
     /// The node of its owner; empty if the store does not know it.
     [[nodiscard]] std::string node_of(const v1::Volume& volume) const {
         return node_of(volume, volume.owner());

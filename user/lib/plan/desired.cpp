@@ -27,6 +27,9 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
             "waits until what this node had sent before it restarted is fenced off";
         return;
     }
+    // The owner before may need them to have its writes done, also after a restart of this node.
+    if (!model::has_let_go(volume))
+        build_exports(volume, places().node_of(volume, volume.handover().from()));
     add_fences(volume);
     add_connections(volume);
     tell_absent(volume);
@@ -38,6 +41,7 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     }
     if (why.empty()) {
         add(as_far_as_grown(volume));
+        keep_grown(volume);
         fill(volume);
         if (!volume.leg_of().empty())
             reach_.serve(volume, served_bytes(volume));
@@ -49,6 +53,30 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     desired_.down[volume.uuid()] = std::move(why);
     for (const v1::Leg& leg : volume.legs())
         lead_back(volume, leg);
+}
+
+/// What has grown of members does not shrink again for others that are late: it may have grown
+/// while another node was the owner, or before one of them went away.
+void DesiredBuilder::keep_grown(const v1::Volume& volume) {
+    if (!desired_.growing.contains(volume.uuid()))
+        return;
+    const RemoteMembers remote = places().remote_members(volume);
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            for (DmDevice& device : devices_on(volume, leg, member, remote)) {
+                const std::uint64_t sectors = sectors_there(device.uuid);
+                const auto wanted = desired_.kernel.dm.find(device.uuid);
+                if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
+                    add(cut_to(std::move(device), sectors));
+            }
+        }
+    }
+}
+
+/// Of a device of this node; 0 if it is not there.
+std::uint64_t DesiredBuilder::sectors_there(const std::string& uuid) const {
+    const auto there = reach_.actual().dm.find(uuid);
+    return there == reach_.actual().dm.end() ? 0 : there->second.sectors();
 }
 
 /// L1: whatever another kernel of this node had sent to members on other nodes may still be on its
@@ -87,7 +115,7 @@ void DesiredBuilder::tell_absent(const v1::Volume& volume) {
 }
 
 /// What holds I/O although its member is there: the disk, or the device of the connection, may be
-/// another one by now.
+/// another one by now. All of it stays as large as it is: what is below may not have grown yet.
 void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
     const RemoteMembers remote = places().remote_members(volume);
     for (const v1::LogicalDisk& member : leg.members()) {
@@ -95,8 +123,13 @@ void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
             reach_.has_gate(member, DNVME_STATE_HELD) || reach_.has_gate(member, DNVME_STATE_DEAD);
         if (!shut || !reach_.is_there(member) || member.sync() == v1::LogicalDisk::STALE)
             continue;
-        for (DmDevice& device : devices_on(volume, leg, member, remote))
-            add(std::move(device));
+        std::uint64_t in_use = 0;
+        for (const std::string& gate : member_gates(member))
+            in_use += sectors_there(gate);
+        for (DmDevice& device : devices_on(volume, leg, member, remote)) {
+            const std::uint64_t sectors = sectors_there(device.uuid);
+            add(cut_to(std::move(device), sectors != 0 ? sectors : in_use));
+        }
     }
 }
 

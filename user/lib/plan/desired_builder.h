@@ -91,6 +91,8 @@ class DesiredBuilder {
                                                 const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
     [[nodiscard]] v1::Volume as_far_as_shown(const v1::Volume& volume, std::uint32_t number) const;
+    void keep_grown(const v1::Volume& volume);
+    [[nodiscard]] std::uint64_t sectors_there(const std::string& uuid) const;
     void fill(const v1::Volume& volume);
     void tell_growth(const v1::Volume& volume, std::optional<std::uint32_t> controller,
                      int resizes);

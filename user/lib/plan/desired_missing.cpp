@@ -71,9 +71,13 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
 }
 
 /// While a member gate holds, whatever is done to what stands above it would wait, too.
+///
+/// An array may have failed a member while it was made, when the gates did not hold yet. No front
+/// gets it until that one is recorded stale (L2), which it is not while the others are away.
 std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const {
     std::set<std::string> held;
-    for (const v1::LogicalDisk& member : leg.members()) {
+    for (int i = 0; i < leg.members_size(); i++) {
+        const v1::LogicalDisk& member = leg.members(i);
         if (member.sync() != v1::LogicalDisk::IN_SYNC &&
             member.sync() != v1::LogicalDisk::REBUILDING)
             continue;
@@ -84,6 +88,9 @@ std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const
                 ", and holds I/O");
         else if (!reach_.is_in_array(leg, member))
             held.insert(why);
+        else if (member.sync() == v1::LogicalDisk::IN_SYNC && reach_.has_failed(leg, i))
+            held.insert("members that can do without " + reach_.where(member) +
+                        ", which has failed");
     }
     return held;
 }

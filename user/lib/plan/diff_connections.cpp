@@ -23,8 +23,8 @@ void diff_connections(Diff& diff, const std::string& node_nqn, const KernelState
     }
     for (const auto& [nqn, wanted] : diff.wanted.connections) {
         const auto there = actual.connections.find(nqn);
-        if (there == actual.connections.end() || !is_ours(there->second) ||
-            diff.disconnect.contains(nqn))
+        // In the place of one that goes only when that is gone: a later plan finds that it is.
+        if (there == actual.connections.end() || !is_ours(there->second))
             diff.connect.insert(nqn);
     }
 }

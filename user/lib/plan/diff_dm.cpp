@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
+#include <linux/dm-dnvme.h>
+
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "model/redundancy.h"
 #include "plan/diff.h"
 #include "plan/normalise.h"
 #include "plan/parts.h"
@@ -122,6 +125,15 @@ bool only_grows(const DmDevice& actual, const DmDevice& wanted) {
            actual.table[0].params == wanted.table[0].params;
 }
 
+/// Of a volume on legs that are volumes. What such a gate holds may be for a leg that is served
+/// elsewhere by now, and who is to let go connects to nothing any more.
+bool waits_for_a_leg(const v1::Volume& volume, const DmDevice& front, const KernelState& actual) {
+    return model::is_spread(volume) &&
+           std::ranges::any_of(dm_devices_below(front), [&](const std::string& gate) {
+               return actual.dm.at(gate).leg == DNVME_STATE_HELD;
+           });
+}
+
 /// With the volume's epoch: what is there is of an earlier one.
 void fence_fronts(Diff& diff, const v1::Volume& volume, const KernelState& actual) {
     for (const std::string& front : front_parts(volume)) {
@@ -133,8 +145,10 @@ void fence_fronts(Diff& diff, const v1::Volume& volume, const KernelState& actua
         const bool changes =
             diff.reload_dm.contains(front) && !only_grows(there->second, wanted->second);
         // Its legs go, and it is made anew without any. What an owner has in flight for whom nobody
-        // waits no member may take any more: it would never drain, and is failed.
-        const bool loses = diff.remove_dm.contains(front) && !model::has_let_go(volume);
+        // waits no member may take any more: it would never drain, and is failed. So is what waits
+        // for a leg: the next owner has the receipts of all legs before it sends that again.
+        const bool loses = diff.remove_dm.contains(front) && !model::has_let_go(volume) &&
+                           !waits_for_a_leg(volume, there->second, actual);
         if (changes || loses)
             diff.fence[front] = volume.epoch();
     }

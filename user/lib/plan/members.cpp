@@ -17,7 +17,6 @@ namespace {
 using v1::LogicalDisk;
 
 constexpr char kInSync = 'A';
-constexpr char kFailed = 'D';
 
 /// One leg with redundancy, or one that moves, of a volume that this node serves.
 class LegJudge {
@@ -84,7 +83,7 @@ bool LegJudge::is_failed(int index) const {
     const LogicalDisk& member = leg_.members(index);
     if (reach_.runs(leg_) && !reach_.is_in_array(leg_, member))
         return true;
-    return letter(index) == kFailed || is_dead(member);
+    return reach_.has_failed(leg_, index) || is_dead(member);
 }
 
 bool LegJudge::is_sound(int index) const {

@@ -172,20 +172,50 @@ void Orderer::shut_above(const std::string& front) {
     }
 }
 
+/// Of members and of legs that go, as far as nothing was decided about them.
+std::set<std::string> Orderer::gates_that_hold() const {
+    std::set<std::string> gates;
+    for (const std::string& uuid : diff_.remove_dm) {
+        const char state = actual_.dm.at(uuid).leg;
+        if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) &&
+            (state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED) && !decided_.contains(uuid))
+            gates.insert(uuid);
+    }
+    return gates;
+}
+
+/// All that are below an array which goes and has one of @p gates.
+std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) const {
+    std::set<std::string> beside;
+    for (const std::string& uuid : diff_.remove_dm) {
+        if (!model::is_kind(uuid, {DmKind::raid}))
+            continue;
+        std::set<std::string> below = dm_devices_below(actual_.dm.at(uuid));
+        if (std::ranges::any_of(below, [&](const auto& gate) { return gates.contains(gate); }))
+            beside.merge(below);
+    }
+    return beside;
+}
+
 /// Nobody will answer what is held below a leg that goes, and whatever takes it down would wait. Of
 /// one that was taken away all will be held, sooner or later.
+///
+/// Gates that hold come last. An array that hears of an error goes on with its other members, and
+/// these would get writes that the bitmap of the one that failed does not tell of. So it ends as in
+/// a crash instead.
 void Orderer::fail_what_goes() {
     if (diff_.remove_dm.empty())
         return;
-    const std::set<std::string> taken = gates_taken();
-    for (const std::string& uuid : diff_.remove_dm) {
-        const bool gate = model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg});
-        const char leg = actual_.dm.at(uuid).leg;
-        const bool holds = leg == DNVME_STATE_HELD || leg == DNVME_STATE_EXPIRED;
-        if (gate && !decided_.contains(uuid) &&
-            (holds || (taken.contains(uuid) && leg != DNVME_STATE_DEAD)))
-            add(FailMember{.uuid = uuid});
+    const std::set<std::string> holding = gates_that_hold();
+    std::set<std::string> others = gates_taken();
+    others.merge(gates_beside(holding));
+    for (const std::string& gate : others) {
+        if (diff_.remove_dm.contains(gate) && !holding.contains(gate) &&
+            !model::is_kind(gate, {DmKind::zero}))
+            fail_member(gate);
     }
+    for (const std::string& gate : holding)
+        fail_member(gate);
 }
 
 /// What they stood on goes, and they stay.

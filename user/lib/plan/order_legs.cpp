@@ -62,33 +62,22 @@ void Orderer::let_go() {
                 end_copy(leg);
             if (!model::has_let_go(volume))
                 fail_stale(leg);
+            stop_probing(volume, leg);
         }
     }
 }
 
-/// A leg that is to go has to have its I/O done first. That waits for members that the store has as
-/// stale: in the array, and above it for a lease that their probes do not renew.
+/// A leg that is to go has to have its I/O done first, which would wait for members that the store
+/// has as stale.
 void Orderer::fail_stale(const v1::Leg& leg) {
-    const auto lease = actual_.dm.find(model::dm_uuid(DmKind::leg, leg.uuid()));
-    const auto probed =
-        lease == actual_.dm.end() ? std::set<std::string>() : dm_devices_below(lease->second);
-    LeftOut others;
-    bool probes_stale = false;
     for (const v1::LogicalDisk& member : leg.members()) {
-        const bool is_probed = probed.contains(model::dm_uuid(DmKind::rdata, member.uuid()));
-        const bool is_stale = member.sync() == v1::LogicalDisk::STALE;
-        if (is_stale || !is_probed)
-            others.insert(member.uuid());
-        if (!is_stale)
+        if (member.sync() != v1::LogicalDisk::STALE)
             continue;
-        probes_stale |= is_probed;
         for (const std::string& gate : member_gates(member)) {
             if (diff_.remove_dm.contains(gate))
                 fail_member(gate);
         }
     }
-    if (probes_stale && diff_.remove_dm.contains(lease->first))
-        probe_without(leg, others);
 }
 
 /// Once, and not what has failed already.
@@ -121,7 +110,7 @@ void Orderer::fail_dropped(const v1::Volume& volume, const v1::Leg& leg) {
 void Orderer::end_copy(const v1::Leg& leg) {
     if (diff_.remove_dm.empty())
         return;
-    for (const DmKind kind : {DmKind::leg, DmKind::tmeta, DmKind::tdata})
+    for (const DmKind kind : {DmKind::tmeta, DmKind::tdata})
         step_off(model::dm_uuid(kind, leg.uuid()));
 }
 
@@ -144,38 +133,39 @@ void Orderer::let_go(const v1::Leg& leg) {
     const std::vector<std::string> gone = leaving(leg);
     for (const std::string& gate : gone)
         fail_member(gate);
-    if (gone.empty()) {
-        // A daemon may have died between the two tables.
-        const std::string lease = model::dm_uuid(DmKind::leg, leg.uuid());
-        if (diff_.reload_dm.contains(lease) && loses_base(lease))
-            probe_the_rest(leg);
+    if (gone.empty())
         return;
-    }
     DmDevice raid = diff_.wanted.dm.at(model::dm_uuid(DmKind::raid, leg.uuid()));
     for (const v1::LogicalDisk* member : entering(leg))
         raid = without_member(std::move(raid), *member);
     // What it stands on has not grown yet.
     add(ReloadDm{.device = cut_to(raid, actual_.dm.at(raid.uuid).sectors())});
-    probe_the_rest(leg);
 }
 
-/// Of a gate with a lease: it would wait for those that are gone.
-void Orderer::probe_the_rest(const v1::Leg& leg) {
-    const std::string gate = model::dm_uuid(DmKind::leg, leg.uuid());
-    if (!diff_.reload_dm.contains(gate))
+/// A gate with a lease would wait for ever for a member that its leg goes on without, also if the
+/// leg is to go when its I/O is done. No larger than it is: what it stands on has not grown yet.
+void Orderer::stop_probing(const v1::Volume& volume, const v1::Leg& leg) {
+    const std::string uuid = model::dm_uuid(DmKind::leg, leg.uuid());
+    const bool drains = diff_.remove_dm.contains(uuid) && !model::has_let_go(volume);
+    if (!drains && !diff_.reload_dm.contains(uuid))
         return;
+    const DmDevice& there = actual_.dm.at(uuid);
+    const std::set<std::string> probed = dm_devices_below(there);
     LeftOut others;
     for (const v1::LogicalDisk& member : leg.members()) {
-        if (!is_below(diff_.wanted, leg, member) || !is_below(actual_, leg, member))
+        const std::string gate = model::dm_uuid(DmKind::rdata, member.uuid());
+        const bool stays =
+            drains ? member.sync() != v1::LogicalDisk::STALE : !diff_.remove_dm.contains(gate);
+        if (!stays || !probed.contains(gate))
             others.insert(member.uuid());
     }
-    probe_without(leg, others);
-}
-
-/// As large as it is: what it stands on may not have grown yet.
-void Orderer::probe_without(const v1::Leg& leg, const LeftOut& members) {
-    const DmDevice gate = lease_device(leg, members, desired_.confirm_reads);
-    add(ReloadDm{.device = cut_to(gate, actual_.dm.at(gate.uuid).sectors())});
+    const DmDevice gate =
+        cut_to(lease_device(leg, others, desired_.confirm_reads), there.sectors());
+    if (dm_devices_below(gate) == probed)
+        return;
+    add(ReloadDm{.device = gate});
+    if (!drains && gate == diff_.wanted.dm.at(uuid))
+        moved_.insert(uuid);
 }
 
 /// Before anything that waits for I/O: what is held is asked for once more.
@@ -255,12 +245,27 @@ void Orderer::build(const v1::Volume& volume, const v1::Leg& leg) {
     if (is_unformatted(leg))
         add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, leg.uuid()),
                        .thin_id = model::kThinId});
-    build_top(leg);
+    // A member that the array got is probed before it is recorded in-sync.
+    for (const std::string& uuid : top_parts(leg))
+        build(uuid);
     if (model::has_raid(volume.redundancy()) &&
         diff_.create_dm.contains(model::dm_uuid(DmKind::raid, leg.uuid())))
         hold_errors(leg, entering(leg));
+    else if (model::has_raid(volume.redundancy()) && has_passed_errors(leg))
+        add(HoldErrors{.uuid = model::dm_uuid(DmKind::raid, leg.uuid()), .gates = {}});
     if (const auto gate = gate_below_new_pool(volume, leg))
         add(HoldErrors{.uuid = model::dm_uuid(DmKind::thin, leg.uuid()), .gates = {*gate}});
+}
+
+/// A daemon has died while it made the array. The gates get their tables in this plan, and until
+/// then dm-raid may fail a member that nobody has seen fail.
+bool Orderer::has_passed_errors(const v1::Leg& leg) const {
+    return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+        return std::ranges::any_of(member_gates(member), [&](const std::string& gate) {
+            return diff_.reload_dm.contains(gate) && is_below(actual_, leg, member) &&
+                   as_assembled(actual_.dm.at(gate)) != actual_.dm.at(gate);
+        });
+    });
 }
 
 /// Of a leg without redundancy whose thin volume is to be made, for which dm-thin reads there.
@@ -271,17 +276,6 @@ std::optional<std::string> Orderer::gate_below_new_pool(const v1::Volume& volume
         return std::nullopt;
     std::string gate = model::dm_uuid(DmKind::rdata, leg.members(0).uuid());
     return diff_.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
-}
-
-/// A member that the array got is probed before it is recorded in-sync.
-void Orderer::build_top(const v1::Leg& leg) {
-    for (const std::string& uuid : top_parts(leg)) {
-        const bool done = model::is_kind(uuid, {DmKind::leg}) && diff_.reload_dm.contains(uuid) &&
-                          (!leaving(leg).empty() || loses_base(uuid)) && entering(leg).empty() &&
-                          !grows(diff_.wanted.dm.at(uuid));
-        if (!done)
-            build(uuid);
-    }
 }
 
 void Orderer::wipe(const v1::Volume& volume, const v1::Leg& leg) {

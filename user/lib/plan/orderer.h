@@ -93,14 +93,12 @@ class Orderer {
     void end_copy(const v1::Leg& leg);
     void step_off(const std::string& uuid);
     [[nodiscard]] bool loses_base(const std::string& uuid) const;
-    void probe_the_rest(const v1::Leg& leg);
-    void probe_without(const v1::Leg& leg, const LeftOut& members);
+    void stop_probing(const v1::Volume& volume, const v1::Leg& leg);
     void release(const v1::LogicalDisk& member);
     [[nodiscard]] bool is_left_below(const std::string& nqn) const;
     void fail_late();
     void shut_above(const std::string& front);
     void revive(const v1::LogicalDisk& member);
-    void build_top(const v1::Leg& leg);
     void build_pool(const v1::Volume& volume, const v1::Leg& leg);
     void build_array(const v1::Volume& volume, const v1::Leg& leg);
     void assemble(const v1::Volume& volume, const v1::Leg& leg, const Members& members);
@@ -108,6 +106,7 @@ class Orderer {
     void hold_errors(const v1::Leg& leg, const Members& members);
     [[nodiscard]] std::optional<std::string> gate_below_new_pool(const v1::Volume& volume,
                                                                  const v1::Leg& leg) const;
+    [[nodiscard]] bool has_passed_errors(const v1::Leg& leg) const;
     void set(const DmDevice& device);
     [[nodiscard]] Members entering(const v1::Leg& leg) const;
     [[nodiscard]] std::vector<std::string> leaving(const v1::Leg& leg) const;
@@ -119,6 +118,8 @@ class Orderer {
     void forget_hosts();
     [[nodiscard]] bool is_listed(const std::string& host) const;
     [[nodiscard]] std::set<std::string> gates_taken() const;
+    [[nodiscard]] std::set<std::string> gates_that_hold() const;
+    [[nodiscard]] std::set<std::string> gates_beside(const std::set<std::string>& gates) const;
     [[nodiscard]] bool is_unformatted(const v1::Leg& leg) const {
         return desired_.unformatted.contains(leg.uuid());
     }

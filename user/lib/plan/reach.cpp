@@ -58,15 +58,6 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
     }
 }
 
-std::string Reach::where(const v1::LogicalDisk& member) const {
-    if (const v1::Volume* leg = places_.leg(member))
-        return fmt::format("leg {} on node {}", leg->name(), places_.node_of(*leg));
-    const v1::Disk* disk = places_.disk(member.disk_uuid());
-    return disk == nullptr
-               ? fmt::format("disk {}, which the store does not know", member.disk_uuid())
-               : fmt::format("disk {} on node {}", disk->name(), disk->node());
-}
-
 bool Reach::is_connected(const v1::LogicalDisk& member) const {
     const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
     return there != actual_.connections.end() && there->second.host_nqn == node_nqn_ &&
@@ -147,6 +138,12 @@ bool Reach::has_gate(const v1::LogicalDisk& member, char state) const {
         const auto gate = actual_.dm.find(uuid);
         return gate != actual_.dm.end() && gate->second.leg == state;
     });
+}
+
+bool Reach::has_failed(const v1::Leg& leg, int index) const {
+    const RaidHealth* health = raid(leg);
+    return health != nullptr && index < std::ssize(health->letters) &&
+           health->letters[static_cast<std::size_t>(index)] == 'D';
 }
 
 const RaidHealth* Reach::raid(const v1::Leg& leg) const {

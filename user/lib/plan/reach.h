@@ -47,7 +47,9 @@ class Reach {
         return size_there(member) >= member.size_bytes();
     }
     /// "disk d2 on node n1"
-    [[nodiscard]] std::string where(const v1::LogicalDisk& member) const;
+    [[nodiscard]] std::string where(const v1::LogicalDisk& member) const {
+        return places_.where(member);
+    }
 
     /// Whether a leg with member gates is built as a whole: it may be serving.
     [[nodiscard]] bool runs(const v1::Leg& leg) const;
@@ -67,6 +69,8 @@ class Reach {
     }
     /// Whether a member gate holds, or has failed, what it got: DNVME_STATE_*.
     [[nodiscard]] bool has_gate(const v1::LogicalDisk& member, char state) const;
+    /// Whether dm-raid goes on without member @p index, which is in its table.
+    [[nodiscard]] bool has_failed(const v1::Leg& leg, int index) const;
     /// Of the array of a leg; null if there is none.
     [[nodiscard]] const RaidHealth* raid(const v1::Leg& leg) const;
 

@@ -299,5 +299,13 @@ TEST_F(OwnersTest, StandbysBelongToTheirVolume) {
     EXPECT_EQ(of(plan::SetAccess{.port = 7, .inaccessible = true}), kVolume);
 }
 
+/// Its hosts are cut off before it fails what it holds, and so that has to be one plan.
+TEST_F(OwnersTest, AStandbyThatGoesIsPartOfWhatExportsIt) {
+    const std::string front = model::dm_uuid(model::DmKind::front, kStandby);
+    plan::KernelState actual;
+    actual.subsystems[model::subsystem_nqn(kVolume)].namespaces[1].device_uuid = front;
+    EXPECT_EQ(Owners(cluster_, desired_, actual).of(plan::FailHeld{.uuid = front}), kVolume);
+}
+
 }  // namespace
 }  // namespace dnvme::daemon

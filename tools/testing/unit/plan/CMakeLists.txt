@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 dnvme_add_test(plan_test
-    SOURCES activation_test.cpp batch_test.cpp check_test.cpp describe_test.cpp desired_test.cpp fronts_test.cpp
+    SOURCES activation_test.cpp apart_world.cpp batch_test.cpp check_test.cpp
+            coincidences_test.cpp describe_test.cpp desired_test.cpp fronts_test.cpp
             golden_test.cpp heads_test.cpp kernel_rules.cpp members_test.cpp growth_test.cpp
             handover_test.cpp normalise_test.cpp owner_test.cpp parity_test.cpp place_legs_test.cpp
             plan_test.cpp portals_test.cpp

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 #include <linux/dm-dnvme.h>
 
+#include "apart_world.h"
 #include "kernel_rules.h"
 #include "model/controllers.h"
 #include "model/names.h"
@@ -15,7 +16,6 @@
 #include "plan/tables.h"
 #include "random_cluster.h"
 #include "sample.h"
-#include "world.h"
 
 namespace dnvme::plan {
 namespace {
@@ -26,59 +26,6 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 using testing::StartsWith;
-
-MemberHistory waited_out(const std::map<std::string, std::chrono::milliseconds>& waits) {
-    MemberHistory history;
-    for (const auto& [wait, left] : waits)
-        history.expired.insert(wait);
-    return history;
-}
-
-/// A volume on as many of four nodes as it has members, owned by n1, with a standby on n2 and one
-/// on n4, built.
-struct Apart : World {
-    explicit Apart(v1::Redundancy redundancy = v1::REDUNDANCY_RAID1, int legs = 1)
-        : World(nodes_with_disks(4)) {
-        v1::Volume& added = add_volume(store, "v0", legs, redundancy);
-        for (const char* node : {"n2", "n4"})
-            add_standby(added, node);
-        EXPECT_TRUE(model::settle(store, added, "n1"));
-        attach(added, "h0");
-        settle();
-    }
-    v1::Volume& volume() { return store.volumes.at("v0"); }
-    std::string down(const std::string& node) {
-        const Desired desired = desire(node);
-        const auto why = desired.down.find(volume().uuid());
-        return why == desired.down.end() ? "" : why->second;
-    }
-    std::string front(std::uint32_t controller) {
-        return model::dm_uuid(DmKind::front, model::controllers_of(volume()).at(controller).uuid());
-    }
-    bool has_legs(const std::string& node, std::uint32_t controller) {
-        const KernelState& kernel = kernels[node];
-        const auto device = kernel.dm.find(front(controller));
-        return device != kernel.dm.end() && !dm_devices_below(device->second).empty();
-    }
-    std::string lease(const std::string& node, int leg = 0) {
-        const KernelState& kernel = kernels[node];
-        const auto device = kernel.dm.find(model::dm_uuid(DmKind::leg, volume().legs(leg).uuid()));
-        return device == kernel.dm.end() ? "" : device->second.table.at(0).params;
-    }
-    v1::LogicalDisk& member(int number) {
-        return *volume().mutable_legs(0)->mutable_members(number);
-    }
-    std::string part(DmKind kind, int number) {
-        return "{dm:" + model::dm_uuid(kind, member(number).uuid()) + "}";
-    }
-    /// The lease is over, whoever has waited for it.
-    void do_without_the_unreceipted() {
-        const std::string owner = model::Places(store).node_of(volume());
-        const MemberHistory history = waited_out(decide(owner).unreceipted);
-        store = with_records(store, decide(owner, history).records, 0);
-    }
-    std::vector<std::string> sentences_of(const std::string& node) { return sentences(plan(node)); }
-};
 
 /// L1 and L3: whoever reaches a member is alone, at every moment, and nothing that others sent is
 /// still on its way.

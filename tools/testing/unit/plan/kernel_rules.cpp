@@ -82,9 +82,13 @@ struct Rules {
         const v1::LogicalDisk* of = member(tail_uuid(a.uuid));
         if (a.uuid.starts_with("DNVME-gate-"))
             return stands_on_idle_front(a.uuid) ? "" : "FAILS A LEG THAT IS SERVED";
-        if (of != nullptr && of->sync() == v1::LogicalDisk::IN_SYNC && !was_taken(a.uuid))
+        if (!kernel.dm.contains(a.uuid))
+            return "is not there";
+        if (of == nullptr || of->sync() != v1::LogicalDisk::IN_SYNC)
+            return "";
+        if (!is_given_up(a.uuid))
             return "FAILS A MEMBER THAT IS IN-SYNC";
-        return kernel.dm.contains(a.uuid) ? "" : "is not there";
+        return lets_array_go_on(a.uuid) ? "THE OTHER MEMBERS GO ON WITHOUT IT" : "";
     }
     std::string operator()(const ReleaseMember& a) const {
         return kernel.dm.contains(a.uuid) ? "" : "is not there";
@@ -241,7 +245,8 @@ struct Rules {
     [[nodiscard]] std::string holder_of_remote(const std::string& uuid) const;
     [[nodiscard]] std::string remote_is_usable(const DmTarget& target) const;
     [[nodiscard]] std::string linked(const std::string& nqn) const;
-    [[nodiscard]] bool was_taken(const std::string& gate) const;
+    [[nodiscard]] bool is_given_up(const std::string& gate) const;
+    [[nodiscard]] bool lets_array_go_on(const std::string& gate) const;
     [[nodiscard]] bool stands_on_idle_front(const std::string& gate) const;
     [[nodiscard]] bool may_hold(const std::string& front) const;
     [[nodiscard]] bool is_served(const v1::Volume& volume) const;
@@ -268,17 +273,32 @@ bool Rules::stands_on_idle_front(const std::string& gate) const {
            });
 }
 
-/// Another owner has the members, and no host is connected that could hear of it.
-bool Rules::was_taken(const std::string& gate) const {
+/// The members are for another owner, or for nobody, and no host is connected that could hear of
+/// it.
+bool Rules::is_given_up(const std::string& gate) const {
     for (const auto& [name, volume] : machine.cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (member.uuid() == tail_uuid(gate))
-                    return volume.has_handover() && model::has_let_go(volume) && !is_served(volume);
+                    return (volume.has_handover() || volume.deleting()) && !is_served(volume);
             }
         }
     }
     return false;
+}
+
+/// Whether an array waits for this gate, and has another one that would take what it writes then.
+bool Rules::lets_array_go_on(const std::string& gate) const {
+    const auto takes_writes = [&](const std::string& other) {
+        const char state = kernel.dm.at(other).leg;
+        return other.starts_with("DNVME-rdata-") && state != DNVME_STATE_DEAD &&
+               state != DNVME_STATE_HELD;
+    };
+    return kernel.dm.at(gate).leg == DNVME_STATE_HELD &&
+           std::ranges::any_of(kernel.dm, [&](const auto& entry) {
+               return entry.first.starts_with("DNVME-raid-") && refers_to(entry.second, gate) &&
+                      std::ranges::any_of(dm_devices_below(entry.second), takes_writes);
+           });
 }
 
 /// Whoever ran before may have fenced it.

@@ -556,8 +556,12 @@ TEST_F(Members, WhatIsHeldBelowAVolumeThatGoesIsFailedFirst) {
     unplug(1);
     gate(1).leg = 'H';
     volume().set_deleting(true);
-    EXPECT_EQ(sentences(plan()).front(),
-              "fail what member gate dnvme-rdata-" + member(1).uuid() + " gets");
+    const std::vector<std::string> steps = sentences(plan());
+    const auto end = std::ranges::find_if_not(
+        steps, [](const std::string& step) { return step.starts_with("fail what member gate"); });
+    ASSERT_NE(end, steps.begin());
+    EXPECT_EQ(*std::prev(end), "fail what member gate dnvme-rdata-" + member(1).uuid() + " gets")
+        << "behind the others, or the array would go on with these";
 }
 
 }  // namespace

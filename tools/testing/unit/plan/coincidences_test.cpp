@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+// Something happens while something else is under way. For more of these see ../lives.
+#include <algorithm>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
+
+#include "apart_world.h"
+#include "model/controllers.h"
+#include "model/growth.h"
+#include "model/handover.h"
+#include "model/places.h"
+#include "plan/new_member.h"
+#include "plan/tables.h"
+#include "sample.h"
+#include "spread_world.h"
+
+namespace dnvme::plan {
+namespace {
+
+using model::DmKind;
+using testing::AllOf;
+using testing::Contains;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+/// Up to the first step that begins so, and without it.
+std::vector<std::string> steps_before(const World& world, const std::string& node,
+                                      const std::string& words) {
+    std::vector<std::string> steps = sentences(world.plan(node));
+    const auto found =
+        std::ranges::find_if(steps, [&](const auto& step) { return step.starts_with(words); });
+    EXPECT_NE(found, steps.end()) << words;
+    steps.erase(found, steps.end());
+    return steps;
+}
+
+/// The daemon dies before it takes that step.
+void run_until(World& world, const std::string& node, const std::string& words) {
+    world.run(node, steps_before(world, node, words).size());
+}
+
+DmDevice& device_of(World& world, const std::string& node, DmKind kind, const std::string& uuid) {
+    return world.kernels.at(node).dm.at(model::dm_uuid(kind, uuid));
+}
+
+/// The lease would run out, and what it holds then would keep the front from draining.
+TEST(WhileTheOwnerLetsGo, AMemberIsReplaced) {
+    Apart world;
+    model::change_owner(world.volume(), 2);
+    const MemberNumber second{.leg = 0, .member = 1};
+    replace_member(world.volume(), second,
+                   place_member(world.store, world.volume(), second, {}, 0).value());
+    EXPECT_THAT(steps_before(world, "n1", "fence"),
+                Contains(AllOf(StartsWith("reload dm device dnvme-leg-"), HasSubstr("probe 1"))));
+}
+
+/// The one waits for the member, and the other for the one.
+TEST(WhileTheOwnerLetsGo, TheNextOneRestartsWithTheLastCopy) {
+    Apart world;
+    world.member(0).set_sync(v1::LogicalDisk::STALE);
+    world.settle();
+    model::change_owner(world.volume(), 1);
+    world.lose_power("n2");
+    world.run("n2");
+    EXPECT_TRUE(world.probe("n1").connections.at(model::logical_disk_nqn(world.member(1).uuid())).live);
+}
+
+/// The other member would get what the bitmap of this one does not tell of, and both are in-sync.
+TEST(WhileTheOwnerLetsGo, AMemberIsLostBelowWhatIsLeftOfTheLeg) {
+    Apart world;
+    model::change_owner(world.volume(), 2);
+    run_until(world, "n1", "remove dm device dnvme-pool-");
+    const DmDevice& lost = device_of(world, "n1", DmKind::rdata, world.member(1).uuid());
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    EXPECT_THAT(steps_before(world, "n1", "fail what member gate " + lost.name),
+                Contains(HasSubstr("dnvme-rdata-" + world.member(0).uuid())));
+    world.settle();
+    EXPECT_TRUE(world.has_legs("n4", 2));
+}
+
+/// Its front would never drain: what it holds is for a connection to where the leg was.
+TEST(WhileTheOwnerLetsGo, ALegThatIsAVolumeGoesToAnotherNode) {
+    SpreadWorld world;
+    model::change_owner(world.leg(1), 1);
+    world.run("n2");
+    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    model::change_owner(world.top(), 1);
+    EXPECT_THAT(steps_before(world, "n1", "fail what member gate dnvme-rdata-" + world.member(1)),
+                AllOf(Not(Contains(StartsWith("fence dm device dnvme-front-"))), Contains(StartsWith("unlink"))));
+    world.settle();
+    world.expect_one_client();
+    EXPECT_THAT(world.way("n2", 1), HasSubstr(world.remote(1)));
+}
+
+/// n4 makes the array, and its gates do not hold yet.
+struct WhileAnArrayIsMade : testing::Test {
+    WhileAnArrayIsMade() {
+        model::change_owner(world.volume(), 2);
+        for (const char* node : {"n1", "n1", "n1", "n2", "n2", "n4"})
+            world.run(node);
+    }
+    Apart world;
+};
+
+/// L2: a write would be acknowledged without a member that the store has as in-sync.
+TEST_F(WhileAnArrayIsMade, ItFailsOneMemberAndTheOtherGoesAway) {
+    run_until(world, "n4", "reload dm device dnvme-front-");
+    device_of(world, "n4", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    world.lose_power("n2");
+    ASSERT_TRUE(world.decide("n4").records.empty());
+    world.run("n4");
+    EXPECT_FALSE(world.has_legs("n4", 2));
+    EXPECT_EQ(world.down("n4"), "waits for members that can do without disk d0 on node n1, which has failed");
+
+    world.run("n2");
+    world.store = with_records(world.store, world.decide("n4").records, 0);
+    EXPECT_EQ(world.member(0).sync(), v1::LogicalDisk::STALE);
+    world.run("n4");
+    EXPECT_TRUE(world.has_legs("n4", 2));
+}
+
+/// It may fail a member after the next daemon has looked.
+TEST_F(WhileAnArrayIsMade, TheDaemonDies) {
+    run_until(world, "n4", "create dm device dnvme-leg-");
+    EXPECT_THAT(steps_before(world, "n4", "reload dm device dnvme-front-"),
+                Contains(StartsWith("have the members of dm device dnvme-raid-")));
+}
+
+/// A plan that shrinks anything is refused as a whole, and the volume would wait for n1.
+TEST(WhileItGrows, ANodeThatHasGrownItsMemberBecomesTheOwner) {
+    Apart world;
+    model::change_owner(world.volume(), 1);
+    for (const char* node : {"n1", "n1", "n1"})
+        world.run(node);
+    model::begin_growth(world.volume());
+    grow(world.store, "v0", model::kGiB);
+    world.kernels["n2"].dm.at(model::dm_uuid(DmKind::ld, world.member(1).uuid())).table =
+        ld_device(world.member(1)).table;
+    for (int i = 0; i < 4; i++)
+        world.run("n2");
+    EXPECT_TRUE(world.has_legs("n2", 1));
+}
+
+/// The other node has not grown it yet: a larger table would not load, and nothing be sent again.
+TEST(WhileItGrows, AMemberAnswersWithAnError) {
+    Apart world;
+    model::begin_growth(world.volume());
+    grow(world.store, "v0", model::kGiB);
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    EXPECT_THAT(sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"), world.decide("n1"))),
+                AllOf(Contains(HasSubstr("once more")), Not(Contains(StartsWith("reload")))));
+}
+
+/// A standby that is taken away takes the record of the handover with it, under the same epoch. One
+/// that was made anew of nothing would say that the owner has yet to let go.
+TEST(WhileAStepIsOnItsWayToTheStore, TheHandoverGoes) {
+    v1::Volume volume;
+    model::record_served(volume, 1);
+    model::record_receipt(volume, "some member");
+    EXPECT_TRUE(model::has_let_go(volume));
+}
+
+}  // namespace
+}  // namespace dnvme::plan
