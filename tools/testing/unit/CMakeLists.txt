@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# One folder for each part of user/, named as there.
+# One folder for each part of user/, named as there; lives/ has all of them together.
 
 # Tests are compiled more often than they run long: this takes g++ half as much time.
 add_compile_options($<$<CONFIG:RelWithDebInfo>:-O0>)
@@ -9,4 +9,4 @@ dnvme_add_pch(dnvme_test_pch DEPS dnvme_records fmt::fmt GTest::gmock
             <dnvme/v1/records.pb.h>)
 
 dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} base model plan plan/placement store sys
-                  dnvmed dnvmectl torture)
+                  dnvmed lives dnvmectl torture)

@@ -108,5 +108,8 @@ class PausedFrontTest(AskedFronts):
         second.start_daemon()
         letters = reads.wait().stdout
         self.wait_serving("store1", "store2")
+        # Those may all have failed, which is right; but not because nothing can be read there.
+        wait_until("it answers with what is new",
+                   lambda: run(READ.format(device=f"/dev/{far}"), check=False).stdout == "n")
         self.delete_leaves_nothing(nqn)
         return letters

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ledger.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace dnvme::lives {
+
+bool Ledger::has_all(const std::string& leg, const std::string& member) const {
+    const auto has = writes_of_.find(member);
+    return has != writes_of_.end() && has->second == writes_to_.at(leg);
+}
+
+void Ledger::format(const std::string& leg, const Members& members) {
+    writes_to_[leg]++;
+    for (const std::string& member : members)
+        writes_of_[member] = writes_to_[leg];
+}
+
+void Ledger::land(const std::string& member, std::uint64_t epoch) {
+    std::uint64_t& highest = epochs_[member];
+    if (epoch < highest)
+        note(fmt::format("L1: a write of epoch {} lands on {} behind one of epoch {}", epoch,
+                         member, highest));
+    highest = std::max(highest, epoch);
+}
+
+void Ledger::acknowledge(const std::string& leg, const Members& members) {
+    for (const std::string& member : members) {
+        if (has_all(leg, member))
+            writes_of_[member]++;
+    }
+    writes_to_[leg]++;
+}
+
+void Ledger::read(const std::string& leg, const Members& members) {
+    for (const std::string& member : members) {
+        if (!has_all(leg, member))
+            note(fmt::format("L4, L5: a host reads old data from {}", member));
+    }
+}
+
+void Ledger::take_back(const std::string& member) {
+    if (!writes_of_.contains(member))
+        note(fmt::format("L4: {} gets what a bitmap tells, and lacks more", member));
+}
+
+void Ledger::check(const model::Cluster& cluster) {
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const v1::Leg& leg : volume.legs()) {
+            if (volume.deleting() || !leg.formatted() || !writes_to_.contains(leg.uuid()))
+                continue;
+            for (const v1::LogicalDisk& member : leg.members()) {
+                if (member.sync() == v1::LogicalDisk::IN_SYNC && !has_all(leg.uuid(), member.uuid()))
+                    note(fmt::format("L2: {} is in-sync, and lacks a write", member.uuid()));
+            }
+        }
+    }
+}
+
+}  // namespace dnvme::lives

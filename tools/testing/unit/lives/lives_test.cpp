@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// DNVME_TEST_LIVES: how many; DNVME_TEST_SEED: that of the first. A single one tells its story.
+#include <cstdlib>
+#include <iostream>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "life.h"
+
+namespace dnvme::lives {
+namespace {
+
+constexpr unsigned kLives = 60;
+
+unsigned setting(const char* name, unsigned otherwise) {
+    const char* given = std::getenv(name);
+    return given != nullptr ? static_cast<unsigned>(std::stoul(given)) : otherwise;
+}
+
+/// The first violation of the first life that has one.
+std::string first_violation(const Protections& protections) {
+    for (unsigned seed = 0; seed < 5 * kLives; seed++) {
+        if (const Verdict verdict = live(seed, protections); !verdict.violations.empty())
+            return verdict.violations.front();
+    }
+    return "none";
+}
+
+TEST(Lives, KeepTheLawsAndEndWell) {
+    const unsigned first = setting("DNVME_TEST_SEED", 0);
+    const unsigned count = setting("DNVME_TEST_LIVES", kLives);
+    std::size_t writes = 0;
+    for (unsigned seed = first; seed < first + count; seed++) {
+        const Verdict verdict = live(seed);
+        if (count == 1)
+            std::cout << verdict.story;
+        if (!verdict.violations.empty())
+            ADD_FAILURE() << "seed " << seed << ": " << verdict.violations.front();
+        writes += verdict.writes;
+    }
+    std::cout << count << " lives, " << writes << " writes acknowledged among the faults\n";
+}
+
+TEST(Lives, AreTheSameForTheSameSeed) {
+    EXPECT_EQ(live(1).story, live(1).story);
+}
+
+TEST(Lives, WithoutFencesAnOwnerBeforeWritesOn) {
+    EXPECT_THAT(first_violation({.fences = false}), testing::ContainsRegex("^L[124]"));
+}
+
+TEST(Lives, WithoutGatesThatHoldAWriteIsMissed) {
+    EXPECT_THAT(first_violation({.holds = false}), testing::ContainsRegex("^L[27]"));
+}
+
+TEST(Lives, WithoutLeasesOldDataIsRead) {
+    EXPECT_THAT(first_violation({.leases = false}), testing::HasSubstr("L5"));
+}
+
+TEST(Lives, WithoutALeaderAVolumeIsLostWithItsNode) {
+    EXPECT_THAT(first_violation({.takeovers = false}), testing::HasSubstr("nobody serves"));
+}
+
+}  // namespace
+}  // namespace dnvme::lives

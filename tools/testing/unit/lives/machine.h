@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "ledger.h"
+#include "sys/sim.h"
+
+namespace dnvme::lives {
+
+class Machine;
+
+/// What can be switched off, to see that a life would notice.
+struct Protections {
+    bool fences = true;  ///< else whoever was let in once stays so
+    bool holds = true;   ///< else gates pass errors on
+    bool leases = true;  ///< else none ever runs out
+    bool takeovers = true;  ///< else the leader replaces no owner
+};
+
+/// The machines, and what they have in common.
+struct Network {
+    std::map<std::string, std::unique_ptr<Machine>> machines;  ///< by address
+    sys::Simulator::Thins thins;
+    Ledger ledger;
+    Protections protections;
+};
+
+/// What dm-raid says of a member.
+inline constexpr char kInSync = 'A';
+inline constexpr char kRebuilds = 'a';
+inline constexpr char kFailed = 'D';
+
+/// Uuids of the members of an array by position; "" for one that it does without.
+std::vector<std::string> members_of(const plan::DmDevice& array);
+
+/// A kernel in memory with the rules of sys::Simulator, and with I/O going on (data_path.h): a step
+/// that would wait for what a gate holds fails, as it does when the daemon has left it alone.
+class Machine final : public sys::Kernel {
+  public:
+    explicit Machine(Network& network) : network_(network) {}
+
+    sys::Disks& disks() override { return drives; }
+    sys::Heads& heads() override { return heads_; }
+    Result<plan::KernelState> probe(const std::vector<sys::BlockDevice>& labelled) override;
+    void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
+    void ask_members(plan::KernelState& state) override;
+    Result<plan::KernelState> probe_exports() override { return kernel; }
+    Result<plan::KernelState> probe_connections() override { return probe({}); }
+    Status run(const plan::Action& action) override;
+    std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
+    std::uint64_t ios_done(const std::string& /*dm_uuid*/) override { return 0; }
+    Result<sys::CommandDevice> open_commands() override { return fail(Code::unavailable, "none"); }
+
+    void lose_power();
+    /// Of all thin pools that are to grow no more is free than their low-water mark.
+    void fill_pools();
+    [[nodiscard]] bool is_fenced(const std::string& uuid);
+    /// What @p connection of this machine leads to, and on which machine; null if it is not let in.
+    [[nodiscard]] std::pair<Machine*, const plan::NvmetNamespace*> other_end(
+        const plan::Connection& connection) const;
+
+    plan::KernelState kernel;  ///< with the states of gates and arrays
+    sys::SimDisks drives{kernel};
+    bool is_cut_off = false;  ///< from all other machines
+    /// Before each step; if it fails, the step is not taken.
+    std::function<Status()> before_step;
+
+  private:
+    void look_at_connections();
+    Status connect(const plan::Connection& connection);
+    Status do_io(const plan::Action& action);
+    [[nodiscard]] bool holds_below(const std::string& uuid) const;
+    void apply(const plan::Action& action);
+    void load_array(const plan::DmDevice& array, const plan::ReloadDm* reload);
+
+    Network& network_;
+    sys::SimGates gates_{kernel};
+    sys::SimHeads heads_{kernel};
+    sys::SimRemotes remotes_{kernel};
+};
+
+}  // namespace dnvme::lives

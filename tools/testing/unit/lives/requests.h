@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "operations/runner.h"
+
+/// What people ask for. Each tells the log of itself when it is made.
+namespace dnvme::lives {
+
+inline constexpr const char* kHostNqn = "nqn.2026-01.org.example:host";
+
+daemon::Planner create_node(const std::string& name, const std::string& address);
+daemon::Planner create_disk(const std::string& name, const std::string& path);
+daemon::Planner create_host();
+/// Of a design that is drawn.
+daemon::Planner create_volume(const std::string& name);
+daemon::Planner attach(const std::string& volume);
+daemon::Planner detach(const std::string& volume);
+daemon::Planner delete_volume(const std::string& volume);
+daemon::Planner cancel_drain(const std::string& node);
+daemon::Planner set_maintenance(const std::string& node, bool on);
+/// What a volume with parity that is down tells people to do.
+daemon::Planner trust_parity(const v1::Volume& volume);
+/// Any request about what is in @p cluster, whether it is possible or not.
+daemon::Planner any_request(const model::Cluster& cluster);
+
+}  // namespace dnvme::lives
