@@ -131,10 +131,12 @@ void Cluster::add_node(int number) {
     const std::string name = fmt::format("n{}", number);
     const std::string address = fmt::format("192.0.2.{}", number);
     Machine& machine = *(network.machines[address] = std::make_unique<Machine>(network));
-    Node& node = nodes.try_emplace(name, name, machine, *store_, [this] { return now_; }).first->second;
+    Node& node =
+        nodes.try_emplace(name, name, machine, *store_, [this] { return now_; }).first->second;
     must(node.ask(create_node(name, address)));
     for (int disk = 0; disk < kDisksEach; disk++)
-        must(node.ask(create_disk(fmt::format("{}d{}", name, disk), fmt::format("/dev/sim{}", disk))));
+        must(node.ask(
+            create_disk(fmt::format("{}d{}", name, disk), fmt::format("/dev/sim{}", disk))));
 }
 
 model::Cluster Cluster::records() const {
@@ -145,7 +147,8 @@ model::Cluster Cluster::records() const {
 void Cluster::tell_statuses() {
     std::vector<std::string> silent;
     for (const auto& [name, node] : nodes) {
-        if (!node.is_online() && (node.machine.is_cut_off || node.machine.kernel.connections.empty()))
+        if (!node.is_online() &&
+            (node.machine.is_cut_off || node.machine.kernel.connections.empty()))
             silent.push_back(name);
     }
     std::vector<store::Write> writes;

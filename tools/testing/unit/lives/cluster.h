@@ -41,7 +41,7 @@ class Node final : private store::ForwardingStore {
     Machine& machine;
     bool reaches_store = true;
     bool is_paused = false;  ///< no I/O begins there
-    bool is_busy = false;  ///< its daemon is between two steps
+    bool is_busy = false;    ///< its daemon is between two steps
     std::optional<int> steps_to_live;
     std::function<void()> between_steps;
     v1::NodeStatus status;  ///< what its daemon has said last

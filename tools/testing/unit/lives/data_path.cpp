@@ -6,11 +6,11 @@
 
 #include <linux/dm-dnvme.h>
 
+#include "base/words.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/references.h"
 #include "sys/dm_refs.h"
-#include "base/words.h"
 
 namespace dnvme::lives {
 namespace {
@@ -138,7 +138,8 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
     if (!is_of_host_)
         return fate;
     const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, id_of(thin)));
-    may_fail_ |= fate == Fate::fails && model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
+    may_fail_ |= fate == Fate::fails &&
+                 model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
     Ledger::Members read = took_;
     std::erase_if(read, [&](const std::string& member) { return rebuilt_.contains(member); });
     network_.ledger.read(id_of(thin), read);

@@ -45,9 +45,9 @@ class DataPath {
 
     Network& network_;
     bool is_of_host_ = false;
-    bool may_fail_ = false;  ///< the only disk of a leg that has no other controller is gone
-    Ledger::Members took_;       ///< of the leg that it is in
-    Ledger::Members rebuilt_;    ///< those of them that are not read from
+    bool may_fail_ = false;    ///< the only disk of a leg that has no other controller is gone
+    Ledger::Members took_;     ///< of the leg that it is in
+    Ledger::Members rebuilt_;  ///< those of them that are not read from
     std::map<std::string, Ledger::Members> done_;  ///< by leg
 };
 

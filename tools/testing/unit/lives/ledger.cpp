@@ -52,7 +52,8 @@ void Ledger::check(const model::Cluster& cluster) {
             if (volume.deleting() || !leg.formatted() || !writes_to_.contains(leg.uuid()))
                 continue;
             for (const v1::LogicalDisk& member : leg.members()) {
-                if (member.sync() == v1::LogicalDisk::IN_SYNC && !has_all(leg.uuid(), member.uuid()))
+                if (member.sync() == v1::LogicalDisk::IN_SYNC &&
+                    !has_all(leg.uuid(), member.uuid()))
                     note(fmt::format("L2: {} is in-sync, and lacks a write", member.uuid()));
             }
         }

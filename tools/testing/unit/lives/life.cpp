@@ -43,13 +43,16 @@ bool are_members_enough(const model::Places& places, const v1::Volume& volume, c
         left.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && places.node_of(member) != lost);
     if (model::has_parity(volume.redundancy()) || !leg.formatted())
         return std::ranges::count(left, false) == 0;
-    return model::has_raid(volume.redundancy()) ? model::survives(volume.redundancy(), left) : left[0];
+    return model::has_raid(volume.redundancy()) ? model::survives(volume.redundancy(), left)
+                                                : left[0];
 }
 
-bool can_run_without(const model::Places& places, const v1::Volume& volume, const std::string& lost) {
-    const bool has_owner = model::is_active_active(volume)
-                               ? places.node_of(volume) != lost && !places.takes_leave(places.node_of(volume))
-                               : places.node_of(volume) != lost || has_successor(places, volume, lost);
+bool can_run_without(const model::Places& places, const v1::Volume& volume,
+                     const std::string& lost) {
+    const bool has_owner =
+        model::is_active_active(volume)
+            ? places.node_of(volume) != lost && !places.takes_leave(places.node_of(volume))
+            : places.node_of(volume) != lost || has_successor(places, volume, lost);
     return has_owner && std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
                const v1::Volume* below = places.leg(leg.members(0));
                return below != nullptr ? can_run_without(places, *below, lost)
@@ -126,9 +129,11 @@ void Life::draw_events() {
     often(1 + below(6), &Life::rebuild);
     often(1 + below(6), &Life::let_time_pass);
     often(2 + below(12), &Life::mend);
-    for (const Event event : {&Life::die, &Life::look_at_requests, &Life::mend_all, &Life::settle_once})
+    for (const Event event :
+         {&Life::die, &Life::look_at_requests, &Life::mend_all, &Life::settle_once})
         often(below(6), event);
-    for (const Event event : {&Life::lose_power, &Life::cut_off, &Life::cut_storage_links, &Life::pause, &Life::unplug, &Life::fill})
+    for (const Event event : {&Life::lose_power, &Life::cut_off, &Life::cut_storage_links,
+                              &Life::pause, &Life::unplug, &Life::fill})
         often(one_in(3) ? 0 : below(4), event);
 }
 
@@ -344,7 +349,8 @@ void Life::expect_well(const v1::Volume& volume) {
     Node& owner = cluster_.nodes.at(model::Places(records).node_of(volume));
     const bool is_shut = volume.shut() && model::Places(records).takes_leave(owner.name);
     expect(!volume.deleting(), "is not gone");
-    expect(is_shut || !volume.leg_of().empty() || cluster_.write(owner).contains(model::namespace_of(volume)),
+    expect(is_shut || !volume.leg_of().empty() ||
+               cluster_.write(owner).contains(model::namespace_of(volume)),
            "does not serve");
     expect(model::is_in_sync(volume), "is not in sync");
     expect(model::is_over(volume), "still changes its owner");

@@ -64,7 +64,8 @@ std::pair<Machine*, const plan::NvmetNamespace*> Machine::other_end(
     if (is_cut_off || other.is_cut_off || std::ranges::none_of(other.kernel.ports, listens) ||
         subsystem->second.namespaces.empty())
         return {};
-    if (network_.protections.fences && !subsystem->second.allowed_hosts.contains(connection.host_nqn))
+    if (network_.protections.fences &&
+        !subsystem->second.allowed_hosts.contains(connection.host_nqn))
         return {};
     return {&other, &subsystem->second.namespaces.begin()->second};
 }
@@ -185,7 +186,8 @@ void Machine::load_array(const plan::DmDevice& array, const plan::ReloadDm* relo
             network_.ledger.take_back(members[i]);
         if (members[i].empty())
             letters[i] = '-';
-        else if (returns || array.table[0].params.find(fmt::format(" rebuild {} ", i)) != std::string::npos)
+        else if (returns ||
+                 array.table[0].params.find(fmt::format(" rebuild {} ", i)) != std::string::npos)
             letters[i] = kRebuilds;
         else if (reload != nullptr && had[i] == members[i])
             letters[i] = before.raid->letters[i];
@@ -200,7 +202,8 @@ std::vector<sys::FenceResult> Machine::fence_all(const std::vector<plan::Fence>&
     for (const plan::Fence& fence : fences) {
         const Status alive = before_step();
         DataPath(network_).renew_leases(*this);
-        gates_.leave_in_flight(fence.uuid, kernel.dm.contains(fence.uuid) && holds_below(fence.uuid) ? 1 : 0);
+        gates_.leave_in_flight(fence.uuid,
+                               kernel.dm.contains(fence.uuid) && holds_below(fence.uuid) ? 1 : 0);
         results.push_back(alive ? sys::fence_all(gates_, {fence})[0] : pass(alive.error()));
     }
     return results;

@@ -17,9 +17,9 @@ class Machine;
 
 /// What can be switched off, to see that a life would notice.
 struct Protections {
-    bool fences = true;  ///< else whoever was let in once stays so
-    bool holds = true;   ///< else gates pass errors on
-    bool leases = true;  ///< else none ever runs out
+    bool fences = true;     ///< else whoever was let in once stays so
+    bool holds = true;      ///< else gates pass errors on
+    bool leases = true;     ///< else none ever runs out
     bool takeovers = true;  ///< else the leader replaces no owner
 };
 

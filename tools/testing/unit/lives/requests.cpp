@@ -17,7 +17,8 @@ constexpr const char* kHost = "h1";
 constexpr std::uint64_t kGiB = 1ULL << 30;
 
 template <class Request>
-Planner bind(const char* words, Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
+Planner bind(const char* words,
+             Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
              const Request& request) {
     spdlog::info("* {} {}", words, request.ShortDebugString());
     return [verb, request](const daemon::Context& context) { return verb(context, request); };

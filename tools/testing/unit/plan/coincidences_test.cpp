@@ -65,7 +65,8 @@ TEST(WhileTheOwnerLetsGo, TheNextOneRestartsWithTheLastCopy) {
     model::change_owner(world.volume(), 1);
     world.lose_power("n2");
     world.run("n2");
-    EXPECT_TRUE(world.probe("n1").connections.at(model::logical_disk_nqn(world.member(1).uuid())).live);
+    EXPECT_TRUE(
+        world.probe("n1").connections.at(model::logical_disk_nqn(world.member(1).uuid())).live);
 }
 
 /// The other member would get what the bitmap of this one does not tell of, and both are in-sync.
@@ -89,7 +90,8 @@ TEST(WhileTheOwnerLetsGo, ALegThatIsAVolumeGoesToAnotherNode) {
     device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
     model::change_owner(world.top(), 1);
     EXPECT_THAT(steps_before(world, "n1", "fail what member gate dnvme-rdata-" + world.member(1)),
-                AllOf(Not(Contains(StartsWith("fence dm device dnvme-front-"))), Contains(StartsWith("unlink"))));
+                AllOf(Not(Contains(StartsWith("fence dm device dnvme-front-"))),
+                      Contains(StartsWith("unlink"))));
     world.settle();
     world.expect_one_client();
     EXPECT_THAT(world.way("n2", 1), HasSubstr(world.remote(1)));
@@ -113,7 +115,8 @@ TEST_F(WhileAnArrayIsMade, ItFailsOneMemberAndTheOtherGoesAway) {
     ASSERT_TRUE(world.decide("n4").records.empty());
     world.run("n4");
     EXPECT_FALSE(world.has_legs("n4", 2));
-    EXPECT_EQ(world.down("n4"), "waits for members that can do without disk d0 on node n1, which has failed");
+    EXPECT_EQ(world.down("n4"),
+              "waits for members that can do without disk d0 on node n1, which has failed");
 
     world.run("n2");
     world.store = with_records(world.store, world.decide("n4").records, 0);
@@ -150,7 +153,8 @@ TEST(WhileItGrows, AMemberAnswersWithAnError) {
     model::begin_growth(world.volume());
     grow(world.store, "v0", model::kGiB);
     device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
-    EXPECT_THAT(sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"), world.decide("n1"))),
+    EXPECT_THAT(sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"),
+                                    world.decide("n1"))),
                 AllOf(Contains(HasSubstr("once more")), Not(Contains(StartsWith("reload")))));
 }
 
