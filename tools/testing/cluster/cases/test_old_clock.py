@@ -22,8 +22,8 @@ READ = "dd if={device} bs=4096 count=1 iflag=direct status=none | head -c 1"
 READS = 16
 READ_ALL = (f"for block in $(seq 0 61 {61 * (READS - 1)}); do dd if={{device}} bs=4096 skip=$block "
             "count=1 iflag=direct status=none | head -c 1 & done; wait")
-# Of that gate alone: a pool that waits for a fenced member tells no status.
-HELD = "dmsetup status --noflush $(dmsetup ls | grep -o '^dnvme-leg-[^[:space:]]*') | cut -d' ' -f8"
+READS_IN_FRONT = ("cat /sys/block/dm-$(dmsetup info -c --noheadings -o minor "
+                  "$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*'))/inflight")
 
 
 @soak_only
@@ -59,11 +59,12 @@ class OldClockTest(Apart):
         return letter
 
     def read_from_the_first(self, device: str) -> Command:
-        """It has its answer, or waits there for the lease."""
+        """It has its answer, or waits there: for the lease, or behind it for a pool that commits
+        to a member that is fenced."""
         wait_until("the host has connected anew", lambda: self.host.states() == {"live"})
         read = self.host.machine.start(READ.format(device=device))
-        wait_until("the read has arrived",
-                   lambda: read.ended() or int(self.nodes[0].machine.run(HELD).stdout) > 0)
+        wait_until("the read has arrived", lambda: read.ended() or int(
+            self.nodes[0].machine.run(READS_IN_FRONT).stdout.split()[0]) > 0)
         return read
 
 
