@@ -82,7 +82,8 @@ class DesiredBuilder {
     [[nodiscard]] std::set<std::string> missing(const v1::Volume& volume, const v1::Leg& leg) const;
     [[nodiscard]] std::set<std::string> missing_to_start(const v1::Volume& volume,
                                                          const v1::Leg& leg) const;
-    [[nodiscard]] std::set<std::string> missing_to_go_on(const v1::Leg& leg) const;
+    [[nodiscard]] std::set<std::string> missing_to_go_on(const v1::Volume& volume,
+                                                         const v1::Leg& leg) const;
     [[nodiscard]] LeftOut left_out(const v1::Volume& volume, const v1::Leg& leg) const;
     [[nodiscard]] std::vector<DmDevice> devices_on(const v1::Volume& volume, const v1::Leg& leg,
                                                    const v1::LogicalDisk& member,

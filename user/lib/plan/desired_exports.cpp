@@ -49,7 +49,8 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
                 add_member(leg, member, client->second);
         }
     }
-    if (!missing.empty() && node != settings_.node)
+    // What is there of a volume that is down stays, and that must not be said to be let go of.
+    if (!missing.empty() && node != settings_.node && !model::has_to_let_go(volume, settings_.node))
         desired_.down[volume.uuid()] = fmt::format("waits for {}", fmt::join(missing, ", "));
 }
 

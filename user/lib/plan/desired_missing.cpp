@@ -74,7 +74,8 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
 ///
 /// An array may have failed a member while it was made, when the gates did not hold yet. No front
 /// gets it until that one is recorded stale (L2), which it is not while the others are away.
-std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const {
+std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Volume& volume,
+                                                       const v1::Leg& leg) const {
     std::set<std::string> held;
     for (int i = 0; i < leg.members_size(); i++) {
         const v1::LogicalDisk& member = leg.members(i);
@@ -88,7 +89,8 @@ std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const
                 ", and holds I/O");
         else if (!reach_.is_in_array(leg, member))
             held.insert(why);
-        else if (member.sync() == v1::LogicalDisk::IN_SYNC && reach_.has_failed(leg, i))
+        else if (model::has_raid(volume.redundancy()) &&
+                 member.sync() == v1::LogicalDisk::IN_SYNC && reach_.has_failed(leg, i))
             held.insert("members that can do without " + reach_.where(member) +
                         ", which has failed");
     }
@@ -96,7 +98,7 @@ std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Leg& leg) const
 }
 
 std::set<std::string> DesiredBuilder::missing(const v1::Volume& volume, const v1::Leg& leg) const {
-    return leg.formatted() && reach_.runs(leg) ? missing_to_go_on(leg)
+    return leg.formatted() && reach_.runs(leg) ? missing_to_go_on(volume, leg)
                                                : missing_to_start(volume, leg);
 }
 

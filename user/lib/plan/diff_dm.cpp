@@ -117,6 +117,11 @@ void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std:
     }
 }
 
+/// It was failed for a change of owner that was taken back. With a new table it begins anew.
+bool is_dead_lease(const DmDevice& device) {
+    return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
+}
+
 /// The same legs under the same epoch.
 bool only_grows(const DmDevice& actual, const DmDevice& wanted) {
     return actual.table.size() == 1 && wanted.table.size() == 1 &&
@@ -174,7 +179,7 @@ void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
         const auto device = actual.dm.find(uuid);
         if (device == actual.dm.end() || diff.remove_dm.contains(uuid))
             diff.create_dm.insert(uuid);
-        else if (!same_table(device->second.table, wanted.table))
+        else if (!same_table(device->second.table, wanted.table) || is_dead_lease(device->second))
             diff.reload_dm.insert(uuid);
     }
     for (const auto& [name, volume] : cluster.volumes) {

@@ -279,12 +279,15 @@ void judge_unreceipted(const v1::Volume& volume, const Reach& reach, const Membe
     }
 }
 
-/// Legs without redundancy, and those that are volumes: nobody does without such a member.
+/// Legs without redundancy, and those that are volumes: nobody does without such a member. Its
+/// gate may have been failed for a change of owner that was taken back.
 void judge_only_members(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
                         MemberDecisions& decisions) {
     for (const v1::Leg& leg : volume.legs()) {
         const LogicalDisk& member = leg.members(0);
-        if (!reach.has_gate(member, DNVME_STATE_HELD))
+        const bool is_kept = model::has_let_go(volume) && !volume.shut();
+        if (!reach.has_gate(member, DNVME_STATE_HELD) &&
+            !(is_kept && reach.has_gate(member, DNVME_STATE_DEAD)))
             continue;
         decisions.degraded = true;
         if (!reach.is_there(member))
@@ -305,9 +308,10 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
         if (volume.deleting() || !reach.places().has_legs_on(volume, node))
             continue;
         const bool has_raid = model::has_raid(volume.redundancy());
-        if (!has_raid)
-            judge_only_members(volume, reach, history, decisions);
         const bool lets_go = !model::has_let_go(volume);
+        // What is held for legs that are volumes is failed then, not sent again.
+        if (!has_raid && !(lets_go && model::is_spread(volume)))
+            judge_only_members(volume, reach, history, decisions);
         if (!lets_go && !may_judge(volume)) {
             judge_unreceipted(volume, reach, history, decisions);
             continue;

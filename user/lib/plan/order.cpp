@@ -184,14 +184,18 @@ std::set<std::string> Orderer::gates_that_hold() const {
     return gates;
 }
 
-/// All that are below an array which goes and has one of @p gates.
+/// All that are below an array which goes and has one of @p gates; and those right below a front
+/// that goes undrained, whose export would wait for what they may hold at any moment.
 std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) const {
     std::set<std::string> beside;
     for (const std::string& uuid : diff_.remove_dm) {
-        if (!model::is_kind(uuid, {DmKind::raid}))
+        const bool is_undrained =
+            model::is_kind(uuid, {DmKind::front}) && !diff_.fence.contains(uuid);
+        if (!is_undrained && !model::is_kind(uuid, {DmKind::raid}))
             continue;
         std::set<std::string> below = dm_devices_below(actual_.dm.at(uuid));
-        if (std::ranges::any_of(below, [&](const auto& gate) { return gates.contains(gate); }))
+        if (is_undrained ||
+            std::ranges::any_of(below, [&](const auto& gate) { return gates.contains(gate); }))
             beside.merge(below);
     }
     return beside;
@@ -207,11 +211,12 @@ void Orderer::fail_what_goes() {
     if (diff_.remove_dm.empty())
         return;
     const std::set<std::string> holding = gates_that_hold();
-    std::set<std::string> others = gates_taken();
-    others.merge(gates_beside(holding));
+    const std::set<std::string> taken = gates_taken();
+    std::set<std::string> others = gates_beside(holding);
+    others.insert(taken.begin(), taken.end());
     for (const std::string& gate : others) {
         if (diff_.remove_dm.contains(gate) && !holding.contains(gate) &&
-            !model::is_kind(gate, {DmKind::zero}))
+            (taken.contains(gate) || model::is_kind(gate, {DmKind::rmeta, DmKind::rdata})))
             fail_member(gate);
     }
     for (const std::string& gate : holding)

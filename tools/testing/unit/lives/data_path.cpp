@@ -85,7 +85,16 @@ DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) 
     if (connection == machine.kernel.connections.end())
         return Fate::fails;
     const auto [other, exported] = machine.other_end(connection->second);
-    return other == nullptr ? Fate::fails : send(*other, exported->device_uuid);
+    return other == nullptr ? Fate::fails : enter(*other, exported->device_uuid);
+}
+
+DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
+    const Fate fate = send(machine, exported);
+    if (fate == Fate::waits)
+        machine.waited_for.insert(exported);
+    else if (fate == Fate::done)
+        machine.waited_for.erase(exported);
+    return fate;
 }
 
 DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
@@ -167,7 +176,7 @@ DataPath::Fate DataPath::through_lease(Machine& machine, plan::DmDevice& gate) {
 /// Each leg acknowledges its part.
 bool DataPath::write(Machine& machine, const std::string& front) {
     is_of_host_ = true;
-    const Fate fate = send(machine, front);
+    const Fate fate = enter(machine, front);
     for (const auto& [leg, members] : done_)
         network_.ledger.acknowledge(leg, members);
     if (fate == Fate::fails && !may_fail_)

@@ -33,6 +33,7 @@ class DataPath {
     /// From the best to the worst.
     enum class Fate { done, fails, waits };
 
+    Fate enter(Machine& machine, const std::string& exported);
     Fate send(Machine& machine, const std::string& uuid);
     Fate send_below(Machine& machine, const plan::DmDevice& device);
     Fate to_disk(Machine& machine, const plan::DmDevice& slice);

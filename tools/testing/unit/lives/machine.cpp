@@ -103,10 +103,13 @@ void Machine::ask_members(plan::KernelState& state) {
     }
 }
 
-bool Machine::holds_below(const std::string& uuid) const {
+bool Machine::holds_below(const std::string& uuid, bool in_other_volumes) const {
     return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
+        if (!in_other_volumes && model::is_kind(below, {DmKind::front}))
+            return false;
         const char state = kernel.dm.at(below).leg;
-        return state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED || holds_below(below);
+        return state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED ||
+               holds_below(below, in_other_volumes);
     });
 }
 
@@ -118,8 +121,23 @@ Status Machine::connect(const plan::Connection& connection) {
     return {};
 }
 
+/// The kernel waits for all I/O of a namespace, and the daemon with it. Not noted is what a leg
+/// holds that is a volume of its own: that it waits for that is known
+/// (Documentation/design/overview.md).
+void Machine::end_export(const plan::RemoveNamespace& action) {
+    const std::string& uuid =
+        kernel.subsystems.at(action.nqn).namespaces.at(action.nsid).device_uuid;
+    if (waited_for.erase(uuid) == 0)
+        return;
+    DataPath(network_).renew_leases(*this);
+    if (holds_below(uuid, false))
+        network_.ledger.note("a daemon waits for I/O that only it can release, below " + uuid);
+}
+
 /// Arrays and pools write their superblocks when they stop.
 Status Machine::do_io(const plan::Action& action) {
+    if (const auto* end = std::get_if<plan::RemoveNamespace>(&action))
+        end_export(*end);
     DataPath path(network_);
     for (const std::string& uuid : used_by(action)) {
         if (!path.touch(*this, uuid))
@@ -205,6 +223,8 @@ std::vector<sys::FenceResult> Machine::fence_all(const std::vector<plan::Fence>&
         gates_.leave_in_flight(fence.uuid,
                                kernel.dm.contains(fence.uuid) && holds_below(fence.uuid) ? 1 : 0);
         results.push_back(alive ? sys::fence_all(gates_, {fence})[0] : pass(alive.error()));
+        if (results.back())
+            waited_for.erase(fence.uuid);
     }
     return results;
 }
@@ -215,6 +235,7 @@ bool Machine::is_fenced(const std::string& uuid) {
 
 void Machine::lose_power() {
     kernel = {};
+    waited_for.clear();
     gates_.forget_all();
 }
 

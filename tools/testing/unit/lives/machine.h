@@ -67,7 +67,8 @@ class Machine final : public sys::Kernel {
 
     plan::KernelState kernel;  ///< with the states of gates and arrays
     sys::SimDisks drives{kernel};
-    bool is_cut_off = false;  ///< from all other machines
+    std::set<std::string> waited_for;  ///< exported devices that a host's I/O may still be in
+    bool is_cut_off = false;           ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;
 
@@ -75,7 +76,8 @@ class Machine final : public sys::Kernel {
     void look_at_connections();
     Status connect(const plan::Connection& connection);
     Status do_io(const plan::Action& action);
-    [[nodiscard]] bool holds_below(const std::string& uuid) const;
+    void end_export(const plan::RemoveNamespace& action);
+    [[nodiscard]] bool holds_below(const std::string& uuid, bool in_other_volumes = true) const;
     void apply(const plan::Action& action);
     void load_array(const plan::DmDevice& array, const plan::ReloadDm* reload);
 

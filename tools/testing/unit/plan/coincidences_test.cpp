@@ -7,9 +7,11 @@
 #include <linux/dm-dnvme.h>
 
 #include "apart_world.h"
+#include "kernel_rules.h"
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/moves.h"
 #include "model/places.h"
 #include "plan/new_member.h"
 #include "plan/tables.h"
@@ -92,9 +94,40 @@ TEST(WhileTheOwnerLetsGo, ALegThatIsAVolumeGoesToAnotherNode) {
     EXPECT_THAT(steps_before(world, "n1", "fail what member gate dnvme-rdata-" + world.member(1)),
                 AllOf(Not(Contains(StartsWith("fence dm device dnvme-front-"))),
                       Contains(StartsWith("unlink"))));
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"),
+                Contains(StartsWith("fail what member gate dnvme-rdata-" + world.member(0))))
+        << "it may hold by then, and the daemon would wait for that";
     world.settle();
     world.expect_one_client();
     EXPECT_THAT(world.way("n2", 1), HasSubstr(world.remote(1)));
+}
+
+/// Hosts would get errors from then on.
+TEST(WhileTheOwnerLetsGo, ItFailsItsGatesAndIsToStay) {
+    Apart world(v1::REDUNDANCY_NONE);
+    const std::string leg = world.volume().legs(0).uuid();
+    device_of(world, "n1", DmKind::rdata, world.member(0).uuid()).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", DmKind::leg, leg).leg = DNVME_STATE_EXPIRED;
+    model::change_owner(world.volume(), 2);
+    run_until(world, "n1", "remove dm device dnvme-leg-");
+    ASSERT_EQ(device_of(world, "n1", DmKind::leg, leg).leg, DNVME_STATE_DEAD);
+    model::change_owner(world.volume(), 0);
+    EXPECT_THAT(world.decide("n1").release, Contains(world.member(0).uuid()));
+    EXPECT_THAT(steps_before(world, "n1", "link"),
+                Contains(StartsWith("reload dm device dnvme-leg-")));
+}
+
+/// It could be the owner again, with a pool that remembers what was true long ago.
+TEST(WhileTheOwnerLetsGo, ItsDiskIsMissing) {
+    Apart world;
+    model::change_owner(world.volume(), 2);
+    model::force_handover(world.volume());
+    const KernelState kernel = world.probe("n1");
+    const Desired desired = build_desired(world.store, {}, {.node = "n1"}, {}, kernel);
+    StrictMachine machine(world.store, kernel);
+    for (const Action& action : make_plan(world.store, desired, kernel))
+        ASSERT_EQ(machine.run(action), "") << describe(action);
+    EXPECT_FALSE(model::has_to_let_go(machine.cluster().volumes.at("v0"), "n1"));
 }
 
 /// n4 makes the array, and its gates do not hold yet.
@@ -130,6 +163,23 @@ TEST_F(WhileAnArrayIsMade, TheDaemonDies) {
     run_until(world, "n4", "create dm device dnvme-leg-");
     EXPECT_THAT(steps_before(world, "n4", "reload dm device dnvme-front-"),
                 Contains(StartsWith("have the members of dm device dnvme-raid-")));
+}
+
+/// The mirror has failed the member that was given up, in the place where the leg has the other.
+TEST(WhileAMoveEnds, TheDaemonDies) {
+    Apart world(v1::REDUNDANCY_NONE);
+    const MemberNumber only{.leg = 0, .member = 0};
+    replace_member(world.volume(), only,
+                   place_member(world.store, world.volume(), only, {}, 0).value());
+    ASSERT_TRUE(model::settle(world.store, world.volume(), "n1"));
+    world.settle();
+    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::REBUILDING);
+    world.settle();
+    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::IN_SYNC);
+    model::end_move(*world.volume().mutable_legs(0));
+    run_until(world, "n1", "remove dm device dnvme-raid-");
+    device_of(world, "n1", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    EXPECT_EQ(world.down("n1"), "");
 }
 
 /// A plan that shrinks anything is refused as a whole, and the volume would wait for n1.

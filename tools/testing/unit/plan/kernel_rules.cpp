@@ -13,6 +13,7 @@
 #include "model/handover.h"
 #include "model/names.h"
 #include "model/parity.h"
+#include "model/redundancy.h"
 #include "plan/members.h"
 #include "plan/references.h"
 #include "size_rules.h"
@@ -280,7 +281,9 @@ bool Rules::is_given_up(const std::string& gate) const {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (member.uuid() == tail_uuid(gate))
-                    return (volume.has_handover() || volume.deleting()) && !is_served(volume);
+                    return (volume.has_handover() || volume.deleting() ||
+                            model::is_spread(volume)) &&
+                           !is_served(volume);
             }
         }
     }
@@ -363,7 +366,8 @@ std::string Rules::array_changes_safely(const ReloadDm& reload) const {
         }
         if (is && !was && device.table[0].params.find(rebuild) == std::string::npos)
             return "SERVES STALE DATA";
-        if (is && !was && machine.wiped_.erase("DNVME-rmeta-" + uuid) == 0)
+        const std::string rmeta = "DNVME-rmeta-" + uuid;
+        if (is && !was && refers_to(device, rmeta) && machine.wiped_.erase(rmeta) == 0)
             return "finds an old superblock";
         if (was && !is && of->members(i).sync() == v1::LogicalDisk::IN_SYNC)
             return "LOSES A MEMBER THAT IS IN-SYNC";
@@ -469,7 +473,8 @@ std::string Rules::first_sync_is_right(const DmDevice& device) const {
         const std::string rmeta = "DNVME-rmeta-" + member.uuid();
         if (needs_parity && machine.trusted_.erase(rmeta) == 0)
             return "cannot start dirty degraded array";
-        if (!needs_parity && machine.resynced_.erase(rmeta) == 0 && of->formatted())
+        if (!needs_parity && machine.resynced_.erase(rmeta) == 0 && of->formatted() &&
+            refers_to(device, rmeta))
             return "its halves may stay different";
     }
     return "";
