@@ -90,7 +90,7 @@ DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) 
 
 DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
     const Fate fate = send(machine, exported);
-    if (fate == Fate::waits)
+    if (fate == Fate::waits && !machine.is_fenced(exported))
         machine.waited_for.insert(exported);
     else if (fate == Fate::done)
         machine.waited_for.erase(exported);

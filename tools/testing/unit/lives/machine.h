@@ -67,7 +67,7 @@ class Machine final : public sys::Kernel {
 
     plan::KernelState kernel;  ///< with the states of gates and arrays
     sys::SimDisks drives{kernel};
-    std::set<std::string> waited_for;  ///< exported devices that a host's I/O may still be in
+    std::set<std::string> waited_for;  ///< exported devices with I/O of a host below
     bool is_cut_off = false;           ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;
