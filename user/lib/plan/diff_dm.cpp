@@ -117,6 +117,20 @@ void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std:
     }
 }
 
+/// A front over legs that are volumes may go for one of them. The end of its export would wait for
+/// what the gates of the others hold: so these go too, and fail it.
+void remove_gates_of_fronts(Diff& diff, const KernelState& actual) {
+    std::set<std::string> gates;
+    for (const std::string& uuid : diff.remove_dm) {
+        if (model::is_kind(uuid, {model::DmKind::front}))
+            gates.merge(dm_devices_below(actual.dm.at(uuid)));
+    }
+    for (const std::string& gate : gates) {
+        if (model::is_kind(gate, {model::DmKind::rdata}))
+            diff.remove_dm.insert(gate);
+    }
+}
+
 /// It was failed for a change of owner that was taken back. With a new table it begins anew.
 bool is_dead_lease(const DmDevice& device) {
     return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
@@ -174,6 +188,7 @@ void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
         const std::set<std::string> fronts = fronts_that_stay(cluster);
         for (const std::string& uuid : goes)
             remove_with_holders(diff, holders, fronts, uuid);
+        remove_gates_of_fronts(diff, actual);
     }
     for (const auto& [uuid, wanted] : diff.wanted.dm) {
         const auto device = actual.dm.find(uuid);

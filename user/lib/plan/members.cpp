@@ -308,10 +308,9 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
         if (volume.deleting() || !reach.places().has_legs_on(volume, node))
             continue;
         const bool has_raid = model::has_raid(volume.redundancy());
-        const bool lets_go = !model::has_let_go(volume);
-        // What is held for legs that are volumes is failed then, not sent again.
-        if (!has_raid && !(lets_go && model::is_spread(volume)))
+        if (!has_raid)
             judge_only_members(volume, reach, history, decisions);
+        const bool lets_go = !model::has_let_go(volume);
         if (!lets_go && !may_judge(volume)) {
             judge_unreceipted(volume, reach, history, decisions);
             continue;

@@ -143,10 +143,11 @@ void Orderer::let_go(const v1::Leg& leg) {
 }
 
 /// A gate with a lease would wait for ever for a member that its leg goes on without, also if the
-/// leg is to go when its I/O is done. No larger than it is: what it stands on has not grown yet.
+/// gate is to go when its I/O is done. No larger than it is: what it stands on has not grown yet.
 void Orderer::stop_probing(const v1::Volume& volume, const v1::Leg& leg) {
     const std::string uuid = model::dm_uuid(DmKind::leg, leg.uuid());
-    const bool drains = diff_.remove_dm.contains(uuid) && !model::has_let_go(volume);
+    const bool leg_stays = !diff_.remove_dm.contains(model::dm_uuid(DmKind::thin, leg.uuid()));
+    const bool drains = diff_.remove_dm.contains(uuid) && (!model::has_let_go(volume) || leg_stays);
     if (!drains && !diff_.reload_dm.contains(uuid))
         return;
     const DmDevice& there = actual_.dm.at(uuid);
@@ -173,7 +174,11 @@ void Orderer::release() {
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
-                if (decisions_.release.contains(member.uuid()))
+                // What is held for a leg that is a volume is failed if its gate goes.
+                const bool goes =
+                    model::is_spread(volume) &&
+                    diff_.remove_dm.contains(model::dm_uuid(DmKind::rdata, member.uuid()));
+                if (decisions_.release.contains(member.uuid()) && !goes)
                     release(member);
             }
         }

@@ -42,6 +42,12 @@ TEST(Lives, KeepTheLawsAndEndWell) {
     std::cout << count << " lives, " << writes << " writes acknowledged among the faults\n";
 }
 
+/// In these a daemon waited for ever, as long as nothing is drawn otherwise than then.
+TEST(Lives, ThatWentWrongOnceEndWell) {
+    for (const unsigned seed : {1040U, 1239U, 1691U})
+        EXPECT_THAT(live(seed).violations, testing::IsEmpty()) << seed;
+}
+
 TEST(Lives, AreTheSameForTheSameSeed) {
     EXPECT_EQ(live(1).story, live(1).story);
 }
