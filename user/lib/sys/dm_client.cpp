@@ -278,9 +278,13 @@ bool DmClient::is_any_held(const std::vector<dev_t>& devices) {
                                [this](const std::string& gate) { return is_held(status(gate)); });
 }
 
+bool DmClient::is_held_below(const std::string& uuid) {
+    return is_any_held(devices_below(uuid));
+}
+
 /// A member that fails is seldom below one pool only, and each would be waited for a while.
 Result<std::vector<plan::DmTarget>> DmClient::pool_status(const std::string& uuid) {
-    if (pools_.is_any_busy() && is_any_held(devices_below(uuid)))
+    if (pools_.is_any_busy() && is_held_below(uuid))
         return fail(Code::unavailable, "a gate below it holds");
     const auto answer = std::make_shared<std::vector<plan::DmTarget>>();
     const auto question = [uuid, answer] {
@@ -392,6 +396,12 @@ Status DmClient::message(const std::string& uuid, const std::string& text) {
     if (Status sent = DmTask::by_uuid(DM_DEVICE_TARGET_MSG, uuid).message(0, text).run(); !sent)
         return pass(sent.error(), fmt::format("message '{}' to {}", text, uuid));
     return {};
+}
+
+FenceResult DmClient::ask_gate(const std::string& uuid, const std::string& text) {
+    const Result<std::string> answer = KernelGates(*this).send(uuid, text);
+    return answer ? parse_fence_receipt(*answer)
+                  : pass(answer.error(), fmt::format("message '{}' to {}", text, uuid));
 }
 
 std::vector<FenceResult> DmClient::fence_all(const std::vector<plan::Fence>& fences) {

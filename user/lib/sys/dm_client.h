@@ -69,6 +69,10 @@ class DmClient {
     /// To the target at sector 0. What that changes of a table list() need not see, unless the
     /// device was made or changed since it was listed last.
     Status message(const std::string& uuid, const std::string& text);
+    /// The same with `drain` or `fence`, and what the gate answers.
+    FenceResult ask_gate(const std::string& uuid, const std::string& text);
+    /// Whether a gate of a member or of a leg holds, anywhere below this device.
+    bool is_held_below(const std::string& uuid);
     /// Fences gates, all at once: see sys/fence_all.h. One result per gate, in order.
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences);
     /// A thin volume that is there already is success.

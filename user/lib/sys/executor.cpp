@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sys/executor.h"
 
-#include <chrono>
-#include <future>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -16,7 +14,6 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "plan/references.h"
-#include "sys/aside.h"
 #include "sys/dm_refs.h"
 #include "sys/modules.h"
 #include "sys/number.h"
@@ -29,7 +26,6 @@ namespace {
 
 constexpr const char* kNvmetRoot = "/sys/kernel/config/nvmet";
 constexpr char kFailedMember = 'D';
-constexpr std::chrono::milliseconds kFailAgain{20};
 constexpr const char* kHeadRoot = "/sys/kernel/config/nvme_mpath_ext";
 
 /// To the only leg of a gate.
@@ -164,8 +160,8 @@ struct LinuxKernel::Runner {
     }
     Status operator()(const plan::AnnounceSize& a) const { return kernel.nvmet_.announce_size(a); }
     Status operator()(const plan::RemoveNamespace& a) const {
-        return kernel.run_while_failing(
-            [&] { return kernel.nvmet_.remove_namespace(a.nqn, a.nsid); });
+        return kernel.run_drained(kernel.nvmet_.device_of(a.nqn, a.nsid),
+                                  [&] { return kernel.nvmet_.remove_namespace(a.nqn, a.nsid); });
     }
     Status operator()(const plan::AllowHost& a) const {
         return kernel.nvmet_.allow_host(a.nqn, a.host_nqn);
@@ -215,46 +211,6 @@ struct LinuxKernel::Runner {
 
 LinuxKernel::LinuxKernel()
     : nvmet_(config_fs_, kNvmetRoot), heads_(config_fs_, kHeadRoot, "/sys"), initiator_("/sys") {}
-
-Status LinuxKernel::fail_held(const std::string& uuid) {
-    {
-        const MutexLock lock(mutex_);
-        failing_.insert(uuid);
-    }
-    return is_live(uuid) ? Status() : dm_.message(uuid, DNVME_MSG_FAIL_HELD);
-}
-
-/// An array above a fenced gate goes on writing its superblock, and whatever takes it down waits
-/// for that. Once for all who wait at the same time.
-void LinuxKernel::fail_again() {
-    const MutexLock lock(mutex_);
-    if (std::chrono::steady_clock::now() < failed_at_ + kFailAgain)
-        return;
-    for (const std::string& uuid : failing_)
-        (void)dm_.message(uuid, DNVME_MSG_FAIL_HELD);  // one that is gone holds nothing
-    failed_at_ = std::chrono::steady_clock::now();
-}
-
-/// Such a gate holds nothing, and refuses to fail it.
-bool LinuxKernel::is_live(const std::string& gate) {
-    const auto targets = dm_.status(gate);
-    if (!targets || targets->empty())
-        return false;
-    const auto status = parse_dnvme_status(targets->front().params);
-    return status && status->state == DNVME_STATE_LIVE;
-}
-
-void LinuxKernel::fail_no_more(const std::string& uuid) {
-    const MutexLock lock(mutex_);
-    failing_.erase(uuid);
-}
-
-Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
-    std::future<Status> done = run_aside(step);
-    while (done.wait_for(kFailAgain) == std::future_status::timeout)
-        fail_again();
-    return done.get();
-}
 
 Status LinuxKernel::wipe_remote(const plan::WipeRemote& a) {
     return initiator_.with_device(a.logical_disk, [&](const std::string& path) {

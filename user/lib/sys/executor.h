@@ -42,8 +42,15 @@ class LinuxKernel final : public Kernel {
     std::uint64_t ios_done(const std::string& dm_uuid) override;
     Result<CommandDevice> open_commands() override { return CommandDevice::open(); }
 
-    /// That device-mapper can be used at all.
-    Status check() { return dm_.check(); }
+    /// That device-mapper can be used at all. Also mends what a daemon that died may have left, and
+    /// no probe shows.
+    Status check() {
+        return dm_.check().and_then([this] { return release_exported(); });
+    }
+    /// Runs a step that waits for all I/O of exported device @p gate, whose connections are cut,
+    /// when none is below it; what comes meanwhile fails. Error: unavailable (a gate below holds
+    /// some, about which only the daemon can decide: the step was not begun).
+    Status run_drained(const std::string& gate, const std::function<Status()>& step);
 
   private:
     struct Runner;
@@ -71,11 +78,13 @@ class LinuxKernel final : public Kernel {
     Result<DeviceMap> devices_below(const plan::DmDevice& device);
     Status fail_held(const std::string& uuid);
     void fail_again();
-    [[nodiscard]] bool is_live(const std::string& gate);
     void fail_no_more(const std::string& uuid);
     /// Runs a step that waits for what connections have in flight, also for what comes late to a
     /// gate that holds: nobody else would answer that.
     Status run_while_failing(const std::function<Status()>& step);
+    /// Of one that admits nothing. Error: unavailable, as above.
+    Status drain(const std::string& gate);
+    Status release_exported();
     void remember(const std::vector<BlockDevice>& labelled);
     /// The path of the disk with this label, which is read again: what is written to must be the
     /// disk that is meant, whatever was plugged meanwhile.

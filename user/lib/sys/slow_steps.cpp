@@ -12,12 +12,12 @@ bool has_ended(const std::future<Status>& step, std::chrono::milliseconds within
     return step.wait_for(within) == std::future_status::ready;
 }
 
+}  // namespace
+
 tl::unexpected<Error> waits_for_member() {
     return fail(Code::unavailable,
                 "it waits for a member that does not answer, and goes on when that is decided");
 }
-
-}  // namespace
 
 Status SlowSteps::run(const std::string& device, Step step, const std::function<bool()>& is_stuck) {
     if (is_busy(device))

@@ -12,6 +12,9 @@
 
 namespace dnvme::sys {
 
+/// What is said of a step that is stuck, or would be: unavailable.
+tl::unexpected<Error> waits_for_member();
+
 /// Steps that may wait for I/O which only the daemon can let go. A suspend waits for what is in
 /// flight, and dm-raid reads the superblocks of all members while it gets a table; the gate of a
 /// member that fails holds both until the daemon has decided about that member.

@@ -1,22 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An export is cut while the kernel's own host connects to it anew. In a guest: see vm_test.cpp.
+// An export is cut, or ends, under the kernel's own host. In a guest: see vm_test.cpp.
 #include <array>
 #include <chrono>
 #include <functional>
+#include <future>
 #include <string_view>
 #include <thread>
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "eventually.h"
+#include "model/names.h"
+#include "sys/aside.h"
 #include "sys/initiator.h"
 #include "sys/modules.h"
 #include "sys/nvmet_configfs.h"
 #include "sys/text_file.h"
+#include "sys/zero.h"
 #include "vm_node.h"
 
 namespace dnvme::sys {
@@ -52,10 +57,11 @@ bool has_mapped_queues(const Fd& log) {
     return length > 0 && std::string_view(record.data()).find(": mapped ") != std::string::npos;
 }
 
-class CutOnKernel : public ::testing::Test {
+/// A volume, and the host connected to it.
+class HostOnKernel : public ::testing::Test {
   protected:
-    void SetUp() override {
-        node_.add_volume(1, v1::REDUNDANCY_NONE);
+    void connect(v1::Redundancy redundancy) {
+        volume_ = node_.add_volume(1, redundancy);
         node_.reconcile();
         port_ = node_.actual().ports.begin()->second;
         plan::Connection connection;
@@ -67,13 +73,29 @@ class CutOnKernel : public ::testing::Test {
         const Status connected = connect_by_fabrics(connection, true);
         ASSERT_TRUE(connected) << connected.error().message();
         ASSERT_TRUE(eventually(can_read));
-        ASSERT_TRUE(fs_.write(kNiceOfResets, "19"));
     }
     void TearDown() override {
         EXPECT_TRUE(fs_.write(Path(kController) / "delete_controller", "1"));
         EXPECT_TRUE(eventually([] { return !ConfigFs::exists(kController); }));
+        if (write_.valid())
+            write_.wait();
         node_.restart();
         node_.tear_down();
+    }
+
+    VmNode node_;
+    ConfigFs fs_;
+    v1::Volume volume_;
+    plan::NvmetPort port_;
+    std::string nqn_;
+    std::future<Status> write_;  ///< of the host, which may end only with its controller
+};
+
+class CutOnKernel : public HostOnKernel {
+  protected:
+    void SetUp() override {
+        ASSERT_NO_FATAL_FAILURE(connect(v1::REDUNDANCY_NONE));
+        ASSERT_TRUE(fs_.write(kNiceOfResets, "19"));
     }
 
     /// Asks for the cut just before the controller is live again; the host then does @p next.
@@ -97,12 +119,6 @@ class CutOnKernel : public ::testing::Test {
         EXPECT_TRUE(NvmetConfigfs(fs_, kNvmet).link(port_.id, nqn_));
         EXPECT_TRUE(eventually(is_live));
     }
-
-  private:
-    VmNode node_;
-    ConfigFs fs_;
-    plan::NvmetPort port_;
-    std::string nqn_;
 };
 
 TEST_F(CutOnKernel, IsNoticedByAHostThatWasConnecting) {
@@ -121,6 +137,70 @@ TEST_F(CutOnKernel, IsOverlookedIfItComesAtOnce) {
         export_again();
     }
     GTEST_SKIP() << "this kernel has noticed all of " << kTries << " cuts: is it mended?";
+}
+
+class ExportOnKernel : public HostOnKernel {
+  protected:
+    void SetUp() override { connect(v1::REDUNDANCY_RAID1); }
+
+    [[nodiscard]] std::string front() const {
+        return model::dm_uuid(model::DmKind::front, volume_.uuid());
+    }
+    DnvmeStatus status_of_front() {
+        return parse_dnvme_status(dm_.status(front()).value().at(0).params).value();
+    }
+    Status write_to_front() { return zero_device(front_path(volume_), 0, kBlock); }
+    void tell_member(const std::string& verb) {
+        const std::string& member = volume_.legs(0).members(0).uuid();
+        EXPECT_TRUE(dm_.message(model::dm_uuid(model::DmKind::rdata, member), "leg 0 " + verb));
+    }
+    void cut_with_a_write_held() {
+        tell_member("hold");
+        write_ = run_aside([] { return zero_device(kDevice, 0, kBlock); });
+        EXPECT_TRUE(eventually([&] { return status_of_front().in_flight > 0; }));
+        EXPECT_TRUE(node_.kernel().run(plan::UnlinkSubsystem{.port = port_.id, .nqn = nqn_}));
+    }
+
+    static constexpr std::uint64_t kBlock = 4096;
+    DmClient dm_;
+};
+
+/// Only the daemon can release the gate: if it waited for the write, both would for ever.
+TEST_F(ExportOnKernel, IsNotEndedWhileAGateBelowHoldsAWrite) {
+    const plan::RemoveNamespace end{.nqn = nqn_, .nsid = model::exported_nsid};
+    cut_with_a_write_held();
+    const Status refused = node_.kernel().run(end);
+    EXPECT_TRUE(!refused && refused.error().code() == Code::unavailable);
+    EXPECT_TRUE(node_.actual().subsystems.at(nqn_).namespaces.at(end.nsid).enabled);
+    EXPECT_EQ(status_of_front().state, DNVME_STATE_LIVE);
+
+    tell_member("release");
+    const Status ended = node_.kernel().run(end);
+    EXPECT_TRUE(ended) << ended.error().message();
+    EXPECT_TRUE(node_.actual().subsystems.at(nqn_).namespaces.empty());
+}
+
+/// The negative run.
+TEST_F(ExportOnKernel, WaitsForTheWriteIfItIsEndedAtOnce) {
+    cut_with_a_write_held();
+    auto ended = run_aside(
+        [&] { return NvmetConfigfs(fs_, kNvmet).remove_namespace(nqn_, model::exported_nsid); });
+    EXPECT_EQ(ended.wait_for(3 * SlowSteps::kPatience), std::future_status::timeout);
+    tell_member("release");
+    EXPECT_TRUE(ended.get());
+}
+
+/// It could be held below, and the end would wait for it after all.
+TEST_F(ExportOnKernel, FailsWhatComesWhileItEnds) {
+    EXPECT_FALSE(node_.kernel().run_drained(front(), [&] { return write_to_front(); }));
+    EXPECT_TRUE(write_to_front());
+}
+
+TEST_F(ExportOnKernel, ServesAgainIfTheDaemonDiedWhileItEnded) {
+    ASSERT_TRUE(dm_.message(front(), DNVME_MSG_HOLD));
+    node_.restart();
+    EXPECT_TRUE(node_.kernel().check());
+    EXPECT_EQ(status_of_front().state, DNVME_STATE_LIVE);
 }
 
 }  // namespace

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+// What gates hold while exports end. The kernel ends none with I/O under way, lets nobody else
+// change the target while it waits for that, and cannot be interrupted.
+#include <chrono>
+#include <future>
+#include <optional>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/names.h"
+#include "sys/aside.h"
+#include "sys/dm_text.h"
+#include "sys/executor.h"
+
+namespace dnvme::sys {
+namespace {
+
+constexpr std::chrono::milliseconds kFailAgain{20};
+
+/// Nothing if it is no gate, or gone.
+std::optional<DnvmeStatus> status_of_gate(DmClient& dm, const std::string& uuid) {
+    const auto targets = dm.status(uuid);
+    if (!targets || targets->empty() || targets->front().type != DNVME_TARGET_NAME)
+        return std::nullopt;
+    auto status = parse_dnvme_status(targets->front().params);
+    return status ? std::optional(*std::move(status)) : std::nullopt;
+}
+
+}  // namespace
+
+/// A gate that is live holds nothing, and refuses to fail it.
+Status LinuxKernel::fail_held(const std::string& uuid) {
+    {
+        const MutexLock lock(mutex_);
+        failing_.insert(uuid);
+    }
+    const auto gate = status_of_gate(dm_, uuid);
+    return gate && gate->state == DNVME_STATE_LIVE ? Status()
+                                                   : dm_.message(uuid, DNVME_MSG_FAIL_HELD);
+}
+
+/// An array above a fenced gate goes on writing its superblock, and whatever takes it down waits
+/// for that. Once for all who wait at the same time.
+void LinuxKernel::fail_again() {
+    const MutexLock lock(mutex_);
+    if (std::chrono::steady_clock::now() < failed_at_ + kFailAgain)
+        return;
+    for (const std::string& uuid : failing_)
+        (void)dm_.message(uuid, DNVME_MSG_FAIL_HELD);  // one that is gone holds nothing
+    failed_at_ = std::chrono::steady_clock::now();
+}
+
+void LinuxKernel::fail_no_more(const std::string& uuid) {
+    const MutexLock lock(mutex_);
+    failing_.erase(uuid);
+}
+
+Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
+    std::future<Status> done = run_aside(step);
+    while (done.wait_for(kFailAgain) == std::future_status::timeout)
+        fail_again();
+    return done.get();
+}
+
+Status LinuxKernel::drain(const std::string& gate) {
+    const std::string question = fmt::format("{} {}", DNVME_MSG_DRAIN, kFailAgain.count());
+    auto next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
+    for (;;) {
+        const FenceResult receipt = dm_.ask_gate(gate, question);
+        if (!receipt || receipt->drained)
+            return receipt.map([](const FenceReceipt& /*drained*/) {});
+        fail_again();
+        if (std::chrono::steady_clock::now() < next_look)
+            continue;
+        if (dm_.is_held_below(gate))
+            return waits_for_member();
+        next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
+    }
+}
+
+/// One that was live is so again afterwards, since it may stay. Whatever it sends on then is only
+/// late, as it could have been on its way here.
+Status LinuxKernel::run_drained(const std::string& gate, const std::function<Status()>& step) {
+    const auto before = gate.empty() ? std::nullopt : status_of_gate(dm_, gate);
+    if (!before)
+        return run_while_failing(step);
+    const bool was_live = before->state == DNVME_STATE_LIVE;
+    Status done = (was_live ? dm_.message(gate, DNVME_MSG_HOLD) : Status())
+                      .and_then([&] { return fail_held(gate); })
+                      .and_then([&] { return drain(gate); })
+                      .and_then([&] { return run_while_failing(step); });
+    if (!was_live)
+        return done;
+    fail_no_more(gate);
+    Status released = dm_.message(gate, DNVME_MSG_RELEASE);
+    return done ? released : done;
+}
+
+/// A daemon may have died in run_drained(). Nothing else makes a gate with legs hold.
+Status LinuxKernel::release_exported() {
+    const auto devices = dm_.list();
+    if (!devices)
+        return pass(devices.error());
+    for (const ListedDm& device : *devices) {
+        const std::string& uuid = device.info.uuid;
+        if (!model::is_kind(uuid, {model::DmKind::front, model::DmKind::gate}))
+            continue;
+        const auto gate = status_of_gate(dm_, uuid);
+        if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty())
+            continue;
+        if (Status released = dm_.message(uuid, DNVME_MSG_RELEASE); !released)
+            return released;
+    }
+    return {};
+}
+
+}  // namespace dnvme::sys
