@@ -24,6 +24,16 @@ bool is_bare_front(const KernelState& state, const std::string& uuid) {
            dm_devices_below(device->second).empty();
 }
 
+void add_all_below(const KernelState& state, const std::string& uuid,
+                   std::set<std::string>& devices) {
+    for (const std::string& below : dm_devices_below(state.dm.at(uuid))) {
+        if (!state.dm.contains(below))
+            continue;
+        devices.insert(below);
+        add_all_below(state, below, devices);
+    }
+}
+
 }  // namespace
 
 /// What the store does not have is not done either: it is the rest of their volumes' plan that
@@ -172,10 +182,25 @@ void Orderer::shut_above(const std::string& front) {
     }
 }
 
-/// Of members and of legs that go, as far as nothing was decided about them.
+/// What goes, and all that is below the front of a volume that is deleted. Its legs that are
+/// volumes go only after it, and it would wait for as long as they hold anything.
+std::set<std::string> Orderer::devices_given_up() const {
+    std::set<std::string> devices = diff_.remove_dm;
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (!volume.deleting())
+            continue;
+        for (const std::string& front : front_parts(volume)) {
+            if (diff_.remove_dm.contains(front))
+                add_all_below(actual_, front, devices);
+        }
+    }
+    return devices;
+}
+
+/// Of members and of legs among these, as far as nothing was decided about them.
 std::set<std::string> Orderer::gates_that_hold() const {
     std::set<std::string> gates;
-    for (const std::string& uuid : diff_.remove_dm) {
+    for (const std::string& uuid : devices_given_up()) {
         const char state = actual_.dm.at(uuid).leg;
         if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) &&
             (state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED) && !decided_.contains(uuid))

@@ -118,6 +118,7 @@ class Orderer {
     void forget_hosts();
     [[nodiscard]] bool is_listed(const std::string& host) const;
     [[nodiscard]] std::set<std::string> gates_taken() const;
+    [[nodiscard]] std::set<std::string> devices_given_up() const;
     [[nodiscard]] std::set<std::string> gates_that_hold() const;
     [[nodiscard]] std::set<std::string> gates_beside(const std::set<std::string>& gates) const;
     [[nodiscard]] bool is_unformatted(const v1::Leg& leg) const {

@@ -93,6 +93,26 @@ class SpreadTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
+    def test_volume_is_deleted_while_a_leg_holds_a_write(self) -> None:
+        """For its only member, whose node is lost. The leg is on the node of the volume's
+        owner, and goes only after the volume."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --legs 2 --actives 2 --standbys 1 --node store1 "
+                  "--place 0.0=disk3 --place 1.0=disk2")
+        device, nqn = self.connected_volume()
+        self.assertEqual(self.owners(), ["store1", "store2"])
+        third.machine.power_cut()
+        self.host.machine.start(f"dd if=/dev/zero of={device} bs=1M count=4 oflag=direct")
+        wait_until("the leg holds", lambda: "holds I/O" in first.ctl("volume show v1/0").stdout)
+        wait_until("store3 is offline", lambda: self.presence("store3") == "offline")
+        second.ctl("volume detach v1 host1", check=False)
+        second.ctl("volume delete v1 --yes", check=False)
+        self.wait_empty(first)
+        self.wait_empty(second)
+        self.host.disconnect(nqn)
+        third.boot()
+        self.wait_empty(third)
+
     def owners(self) -> list[str]:
         """Of the legs, in their order."""
         legs = self.nodes[1].ctl_json("volume show v1")["legs"]

@@ -208,6 +208,18 @@ TEST(WhileItGrows, AMemberAnswersWithAnError) {
                 AllOf(Contains(HasSubstr("once more")), Not(Contains(StartsWith("reload")))));
 }
 
+/// The leg goes only after the volume, whose export would wait for as long as the member is away.
+TEST(WhileALegThatIsAVolumeHolds, TheVolumeOnItIsDeleted) {
+    SpreadWorld world;
+    const std::string member = world.leg(0).legs(0).members(0).uuid();
+    device_of(world, "n1", DmKind::rdata, member).leg = DNVME_STATE_HELD;
+    const auto is_failed = StartsWith("fail what member gate dnvme-rdata-" + member);
+    world.top().clear_hosts();
+    EXPECT_THAT(sentences(world.plan("n1")), Not(Contains(is_failed)));
+    world.top().set_deleting(true);
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"), Contains(is_failed));
+}
+
 /// A standby that is taken away takes the record of the handover with it, under the same epoch. One
 /// that was made anew of nothing would say that the owner has yet to let go.
 TEST(WhileAStepIsOnItsWayToTheStore, TheHandoverGoes) {
