@@ -380,6 +380,8 @@ Verdict Life::live() {
     draw_events();
     request(create_volume("v1"));
     request(attach("v1"));
+    if (writes_ == 0)
+        ledger().note("the first volume takes no write while all is well");
     for (auto& [name, node] : cluster_.nodes) {
         node.between_steps = [this, name = name] {
             if (is_interrupted_ || !one_in(20))

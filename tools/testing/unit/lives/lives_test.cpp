@@ -18,10 +18,11 @@ unsigned setting(const char* name, unsigned otherwise) {
     return given != nullptr ? static_cast<unsigned>(std::stoul(given)) : otherwise;
 }
 
-/// The first violation of the first life that has one.
-std::string first_violation(const Protections& protections) {
+/// The first violation of the first life that has one, and that begins with these words.
+std::string first_violation(const Protections& protections, const std::string& words = "") {
     for (unsigned seed = 0; seed < 5 * kLives; seed++) {
-        if (const Verdict verdict = live(seed, protections); !verdict.violations.empty())
+        const Verdict verdict = live(seed, protections);
+        if (!verdict.violations.empty() && verdict.violations.front().starts_with(words))
             return verdict.violations.front();
     }
     return "none";
@@ -40,6 +41,7 @@ TEST(Lives, KeepTheLawsAndEndWell) {
         writes += verdict.writes;
     }
     std::cout << count << " lives, " << writes << " writes acknowledged among the faults\n";
+    EXPECT_TRUE(count < kLives || writes > count) << "hosts hardly get to write";
 }
 
 /// In these a daemon waited for ever, as long as nothing is drawn otherwise than then.
@@ -58,6 +60,7 @@ TEST(Lives, WithoutFencesAnOwnerBeforeWritesOn) {
 
 TEST(Lives, WithoutGatesThatHoldAWriteIsMissed) {
     EXPECT_THAT(first_violation({.holds = false}), testing::ContainsRegex("^L[27]"));
+    EXPECT_THAT(first_violation({.holds = false}, "L2"), testing::HasSubstr("lacks a write"));
 }
 
 TEST(Lives, WithoutLeasesOldDataIsRead) {

@@ -121,23 +121,26 @@ Status Machine::connect(const plan::Connection& connection) {
     return {};
 }
 
-/// The kernel waits for all I/O of a namespace, and the daemon with it. Not noted is what a leg
-/// holds that is a volume of its own: that it waits for that is known
-/// (Documentation/design/overview.md).
-void Machine::end_export(const plan::RemoveNamespace& action) {
+/// The daemon does not begin it while a gate below holds I/O of a host. In the volume itself its
+/// plan has to see to that: nobody decides about the members of what goes.
+Status Machine::end_export(const plan::RemoveNamespace& action) {
     const std::string& uuid =
         kernel.subsystems.at(action.nqn).namespaces.at(action.nsid).device_uuid;
-    if (waited_for.erase(uuid) == 0)
-        return;
+    if (!waited_for.contains(uuid))
+        return {};
     DataPath(network_).renew_leases(*this);
     if (holds_below(uuid, false))
-        network_.ledger.note("a daemon waits for I/O that only it can release, below " + uuid);
+        network_.ledger.note("an export cannot end for I/O that its volume holds, below " + uuid);
+    if (holds_below(uuid))
+        return fail(Code::unavailable, "it waits for I/O that a gate holds");
+    waited_for.erase(uuid);
+    return {};
 }
 
 /// Arrays and pools write their superblocks when they stop.
 Status Machine::do_io(const plan::Action& action) {
     if (const auto* end = std::get_if<plan::RemoveNamespace>(&action))
-        end_export(*end);
+        return end_export(*end);
     DataPath path(network_);
     for (const std::string& uuid : used_by(action)) {
         if (!path.touch(*this, uuid))

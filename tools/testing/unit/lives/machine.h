@@ -76,7 +76,7 @@ class Machine final : public sys::Kernel {
     void look_at_connections();
     Status connect(const plan::Connection& connection);
     Status do_io(const plan::Action& action);
-    void end_export(const plan::RemoveNamespace& action);
+    Status end_export(const plan::RemoveNamespace& action);
     [[nodiscard]] bool holds_below(const std::string& uuid, bool in_other_volumes = true) const;
     void apply(const plan::Action& action);
     void load_array(const plan::DmDevice& array, const plan::ReloadDm* reload);
