@@ -132,7 +132,6 @@ Status check_new_owner(const v1::Volume& volume, std::uint32_t controller) {
     return {};
 }
 
-/// "disk d1 on node n1".
 /// Tells what each part of the data goes back to.
 Result<std::vector<std::string>> take_copies(const model::Places& places,
                                              const std::set<std::string>& disks,

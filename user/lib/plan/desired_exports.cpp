@@ -60,13 +60,11 @@ v1::Volume DesiredBuilder::as_far_as_shown(const v1::Volume& volume, std::uint32
     if (!volume.has_growth())
         return volume;
     const std::string uuid = model::controllers_of(volume)[number].uuid();
-    const auto there = reach_.actual().dm.find(model::dm_uuid(model::DmKind::front, uuid));
+    const std::uint64_t there = sectors_there(model::dm_uuid(model::DmKind::front, uuid));
     const int all = model::resizes_of(volume);
     const int resizes = std::min(all, model::resizes_to_show(volume, number));
     v1::Volume shown = model::as_of(volume, resizes);
-    for (int more = resizes + 1; more <= all && there != reach_.actual().dm.end() &&
-                                 there->second.sectors() > shown.size_bytes() / model::kSector;
-         more++)
+    for (int more = resizes + 1; more <= all && there > shown.size_bytes() / model::kSector; more++)
         shown = model::as_of(volume, more);
     return shown;
 }
