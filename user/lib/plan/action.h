@@ -123,10 +123,11 @@ struct AnnounceSize {
     std::uint32_t nsid = 0;
     std::uint64_t size_bytes = 0;
 };
-/// Disabled, then removed. Waits for I/O in flight below.
+/// Disabled, then removed. Waits for I/O in flight below; refused while a gate there holds some.
 struct RemoveNamespace {
     std::string nqn;
     std::uint32_t nsid = 0;
+    std::string device_uuid;  ///< of the dm device that it exports; empty if that is none of ours
 };
 struct AllowHost {
     std::string nqn;

@@ -39,16 +39,10 @@ class Touching {
     bool touch(const TrustParity& a) { return touch_all_of(a.rmeta_uuid); }
     bool touch(const HoldErrors& a) { return touch_all_of(a.uuid); }
     bool touch(const CreateThin& a) { return touch_all_of(a.pool_uuid); }
+    bool touch(const RemoveNamespace& a) { return touch_all_of(a.device_uuid); }
     bool touch(const Connect& a) {
         touched_ = {kInitiator, model::uuid_in_nqn(a.connection.nqn).value_or("")};
         return !a.new_volume.empty();
-    }
-    bool touch(const RemoveNamespace& a) {
-        const auto subsystem = actual_.subsystems.find(a.nqn);
-        if (subsystem == actual_.subsystems.end())
-            return false;
-        const auto gone = subsystem->second.namespaces.find(a.nsid);
-        return gone != subsystem->second.namespaces.end() && touch_all_of(gone->second.device_uuid);
     }
     template <class A>
     bool touch(const A& /*alone*/) {

@@ -292,8 +292,10 @@ void Orderer::take_export_down() {
     fail_late();
     for (const std::uint16_t id : diff_.remove_ports)
         add(RemovePort{.id = id});
-    for (const auto& [nqn, nsid] : diff_.remove_namespaces)
-        add(RemoveNamespace{.nqn = nqn, .nsid = nsid});
+    for (const auto& [nqn, nsid] : diff_.remove_namespaces) {
+        const NvmetNamespace& there = actual_.subsystems.at(nqn).namespaces.at(nsid);
+        add(RemoveNamespace{.nqn = nqn, .nsid = nsid, .device_uuid = there.device_uuid});
+    }
     for (const auto& [nqn, host] : diff_.disallow)
         add(DisallowHost{.nqn = nqn, .host_nqn = host});
     for (const std::string& nqn : diff_.remove_subsystems)

@@ -136,10 +136,7 @@ std::vector<std::string> gates_in(std::vector<dev_t> todo) {
     return gates;
 }
 
-bool is_held(const Result<std::vector<plan::DmTarget>>& status) {
-    if (!status || status->empty() || status->front().type != DNVME_TARGET_NAME)
-        return false;
-    const auto gate = parse_dnvme_status(status->front().params);
+bool is_held(const Result<DnvmeStatus>& gate) {
     return gate && std::any_of(gate->legs.begin(), gate->legs.end(), [](const auto& leg) {
                return leg.state == DNVME_STATE_HELD || leg.state == DNVME_STATE_EXPIRED;
            });
@@ -176,9 +173,7 @@ class KernelGates final : public GateMessages {
         return task.answer();
     }
     Result<DnvmeStatus> status(const std::string& uuid) override {
-        const auto targets = client_.status(uuid);
-        return targets ? parse_dnvme_status(targets->empty() ? "" : targets->front().params)
-                       : pass(targets.error());
+        return client_.gate_status(uuid);
     }
 
   private:
@@ -274,8 +269,17 @@ Result<std::vector<plan::DmTarget>> DmClient::status(const std::string& uuid) {
 }
 
 bool DmClient::is_any_held(const std::vector<dev_t>& devices) {
-    return std::ranges::any_of(gates_in(devices),
-                               [this](const std::string& gate) { return is_held(status(gate)); });
+    return std::ranges::any_of(
+        gates_in(devices), [this](const std::string& gate) { return is_held(gate_status(gate)); });
+}
+
+Result<DnvmeStatus> DmClient::gate_status(const std::string& uuid) {
+    const auto targets = status(uuid);
+    if (!targets)
+        return pass(targets.error());
+    if (targets->empty() || targets->front().type != DNVME_TARGET_NAME)
+        return fail(Code::invalid, uuid + " is no gate");
+    return parse_dnvme_status(targets->front().params);
 }
 
 bool DmClient::is_held_below(const std::string& uuid) {
@@ -348,15 +352,17 @@ Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step me
     });
 }
 
-/// Whoever waits for what is in flight below a gate that holds waits for the daemon.
+/// Whoever waits for what is in flight below a gate that holds waits for the daemon. And whoever
+/// waits for a disk that hangs keeps it from all other volumes.
 Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,
                             const std::function<void()>& meanwhile) {
     forget(device);
     // Now: the kernel forgets the uuid of a device before it waits for the last of its I/O.
     const std::vector<dev_t> below = devices_below(device.uuid);
+    const auto hung_at = std::chrono::steady_clock::now() + SlowSteps::kHung;
     Status done = slow_.run(device.uuid, std::move(step), [&] {
         meanwhile();
-        return is_any_held(below);
+        return is_any_held(below) || std::chrono::steady_clock::now() > hung_at;
     });
     return done ? done : Status(pass(done.error(), "dm device " + device.name));
 }
@@ -399,9 +405,8 @@ Status DmClient::message(const std::string& uuid, const std::string& text) {
 }
 
 FenceResult DmClient::ask_gate(const std::string& uuid, const std::string& text) {
-    const Result<std::string> answer = KernelGates(*this).send(uuid, text);
-    return answer ? parse_fence_receipt(*answer)
-                  : pass(answer.error(), fmt::format("message '{}' to {}", text, uuid));
+    KernelGates gates(*this);
+    return ask_for_receipt(gates, uuid, text);
 }
 
 std::vector<FenceResult> DmClient::fence_all(const std::vector<plan::Fence>& fences) {

@@ -42,6 +42,8 @@ class DmClient {
     /// The table that is loaded but not live; empty if there is none.
     Result<std::vector<plan::DmTarget>> inactive_table(const std::string& uuid);
     Result<std::vector<plan::DmTarget>> status(const std::string& uuid);
+    /// The same of a gate. Errors: not_found, invalid (it is no gate).
+    Result<DnvmeStatus> gate_status(const std::string& uuid);
     /// The same of a thin pool, which does not answer while it commits, and so for as long as a
     /// gate below it holds. Error: unavailable (it is not waited for).
     Result<std::vector<plan::DmTarget>> pool_status(const std::string& uuid);

@@ -160,7 +160,7 @@ struct LinuxKernel::Runner {
     }
     Status operator()(const plan::AnnounceSize& a) const { return kernel.nvmet_.announce_size(a); }
     Status operator()(const plan::RemoveNamespace& a) const {
-        return kernel.run_drained(kernel.nvmet_.device_of(a.nqn, a.nsid),
+        return kernel.run_drained(a.device_uuid,
                                   [&] { return kernel.nvmet_.remove_namespace(a.nqn, a.nsid); });
     }
     Status operator()(const plan::AllowHost& a) const {

@@ -49,7 +49,7 @@ class LinuxKernel final : public Kernel {
     }
     /// Runs a step that waits for all I/O of exported device @p gate, whose connections are cut,
     /// when none is below it; what comes meanwhile fails. Error: unavailable (a gate below holds
-    /// some, about which only the daemon can decide: the step was not begun).
+    /// some, about which only the daemon can decide, or a disk hangs: the step was not begun).
     Status run_drained(const std::string& gate, const std::function<Status()>& step);
 
   private:
@@ -78,12 +78,15 @@ class LinuxKernel final : public Kernel {
     Result<DeviceMap> devices_below(const plan::DmDevice& device);
     Status fail_held(const std::string& uuid);
     void fail_again();
+    void fail_from_now(const std::string& uuid);
     void fail_no_more(const std::string& uuid);
     /// Runs a step that waits for what connections have in flight, also for what comes late to a
     /// gate that holds: nobody else would answer that.
     Status run_while_failing(const std::function<Status()>& step);
     /// Of one that admits nothing. Error: unavailable, as above.
     Status drain(const std::string& gate);
+    /// Whether it has failed to drain for SlowSteps::kHung, in one attempt or several.
+    bool is_hung(const std::string& gate);
     Status release_exported();
     void remember(const std::vector<BlockDevice>& labelled);
     /// The path of the disk with this label, which is read again: what is written to must be the
@@ -104,6 +107,8 @@ class LinuxKernel final : public Kernel {
     std::set<std::string> failing_ DNVME_GUARDED_BY(mutex_);
     /// When they were last told to.
     std::chrono::steady_clock::time_point failed_at_ DNVME_GUARDED_BY(mutex_);
+    /// When the drain of a gate was first tried, by its dm uuid, as long as it has not ended.
+    std::map<std::string, std::chrono::steady_clock::time_point> draining_ DNVME_GUARDED_BY(mutex_);
 };
 
 }  // namespace dnvme::sys

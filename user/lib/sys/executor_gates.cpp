@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// What gates hold while exports end. The kernel ends none with I/O under way, lets nobody else
-// change the target while it waits for that, and cannot be interrupted.
+// What gates hold while exports end. The kernel ends none with I/O under way, and cannot be
+// interrupted while it waits for that.
 #include <chrono>
 #include <future>
-#include <optional>
 
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
@@ -18,24 +17,12 @@ namespace {
 
 constexpr std::chrono::milliseconds kFailAgain{20};
 
-/// Nothing if it is no gate, or gone.
-std::optional<DnvmeStatus> status_of_gate(DmClient& dm, const std::string& uuid) {
-    const auto targets = dm.status(uuid);
-    if (!targets || targets->empty() || targets->front().type != DNVME_TARGET_NAME)
-        return std::nullopt;
-    auto status = parse_dnvme_status(targets->front().params);
-    return status ? std::optional(*std::move(status)) : std::nullopt;
-}
-
 }  // namespace
 
 /// A gate that is live holds nothing, and refuses to fail it.
 Status LinuxKernel::fail_held(const std::string& uuid) {
-    {
-        const MutexLock lock(mutex_);
-        failing_.insert(uuid);
-    }
-    const auto gate = status_of_gate(dm_, uuid);
+    fail_from_now(uuid);
+    const auto gate = dm_.gate_status(uuid);
     return gate && gate->state == DNVME_STATE_LIVE ? Status()
                                                    : dm_.message(uuid, DNVME_MSG_FAIL_HELD);
 }
@@ -51,6 +38,11 @@ void LinuxKernel::fail_again() {
     failed_at_ = std::chrono::steady_clock::now();
 }
 
+void LinuxKernel::fail_from_now(const std::string& uuid) {
+    const MutexLock lock(mutex_);
+    failing_.insert(uuid);
+}
+
 void LinuxKernel::fail_no_more(const std::string& uuid) {
     const MutexLock lock(mutex_);
     failing_.erase(uuid);
@@ -63,17 +55,26 @@ Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
     return done.get();
 }
 
+bool LinuxKernel::is_hung(const std::string& gate) {
+    const auto now = std::chrono::steady_clock::now();
+    const MutexLock lock(mutex_);
+    return now > draining_.try_emplace(gate, now).first->second + SlowSteps::kHung;
+}
+
 Status LinuxKernel::drain(const std::string& gate) {
     const std::string question = fmt::format("{} {}", DNVME_MSG_DRAIN, kFailAgain.count());
     auto next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
     for (;;) {
         const FenceResult receipt = dm_.ask_gate(gate, question);
-        if (!receipt || receipt->drained)
+        if (!receipt || receipt->drained) {
+            const MutexLock lock(mutex_);
+            draining_.erase(gate);
             return receipt.map([](const FenceReceipt& /*drained*/) {});
+        }
         fail_again();
         if (std::chrono::steady_clock::now() < next_look)
             continue;
-        if (dm_.is_held_below(gate))
+        if (dm_.is_held_below(gate) || is_hung(gate))
             return waits_for_member();
         next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
     }
@@ -82,12 +83,15 @@ Status LinuxKernel::drain(const std::string& gate) {
 /// One that was live is so again afterwards, since it may stay. Whatever it sends on then is only
 /// late, as it could have been on its way here.
 Status LinuxKernel::run_drained(const std::string& gate, const std::function<Status()>& step) {
-    const auto before = gate.empty() ? std::nullopt : status_of_gate(dm_, gate);
+    if (gate.empty())
+        return run_while_failing(step);
+    const auto before = dm_.gate_status(gate);
     if (!before)
         return run_while_failing(step);
     const bool was_live = before->state == DNVME_STATE_LIVE;
+    fail_from_now(gate);
     Status done = (was_live ? dm_.message(gate, DNVME_MSG_HOLD) : Status())
-                      .and_then([&] { return fail_held(gate); })
+                      .and_then([&] { return dm_.message(gate, DNVME_MSG_FAIL_HELD); })
                       .and_then([&] { return drain(gate); })
                       .and_then([&] { return run_while_failing(step); });
     if (!was_live)
@@ -106,7 +110,7 @@ Status LinuxKernel::release_exported() {
         const std::string& uuid = device.info.uuid;
         if (!model::is_kind(uuid, {model::DmKind::front, model::DmKind::gate}))
             continue;
-        const auto gate = status_of_gate(dm_, uuid);
+        const auto gate = dm_.gate_status(uuid);
         if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty())
             continue;
         if (Status released = dm_.message(uuid, DNVME_MSG_RELEASE); !released)

@@ -14,17 +14,9 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-FenceResult ask(GateMessages& gates, const std::string& uuid, const std::string& text) {
-    const Result<std::string> answer = gates.send(uuid, text);
-    if (!answer) {
-        return pass(answer.error(), fmt::format("message '{}' to {}", text, uuid));
-    }
-    return parse_fence_receipt(*answer);
-}
-
 FenceResult shut(GateMessages& gates, const plan::Fence& fence) {
     FenceResult receipt =
-        ask(gates, fence.uuid, fmt::format("{} {} 0", DNVME_MSG_FENCE, fence.epoch));
+        ask_for_receipt(gates, fence.uuid, fmt::format("{} {} 0", DNVME_MSG_FENCE, fence.epoch));
     if (receipt || receipt.error().sys_errno() != ESTALE) {
         return receipt;
     }
@@ -32,10 +24,10 @@ FenceResult shut(GateMessages& gates, const plan::Fence& fence) {
     if (!now) {
         return pass(now.error());
     }
-    return ask(gates, fence.uuid,
-               now->state == DNVME_STATE_FENCED
-                   ? fmt::format("{} 0", DNVME_MSG_DRAIN)
-                   : fmt::format("{} {} 0", DNVME_MSG_FENCE, now->epoch + 1));
+    return ask_for_receipt(gates, fence.uuid,
+                           now->state == DNVME_STATE_FENCED
+                               ? fmt::format("{} 0", DNVME_MSG_DRAIN)
+                               : fmt::format("{} {} 0", DNVME_MSG_FENCE, now->epoch + 1));
 }
 
 /// Waits for a gate that is shut; those before it may have used up all the time.
@@ -44,7 +36,8 @@ void wait_drained(GateMessages& gates, const plan::Fence& fence, Clock::time_poi
     const auto deadline = began + milliseconds(fence.drain_ms);
     const auto left = std::chrono::ceil<milliseconds>(deadline - Clock::now());
     const auto ms = std::max<milliseconds::rep>(left.count(), 0);
-    const FenceResult later = ask(gates, fence.uuid, fmt::format("{} {}", DNVME_MSG_DRAIN, ms));
+    const FenceResult later =
+        ask_for_receipt(gates, fence.uuid, fmt::format("{} {}", DNVME_MSG_DRAIN, ms));
     if (!later || !later->drained) {
         result = fail(Code::conflict,
                       fmt::format("it is fenced, but of the {} I/Os that were below it then not "
@@ -61,6 +54,14 @@ void wait_drained(GateMessages& gates, const plan::Fence& fence, Clock::time_poi
 }
 
 }  // namespace
+
+FenceResult ask_for_receipt(GateMessages& gates, const std::string& uuid, const std::string& text) {
+    const Result<std::string> answer = gates.send(uuid, text);
+    if (!answer) {
+        return pass(answer.error(), fmt::format("message '{}' to {}", text, uuid));
+    }
+    return parse_fence_receipt(*answer);
+}
 
 std::vector<FenceResult> fence_all(GateMessages& gates, const std::vector<plan::Fence>& fences) {
     const Clock::time_point began = Clock::now();

@@ -10,7 +10,7 @@
 
 namespace dnvme::sys {
 
-/// The receipt of one gate, which has drained.
+/// The receipt of one gate.
 using FenceResult = Result<FenceReceipt>;
 
 /// A place to send messages of gates to, so that the order of them can be tested without a kernel.
@@ -24,6 +24,9 @@ class GateMessages {
     virtual Result<std::string> send(const std::string& uuid, const std::string& text) = 0;
     virtual Result<DnvmeStatus> status(const std::string& uuid) = 0;
 };
+
+/// Sends `fence` or `drain` with its arguments to one gate. Error: what the gate refuses with.
+FenceResult ask_for_receipt(GateMessages& gates, const std::string& uuid, const std::string& text);
 
 /// Fences gates, all of them at once: it first shuts every gate, and only then waits for what is in
 /// flight below, so that the whole takes about as long as the slowest gate, and no longer than the

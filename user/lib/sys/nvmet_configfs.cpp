@@ -26,6 +26,10 @@ tl::unexpected<Error> taken(const Path& dir) {
                                "another id or name");
 }
 
+Path ns_dir(const Path& subsystem, std::uint32_t nsid) {
+    return subsystem / "namespaces" / std::to_string(nsid);
+}
+
 std::string path_of_uuid(const std::string& dm_uuid) {
     const auto identity = model::parse_dm_uuid(dm_uuid);
     return identity ? "/dev/mapper/" + model::dm_name(identity->kind, identity->uuid) : "";

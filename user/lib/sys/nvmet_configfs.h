@@ -64,8 +64,6 @@ class NvmetConfigfs {
     /// The kernel does not tell which size hosts were told: remembered here, not known of a
     /// namespace that was made before.
     Status announce_size(const plan::AnnounceSize& a);
-    /// Dm uuid of what a namespace exports; empty if that is none of ours.
-    [[nodiscard]] std::string device_of(const std::string& nqn, std::uint32_t nsid) const;
     /// Waits for I/O in flight below. Several threads may do so at the same time.
     Status remove_namespace(const std::string& nqn, std::uint32_t nsid);
     Status allow_host(const std::string& nqn, const std::string& host_nqn);

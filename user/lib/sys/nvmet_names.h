@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
-#include <string>
-
 #include "sys/config_fs.h"
 
 namespace dnvme::sys {
@@ -19,9 +16,5 @@ inline Path port_access(const Path& port_dir) {
 }
 inline constexpr const char* kOptimized = "optimized";
 inline constexpr const char* kInaccessible = "inaccessible";
-
-inline Path ns_dir(const Path& subsystem, std::uint32_t nsid) {
-    return subsystem / "namespaces" / std::to_string(nsid);
-}
 
 }  // namespace dnvme::sys

@@ -29,10 +29,6 @@ Result<model::ControllerIds> read_ids(const Path& subsystem) {
 
 }  // namespace
 
-std::string NvmetConfigfs::device_of(const std::string& nqn, std::uint32_t nsid) const {
-    return uuid_of_path(ConfigFs::read(ns_dir(subsystem(nqn), nsid) / "device_path").value_or(""));
-}
-
 Result<plan::NvmetNamespace> NvmetConfigfs::read_namespace(const Path& dir) const {
     const Result<std::string> path = ConfigFs::read(dir / "device_path");
     const Result<std::string> uuid = ConfigFs::read(dir / "device_uuid");

@@ -15,8 +15,9 @@ bool has_ended(const std::future<Status>& step, std::chrono::milliseconds within
 }  // namespace
 
 tl::unexpected<Error> waits_for_member() {
-    return fail(Code::unavailable,
-                "it waits for a member that does not answer, and goes on when that is decided");
+    return fail(
+        Code::unavailable,
+        "it waits for a member that does not answer, and goes on when that does, or is given up");
 }
 
 Status SlowSteps::run(const std::string& device, Step step, const std::function<bool()>& is_stuck) {

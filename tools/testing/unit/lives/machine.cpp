@@ -11,7 +11,6 @@
 #include "data_path.h"
 #include "model/names.h"
 #include "plan/references.h"
-#include "sys/dm_refs.h"
 #include "sys/refused.h"
 #include "sys/sim_rules.h"
 
@@ -44,12 +43,9 @@ std::set<std::string> used_by(const plan::Action& action) {
 }  // namespace
 
 std::vector<std::string> members_of(const plan::DmDevice& array) {
-    const std::vector<std::string> words = split_words(array.table.at(0).params);
     std::vector<std::string> members;
-    for (std::size_t i = std::stoul(words.at(1)) + 4; i < words.size(); i += 2) {
-        const auto gates = sys::uuids_in(words[i], "dm");
-        members.push_back(gates.empty() ? "" : model::parse_dm_uuid(*gates.begin())->uuid);
-    }
+    for (const std::string& gate : plan::raid_metadata(array.table.at(0)))
+        members.push_back(gate.empty() ? "" : model::parse_dm_uuid(gate)->uuid);
     return members;
 }
 
@@ -124,8 +120,7 @@ Status Machine::connect(const plan::Connection& connection) {
 /// The daemon does not begin it while a gate below holds I/O of a host. In the volume itself its
 /// plan has to see to that: nobody decides about the members of what goes.
 Status Machine::end_export(const plan::RemoveNamespace& action) {
-    const std::string& uuid =
-        kernel.subsystems.at(action.nqn).namespaces.at(action.nsid).device_uuid;
+    const std::string& uuid = action.device_uuid;
     if (!waited_for.contains(uuid))
         return {};
     DataPath(network_).renew_leases(*this);

@@ -143,8 +143,8 @@ TEST(Check, WantsTheCutFirst) {
     const KernelState actual = built(one_volume());
     const std::string host = "nqn.2014-08.com.example:h0";
     const UnlinkSubsystem cut{1, kNqn};
-    for (const Action& action : {Action(RemoveNamespace{kNqn, 1}), Action(DisallowHost{kNqn, host}),
-                                 Action(RemoveSubsystem{kNqn})}) {
+    for (const Action& action : {Action(RemoveNamespace{kNqn, 1, {}}),
+                                 Action(DisallowHost{kNqn, host}), Action(RemoveSubsystem{kNqn})}) {
         EXPECT_THAT(refusal({action}, actual), HasSubstr("still connected through port 1"));
         EXPECT_EQ(refusal({cut, action}, actual), "taken");
     }
@@ -152,8 +152,9 @@ TEST(Check, WantsTheCutFirst) {
 
 TEST(Check, RefusesSubsystemsThatAreNotOurs) {
     const std::string nqn = "nqn.2014-08.com.example:other";
-    for (const Action& action : {Action(RemoveNamespace{nqn, 1}), Action(DisallowHost{nqn, "h"}),
-                                 Action(RemoveSubsystem{nqn}), Action(UnlinkSubsystem{1, nqn})})
+    for (const Action& action :
+         {Action(RemoveNamespace{nqn, 1, {}}), Action(DisallowHost{nqn, "h"}),
+          Action(RemoveSubsystem{nqn}), Action(UnlinkSubsystem{1, nqn})})
         EXPECT_THAT(refusal({action}, {}), HasSubstr(nqn + " is not dnvme's"));
 }
 

@@ -53,7 +53,8 @@ TEST(Describe, Nvmet) {
     EXPECT_EQ(describe(CreateNamespace{kNqn, 1, ns}), "create namespace 1 of nvmet subsystem " +
                                                           kNqn + " on dm device dnvme-front-" +
                                                           kUuid + " with uuid " + kUuid);
-    EXPECT_EQ(describe(RemoveNamespace{kNqn, 1}), "remove namespace 1 of nvmet subsystem " + kNqn);
+    EXPECT_EQ(describe(RemoveNamespace{kNqn, 1, {}}),
+              "remove namespace 1 of nvmet subsystem " + kNqn);
     EXPECT_EQ(describe(AllowHost{kNqn, "nqn.h"}), "allow host nqn.h on nvmet subsystem " + kNqn);
     EXPECT_EQ(describe(DisallowHost{kNqn, "nqn.h"}),
               "disallow host nqn.h on nvmet subsystem " + kNqn);

@@ -165,7 +165,7 @@ TEST_F(SimTest, NamespaceOpensItsDevice) {
     expect_refused(create_namespace(), EEXIST);
     expect_refused(plan::RemoveDm{"front", "dnvme-front"}, EBUSY);
     expect_refused(plan::RemoveSubsystem{kNqn}, ENOTEMPTY);
-    expect_ok(plan::RemoveNamespace{kNqn, 1});
+    expect_ok(plan::RemoveNamespace{kNqn, 1, {}});
     expect_ok(plan::RemoveDm{"front", "dnvme-front"});
     expect_ok(plan::RemoveSubsystem{kNqn});
 }

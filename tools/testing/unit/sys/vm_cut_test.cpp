@@ -146,9 +146,7 @@ class ExportOnKernel : public HostOnKernel {
     [[nodiscard]] std::string front() const {
         return model::dm_uuid(model::DmKind::front, volume_.uuid());
     }
-    DnvmeStatus status_of_front() {
-        return parse_dnvme_status(dm_.status(front()).value().at(0).params).value();
-    }
+    DnvmeStatus status_of_front() { return dm_.gate_status(front()).value(); }
     Status write_to_front() { return zero_device(front_path(volume_), 0, kBlock); }
     void tell_member(const std::string& verb) {
         const std::string& member = volume_.legs(0).members(0).uuid();
@@ -167,7 +165,8 @@ class ExportOnKernel : public HostOnKernel {
 
 /// Only the daemon can release the gate: if it waited for the write, both would for ever.
 TEST_F(ExportOnKernel, IsNotEndedWhileAGateBelowHoldsAWrite) {
-    const plan::RemoveNamespace end{.nqn = nqn_, .nsid = model::exported_nsid};
+    const plan::RemoveNamespace end{
+        .nqn = nqn_, .nsid = model::exported_nsid, .device_uuid = front()};
     cut_with_a_write_held();
     const Status refused = node_.kernel().run(end);
     EXPECT_TRUE(!refused && refused.error().code() == Code::unavailable);
@@ -192,13 +191,26 @@ TEST_F(ExportOnKernel, WaitsForTheWriteIfItIsEndedAtOnce) {
 
 /// It could be held below, and the end would wait for it after all.
 TEST_F(ExportOnKernel, FailsWhatComesWhileItEnds) {
-    EXPECT_FALSE(node_.kernel().run_drained(front(), [&] { return write_to_front(); }));
+    Status written;
+    const Status ended = node_.kernel().run_drained(front(), [&] {
+        written = write_to_front();
+        return Status();
+    });
+    EXPECT_TRUE(ended) << ended.error().message();
+    EXPECT_FALSE(written);
     EXPECT_TRUE(write_to_front());
+}
+
+/// The negative run: no gate is named, so none is told to hold.
+TEST_F(ExportOnKernel, PassesOnWhatComesIfItsGateIsLeftAlone) {
+    EXPECT_TRUE(node_.kernel().run_drained("", [&] { return write_to_front(); }));
 }
 
 TEST_F(ExportOnKernel, ServesAgainIfTheDaemonDiedWhileItEnded) {
     ASSERT_TRUE(dm_.message(front(), DNVME_MSG_HOLD));
     node_.restart();
+    node_.reconcile();
+    EXPECT_EQ(status_of_front().state, DNVME_STATE_HELD) << "no plan sees it";
     EXPECT_TRUE(node_.kernel().check());
     EXPECT_EQ(status_of_front().state, DNVME_STATE_LIVE);
 }
