@@ -29,14 +29,17 @@ using testing::Not;
 using testing::StartsWith;
 
 /// Up to the first step that begins so, and without it.
-std::vector<std::string> steps_before(const World& world, const std::string& node,
-                                      const std::string& words) {
-    std::vector<std::string> steps = sentences(world.plan(node));
+std::vector<std::string> steps_before(std::vector<std::string> steps, const std::string& words) {
     const auto found =
         std::ranges::find_if(steps, [&](const auto& step) { return step.starts_with(words); });
     EXPECT_NE(found, steps.end()) << words;
     steps.erase(found, steps.end());
     return steps;
+}
+
+std::vector<std::string> steps_before(const World& world, const std::string& node,
+                                      const std::string& words) {
+    return steps_before(sentences(world.plan(node)), words);
 }
 
 /// The daemon dies before it takes that step.
@@ -124,7 +127,7 @@ TEST(WhileTheOwnerLetsGo, ItsDiskIsMissing) {
     model::force_handover(world.volume());
     const KernelState kernel = world.probe("n1");
     const Desired desired = build_desired(world.store, {}, {.node = "n1"}, {}, kernel);
-    StrictMachine machine(world.store, kernel);
+    StrictMachine machine(world.store, kernel, "n1");
     for (const Action& action : make_plan(world.store, desired, kernel))
         ASSERT_EQ(machine.run(action), "") << describe(action);
     EXPECT_FALSE(model::has_to_let_go(machine.cluster().volumes.at("v0"), "n1"));
@@ -218,6 +221,30 @@ TEST(WhileALegThatIsAVolumeHolds, TheVolumeOnItIsDeleted) {
     EXPECT_THAT(sentences(world.plan("n1")), Not(Contains(is_failed)));
     world.top().set_deleting(true);
     EXPECT_THAT(steps_before(world, "n1", "remove namespace"), Contains(is_failed));
+}
+
+/// The lease goes, and the export with it. Its end would wait for a lease that has run out.
+TEST(WhileTheLastStandbyGoes, AMemberIsFailed) {
+    Apart world;
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    world.volume().clear_standbys();
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"),
+                Contains(AllOf(StartsWith("reload dm device dnvme-leg-"), HasSubstr("probe 1"))));
+}
+
+/// The front over both legs goes with the one. The end of its export would wait for the other.
+TEST(WhileTheLastStandbyGoes, AnotherLegOfItsVolumeHolds) {
+    SpreadWorld world;
+    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    world.leg(0).clear_standbys();
+    const MemberDecisions decisions = world.decide("n1");
+    ASSERT_THAT(decisions.release, Contains(world.member(1)));
+    const auto steps =
+        sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"), decisions));
+    EXPECT_THAT(steps_before(steps, "remove namespace"),
+                AllOf(Contains(StartsWith("fail what member gate dnvme-rdata-" + world.member(1))),
+                      Not(Contains(HasSubstr("once more")))));
 }
 
 /// A standby that is taken away takes the record of the handover with it, under the same epoch. One

@@ -104,6 +104,17 @@ TEST(Apart, AStepThatIsRecordedTooEarlyIsNoticed) {
               "AN OWNER BEFORE STILL REACHES THE MEMBER");
 }
 
+/// Only an owner that lets go may: the next one would go on without a member that counts.
+TEST(Apart, AMemberThatTheNextOwnerFailsIsNoticed) {
+    Apart world;
+    model::change_owner(world.volume(), 2);
+    world.settle();
+    KernelState kernel = world.probe("n4");
+    kernel.ports.clear();
+    const FailMember step{.uuid = model::dm_uuid(DmKind::rdata, world.member(0).uuid())};
+    EXPECT_EQ(StrictMachine(world.store, kernel, "n4").run(step), "FAILS A MEMBER THAT IS IN-SYNC");
+}
+
 /// A gate that was there no more, because its node had restarted, admits nothing.
 TEST(Apart, AGateThatIsGoneGivesItsReceipt) {
     Apart world;

@@ -171,7 +171,9 @@ struct Rules {
             return "is not there";
         if (suspended_anywhere())
             return "waits for I/O in a suspended device";
-        if (may_hold(kernel.subsystems.at(a.nqn).namespaces.at(a.nsid).device_uuid))
+        if (a.device_uuid != kernel.subsystems.at(a.nqn).namespaces.at(a.nsid).device_uuid)
+            return "another device would be drained than it exports";
+        if (may_hold(a.device_uuid))
             return "waits for I/O that a front may hold";
         return linked(a.nqn);
     }
@@ -281,7 +283,7 @@ bool Rules::is_given_up(const std::string& gate) const {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (member.uuid() == tail_uuid(gate))
-                    return (volume.has_handover() || volume.deleting() ||
+                    return (model::has_to_let_go(volume, machine.node_) || volume.deleting() ||
                             model::is_spread(volume)) &&
                            !is_served(volume);
             }
@@ -813,8 +815,8 @@ std::string Rules::operator()(const ForgetHost& a) const {
     return "";
 }
 
-StrictMachine::StrictMachine(model::Cluster cluster, KernelState kernel)
-    : cluster_(std::move(cluster)), kernel_(std::move(kernel)) {
+StrictMachine::StrictMachine(model::Cluster cluster, KernelState kernel, std::string node)
+    : cluster_(std::move(cluster)), kernel_(std::move(kernel)), node_(std::move(node)) {
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs()) {
             if (leg.formatted() || kernel_.dm.contains("DNVME-thin-" + leg.uuid()))

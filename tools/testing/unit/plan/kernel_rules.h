@@ -15,7 +15,8 @@ namespace dnvme::plan {
 /// shares no code with the planner beyond apply_to().
 class StrictMachine {
   public:
-    StrictMachine(model::Cluster cluster, KernelState kernel);
+    /// @p node: whose kernel it is, where there are several.
+    StrictMachine(model::Cluster cluster, KernelState kernel, std::string node = {});
 
     /// Runs one action; what was wrong with it, or nothing.
     std::string run(const Action& action);
@@ -28,6 +29,7 @@ class StrictMachine {
 
     model::Cluster cluster_;
     KernelState kernel_;
+    std::string node_;
     std::set<std::string> thins_;     ///< dm uuids of pools that have their thin volume
     std::set<std::string> wiped_;     ///< dm uuids of gates that were wiped here
     std::set<std::string> fenced_;    ///< dm uuids of fronts with their receipt

@@ -147,7 +147,7 @@ std::size_t World::run(const std::string& node, std::size_t steps) {
     auto actions = plan(node);
     const Status checked = check_plan(actions, probe(node));
     EXPECT_TRUE(checked) << node << ": " << checked.error().message();
-    StrictMachine machine(store, probe(node));
+    StrictMachine machine(store, probe(node), node);
     std::size_t done = 0;
     for (std::size_t i = 0; i < std::min(steps, actions.size()); i++) {
         auto* connect = std::get_if<Connect>(&actions[i]);
