@@ -105,6 +105,9 @@ class SpreadTest(Apart):
         self.host.machine.start(f"dd if=/dev/zero of={device} bs=1M count=4 oflag=direct")
         wait_until("the leg holds", lambda: "holds I/O" in first.ctl("volume show v1/0").stdout)
         wait_until("store3 is offline", lambda: self.presence("store3") == "offline")
+        front = "/dev/mapper/dnvme-front-" + second.ctl_json("volume show v1")["volume"]["uuid"]
+        wait_until("a write of the host is held", lambda: int(first.machine.run(
+            f"cat /sys/dev/block/$(stat -Lc %Hr:%Lr {front})/inflight").stdout.split()[1]) > 0)
         second.ctl("volume detach v1 host1", check=False)
         second.ctl("volume delete v1 --yes", check=False)
         self.wait_empty(first)

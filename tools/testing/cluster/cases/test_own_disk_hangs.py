@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A disk keeps a write and reports no error. The daemon of its node has other volumes to see to."""
+
+from __future__ import annotations
+
+from cases.test_handover import Apart
+from stage import wait_until
+from stage.case import soak_only
+from stage.two_writes import TwoWrites
+
+
+@soak_only
+class OwnDiskHangsTest(Apart):
+    """v1 has its only member on disk1, where a write of the host hangs."""
+
+    leaves_guests = False
+    further_disks = []
+
+    def test_volume_is_resized(self) -> None:
+        """A device gets a larger table only when it is idle."""
+        writes, nqn = self.hung_volume()
+        self.nodes[1].ctl("volume resize v1 --size 128M", check=False)
+        self.assert_other_volumes_go_on()
+        writes.let_go()
+        wait_until("the host sees the new size", lambda: int(self.host.machine.run(
+            f"blockdev --getsize64 {writes.device}").stdout) == 128 << 20)
+        self.assertEqual(writes.last(), "B")
+        self.delete_leaves_nothing(nqn)
+
+    def test_volume_is_deleted(self) -> None:
+        """An export ends only when it is idle."""
+        first, second = self.nodes
+        writes, nqn = self.hung_volume()
+        second.ctl("volume detach v1 host1", check=False)
+        second.ctl("volume delete v1 --yes", check=False)
+        self.assert_other_volumes_go_on()
+        first.machine.release_write("disk1")
+        self.wait_empty(first)
+        writes.writes.kill()
+        self.host.disconnect(nqn)
+
+    def hung_volume(self) -> tuple[TwoWrites, str]:
+        """And the subsystem's NQN."""
+        first = self.nodes[0]
+        first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk1")
+        device, nqn = self.attached("v1", controllers=1)
+        return TwoWrites(self.host.machine, device, first.machine, "disk1"), nqn
+
+    def assert_other_volumes_go_on(self) -> None:
+        first, second = self.nodes
+        wait_until("v1 says what it waits for", lambda: "a member that does not answer" in
+                   second.ctl("volume show v1").stdout)
+        second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1", check=False)
+        wait_until("v2 serves", lambda: second.health("v2") == "ok")
+        uuid = second.ctl_json("volume show v2")["volume"]["uuid"]
+        self.assertIn(uuid, first.leftovers())
+        second.ctl("volume delete v2 --yes", check=False)
+        wait_until("v2 is gone", lambda: uuid not in first.leftovers())
