@@ -126,7 +126,12 @@ VolumeState state_on(const Observation& seen, const std::string& node, const v1:
     }
     const v1::VolumeStatus* told = find_volume(*status, volume.uuid());
     if (volume.deleting()) {
-        return {.health = v1::HEALTH_DOWN, .problem = "is being deleted", .since_unix_s = 0};
+        // What that node has said may be of the time before.
+        const std::string words = "is being deleted";
+        const bool knows = told != nullptr && told->problem().starts_with(words);
+        return {.health = v1::HEALTH_DOWN,
+                .problem = knows ? told->problem() : words,
+                .since_unix_s = 0};
     }
     if (told == nullptr) {
         return {.health = v1::HEALTH_UNKNOWN,

@@ -154,6 +154,20 @@ TEST_F(Remote, AVolumeOfAnotherNodeIsExportedToItAndForgottenByIt) {
     EXPECT_THAT(sim_.state().hosts, IsEmpty());
 }
 
+TEST_F(Remote, WhatHoldsUpADeletionOnAnotherNodeIsShown) {
+    furnish_two_nodes();
+    ASSERT_DONE(create("n2"));
+    ASSERT_FALSE(delete_volume("v1"));
+    Observation seen = observe();
+    const v1::Volume& volume = seen.cluster.volumes.at("v1");
+    v1::VolumeStatus& told = *seen.statuses.online.at("n2").add_volumes();
+    told.set_uuid(volume.uuid());
+    told.set_problem("what was wrong before");
+    EXPECT_EQ(view_volume(seen, volume).problem(), "is being deleted");
+    told.set_problem("is being deleted: a disk hangs");
+    EXPECT_EQ(view_volume(seen, volume).problem(), told.problem());
+}
+
 /// What hosts see grows when the other node has done its part.
 TEST_F(Remote, AVolumeGrowsWhenItsMembersHave) {
     furnish_two_nodes();
