@@ -53,6 +53,7 @@ class OwnDiskHangsTest(Apart):
         second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1", check=False)
         wait_until("v2 serves", lambda: second.health("v2") == "ok")
         uuid = second.ctl_json("volume show v2")["volume"]["uuid"]
-        self.assertIn(uuid, first.leftovers())
+        # Not leftovers(): nobody can list the ports of nvmet while one of them waits to go.
+        self.assertIn(uuid, first.machine.run("dmsetup ls").stdout)
         second.ctl("volume delete v2 --yes", check=False)
-        wait_until("v2 is gone", lambda: uuid not in first.leftovers())
+        wait_until("v2 is gone", lambda: uuid not in first.machine.run("dmsetup ls").stdout)
