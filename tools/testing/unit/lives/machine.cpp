@@ -11,6 +11,7 @@
 #include "data_path.h"
 #include "model/names.h"
 #include "plan/references.h"
+#include "sys/dm_refs.h"
 #include "sys/refused.h"
 #include "sys/sim_rules.h"
 
@@ -42,10 +43,14 @@ std::set<std::string> used_by(const plan::Action& action) {
 
 }  // namespace
 
+/// By their data devices: an array may have none for metadata.
 std::vector<std::string> members_of(const plan::DmDevice& array) {
+    const std::vector<std::string> words = split_words(array.table.at(0).params);
     std::vector<std::string> members;
-    for (const std::string& gate : plan::raid_metadata(array.table.at(0)))
-        members.push_back(gate.empty() ? "" : model::parse_dm_uuid(gate)->uuid);
+    for (std::size_t i = std::stoul(words.at(1)) + 4; i < words.size(); i += 2) {
+        const auto gates = sys::uuids_in(words[i], "dm");
+        members.push_back(gates.empty() ? "" : model::parse_dm_uuid(*gates.begin())->uuid);
+    }
     return members;
 }
 
