@@ -127,10 +127,9 @@ VolumeState state_on(const Observation& seen, const std::string& node, const v1:
     const v1::VolumeStatus* told = find_volume(*status, volume.uuid());
     if (volume.deleting()) {
         // What that node has said may be of the time before.
-        const std::string words = "is being deleted";
-        const bool knows = told != nullptr && told->problem().starts_with(words);
+        const bool knows = told != nullptr && told->problem().starts_with(kBeingDeleted);
         return {.health = v1::HEALTH_DOWN,
-                .problem = knows ? told->problem() : words,
+                .problem = knows ? told->problem() : kBeingDeleted,
                 .since_unix_s = 0};
     }
     if (told == nullptr) {

@@ -231,7 +231,8 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
     if (volume.deleting()) {
         auto failed = seen.last.of({volume.uuid()});
         return {v1::HEALTH_DOWN,
-                failed ? "is being deleted" : "is being deleted: " + failed.error().message()};
+                failed ? kBeingDeleted
+                       : fmt::format("{}: {}", kBeingDeleted, failed.error().message())};
     }
     if (!runs(seen, volume)) {
         return {v1::HEALTH_DOWN, why_down(seen, volume)};

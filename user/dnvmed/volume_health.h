@@ -10,6 +10,9 @@
 
 namespace dnvme::daemon {
 
+/// The problem of what is being deleted, or how it begins: nodes know each other's by that.
+inline constexpr const char* kBeingDeleted = "is being deleted";
+
 struct VolumeHealth {
     v1::Health health = v1::HEALTH_OK;
     std::string problem;  ///< empty when it is OK
