@@ -9,7 +9,7 @@ from stage.case import soak_only
 from stage.growth import fio_on_the_end, grow
 from stage.load import Load
 from stage.node import GOES_ON
-from stage.two_writes import hang
+from stage.two_writes import hang, has_write
 
 
 @soak_only
@@ -106,8 +106,8 @@ class SpreadTest(Apart):
         wait_until("the leg holds", lambda: "holds I/O" in first.ctl("volume show v1/0").stdout)
         wait_until("store3 is offline", lambda: self.presence("store3") == "offline")
         front = "/dev/mapper/dnvme-front-" + second.ctl_json("volume show v1")["volume"]["uuid"]
-        wait_until("a write of the host is held", lambda: int(first.machine.run(
-            f"cat /sys/dev/block/$(stat -Lc %Hr:%Lr {front})/inflight").stdout.split()[1]) > 0)
+        directory = first.machine.run(f"stat -Lc /sys/dev/block/%Hr:%Lr {front}").stdout.strip()
+        wait_until("a write of the host is held", lambda: has_write(first.machine, directory))
         second.ctl("volume detach v1 host1", check=False)
         second.ctl("volume delete v1 --yes", check=False)
         self.wait_empty(first)
