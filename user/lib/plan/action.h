@@ -123,7 +123,8 @@ struct AnnounceSize {
     std::uint32_t nsid = 0;
     std::uint64_t size_bytes = 0;
 };
-/// Disabled, then removed. Waits for I/O in flight below; refused while a gate there holds some.
+/// Disabled, then removed. Waits for I/O in flight below; refused while a gate there holds some,
+/// or a disk hangs.
 struct RemoveNamespace {
     std::string nqn;
     std::uint32_t nsid = 0;

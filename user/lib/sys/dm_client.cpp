@@ -282,13 +282,19 @@ Result<DnvmeStatus> DmClient::gate_status(const std::string& uuid) {
     return parse_dnvme_status(targets->front().params);
 }
 
-bool DmClient::is_held_below(const std::string& uuid) {
-    return is_any_held(devices_below(uuid));
+/// Whoever waits for what is in flight below a gate that holds waits for the daemon. And whoever
+/// waits for a disk that hangs keeps it from all other volumes.
+bool DmClient::is_any_stuck(const std::vector<dev_t>& devices, Clock::time_point since) {
+    return is_any_held(devices) || Clock::now() > since + hung_after_;
+}
+
+bool DmClient::is_stuck(const std::string& uuid, Clock::time_point since) {
+    return is_any_stuck(devices_below(uuid), since);
 }
 
 /// A member that fails is seldom below one pool only, and each would be waited for a while.
 Result<std::vector<plan::DmTarget>> DmClient::pool_status(const std::string& uuid) {
-    if (pools_.is_any_busy() && is_held_below(uuid))
+    if (pools_.is_any_busy() && is_any_held(devices_below(uuid)))
         return fail(Code::unavailable, "a gate below it holds");
     const auto answer = std::make_shared<std::vector<plan::DmTarget>>();
     const auto question = [uuid, answer] {
@@ -352,17 +358,15 @@ Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step me
     });
 }
 
-/// Whoever waits for what is in flight below a gate that holds waits for the daemon. And whoever
-/// waits for a disk that hangs keeps it from all other volumes.
 Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,
                             const std::function<void()>& meanwhile) {
     forget(device);
     // Now: the kernel forgets the uuid of a device before it waits for the last of its I/O.
     const std::vector<dev_t> below = devices_below(device.uuid);
-    const auto hung_at = std::chrono::steady_clock::now() + SlowSteps::kHung;
+    const auto began = Clock::now();
     Status done = slow_.run(device.uuid, std::move(step), [&] {
         meanwhile();
-        return is_any_held(below) || std::chrono::steady_clock::now() > hung_at;
+        return is_any_stuck(below, began);
     });
     return done ? done : Status(pass(done.error(), "dm device " + device.name));
 }

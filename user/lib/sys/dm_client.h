@@ -29,6 +29,14 @@ struct ListedDm {
 /// Devices are addressed by uuid, so that one that is not ours is never touched.
 class DmClient {
   public:
+    using Clock = std::chrono::steady_clock;
+
+    /// As long as Linux gives an NVMe disk.
+    static constexpr std::chrono::seconds kHungAfter{30};
+
+    /// @param hung_after  how long I/O is waited for, before its disk is taken to hang
+    explicit DmClient(Clock::duration hung_after = kHungAfter) : hung_after_(hung_after) {}
+
     /// Also makes the nodes of devices that have none. Error: unavailable (no device-mapper in this
     /// kernel, or no right to use it).
     Status check();
@@ -65,16 +73,17 @@ class DmClient {
     /// takes long, @p meanwhile is called again and again.
     Status remove(
         const std::string& uuid, const std::function<void()>& meanwhile = [] {});
-    /// Whether a slow step was left alone, because a gate below this device holds, and goes on:
-    /// see sys/slow_steps.h. Until it ends there is no other one for the device.
+    /// Whether a slow step was left alone, because it is_stuck(), and goes on: see
+    /// sys/slow_steps.h. Until it ends there is no other one for the device.
     bool is_busy(const std::string& uuid) { return slow_.is_busy(uuid); }
     /// To the target at sector 0. What that changes of a table list() need not see, unless the
     /// device was made or changed since it was listed last.
     Status message(const std::string& uuid, const std::string& text);
     /// The same with `drain` or `fence`, and what the gate answers.
     FenceResult ask_gate(const std::string& uuid, const std::string& text);
-    /// Whether a gate of a member or of a leg holds, anywhere below this device.
-    bool is_held_below(const std::string& uuid);
+    /// Whether to wait no longer for I/O of this device, as was done @p since: a gate of a member
+    /// or of a leg holds anywhere below it, or a disk hangs.
+    bool is_stuck(const std::string& uuid, Clock::time_point since);
     /// Fences gates, all at once: see sys/fence_all.h. One result per gate, in order.
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences);
     /// A thin volume that is there already is success.
@@ -87,10 +96,12 @@ class DmClient {
     void forget(const DmInfo& device);
     /// Whether a gate of a member or of a leg holds, among these devices or below them.
     bool is_any_held(const std::vector<dev_t>& devices);
+    bool is_any_stuck(const std::vector<dev_t>& devices, Clock::time_point since);
     Status load_and_resume(const plan::DmDevice& device);
     Status run_slowly(
         const DmInfo& device, SlowSteps::Step step, const std::function<void()>& meanwhile = [] {});
 
+    const Clock::duration hung_after_;
     SlowSteps slow_;
     SlowSteps pools_;  ///< that are asked
     Mutex mutex_;

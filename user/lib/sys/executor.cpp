@@ -209,8 +209,11 @@ struct LinuxKernel::Runner {
     Status operator()(const plan::ForgetHost&) const { return not_mine(); }
 };
 
-LinuxKernel::LinuxKernel()
-    : nvmet_(config_fs_, kNvmetRoot), heads_(config_fs_, kHeadRoot, "/sys"), initiator_("/sys") {}
+LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
+    : dm_(hung_after),
+      nvmet_(config_fs_, kNvmetRoot),
+      heads_(config_fs_, kHeadRoot, "/sys"),
+      initiator_("/sys") {}
 
 Status LinuxKernel::wipe_remote(const plan::WipeRemote& a) {
     return initiator_.with_device(a.logical_disk, [&](const std::string& path) {

@@ -23,7 +23,8 @@ namespace dnvme::sys {
 /// This machine.
 class LinuxKernel final : public Kernel {
   public:
-    LinuxKernel();
+    /// @param hung_after  see DmClient
+    explicit LinuxKernel(DmClient::Clock::duration hung_after = DmClient::kHungAfter);
 
     Disks& disks() override { return disks_; }
     Heads& heads() override { return heads_; }
@@ -54,6 +55,11 @@ class LinuxKernel final : public Kernel {
 
   private:
     struct Runner;
+    /// A drain that has not ended, in one attempt or several.
+    struct Draining {
+        DmClient::Clock::time_point since;
+        std::uint64_t ios_done = 0;  ///< of the gate, then as now
+    };
 
     /// Needs the connections.
     Status probe_dm(plan::KernelState& state);
@@ -85,8 +91,8 @@ class LinuxKernel final : public Kernel {
     Status run_while_failing(const std::function<Status()>& step);
     /// Of one that admits nothing. Error: unavailable, as above.
     Status drain(const std::string& gate);
-    /// Whether it has failed to drain for SlowSteps::kHung, in one attempt or several.
-    bool is_hung(const std::string& gate);
+    /// Since when a gate is asked to drain, and has got no further.
+    DmClient::Clock::time_point draining_since(const std::string& gate);
     Status release_exported();
     void remember(const std::vector<BlockDevice>& labelled);
     /// The path of the disk with this label, which is read again: what is written to must be the
@@ -107,8 +113,8 @@ class LinuxKernel final : public Kernel {
     std::set<std::string> failing_ DNVME_GUARDED_BY(mutex_);
     /// When they were last told to.
     std::chrono::steady_clock::time_point failed_at_ DNVME_GUARDED_BY(mutex_);
-    /// When the drain of a gate was first tried, by its dm uuid, as long as it has not ended.
-    std::map<std::string, std::chrono::steady_clock::time_point> draining_ DNVME_GUARDED_BY(mutex_);
+    /// By the dm uuid of the gate.
+    std::map<std::string, Draining> draining_ DNVME_GUARDED_BY(mutex_);
 };
 
 }  // namespace dnvme::sys

@@ -3,6 +3,7 @@
 // interrupted while it waits for that.
 #include <chrono>
 #include <future>
+#include <optional>
 
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
@@ -55,15 +56,20 @@ Status LinuxKernel::run_while_failing(const std::function<Status()>& step) {
     return done.get();
 }
 
-bool LinuxKernel::is_hung(const std::string& gate) {
-    const auto now = std::chrono::steady_clock::now();
+/// An attempt that was given up may have been the last: the export has stayed, and served.
+DmClient::Clock::time_point LinuxKernel::draining_since(const std::string& gate) {
+    const Draining now{.since = DmClient::Clock::now(), .ios_done = ios_done(gate)};
     const MutexLock lock(mutex_);
-    return now > draining_.try_emplace(gate, now).first->second + SlowSteps::kHung;
+    Draining& known = draining_.try_emplace(gate, now).first->second;
+    if (known.ios_done != now.ios_done)
+        known = now;
+    return known.since;
 }
 
 Status LinuxKernel::drain(const std::string& gate) {
     const std::string question = fmt::format("{} {}", DNVME_MSG_DRAIN, kFailAgain.count());
     auto next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
+    std::optional<DmClient::Clock::time_point> since;
     for (;;) {
         const FenceResult receipt = dm_.ask_gate(gate, question);
         if (!receipt || receipt->drained) {
@@ -74,7 +80,9 @@ Status LinuxKernel::drain(const std::string& gate) {
         fail_again();
         if (std::chrono::steady_clock::now() < next_look)
             continue;
-        if (dm_.is_held_below(gate) || is_hung(gate))
+        if (!since)
+            since = draining_since(gate);
+        if (dm_.is_stuck(gate, *since))
             return waits_for_member();
         next_look = std::chrono::steady_clock::now() + SlowSteps::kPatience;
     }
@@ -83,15 +91,12 @@ Status LinuxKernel::drain(const std::string& gate) {
 /// One that was live is so again afterwards, since it may stay. Whatever it sends on then is only
 /// late, as it could have been on its way here.
 Status LinuxKernel::run_drained(const std::string& gate, const std::function<Status()>& step) {
-    if (gate.empty())
-        return run_while_failing(step);
     const auto before = dm_.gate_status(gate);
     if (!before)
         return run_while_failing(step);
     const bool was_live = before->state == DNVME_STATE_LIVE;
-    fail_from_now(gate);
     Status done = (was_live ? dm_.message(gate, DNVME_MSG_HOLD) : Status())
-                      .and_then([&] { return dm_.message(gate, DNVME_MSG_FAIL_HELD); })
+                      .and_then([&] { return fail_held(gate); })
                       .and_then([&] { return drain(gate); })
                       .and_then([&] { return run_while_failing(step); });
     if (!was_live)

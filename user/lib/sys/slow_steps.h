@@ -29,8 +29,6 @@ class SlowSteps {
 
     /// How long a step may take before anybody asks whether it is stuck.
     static constexpr std::chrono::milliseconds kPatience{1000};
-    /// How long I/O may take before its disk is taken to hang: as long as Linux gives an NVMe disk.
-    static constexpr std::chrono::seconds kHung{30};
 
     /// Runs @p step and returns what came of it. @p is_stuck is asked now and then while it runs.
     /// Error: unavailable (it is left alone, or an earlier one for this device still is).

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A disk keeps I/O and reports no error: a slice that is suspended. In a guest: see vm_test.cpp.
+#include <chrono>
+#include <future>
+#include <string>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
+
+#include "eventually.h"
+#include "sys/aside.h"
+#include "sys/executor.h"
+#include "sys/modules.h"
+#include "sys/zero.h"
+#include "vm_dm.h"
+
+namespace dnvme::sys {
+namespace {
+
+constexpr auto kHungAfter = 2 * SlowSteps::kPatience;
+/// Who has that limit has given up by then.
+constexpr auto kLonger = kHungAfter + 3 * SlowSteps::kPatience;
+
+bool is_left(const Status& step) {
+    return !step && step.error().code() == Code::unavailable;
+}
+
+class HangOnKernel : public DmOnKernel {
+  protected:
+    void SetUp() override {
+        ASSERT_NO_FATAL_FAILURE(DmOnKernel::SetUp());
+        ASSERT_TRUE(load_module("dm_dnvme"));
+        const std::string on_slice = fmt::format("1 8 1 {} 0 0", dm.info(uuid).value().number);
+        gate = device("dnvme", on_slice);
+        gate.uuid = model::dm_uuid(model::DmKind::gate, id);
+        gate.name = model::dm_name(model::DmKind::gate, id);
+        ASSERT_TRUE(dm.create(gate));
+    }
+    void TearDown() override {
+        EXPECT_TRUE(dm.remove(gate.uuid));
+        DmOnKernel::TearDown();
+    }
+    void hang() { EXPECT_TRUE(DmTask::by_uuid(DM_DEVICE_SUSPEND, uuid).run()); }
+    void wait_for_io() {
+        EXPECT_TRUE(eventually([&] { return dm.gate_status(gate.uuid).value().in_flight > 0; }));
+    }
+    void hang_with_a_write() {
+        hang();
+        write_ = run_aside([path = dm_path(gate.name)] { return zero_device(path, 0, 4096); });
+        wait_for_io();
+    }
+    /// Its probe hangs, and it is open to nobody. Returns its uuid.
+    std::string hang_below_a_leg() {
+        hang();
+        const DmInfo leg = make(model::DmKind::leg, "dnvme",
+                                fmt::format("1 8 1 {0} 0 5 lease_ms 300 probe 1 {0}",
+                                            dm.info(gate.uuid).value().number));
+        wait_for_io();
+        return leg.uuid;
+    }
+    void answer() {
+        EXPECT_TRUE(dm.resume(uuid));
+        EXPECT_TRUE(!write_.valid() || write_.get());
+    }
+    /// The negative run: by whoever has no limit to speak of.
+    void expect_waits_for_the_disk(const SlowSteps::Step& step) {
+        std::future<Status> done = run_aside(step);
+        EXPECT_EQ(done.wait_for(kLonger), std::future_status::timeout);
+        answer();
+        EXPECT_TRUE(done.get());
+    }
+    Status end_export(LinuxKernel& kernel) {
+        return kernel.run_drained(gate.uuid, [&] {
+            ++ended;
+            return Status();
+        });
+    }
+
+    plan::DmDevice gate;
+    int ended = 0;
+
+  private:
+    std::future<Status> write_;
+};
+
+TEST_F(HangOnKernel, ReloadIsLeftAloneAndEndsWhenTheDiskAnswers) {
+    DmClient door(kHungAfter);
+    hang_with_a_write();
+    EXPECT_TRUE(is_left(door.reload(gate)));
+    EXPECT_TRUE(door.is_busy(gate.uuid));
+    answer();
+    EXPECT_TRUE(eventually([&] { return !door.is_busy(gate.uuid); }));
+    EXPECT_FALSE(dm.info(gate.uuid).value().suspended);
+}
+
+TEST_F(HangOnKernel, ReloadWaitsWithoutTheLimit) {
+    hang_with_a_write();
+    expect_waits_for_the_disk([&] { return DmClient(kTestPatience).reload(gate); });
+}
+
+TEST_F(HangOnKernel, RemovalIsLeftAloneAndEndsWhenTheDiskAnswers) {
+    DmClient door(kHungAfter);
+    const std::string leg = hang_below_a_leg();
+    EXPECT_TRUE(is_left(door.remove(leg)));
+    answer();
+    EXPECT_TRUE(eventually([&] { return !door.is_busy(leg); }));
+    EXPECT_FALSE(dm.info(leg));
+}
+
+TEST_F(HangOnKernel, RemovalWaitsWithoutTheLimit) {
+    const std::string leg = hang_below_a_leg();
+    expect_waits_for_the_disk([&] { return DmClient(kTestPatience).remove(leg); });
+}
+
+TEST_F(HangOnKernel, ExportEndsOnlyWhenTheDiskAnswers) {
+    LinuxKernel kernel(kHungAfter);
+    hang_with_a_write();
+    EXPECT_TRUE(is_left(end_export(kernel)));
+    EXPECT_EQ(ended, 0);
+    EXPECT_EQ(dm.gate_status(gate.uuid).value().state, DNVME_STATE_LIVE);
+    answer();
+    EXPECT_TRUE(end_export(kernel));
+    EXPECT_EQ(ended, 1);
+}
+
+TEST_F(HangOnKernel, EndOfAnExportWaitsWithoutTheLimit) {
+    LinuxKernel kernel(kTestPatience);
+    hang_with_a_write();
+    expect_waits_for_the_disk([&] { return end_export(kernel); });
+}
+
+/// Its end was called off, and it has served since. No machine is so slow that it waits less.
+TEST_F(HangOnKernel, ExportThatHangsAgainGetsAllTheTimeAgain) {
+    LinuxKernel kernel(kHungAfter);
+    hang_with_a_write();
+    EXPECT_TRUE(is_left(end_export(kernel)));
+    answer();
+
+    hang_with_a_write();
+    const auto began = DmClient::Clock::now();
+    EXPECT_TRUE(is_left(end_export(kernel)));
+    EXPECT_GE(DmClient::Clock::now() - began, kHungAfter);
+    answer();
+}
+
+}  // namespace
+}  // namespace dnvme::sys
