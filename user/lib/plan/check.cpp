@@ -2,6 +2,8 @@
 // The last look at a plan before it runs. It may be only one owner's part of a plan, so nothing is
 // refused here for want of what another part makes: only what would hurt.
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <set>
 
 #include <fmt/format.h>
@@ -102,6 +104,8 @@ class Checker {
     [[nodiscard]] Status keeps_its_size(const DmDevice& device) const;
 
     const KernelState& actual_;
+    /// Of actual_, counted when first asked for: a plan may remove thousands of devices, or none.
+    mutable std::optional<std::map<std::string, std::size_t, std::less<>>> holders_;
     KernelState state_;
     std::set<std::string> fenced_;  ///< dm uuids of the fronts that this plan fences
 };
@@ -125,9 +129,12 @@ Status Checker::table_is_ours(const DmDevice& device) {
 /// Compares with the actual state: who holds it there, and is not ours, still does.
 Status Checker::is_ours_alone(const std::string& uuid) const {
     const auto device = actual_.dm.find(uuid);
-    if (device == actual_.dm.end())
+    if (device == actual_.dm.end() || device->second.opens == 0)
         return {};
-    const auto holders = static_cast<std::int32_t>(count_holders(actual_, uuid));
+    if (!holders_)
+        holders_ = count_holders(actual_);
+    const auto known = holders_->find(uuid);
+    const auto holders = static_cast<std::int32_t>(known == holders_->end() ? 0 : known->second);
     if (device->second.opens > holders)
         return refuse(
             fmt::format("it is in use outside dnvme (opened {} times more than by "

@@ -19,11 +19,11 @@ void create_volume(benchmark::State& state, std::uint32_t legs) {
     }
 }
 
-void delete_volume(benchmark::State& state) {
+void delete_volume(benchmark::State& state, std::uint32_t legs) {
     Node node(state.range(0));
     for (auto _ : state) {
         state.PauseTiming();
-        node.create_volume("new", 1);
+        node.create_volume("new", legs);
         state.ResumeTiming();
         node.delete_volume("new");
     }
@@ -43,7 +43,8 @@ int main(int argc, char** argv) {
         };
         add("create_one_leg", [](benchmark::State& state) { create_volume(state, 1); });
         add("create_16_legs", [](benchmark::State& state) { create_volume(state, 16); });
-        add("delete_one_leg", [](benchmark::State& state) { delete_volume(state); });
+        add("delete_one_leg", [](benchmark::State& state) { delete_volume(state, 1); });
+        add("delete_16_legs", [](benchmark::State& state) { delete_volume(state, 16); });
     }
     benchmark::Initialize(&argc, argv);
     benchmark::RunSpecifiedBenchmarks();
