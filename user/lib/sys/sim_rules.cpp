@@ -191,9 +191,7 @@ Status Rules::thin_exists(const plan::DmTarget& target) const {
     const auto id = words.size() == 2 ? to_number<std::uint32_t>(words[1]) : std::nullopt;
     if (!id)
         return refused(EINVAL, "thin: Invalid argument count");
-    for (const auto& [uuid, device] : kernel_.dm) {
-        if (plan::dm_reference(uuid) != words[0])
-            continue;
+    for (const std::string& uuid : uuids_in(words[0], "dm")) {
         const auto thins = view_.thins.find(pool_metadata(kernel_, uuid));
         if (thins != view_.thins.end() && thins->second.contains(*id))
             return {};
