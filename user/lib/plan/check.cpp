@@ -133,8 +133,7 @@ Status Checker::is_ours_alone(const std::string& uuid) const {
         return {};
     if (!holders_)
         holders_ = count_holders(actual_);
-    const auto known = holders_->find(uuid);
-    const auto holders = static_cast<std::int32_t>(known == holders_->end() ? 0 : known->second);
+    const auto holders = static_cast<std::int32_t>((*holders_)[uuid]);
     if (device->second.opens > holders)
         return refuse(
             fmt::format("it is in use outside dnvme (opened {} times more than by "

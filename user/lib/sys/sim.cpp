@@ -25,11 +25,10 @@ Simulator::Simulator() : disks_(kernel_), gates_(kernel_), heads_(kernel_), remo
 
 plan::KernelState Simulator::state() const {
     plan::KernelState state = kernel_;
-    const auto holders = plan::count_holders(kernel_);
+    auto holders = plan::count_holders(kernel_);
     for (auto& [uuid, device] : state.dm) {
         const auto foreign = foreign_opens_.find(uuid);
-        const auto held = holders.find(uuid);
-        device.opens = held == holders.end() ? 0 : static_cast<std::int32_t>(held->second);
+        device.opens = static_cast<std::int32_t>(holders[uuid]);
         device.opens += foreign == foreign_opens_.end() ? 0 : foreign->second;
         if (device.table.empty())
             continue;

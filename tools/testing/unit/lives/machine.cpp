@@ -87,10 +87,10 @@ Result<plan::KernelState> Machine::probe(const std::vector<sys::BlockDevice>& /*
 }
 
 void Machine::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
-    const auto holders = plan::count_holders(kernel);
+    auto holders = plan::count_holders(kernel);
     for (const std::string& uuid : uuids) {
-        if (state.dm.contains(uuid) && holders.contains(uuid))
-            state.dm.at(uuid).opens = static_cast<std::int32_t>(holders.at(uuid));
+        if (state.dm.contains(uuid))
+            state.dm.at(uuid).opens = static_cast<std::int32_t>(holders[uuid]);
     }
 }
 
