@@ -91,12 +91,15 @@ Status LinuxKernel::drain(const std::string& gate) {
 /// One that was live is so again afterwards, since it may stay. Whatever it sends on then is only
 /// late, as it could have been on its way here.
 Status LinuxKernel::run_drained(const std::string& gate, const std::function<Status()>& step) {
+    if (gate.empty())
+        return run_while_failing(step);
     const auto before = dm_.gate_status(gate);
     if (!before)
         return run_while_failing(step);
     const bool was_live = before->state == DNVME_STATE_LIVE;
     Status done = (was_live ? dm_.message(gate, DNVME_MSG_HOLD) : Status())
-                      .and_then([&] { return fail_held(gate); })
+                      .map([&] { fail_from_now(gate); })
+                      .and_then([&] { return dm_.message(gate, DNVME_MSG_FAIL_HELD); })
                       .and_then([&] { return drain(gate); })
                       .and_then([&] { return run_while_failing(step); });
     if (!was_live)
