@@ -28,9 +28,10 @@ class DmOnKernel : public ::testing::Test {
         EXPECT_TRUE(dm.remove(uuid));
         EXPECT_EQ(dm.list().value().size(), 0U);
     }
-    [[nodiscard]] plan::DmDevice device(const std::string& type, const std::string& params) const {
-        return {.uuid = uuid,
-                .name = model::dm_name(model::DmKind::ld, id),
+    [[nodiscard]] plan::DmDevice device(const std::string& type, const std::string& params,
+                                        model::DmKind kind = model::DmKind::ld) const {
+        return {.uuid = model::dm_uuid(kind, id),
+                .name = model::dm_name(kind, id),
                 .table = {{0, 2048, type, params}}};
     }
     [[nodiscard]] plan::DmDevice slice(std::uint64_t offset) const {
@@ -38,9 +39,7 @@ class DmOnKernel : public ::testing::Test {
     }
     /// A further one.
     DmInfo make(model::DmKind kind, const std::string& type, const std::string& params) {
-        plan::DmDevice made = device(type, params);
-        made.uuid = model::dm_uuid(kind, id);
-        made.name = model::dm_name(kind, id);
+        const plan::DmDevice made = device(type, params, kind);
         EXPECT_TRUE(dm.create(made));
         return dm.info(made.uuid).value();
     }

@@ -33,9 +33,7 @@ class HangOnKernel : public DmOnKernel {
         ASSERT_NO_FATAL_FAILURE(DmOnKernel::SetUp());
         ASSERT_TRUE(load_module("dm_dnvme"));
         const std::string on_slice = fmt::format("1 8 1 {} 0 0", dm.info(uuid).value().number);
-        gate = device("dnvme", on_slice);
-        gate.uuid = model::dm_uuid(model::DmKind::gate, id);
-        gate.name = model::dm_name(model::DmKind::gate, id);
+        gate = device("dnvme", on_slice, model::DmKind::gate);
         ASSERT_TRUE(dm.create(gate));
     }
     void TearDown() override {

@@ -252,11 +252,9 @@ TEST_F(DmOnKernel, OpenDeviceIsNotRemoved) {
 /// that failed meanwhile, or would wait for ever.
 TEST_F(DmOnKernel, RemovalWaitsForNothingThatAFencedGateHolds) {
     ASSERT_TRUE(dm.reload(device("dnvme", fmt::format("1 8 1 {} 0 0", number))));
-    plan::DmDevice leg = device("dnvme", fmt::format("1 8 1 {0} 0 5 lease_ms 300 probe 1 {1}",
-                                                     number, dm.info(uuid).value().number));
-    leg.uuid = model::dm_uuid(model::DmKind::leg, id);
-    leg.name = model::dm_name(model::DmKind::leg, id);
-    ASSERT_TRUE(dm.create(leg));
+    const DmInfo leg = make(model::DmKind::leg, "dnvme",
+                            fmt::format("1 8 1 {0} 0 5 lease_ms 300 probe 1 {1}", number,
+                                        dm.info(uuid).value().number));
     ASSERT_TRUE(dm.fence_all({{uuid, 2, 60000}})[0]);
     wait_until_held(uuid);
     const Status removed = dm.remove(leg.uuid, [&] { (void)dm.message(uuid, "fail_held"); });
