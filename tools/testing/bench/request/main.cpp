@@ -9,10 +9,19 @@
 namespace dnvme::bench {
 namespace {
 
+/// Runs @p request, and counts the simulator's part of it.
+template <class Request>
+void measure(benchmark::State& state, const Node& node, const Request& request) {
+    const double before = node.simulator_ms();
+    request();
+    benchmark::Counter& part = state.counters["simulator"];
+    part = {part + node.simulator_ms() - before, benchmark::Counter::kAvgIterations};
+}
+
 void create_volume(benchmark::State& state, std::uint32_t legs) {
     Node node(state.range(0));
     for (auto _ : state) {
-        node.create_volume("new", legs);
+        measure(state, node, [&] { node.create_volume("new", legs); });
         state.PauseTiming();
         node.delete_volume("new");
         state.ResumeTiming();
@@ -25,7 +34,7 @@ void delete_volume(benchmark::State& state, std::uint32_t legs) {
         state.PauseTiming();
         node.create_volume("new", legs);
         state.ResumeTiming();
-        node.delete_volume("new");
+        measure(state, node, [&] { node.delete_volume("new"); });
     }
 }
 
@@ -36,10 +45,8 @@ int main(int argc, char** argv) {
     using namespace dnvme::bench;
     spdlog::set_level(spdlog::level::off);
     for (const std::int64_t volumes : {10, 200}) {
-        const auto add = [&](const char* name, const auto& measure) {
-            benchmark::RegisterBenchmark(name, measure)
-                ->Arg(volumes)
-                ->Unit(benchmark::kMillisecond);
+        const auto add = [&](const char* name, const auto& time) {
+            benchmark::RegisterBenchmark(name, time)->Arg(volumes)->Unit(benchmark::kMillisecond);
         };
         add("create_one_leg", [](benchmark::State& state) { create_volume(state, 1); });
         add("create_16_legs", [](benchmark::State& state) { create_volume(state, 16); });

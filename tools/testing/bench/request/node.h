@@ -7,7 +7,7 @@
 #include "agent.h"
 #include "operations/runner.h"
 #include "store/store.h"
-#include "sys/sim.h"
+#include "timed_simulator.h"
 
 namespace dnvme::bench {
 
@@ -20,6 +20,8 @@ class Node {
 
     void create_volume(const std::string& name, std::uint32_t legs);
     void delete_volume(const std::string& name);
+    /// Milliseconds of one CPU that the simulated kernel has taken so far.
+    [[nodiscard]] double simulator_ms() const { return machine_.spent_ms(); }
 
   private:
     template <class Request>
@@ -28,7 +30,7 @@ class Node {
     void furnish();
 
     std::unique_ptr<store::Store> store_;
-    sys::Simulator machine_;
+    TimedSimulator machine_;
     daemon::Agent agent_;
     daemon::Operations operations_;
 };
