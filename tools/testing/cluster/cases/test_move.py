@@ -91,7 +91,7 @@ class MoveTest(Moves):
         load.wait_writes()
         load.assert_verified()
         self.assertEqual(self.at_rest(device), written)
-        self.assertEqual(self.connections(self.nodes[0]), "")
+        wait_until("the connection has ended", lambda: not self.connections(self.nodes[0]))
         self.wait_empty(self.nodes[1])
         self.delete_leaves_nothing(nqn)
 
