@@ -52,6 +52,9 @@ class LinuxKernel final : public Kernel {
     /// when none is below it; what comes meanwhile fails. Error: unavailable (a gate below holds
     /// some, about which only the daemon can decide, or a disk hangs: the step was not begun).
     Status run_drained(const std::string& gate, const std::function<Status()>& step);
+    /// From when on run_drained() counts the time that a disk below @p gate may hang: since the
+    /// first attempt after which the gate has completed nothing, which may be this call.
+    DmClient::Clock::time_point draining_since(const std::string& gate);
 
   private:
     struct Runner;
@@ -91,8 +94,6 @@ class LinuxKernel final : public Kernel {
     Status run_while_failing(const std::function<Status()>& step);
     /// Of one that admits nothing. Error: unavailable, as above.
     Status drain(const std::string& gate);
-    /// Since when a gate is asked to drain, and has got no further.
-    DmClient::Clock::time_point draining_since(const std::string& gate);
     Status release_exported();
     void remember(const std::vector<BlockDevice>& labelled);
     /// The path of the disk with this label, which is read again: what is written to must be the

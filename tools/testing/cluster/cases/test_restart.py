@@ -97,6 +97,9 @@ class RestartTest(ClusterCase):
         wait_until("a new connection is there, or refused",
                    lambda: writes.are_done() or refusals() > before)
         writes.let_go()
+        # Both were done over the old connection if the disk has held a write of dm-raid instead.
+        wait_until("the new connection is there",
+                   lambda: first.run(f"cat {controller}/state").stdout.strip() == "live")
         return writes.last()
 
     def loaded_volume(self) -> tuple[Load, str]:

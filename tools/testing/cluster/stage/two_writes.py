@@ -65,14 +65,6 @@ class TwoWrites:
         wait_until("the disk is idle", lambda: not self.is_disk_busy())
 
     def last(self) -> str:
-        """What is there now. A read may fail, as the writes may: then it is made again."""
-        letter = ""
-
-        def is_read() -> bool:
-            nonlocal letter
-            letter = self.client.run(f"dd if={self.device} bs=4096 skip={self.block} count=1 "
-                                     "iflag=direct status=none | head -c 1").stdout
-            return letter != ""
-
-        wait_until("the block can be read", is_read)
-        return letter
+        """What is there now. CommandFailed: it cannot be read."""
+        return self.client.run(f"set -o pipefail; dd if={self.device} bs=4096 skip={self.block} "
+                               "count=1 iflag=direct status=none | cut -b 1").stdout[0]

@@ -129,7 +129,17 @@ TEST_F(HangOnKernel, EndOfAnExportWaitsWithoutTheLimit) {
     expect_waits_for_the_disk([&] { return end_export(kernel); });
 }
 
-/// Its end was called off, and it has served since. No machine is so slow that it waits less.
+TEST_F(HangOnKernel, FurtherAttemptToEndAnExportCountsFromTheFirst) {
+    LinuxKernel kernel(kHungAfter);
+    hang_with_a_write();
+    EXPECT_TRUE(is_left(end_export(kernel)));
+    const auto given_up = DmClient::Clock::now();
+    EXPECT_TRUE(is_left(end_export(kernel)));
+    EXPECT_LT(kernel.draining_since(gate.uuid), given_up);
+    answer();
+}
+
+/// Its end was called off, and it has served since.
 TEST_F(HangOnKernel, ExportThatHangsAgainGetsAllTheTimeAgain) {
     LinuxKernel kernel(kHungAfter);
     hang_with_a_write();
@@ -137,9 +147,9 @@ TEST_F(HangOnKernel, ExportThatHangsAgainGetsAllTheTimeAgain) {
     answer();
 
     hang_with_a_write();
-    const auto began = DmClient::Clock::now();
+    const auto hung_again = DmClient::Clock::now();
     EXPECT_TRUE(is_left(end_export(kernel)));
-    EXPECT_GE(DmClient::Clock::now() - began, kHungAfter);
+    EXPECT_GT(kernel.draining_since(gate.uuid), hung_again);
     answer();
 }
 
