@@ -91,8 +91,24 @@ static void keep(struct dnvme_leg *leg, struct bio *bio)
 	leg->held_ever++;
 }
 
-static void admit(struct dnvme_leg *leg, struct bio *bio)
+/*
+ * The lease may have run out since the leg was released, or between two bios.
+ * Returns the time, or 0 where nobody needs it.
+ */
+static s64 look(struct dnvme_leg *leg)
 {
+	const struct dnvme_lease *lease = &leg->dnvme->lease;
+	s64 now = lease->grain_ns ? dnvme_lease_now() : 0;
+
+	if (lease->ns)
+		dnvme_lease_review(leg, now);
+	return now;
+}
+
+static void admit(struct dnvme_leg *leg, struct bio *bio, s64 now)
+{
+	dnvme_lease_note_look(leg, now);
+	dnvme_bio_io(bio)->sent_ns = now;
 	dnvme_bio_io(bio)->leg = leg;
 	dnvme_leg_count(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size);
 }
@@ -121,13 +137,15 @@ int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio)
 {
 	enum verdict verdict;
 	unsigned long flags;
+	s64 now;
 
 	dnvme_bio_io(bio)->leg = NULL;
 	dnvme_bio_io(bio)->arrived = jiffies;
 	spin_lock_irqsave(&leg->dnvme->lock, flags);
+	now = look(leg);
 	verdict = judge(leg, bio);
 	if (verdict == ADMIT)
-		admit(leg, bio);
+		admit(leg, bio, now);
 	else if (verdict == CONFIRM)
 		dnvme_confirm_read(leg, deferred(bio));
 	else if (verdict == KEEP)
@@ -290,19 +308,14 @@ unsigned int dnvme_held_let_go(struct dnvme *d, struct dnvme_leaving *leaving)
 	return fail(d, &leaving->failing);
 }
 
-/* Not by dm_start_time_ns_from_clone(): that begins anew every 71 minutes. */
+/*
+ * A flush is a write without sectors. Not by dm_start_time_ns_from_clone(): that
+ * begins anew every 71 minutes.
+ */
 static bool is_too_old(const struct dnvme *d, struct bio *bio)
 {
-	return d->write_ttl && op_is_write(bio_op(bio)) &&
+	return d->write_ttl && op_is_write(bio_op(bio)) && bio_sectors(bio) &&
 	       jiffies - dnvme_bio_io(bio)->arrived > d->write_ttl;
-}
-
-/* The lease may have run out since the leg was released, or between two bios. */
-static bool may_release(struct dnvme_leg *leg, s64 now)
-{
-	if (leg->dnvme->lease.ns)
-		dnvme_lease_review(leg, now);
-	return fate(leg) == DNVME_IS_ADMITTED;
 }
 
 /*
@@ -329,18 +342,15 @@ static struct bio *next_held(struct dnvme_leg *leg, struct bio_list *failing)
 /* Takes it as admitted. */
 static struct bio *next_released(struct dnvme_leg *leg, struct bio_list *failing)
 {
-	s64 now = leg->dnvme->lease.grain_ns ? dnvme_lease_now() : 0;
+	s64 now = look(leg);
 	struct bio *bio;
 
 	lockdep_assert_held(&leg->dnvme->lock);
-	if (!may_release(leg, now))
+	if (fate(leg) != DNVME_IS_ADMITTED)
 		return NULL;
 	bio = dnvme_take_confirmed(leg) ?: next_held(leg, failing);
-	if (!bio)
-		return NULL;
-	dnvme_bio_io(bio)->sent_ns = now;
-	WRITE_ONCE(leg->looked_ns, now);
-	admit(leg, bio);
+	if (bio)
+		admit(leg, bio, now);
 	return bio;
 }
 

@@ -96,6 +96,15 @@ static void review_now(struct dnvme_leg *leg)
 	spin_unlock_irqrestore(&d->lock, flags);
 }
 
+/* Who was held up since the clock said @now must not put the time back. */
+void dnvme_lease_note_look(struct dnvme_leg *leg, s64 now)
+{
+	s64 old = READ_ONCE(leg->looked_ns);
+
+	while (now > old && !try_cmpxchg64(&leg->looked_ns, &old, now))
+		;
+}
+
 bool dnvme_lease_look(struct dnvme_leg *leg)
 {
 	const struct dnvme_lease *lease = &leg->dnvme->lease;
@@ -111,7 +120,7 @@ bool dnvme_lease_look(struct dnvme_leg *leg)
 		review_now(leg);
 		return dnvme_break_admission();
 	}
-	WRITE_ONCE(leg->looked_ns, now);
+	dnvme_lease_note_look(leg, now);
 	if (dnvme_lease_covers(leg, now + lease->grain_ns) && dnvme_cycles_are_even())
 		WRITE_ONCE(leg->looked, cycle);
 	return true;
@@ -192,7 +201,8 @@ static void probe_end_io(struct bio *bio)
 	spin_lock_irqsave(&d->lock, flags);
 	trace_dnvme_probe(leg, probe->dev->bdev->bd_dev, blk_status_to_errno(error),
 			  div_u64(now - probe->sent_ns, NSEC_PER_USEC));
-	if (!error)
+	/* No gate answers so by itself: the read has passed them all. */
+	if (!error || error == BLK_STS_MEDIUM)
 		take_proof(probe);
 	else if (d->lease.confirms)
 		drop_proof(probe);

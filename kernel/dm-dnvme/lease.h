@@ -68,6 +68,9 @@ void dnvme_lease_review(struct dnvme_leg *leg, s64 now);
 /* A bio submitted at @sent_ns, after leg->renew_after_ns, has succeeded. */
 void dnvme_lease_prolong(struct dnvme_leg *leg, s64 sent_ns);
 
+/* Something is admitted, after a look at the clock that said @now. */
+void dnvme_lease_note_look(struct dnvme_leg *leg, s64 now);
+
 /* The last look is too old, or the leg is shut: says whether it admits. */
 bool dnvme_lease_look(struct dnvme_leg *leg);
 

@@ -291,6 +291,16 @@ static void old_writes_fail_and_old_reads_go(struct kunit *test)
 	stage_expect_trace(stage, "H1 H2 H3 H4 release S2 X1 S3 X4");
 }
 
+static void a_flush_does_not_age(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "mode held write_ttl_ms 60000");
+
+	stage_arrive_old(stage, 1, REQ_OP_WRITE | REQ_PREFLUSH, 61000);
+	stage_say(stage, "release");
+	stage_settle(stage);
+	stage_expect_trace(stage, "H1 release S1");
+}
+
 /* ---- Statistics ---------------------------------------------------------- */
 
 static void what_was_admitted_is_counted(struct kunit *test)
@@ -332,6 +342,7 @@ static struct kunit_case hold_cases[] = {
 	KUNIT_CASE(an_interrupted_suspend_keeps_what_arrives),
 	KUNIT_CASE(nowait_would_block),
 	KUNIT_CASE(old_writes_fail_and_old_reads_go),
+	KUNIT_CASE(a_flush_does_not_age),
 	KUNIT_CASE(what_was_admitted_is_counted),
 	{ }
 };

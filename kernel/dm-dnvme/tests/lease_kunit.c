@@ -107,6 +107,28 @@ static void an_error_renews_nothing(struct kunit *test)
 	stage_expect_trace(stage, "P C A1 S1 E1 X1 H2 P E H3");
 }
 
+static void a_lost_sector_below_a_probe_renews(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, LONG_LEASE);
+
+	stage_arrive(stage, 1);
+	look(stage);
+	stage_answer_probe(stage, BLK_STS_MEDIUM);
+	stage_settle(stage);
+	stage_expect_trace(stage, "H1 P E S1");
+}
+
+static void a_bio_that_races_with_a_release_needs_the_lease(struct kunit *test)
+{
+	struct stage *stage = valid_gate(test, LONG_LEASE);
+
+	let_run_out(stage);
+	stage_arrive_late(stage, 1);
+	look(stage);
+	stage_expect_trace(stage, "P C H1");
+	KUNIT_EXPECT_EQ(test, stage_probes(stage), 1);
+}
+
 static void the_timer_finds_an_idle_leg_expired(struct kunit *test)
 {
 	struct stage *stage = valid_gate(test, LONG_LEASE);
@@ -340,6 +362,25 @@ static void not_idle_while_it_issues_what_it_held(struct kunit *test)
 	stage_expect_trace(stage, "hold H1 release S1");
 }
 
+static void not_idle_when_a_bio_has_raced_with_a_release(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "idle_time");
+
+	let_a_day_pass(stage);
+	stage_arrive_late(stage, 1);
+	KUNIT_EXPECT_FALSE(test, was_idle_for_a_day(stage));
+	stage_expect_trace(stage, "A1 S1");
+}
+
+static void an_old_look_does_not_make_it_idle(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "idle_time");
+
+	dnvme_lease_note_look(stage_target(stage)->leg,
+			      dnvme_lease_now() - (s64)DAY_MS * NSEC_PER_MSEC);
+	KUNIT_EXPECT_FALSE(test, was_idle_for_a_day(stage));
+}
+
 static void a_new_table_was_not_idle(struct kunit *test)
 {
 	struct stage *stage = stage_set(test, 1, "idle_time");
@@ -364,6 +405,8 @@ static struct kunit_case lease_cases[] = {
 	KUNIT_CASE(trace_expired),
 	KUNIT_CASE(not_valid_before_the_first_success),
 	KUNIT_CASE(an_error_renews_nothing),
+	KUNIT_CASE(a_lost_sector_below_a_probe_renews),
+	KUNIT_CASE(a_bio_that_races_with_a_release_needs_the_lease),
 	KUNIT_CASE(the_timer_finds_an_idle_leg_expired),
 	KUNIT_CASE(a_held_leg_expires_when_it_is_released),
 	KUNIT_CASE(what_expired_and_held_can_fail),
@@ -380,6 +423,8 @@ static struct kunit_case lease_cases[] = {
 	KUNIT_CASE(a_suspend_takes_back_what_cannot_be_confirmed),
 	KUNIT_CASE(idle_since_the_last_bio),
 	KUNIT_CASE(not_idle_while_it_issues_what_it_held),
+	KUNIT_CASE(not_idle_when_a_bio_has_raced_with_a_release),
+	KUNIT_CASE(an_old_look_does_not_make_it_idle),
 	KUNIT_CASE(a_new_table_was_not_idle),
 	KUNIT_CASE(without_the_option_nobody_knows),
 	{ }

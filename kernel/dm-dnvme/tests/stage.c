@@ -2,6 +2,7 @@
 
 #include <linux/blkdev.h>
 
+#include "../hold.h"
 #include "../io.h"
 #include "stage.h"
 #include "words.h"
@@ -116,15 +117,15 @@ static void prepare(struct stage *stage, unsigned int number, blk_opf_t opf)
 	actor->ended = false;
 	bio_init(bio, stage->above->part0, NULL, 0, opf);
 	bio->bi_iter.bi_sector = (number - 1) * BLOCK_SECTORS;
-	bio->bi_iter.bi_size = BLOCK_SECTORS << SECTOR_SHIFT;
+	bio->bi_iter.bi_size = opf & REQ_PREFLUSH ? 0 : BLOCK_SECTORS << SECTOR_SHIFT;
 	bio->bi_end_io = end_bio;
 	bio->bi_private = actor;
 }
 
-/* What __map_bio() does. */
-static void map(struct actor *actor)
+/* What __map_bio() does with the answer of a target. */
+static void follow(struct actor *actor, int answer)
 {
-	switch (dnvme_map(&actor->stage->ti, &actor->tio.clone)) {
+	switch (answer) {
 	case DM_MAPIO_REMAPPED:
 		note_bio(actor, "A", "");
 		submit_bio_noacct(&actor->tio.clone);
@@ -137,6 +138,21 @@ static void map(struct actor *actor)
 			note_bio(actor, "H", "");
 		break;
 	}
+}
+
+static void map(struct actor *actor)
+{
+	follow(actor, dnvme_map(&actor->stage->ti, &actor->tio.clone));
+}
+
+void stage_arrive_late(struct stage *stage, unsigned int number)
+{
+	struct dnvme_leg *leg = stage_target(stage)->leg;
+	struct actor *actor = &stage->actor[number - 1];
+
+	prepare(stage, number, REQ_OP_WRITE);
+	bio_set_dev(&actor->tio.clone, leg->dev->bdev);
+	follow(actor, dnvme_hold_bio(leg, &actor->tio.clone));
 }
 
 void stage_arrive_as(struct stage *stage, unsigned int number, blk_opf_t opf)

@@ -73,6 +73,9 @@ void stage_arrive_as(struct stage *stage, unsigned int number, blk_opf_t opf);
 void stage_arrive_old(struct stage *stage, unsigned int number, blk_opf_t opf,
 		      unsigned int age_ms);
 
+/* A write that found the first leg shut gets the lock only now. */
+void stage_arrive_late(struct stage *stage, unsigned int number);
+
 /* The disk below answers a bio, or the oldest probe that it has. */
 void stage_answer(struct stage *stage, unsigned int number, blk_status_t status);
 void stage_answer_probe(struct stage *stage, blk_status_t status);
