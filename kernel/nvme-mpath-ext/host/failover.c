@@ -58,13 +58,14 @@ static void begin(struct mp_path *path)
 	percpu_ref_get(&path->in_flight);
 }
 
+/* Whoever has asked for a run since this one began wants it at once: that stands. */
 static void look_again(struct mp_head *head, u64 again)
 {
 	u64 now = ktime_get_ns();
 
 	if (again != U64_MAX)
-		mod_delayed_work(mp_wq, &head->failover_work,
-				 again > now ? nsecs_to_jiffies(again - now) + 1 : 0);
+		queue_delayed_work(mp_wq, &head->failover_work,
+				   again > now ? nsecs_to_jiffies(again - now) + 1 : 0);
 }
 
 /* The path to be asked now, kept open; NULL: none. */
@@ -110,13 +111,14 @@ int mp_failover_want(struct mp_path *path)
 
 /*
  * The present owner is well, as far as we know. Of several a survivor vouches for
- * one that was lost, for whatever reason: it has to be fenced.
+ * one that was lost, for whatever reason: it has to be fenced. And a target that
+ * tells no epoch may have several, of which "planned" would fence none.
  */
 static bool is_planned(const struct mp_head *head)
 {
 	if (!head->owed || head->reason == MP_START)
 		return true;
-	return !head->round_robin && head->reason != MP_ERROR &&
+	return !head->round_robin && head->epoch && head->reason != MP_ERROR &&
 	       head->reason != MP_DEVICE_GONE && head->reason != MP_UNWILLING;
 }
 

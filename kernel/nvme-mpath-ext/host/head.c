@@ -124,6 +124,8 @@ static void free_head(struct kref *ref)
 {
 	struct mp_head *head = container_of(ref, struct mp_head, ref);
 
+	/* A probe asks for it until its path is closed, also of a head without a disk. */
+	cancel_work_sync(&head->follow_work);
 	free_percpu(head->last);
 	kfree(head);
 }

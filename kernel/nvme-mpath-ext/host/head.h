@@ -186,6 +186,7 @@ static inline struct mp_io *mp_io_of(struct bio *clone)
 }
 
 struct mp_head *mp_head_create(const char *name);
+/* May sleep. */
 void mp_head_put(struct mp_head *head);
 
 static inline void mp_head_get(struct mp_head *head)

@@ -39,7 +39,9 @@ void mp_io_end(struct mp_io *io, blk_status_t status)
 
 	if (io->history.counted)
 		bio_end_io_acct(bio, io->history.start);
-	bio->bi_status = status;
+	/* It may have the error of a bio that was chained to it. */
+	if (unlikely(status))
+		bio->bi_status = status;
 	bio_put(&io->clone);
 	bio_endio(bio);
 }

@@ -84,14 +84,26 @@ static int remember_route(const struct nvmet_sq *sq)
 	return r;
 }
 
-/* Of a controller that is older than the module nothing is on record: it may be the same. */
+/*
+ * Of a controller that is older than the module nothing is on record: it may be the same.
+ * Under the lock, since one that is just connecting frees the route that its identifier had.
+ */
+static bool is_same_route(const struct nvmet_ctrl *old, const struct nvmet_ctrl *ctrl)
+{
+	const struct route *before, *now;
+	bool same;
+
+	xa_lock(&routes);
+	before = xa_load(&routes, layout_cntlid(old));
+	now = xa_load(&routes, layout_cntlid(ctrl));
+	same = !before || !memcmp(before, now, sizeof(*now));
+	xa_unlock(&routes);
+	return same;
+}
+
 static bool is_replaced(const struct nvmet_ctrl *old, const struct nvmet_ctrl *ctrl)
 {
-	const struct route *before = xa_load(&routes, layout_cntlid(old));
-	const struct route *now = xa_load(&routes, layout_cntlid(ctrl));
-
-	return !strcmp(layout_hostnqn(old), layout_hostnqn(ctrl)) &&
-	       (!before || !memcmp(before, now, sizeof(*now)));
+	return !strcmp(layout_hostnqn(old), layout_hostnqn(ctrl)) && is_same_route(old, ctrl);
 }
 
 /* Returns whether there is one that has not ended yet. */

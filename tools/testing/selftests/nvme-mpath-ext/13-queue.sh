@@ -16,6 +16,8 @@ break_all_but_first() {
 8 $((SIZE_MIB * 2048 - 8)) error"
 }
 
+both_are_well() { is_up h && { path_is h a ready || path_is h b ready; }; }
+
 begin
 check "a head with two paths" two_lanes h failover_interval_ms=0 max_tries=0
 check "somebody listens" listen
@@ -58,6 +60,15 @@ check "a and b fail all but the first block" eval "break_all_but_first a; break_
 refused "a write fails after both were tried" write_block "$DISK" 9 v
 check "block 0 can still be written" write_block "$DISK" 0 w
 check "the paths are mended" eval "mend_lane a; mend_lane b; put h max_tries=0"
+
+check "one try" put h max_tries=1
+check "both paths are well" wait_for both_are_well
+active=$(of h active_path)
+check "the active one fails all but the first block" break_all_but_first "$active"
+# Not by blkdiscard: it reads first, which would make the other path the active one.
+refused "a request of many bios fails if its first has, and its last has not" \
+	fallocate --zero-range -o 4096 -l 8M "$DISK"
+check "the path is mended" eval "mend_lane $active; put h max_tries=0"
 
 check "the head is up" wait_for is_up h
 can_wait_not() { [ "$(nowait_on "$DISK" read)" = ok ]; }

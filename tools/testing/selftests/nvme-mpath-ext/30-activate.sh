@@ -16,9 +16,6 @@ with_layout() {
 	echo "$1" >"$LAYOUT" && not put h/paths/a enable=1
 }
 
-# last ACTION SIDE FIELD
-last() { grep "^[0-9]* $1 .*$(nqn "$2")" "$TMP/agent" | tail -n 1 | cut -d ' ' -f "$3"; }
-
 # subsystem: who answers an ioctl of the head.
 subsystem() { nvme id-ctrl "$DISK" | awk '$1 == "subnqn" { print $3 }'; }
 

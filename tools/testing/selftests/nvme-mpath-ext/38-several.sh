@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # Two active paths, whose targets answer the command: what was in flight on the one that is lost waits
-# until the other one's target has acknowledged. Everything else goes on.
+# until the other one's target has acknowledged. Everything else goes on. A head that uses one of them
+# at a time leaves it in the same way.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
@@ -13,6 +14,17 @@ letters() { echo "$(read_letter /dev/nullb0 1)$(read_letter /dev/nullb0 2)"; }
 begin
 check "two targets and their host" two_targets
 check "both can be written to" eval "open_side a && open_side b"
+
+check "their agent tells no epoch" agent serve
+command_head h 1
+check "a head with one active path" start_head h
+same "asks for it beside any others" 1 "$(last "$ACTIVATE" a 3)"
+check "the user wants the other path" put h active_path=b
+check "it becomes the active one" wait_for is_active h b
+same "and has fenced the first, from which I/O may come back" 0 "$(last "$ACTIVATE" b 3)"
+check "the head is removed" remove_head h
+end_agent
+
 check "it has an agent" agent serve epoch=2
 command_head h 1 policy=round-robin
 check "the head is up" start_head h

@@ -137,6 +137,9 @@ asked() {
 
 commands() { grep -c "^[0-9]* $1 .*$(nqn "$2")" "$TMP/agent"; }
 
+# last ACTION SIDE FIELD: of the last such command, as the agent prints it.
+last() { grep "^[0-9]* $1 .*$(nqn "$2")" "$TMP/agent" | tail -n 1 | cut -d ' ' -f "$3"; }
+
 export QUERY=0 ACTIVATE=1
 
 # ---- the end -----------------------------------------------------------------
