@@ -96,24 +96,27 @@ Status write_block(int fd, const std::string& path, const LabelBlock& block) {
     return {};
 }
 
-/// A read of a head of nvme-mpath-ext waits until one of its paths was acknowledged: perhaps for
-/// ever, and perhaps by this very daemon. So does one of whatever stands on a head.
-bool waits_for_a_path(const fs::path& entry) {
-    if (entry.filename().string().starts_with("nvmemp"))
-        return true;
-    std::error_code error;
-    for (const auto& below : fs::directory_iterator(entry / "slaves", error)) {
-        if (waits_for_a_path(below.path()))
-            return true;
-    }
-    return false;
-}
-
 /// A device of device-mapper, or a namespace of another node.
 bool is_ours(const fs::path& entry) {
     return entry.filename().string().starts_with("dm-")
                ? text_of(entry / "dm/uuid").starts_with("DNVME-")
                : text_of(entry / "device/model") == "dnvme";
+}
+
+/// A read of a head of nvme-mpath-ext, or of a volume that this machine is a host of, waits until
+/// a path serves: perhaps for ever, and perhaps for this very daemon. So does one of a partition of
+/// it, and of whatever stands on it.
+bool waits_for_a_path(const fs::path& entry) {
+    if (entry.filename().string().starts_with("nvmemp") || is_ours(entry))
+        return true;
+    std::error_code error;
+    if (fs::exists(entry / "partition", error))
+        return waits_for_a_path(fs::canonical(entry, error).parent_path());
+    for (const auto& below : fs::directory_iterator(entry / "slaves", error)) {
+        if (waits_for_a_path(below.path()))
+            return true;
+    }
+    return false;
 }
 
 /// Names of our device-mapper devices under /sys/class/block. Of a large volume there are hundreds,
@@ -131,7 +134,7 @@ std::set<std::string> own_devices() {
 
 bool may_be_labelled(const fs::path& entry) {
     const std::string name = entry.filename();
-    return !is_ours(entry) && text_of(entry / "size") != "0" && !name.starts_with("zram") &&
+    return text_of(entry / "size") != "0" && !name.starts_with("zram") &&
            !name.starts_with("ram") && text_of(entry / "dm/suspended") != "1" &&
            !waits_for_a_path(entry);
 }

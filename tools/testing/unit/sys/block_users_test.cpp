@@ -94,6 +94,11 @@ TEST_F(BlockUsersTest, DisksThatMayCarryALabel) {
     put("sys/class/block/nvmemp0p1/size", "1000");
     put("sys/class/block/dm-3/size", "1000");
     put("sys/class/block/dm-3/slaves/nvmemp0/size", "1000");
+    put("sys/class/block/dm-4/size", "1000");
+    put("sys/class/block/dm-4/slaves/nvme1n1/device/model", "dnvme");
+    put("sys/class/block/nvme1n1/nvme1n1p1/size", "1000");
+    put("sys/class/block/nvme1n1/nvme1n1p1/partition", "1");
+    link("nvme1n1/nvme1n1p1", "sys/class/block/nvme1n1p1");
     EXPECT_EQ(label_candidates({}, root),
               (std::vector<std::string>{"dm-1", "nvme0n1", "sda", "sda1"}));
     EXPECT_EQ(label_candidates({"dm-1"}, root),
