@@ -47,7 +47,8 @@ void add_path_create(CLI::App& path, CommandLine& line) {
         ->type_name("ADDR[:PORT]");
     add_number(
         *verb, "--nsid", [&nsid = arguments->nsid](std::uint32_t number) { nsid = number; },
-        "Its number in the subsystem (1)");
+        "Its number in the subsystem (1)")
+        ->needs("--subsystem");
     add_priority(*verb, [&record](std::uint32_t priority) { record.set_priority(priority); });
     add_dry_run(*verb, request);
 }

@@ -48,6 +48,9 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
              {{"host", "create", "h1"},
               "dnvmectl: host create: --nqn is required\n"
               "Try 'dnvmectl host create --help'.\n"},
+             {{"path", "create", "h", "a", "--device", "/dev/sda", "--nsid", "2"},
+              "dnvmectl: path create: --nsid requires --subsystem\n"
+              "Try 'dnvmectl path create --help'.\n"},
              {{"volume", "delete", "v1", "v2"},
               "dnvmectl: volume delete: The following argument was not expected: v2\n"
               "Try 'dnvmectl volume delete --help'.\n"}}) {
