@@ -33,23 +33,43 @@ constexpr std::chrono::seconds kGrace{2};
 /// The directory of a file of ours, in case nobody (systemd, say) made it.
 Status make_directory_of(const std::string& file) {
     std::error_code error;
-    std::filesystem::create_directories(std::filesystem::path(file).parent_path(), error);
+    std::filesystem::create_directories((std::filesystem::path(".") / file).parent_path(), error);
     if (error) {
         return fail_errno(error.value(), fmt::format("make the directory of {}", file));
     }
     return {};
 }
 
-Status make_directories(const Config& config, const std::string& lock) {
-    for (const std::string& file : {config.socket, config.store.path, lock}) {
-        if (file == ":memory:") {
-            continue;
-        }
+Status make_directories(const Config& config, std::vector<std::string> files) {
+    if (config.store.path != ":memory:") {
+        files.push_back(config.store.path);
+    }
+    for (const std::string& file : files) {
         if (auto made = make_directory_of(file); !made) {
             return made;
         }
     }
     return {};
+}
+
+/// One daemon a socket, and one a machine that is not simulated.
+std::vector<std::string> lock_files(const Config& config, bool simulate) {
+    if (simulate) {
+        return {config.socket + ".lock"};
+    }
+    return {kNodeLock, config.socket + ".lock"};
+}
+
+Result<std::vector<InstanceLock>> take_all(const std::vector<std::string>& files) {
+    std::vector<InstanceLock> locks;
+    for (const std::string& file : files) {
+        auto lock = InstanceLock::take(file);
+        if (!lock) {
+            return pass(lock.error());
+        }
+        locks.push_back(std::move(*lock));
+    }
+    return locks;
 }
 
 Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread,
@@ -73,15 +93,14 @@ Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread
 }
 
 Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
-    // One daemon a machine; simulated machines are as many as there are sockets.
-    const std::string lock_path = simulate ? config.socket + ".lock" : kNodeLock;
-    if (auto made = make_directories(config, lock_path); !made) {
+    const auto files = lock_files(config, simulate);
+    if (auto made = make_directories(config, files); !made) {
         return made;
     }
     umask(kUmask);
-    const auto lock = InstanceLock::take(lock_path);
-    if (!lock) {
-        return pass(lock.error());
+    const auto locks = take_all(files);
+    if (!locks) {
+        return pass(locks.error());
     }
     auto thread = StateThread::make();
     if (!thread) {

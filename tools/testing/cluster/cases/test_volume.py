@@ -7,6 +7,7 @@ from stage import wait_until
 from stage.case import NodeCase, without_uuids
 from stage.host import FIO, Host, argument_of
 from stage.load import Load
+from stage.node import BIN
 
 CREATE = "volume create v1 --size 256M --legs 2 --redundancy raid1"
 
@@ -56,6 +57,12 @@ class VolumeTest(NodeCase):
         self.node.ctl("volume detach v1 itself")
         self.node.ctl("host delete itself --yes")
         self.delete("v1")
+
+    def test_no_other_daemon_takes_the_socket(self) -> None:
+        for option in ("--sim", "--socket /run/other.sock"):
+            other = self.node.machine.run(f"timeout 120 {BIN}/dnvmed {option}", check=False)
+            self.assertIn("another dnvmed", other.stderr, option)
+        self.assertNotIn("simulated", self.node.ctl("info").stdout)
 
     def test_daemon_killed_under_load(self) -> None:
         device, nqn = self.connected_volume()
