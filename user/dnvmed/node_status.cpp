@@ -93,6 +93,7 @@ void add_connected(const Observation& seen, v1::NodeStatus& status) {
     std::map<std::set<std::string>, std::vector<std::string>> volumes;
     for (const auto& [name, volume] : seen.cluster.volumes) {
         if (model::are_apart(volume) && !volume.hosts().empty() &&
+            model::has_controller(volume, volume.owner()) &&
             places.has_controller_on(volume, seen.node)) {
             volumes[connected_hosts(seen.kernel, volume)].push_back(volume.uuid());
         }

@@ -4,10 +4,9 @@
 
 #include "base/uuid.h"
 #include "model/layout.h"
+#include "operations/afterwards.h"
 #include "operations/disk_checks.h"
-#include "operations/intent.h"
 #include "operations/labels.h"
-#include "view.h"
 
 namespace dnvme::daemon {
 
@@ -34,13 +33,18 @@ v1::Disk make_disk(const std::string& name, const std::string& node, const std::
     return disk;
 }
 
+/// A label without a record does no harm, and the next create takes it over. A record without its
+/// label is a disk that is lost.
 Errand write_label(const Context& context, const std::string& path, const std::string& uuid) {
     return {
         .sentence = fmt::format("write label {} to {}", uuid, path),
         .run = [&disks = context.disks, path, uuid,
                 cluster =
                     context.cluster.self.uuid()] { return disks.write_label(path, uuid, cluster); },
-        .undo = [&disks = context.disks, path, uuid] { return disks.clear_label(path, uuid); },
+        .undo =
+            [&disks = context.disks, path, uuid](Code why) {
+                return why == Code::unknown ? Status() : disks.clear_label(path, uuid);
+            },
     };
 }
 
@@ -48,7 +52,7 @@ Errand clear_label(const Context& context, const std::string& path, const std::s
     return {
         .sentence = fmt::format("clear label {} from {}", uuid, path),
         .run = [&disks = context.disks, path, uuid] { return disks.clear_label(path, uuid); },
-        .undo = {},
+        .undo = [write = write_label(context, path, uuid).run](Code /*why*/) { return write(); },
     };
 }
 
@@ -125,11 +129,7 @@ Result<Intent> create_disk(const Context& context, const v1::CreateDiskRequest& 
     identify_disk(context, *device, disk, intent);
     intent.what = fmt::format("create disk '{}'", name);
     intent.edits = {disk};
-    intent.finish = [name](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_disk() = view_disk(seen, seen.cluster.disks.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(disk);
     return intent;
 }
 

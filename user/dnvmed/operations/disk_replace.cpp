@@ -7,11 +7,10 @@
 #include "base/unix_time.h"
 #include "model/moves.h"
 #include "model/places.h"
+#include "operations/afterwards.h"
 #include "operations/disk_checks.h"
-#include "operations/intent.h"
 #include "plan/new_member.h"
 #include "plan/stock.h"
-#include "view.h"
 
 namespace dnvme::daemon {
 
@@ -177,11 +176,7 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
         intent.owners.push_back(volume.uuid());
         intent.edits.emplace_back(std::move(volume));
     }
-    intent.finish = [name = to->name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_disk() = view_disk(seen, seen.cluster.disks.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(*to);
     return intent;
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "operations/afterwards.h"
 #include "operations/heads.h"
 #include "owners.h"
 
@@ -126,10 +127,10 @@ Result<Intent> create_head(const Context& context, const v1::CreateHeadRequest& 
     intent.what = fmt::format("create head '{}'", head.name());
     intent.edits = {head};
     intent.owners = {model::head_module, model::head_dir(head.uuid())};
-    intent.undo = [name = head.name()](const model::Cluster& cluster) {
-        return edit_head(cluster, name, [](v1::Head& h) { h.set_deleting(true); });
+    intent.undo = [uuid = head.uuid()](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, uuid, [](v1::Head& h) { h.set_deleting(true); });
     };
-    intent.finish = show_head(head.name());
+    intent.finish = show(head);
     return intent;
 }
 
@@ -165,10 +166,10 @@ Result<Intent> create_path(const Context& context, const v1::CreatePathRequest& 
     intent.edits = {*head};
     const std::string dir = model::head_dir(head->uuid());
     intent.owners = {Owners::of_path(dir, path), dir};
-    intent.undo = [name = head->name(), path](const model::Cluster& cluster) {
-        return edit_head(cluster, name, [&](v1::Head& h) { drop_path(h, path); });
+    intent.undo = [uuid = head->uuid(), path](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, uuid, [&](v1::Head& h) { drop_path(h, path); });
     };
-    intent.finish = show_head(head->name());
+    intent.finish = show(*head);
     return intent;
 }
 
@@ -185,7 +186,7 @@ Result<Intent> delete_path(const Context& context, const v1::PathRequest& reques
     intent.what = fmt::format("delete path '{}' of head '{}'", request.path(), head->name());
     intent.edits = {*head};
     intent.owners = {Owners::of_path(model::head_dir(head->uuid()), request.path())};
-    intent.finish = show_head(head->name());
+    intent.finish = show(*head);
     return intent;
 }
 
@@ -209,7 +210,7 @@ Result<Intent> activate_path(const Context& context, const v1::PathRequest& requ
          .run = [&heads = context.heads, dir,
                  path = request.path()] { return heads.activate(dir, path); },
          .undo = {}});
-    intent.finish = show_head(head->name());
+    intent.finish = show(*head);
     return intent;
 }
 

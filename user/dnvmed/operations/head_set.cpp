@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "operations/afterwards.h"
 #include "operations/heads.h"
 #include "owners.h"
 #include "plan/heads.h"
@@ -88,10 +89,10 @@ Result<Intent> set_head(const Context& context, const v1::SetHeadRequest& reques
     intent.what = fmt::format("set head '{}'", head.name());
     intent.edits = {head};
     intent.owners = {model::head_dir(head.uuid())};
-    intent.undo = [name = head.name(), old = before->settings()](const model::Cluster& cluster) {
-        return edit_head(cluster, name, [&](v1::Head& h) { *h.mutable_settings() = old; });
+    intent.undo = [uuid = head.uuid(), old = before->settings()](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, uuid, [&](v1::Head& h) { *h.mutable_settings() = old; });
     };
-    intent.finish = show_head(head.name());
+    intent.finish = show(head);
     return intent;
 }
 
@@ -111,10 +112,10 @@ Result<Intent> set_path(const Context& context, const v1::SetPathRequest& reques
     intent.what = fmt::format("set path '{}' of head '{}'", path, name);
     intent.edits = {*head};
     intent.owners = {Owners::of_path(model::head_dir(head->uuid()), path)};
-    intent.undo = [name, path, old](const model::Cluster& cluster) {
-        return edit_head(cluster, name, [&](v1::Head& h) { put_priority(h, path, old); });
+    intent.undo = [uuid = head->uuid(), path, old](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, uuid, [&](v1::Head& h) { put_priority(h, path, old); });
     };
-    intent.finish = show_head(name);
+    intent.finish = show(*head);
     return intent;
 }
 

@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "view.h"
-
 namespace dnvme::daemon {
 
 namespace {
@@ -72,25 +70,6 @@ Status check_has_path(const v1::Head& head, const std::string& path) {
         return fail(Code::not_found, fmt::format("head '{}' has no path '{}'", head.name(), path));
     }
     return {};
-}
-
-decltype(Intent::finish) show_head(const std::string& name) {
-    return [name](const Observation& seen) -> Result<std::optional<v1::Event>> {
-        v1::Event event;
-        *event.mutable_head() = view_head(seen, seen.cluster.heads.at(name));
-        return std::optional(event);
-    };
-}
-
-std::vector<Edit> edit_head(const model::Cluster& cluster, const std::string& name,
-                            const std::function<void(v1::Head&)>& change) {
-    const auto found = cluster.heads.find(name);
-    if (found == cluster.heads.end()) {
-        return {};
-    }
-    v1::Head head = found->second;
-    change(head);
-    return {head};
 }
 
 }  // namespace dnvme::daemon

@@ -3,7 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/uuid.h"
-#include "operations/intent.h"
+#include "operations/afterwards.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -38,11 +38,7 @@ Result<Intent> create_host(const Context& context, const v1::CreateHostRequest& 
     Intent intent;
     intent.what = fmt::format("create host '{}'", host.name());
     intent.edits = {host};
-    intent.finish = [name = host.name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_host() = view_host(seen.cluster, seen.cluster.hosts.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(host);
     return intent;
 }
 

@@ -20,8 +20,9 @@ namespace dnvme::daemon {
 struct Errand {
     std::string sentence;
     std::function<Status()> run;
-    /// Takes it back when the records could not be written; may be empty.
-    std::function<Status()> undo;
+    /// Takes it back when the records could not be written, with the reason: if that is
+    /// Code::unknown they may be there all the same. May be empty.
+    std::function<Status(Code why)> undo;
 };
 
 /// What a request wants, worked out on a copy of the model. Nothing has been done yet.
@@ -34,8 +35,9 @@ struct Intent {
     std::vector<Edit> edits;
     /// Owners (see owners.h) whose part of the plan this request needs done.
     std::vector<std::string> owners;
-    /// Takes the edits back when the plan fails. Empty: the agent goes on trying.
-    std::function<std::vector<Edit>(const model::Cluster&)> undo;
+    /// Takes the edits back when the plan fails, or says why they have to stay. Empty: the agent
+    /// goes on trying.
+    std::function<Result<std::vector<Edit>>(const model::Cluster&)> undo;
     /// Volume that has to be whole for this (its uuid); empty if none has to.
     std::string needs;
     /// With all its members that are recorded in-sync.

@@ -5,8 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/afterwards.h"
 
 namespace dnvme::daemon {
 
@@ -16,10 +15,10 @@ bool is_word(const std::string& text) {
     return !text.empty() && text.find_first_of("=!, \t\n") == std::string::npos;
 }
 
-/// @p record with its labels changed; @p show makes the last event.
-template <class Record, class Show>
+/// @p record with its labels changed.
+template <class Record>
 Result<Intent> set_labels(const char* noun, Result<Record> record,
-                          const v1::SetLabelsRequest& request, Show show) {
+                          const v1::SetLabelsRequest& request) {
     if (!record) {
         return pass(record.error());
     }
@@ -35,10 +34,7 @@ Result<Intent> set_labels(const char* noun, Result<Record> record,
     Intent intent;
     intent.what = "set labels of " + of;
     intent.edits = {*record};
-    intent.finish = [name = record->name(),
-                     show](const Observation& seen) -> Result<std::optional<v1::Event>> {
-        return std::optional(show(seen, name));
-    };
+    intent.finish = show(*record);
     return intent;
 }
 
@@ -79,21 +75,11 @@ Status change_labels(Labels& labels, const std::string& of, const Labels& set,
 }
 
 Result<Intent> set_node(const Context& context, const v1::SetLabelsRequest& request) {
-    return set_labels("node", find(context.cluster.nodes, "node", request.name()), request,
-                      [](const Observation& seen, const std::string& name) {
-                          v1::Event event;
-                          *event.mutable_node() = view_node(seen, seen.cluster.nodes.at(name));
-                          return event;
-                      });
+    return set_labels("node", find(context.cluster.nodes, "node", request.name()), request);
 }
 
 Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& request) {
-    return set_labels("disk", find(context.cluster.disks, "disk", request.name()), request,
-                      [](const Observation& seen, const std::string& name) {
-                          v1::Event event;
-                          *event.mutable_disk() = view_disk(seen, seen.cluster.disks.at(name));
-                          return event;
-                      });
+    return set_labels("disk", find(context.cluster.disks, "disk", request.name()), request);
 }
 
 }  // namespace dnvme::daemon

@@ -8,8 +8,7 @@
 #include "departure.h"
 #include "elsewhere.h"
 #include "model/places.h"
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/afterwards.h"
 
 namespace dnvme::daemon {
 
@@ -57,8 +56,8 @@ bool has_left(const Observation& seen, const v1::Volume& volume, const std::stri
 }
 
 /// Shows the node once others serve what it is to give away.
-auto show_left(const std::string& name, std::vector<std::string> volumes) {
-    return [name, volumes = std::move(volumes)](
+auto show_left(const v1::Node& node, std::vector<std::string> volumes) {
+    return [name = node.name(), shown = show(node), volumes = std::move(volumes)](
                const Observation& seen) -> Result<std::optional<v1::Event>> {
         for (const std::string& volume : volumes) {
             const auto record = seen.cluster.volumes.find(volume);
@@ -68,13 +67,7 @@ auto show_left(const std::string& name, std::vector<std::string> volumes) {
                                                         volume));
             }
         }
-        const auto node = find(seen.cluster.nodes, "node", name);
-        if (!node) {
-            return pass(node.error());
-        }
-        v1::Event event;
-        *event.mutable_node() = view_node(seen, *node);
-        return std::optional(event);
+        return shown(seen);
     };
 }
 
@@ -120,7 +113,7 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
     }
     intent.edits = {*node};
     intent.is_awaited = !moving.empty();
-    intent.finish = show_left(node->name(), std::move(moving));
+    intent.finish = show_left(*node, std::move(moving));
     return intent;
 }
 

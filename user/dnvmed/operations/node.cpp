@@ -6,9 +6,8 @@
 
 #include "base/uuid.h"
 #include "model/places.h"
-#include "operations/intent.h"
+#include "operations/afterwards.h"
 #include "operations/labels.h"
-#include "view.h"
 
 namespace dnvme::daemon {
 
@@ -98,11 +97,7 @@ Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& 
     Intent intent;
     intent.what = fmt::format("create node '{}'", node.name());
     intent.edits = {node};
-    intent.finish = [name = node.name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_node() = view_node(seen, seen.cluster.nodes.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(node);
     return intent;
 }
 

@@ -3,8 +3,7 @@
 
 #include "base/unix_time.h"
 #include "drain.h"
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/afterwards.h"
 
 namespace dnvme::daemon {
 
@@ -61,11 +60,7 @@ Result<Intent> drain_node(const Context& context, const v1::DrainNodeRequest& re
     intent.what =
         fmt::format("{} node '{}'", request.cancel() ? "stop draining" : "drain", node->name());
     intent.edits = {*node};
-    intent.finish = [name = node->name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_node() = view_node(seen, seen.cluster.nodes.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(*node);
     return intent;
 }
 

@@ -3,8 +3,7 @@
 
 #include "base/unix_time.h"
 #include "fill.h"
-#include "operations/intent.h"
-#include "view.h"
+#include "operations/afterwards.h"
 
 namespace dnvme::daemon {
 
@@ -54,11 +53,7 @@ Result<Intent> fill_node(const Context& context, const v1::FillNodeRequest& requ
     intent.what =
         fmt::format("{} node '{}'", request.cancel() ? "stop filling" : "fill", node->name());
     intent.edits = {*node};
-    intent.finish = [name = node->name()](const Observation& seen) {
-        v1::Event event;
-        *event.mutable_node() = view_node(seen, seen.cluster.nodes.at(name));
-        return std::optional(event);
-    };
+    intent.finish = show(*node);
     return intent;
 }
 

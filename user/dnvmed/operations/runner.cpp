@@ -244,7 +244,7 @@ Result<std::int64_t> Operations::write(const Intent& intent, const store::Loaded
         if (!errand.undo) {
             continue;
         }
-        if (auto undone = errand.undo(); !undone) {
+        if (auto undone = errand.undo(written.error().code()); !undone) {
             spdlog::error("take back '{}': {}", errand.sentence, undone.error().message());
         }
     }
@@ -266,7 +266,13 @@ Error Operations::undo(const Intent& intent, const std::set<std::string>& others
     if (!intent.undo) {
         return {error.code(), error.message() + " (dnvmed goes on trying)", error.sys_errno()};
     }
-    if (auto undone = take_back(intent); !undone) {
+    if (auto written = take_back(intent); !written) {
+        return {error.code(),
+                fmt::format("{}; it was not taken back: {} (dnvmed goes on trying to carry it out)",
+                            error.message(), written.error().message()),
+                error.sys_errno()};
+    }
+    if (auto undone = agent_.reconcile().of(intent.owners); !undone) {
         return {error.code(),
                 fmt::format("{}; undoing it failed, too: {} (dnvmed goes on trying)",
                             error.message(), undone.error().message()),
@@ -279,15 +285,21 @@ Error Operations::undo(const Intent& intent, const std::set<std::string>& others
     return {error.code(), fmt::format("{} ({})", error.message(), undone), error.sys_errno()};
 }
 
+/// In the store. Agents write the same records meanwhile.
 Status Operations::take_back(const Intent& intent) {
-    const auto loaded = store::load(store_);
-    if (!loaded) {
-        return pass(loaded.error());
+    for (int tries = 1;; ++tries) {
+        const auto written = store::load(store_).and_then([&](const store::Loaded& loaded) {
+            return intent.undo(loaded.cluster).and_then([&](const std::vector<Edit>& edits) {
+                return commit(store_, loaded, edits);
+            });
+        });
+        if (written) {
+            return {};
+        }
+        if (written.error().code() != Code::conflict || tries == kMostAttempts) {
+            return pass(written.error());
+        }
     }
-    if (auto written = commit(store_, *loaded, intent.undo(loaded->cluster)); !written) {
-        return pass(written.error());
-    }
-    return agent_.reconcile().of(intent.owners);
 }
 
 Result<std::optional<Observation>> Operations::finish(const Intent& intent, EventSink& events,

@@ -10,6 +10,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "operations/afterwards.h"
 #include "operations/volume_design.h"
 #include "operations/volumes.h"
 
@@ -57,16 +58,14 @@ Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bo
     return edits;
 }
 
-/// For undo: an edit of the volume as it is by then, or none if it is gone.
-std::vector<Edit> edit_volume(const model::Cluster& cluster, const std::string& name,
-                              const std::function<void(v1::Volume&)>& change) {
-    const auto found = cluster.volumes.find(name);
-    if (found == cluster.volumes.end()) {
-        return {};
+/// A host that it was attached to meanwhile may have written to it.
+Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
+    const v1::Volume* made = find_again(cluster.volumes, uuid);
+    if (made != nullptr && !made->hosts().empty()) {
+        return fail(Code::precondition,
+                    fmt::format("it was attached to {} meanwhile", fmt::join(made->hosts(), ", ")));
     }
-    v1::Volume volume = found->second;
-    change(volume);
-    return {volume};
+    return edit_again(cluster.volumes, uuid, [](v1::Volume& v) { v.set_deleting(true); });
 }
 
 bool is_attached(const v1::Volume& volume, const std::string& host) {
@@ -131,15 +130,35 @@ Status check_retries(const v1::AttachRequest& request, const v1::Volume& volume)
                             volume.name()));
 }
 
-/// The fronts of a volume have its hosts: their nodes have a part in each change.
-std::vector<Edit> with_fronts(const model::Cluster& cluster, const v1::Volume& volume) {
-    std::vector<Edit> edits{volume};
-    for (const v1::Volume* front : model::fronts_of(cluster, volume)) {
+/// The fronts of a volume have its hosts: their nodes have a part in each change, and what fails
+/// there is the request's.
+void change_hosts(const Context& context, const v1::Volume& volume, const v1::Host& host,
+                  Intent& intent) {
+    intent.edits = {volume};
+    intent.owners = {volume.uuid(), host.nqn()};
+    intent.without = bystanders(context, volume);
+    for (const v1::Volume* front : model::fronts_of(context.cluster, volume)) {
         if (front->uuid() != volume.uuid()) {
-            edits.emplace_back(*front);
+            intent.edits.emplace_back(*front);
+            intent.owners.push_back(front->uuid());
         }
     }
-    return edits;
+}
+
+/// Whatever fails on these keeps no host connected.
+std::set<std::string> nodes_without_controller(const model::Cluster& cluster,
+                                               const v1::Volume& volume) {
+    const model::Places places(cluster);
+    const auto fronts = model::fronts_of(cluster, volume);
+    std::set<std::string> nodes;
+    for (const auto& entry : cluster.nodes) {
+        if (std::ranges::none_of(fronts, [&](const v1::Volume* front) {
+                return places.has_controller_on(*front, entry.first);
+            })) {
+            nodes.insert(entry.first);
+        }
+    }
+    return nodes;
 }
 
 /// The two that a request attaches or detaches.
@@ -189,11 +208,11 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
         intent.edits.emplace_back(made);
         intent.owners.push_back(made.uuid());
     }
-    intent.undo = [name = volume.name()](const model::Cluster& cluster) {
-        return edit_volume(cluster, name, [](v1::Volume& v) { v.set_deleting(true); });
+    intent.undo = [uuid = volume.uuid()](const model::Cluster& cluster) {
+        return undo_create(cluster, uuid);
     };
     intent.is_awaited = true;
-    intent.finish = show_served(volume.name());
+    intent.finish = show_served(volume);
     return intent;
 }
 
@@ -255,14 +274,12 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
     if (const char* words = retry_words(request, volume)) {
         intent.notes.emplace_back(words);
     }
-    intent.edits = with_fronts(context.cluster, volume);
-    intent.without = bystanders(context, volume);
-    intent.owners = {host.nqn(), volume.uuid()};
+    change_hosts(context, volume, host, intent);
     intent.needs = volume.uuid();
-    intent.undo = [name = volume.name(), host = host.name()](const model::Cluster& cluster) {
-        return edit_volume(cluster, name, [&](v1::Volume& v) { remove_host(v, host); });
+    intent.undo = [uuid = volume.uuid(), host = host.name()](const model::Cluster& cluster) {
+        return edit_again(cluster.volumes, uuid, [&](v1::Volume& v) { remove_host(v, host); });
     };
-    intent.finish = show_volume(volume.name());
+    intent.finish = show(volume);
     return intent;
 }
 
@@ -279,13 +296,12 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     remove_host(volume, host.name());
     Intent intent;
     intent.what = fmt::format("detach volume '{}' from host '{}'", volume.name(), host.name());
-    intent.edits = with_fronts(context.cluster, volume);
-    intent.without = bystanders(context, volume);
-    intent.owners = {volume.uuid(), host.nqn()};
+    change_hosts(context, volume, host, intent);
+    intent.without.merge(nodes_without_controller(context.cluster, volume));
     intent.finish = [volume = volume, nqn = host.nqn(),
-                     show = show_volume(volume.name())](const Observation& seen) {
+                     shown = show(volume)](const Observation& seen) {
         auto cut = check_cut_off(seen.kernel, volume, nqn);
-        return cut ? show(seen) : pass(cut.error());
+        return cut ? shown(seen) : pass(cut.error());
     };
     return intent;
 }

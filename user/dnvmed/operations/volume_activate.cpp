@@ -11,6 +11,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "node_status.h"
+#include "operations/afterwards.h"
 #include "operations/disk_checks.h"
 #include "operations/volumes.h"
 
@@ -211,7 +212,7 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     intent.owners = {volume.uuid()};
     intent.without = offline_nodes(context);
     intent.is_awaited = true;
-    intent.finish = show_served(volume.name());
+    intent.finish = show_served(volume);
     return intent;
 }
 
@@ -268,7 +269,7 @@ Result<Intent> give_to_another(const Context& context, v1::Volume volume,
         fmt::format("activate controller {} of volume '{}'", volume.owner(), volume.name());
     intent.edits = {volume};
     intent.owners = {volume.uuid()};
-    intent.finish = show_served(volume.name());
+    intent.finish = show_served(volume);
     return intent;
 }
 

@@ -3,6 +3,7 @@
 
 #include "model/fronts.h"
 #include "model/spread.h"
+#include "operations/afterwards.h"
 #include "operations/volumes.h"
 
 namespace dnvme::daemon {
@@ -41,7 +42,7 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
     for (const v1::Volume* leg : model::legs_of(context.cluster, *volume)) {
         rename(*leg, model::leg_name(request.new_name(), number++), intent);
     }
-    intent.finish = show_volume(request.new_name());
+    intent.finish = show(*volume);
     return intent;
 }
 

@@ -11,9 +11,9 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "operations/afterwards.h"
 #include "operations/intent.h"
 #include "plan/grow_legs.h"
-#include "view.h"
 
 namespace dnvme::daemon {
 
@@ -73,10 +73,11 @@ bool grows(const model::Cluster& cluster, const v1::Volume& volume) {
 
 /// Shows the volume once hosts see all of it, whichever controller they ask.
 auto show_grown(const v1::Volume& wanted) {
-    return [wanted](const Observation& seen) -> Result<std::optional<v1::Event>> {
-        const auto volume = find(seen.cluster.volumes, "volume", wanted.name());
-        if (!volume) {
-            return pass(volume.error());
+    return [wanted,
+            shown = show(wanted)](const Observation& seen) -> Result<std::optional<v1::Event>> {
+        const v1::Volume* volume = find_again(seen.cluster.volumes, wanted.uuid());
+        if (volume == nullptr) {
+            return shown(seen);
         }
         const VolumeState state = volume_state(seen, *volume);
         if (state.size_bytes < wanted.size_bytes() || grows(seen.cluster, *volume)) {
@@ -84,9 +85,7 @@ auto show_grown(const v1::Volume& wanted) {
                 state.problem.empty() ? "has not all of its size yet" : state.problem;
             return fail(Code::internal, why + ": dnvmed goes on trying");
         }
-        v1::Event event;
-        *event.mutable_volume() = view_volume(seen, *volume);
-        return std::optional(event);
+        return shown(seen);
     };
 }
 

@@ -6,6 +6,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "operations/afterwards.h"
 #include "operations/labels.h"
 #include "operations/standbys.h"
 #include "operations/volumes.h"
@@ -110,7 +111,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     intent.edits = {*volume};
     // Standbys are the only way out for a volume whose owner does not come back.
     intent.without = gains_lease ? offline_nodes(context) : bystanders(context, *volume);
-    intent.finish = show_volume(volume->name());
+    intent.finish = show(*volume);
     return intent;
 }
 

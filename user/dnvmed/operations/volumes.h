@@ -13,11 +13,4 @@ namespace dnvme::daemon {
 /// data through them, and they catch up with its record before one does.
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);
 
-/// Shows the volume, however it is. Errors: not_found (it was deleted or renamed meanwhile).
-decltype(Intent::finish) show_volume(const std::string& name);
-
-/// Shows it once its owner serves it, for Intent::is_awaited. Errors: conflict (not yet),
-/// not_found.
-decltype(Intent::finish) show_served(const std::string& name);
-
 }  // namespace dnvme::daemon

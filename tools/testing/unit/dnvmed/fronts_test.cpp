@@ -100,6 +100,20 @@ TEST_F(FrontsTest, HostsUseAllOfItsControllers) {
     }
 }
 
+/// The host has another volume there, so that nothing else fails in its name.
+TEST_F(FrontsTest, HostThatOneOfThemCannotCutOffIsNotCalledDetached) {
+    ASSERT_DONE(node("n1").create_host("h1"));
+    const std::string first = served_by().at(0);
+    const std::string second = served_by().at(1);
+    ASSERT_DONE(wires_.during([&] { return node(second).create_volume("v2"); }));
+    ASSERT_DONE(wires_.during([&] { return node(second).attach("v2", "h1"); }));
+    ASSERT_DONE(attach(v1::RETRIES_AT_ONCE));
+    node(second).hurt([](sys::Simulator& sim) { sim.fail_matching("unlink", EIO); });
+    const Status detached = wires_.during([&] { return node(first).detach("joint", "h1"); });
+    ASSERT_FALSE(detached);
+    EXPECT_THAT(detached.error().message(), HasSubstr("node '" + second + "': "));
+}
+
 /// Though a host is connected: that one is cut off before the front fails what it holds.
 TEST_F(FrontsTest, OneOfThemLeavesForMaintenance) {
     ASSERT_DONE(node("n1").create_host("h1"));

@@ -108,6 +108,32 @@ TEST_F(OfflineTest, NoHostIsDetachedWithoutTheOwner) {
     EXPECT_REFUSED(node("n3").detach("v1", "h1"), Code::precondition, "node 'n1' is offline");
 }
 
+/// One on which a step of the volume fails.
+TEST_F(OfflineTest, HostIsDetachedWithoutANodeThatOnlyHasAMember) {
+    ASSERT_DONE(node("n3").create_host("h1"));
+    ASSERT_DONE(
+        wires_.during([&] { return node("n1").create_volume("v2", 0, v1::REDUNDANCY_RAID1); }));
+    ASSERT_DONE(wires_.during([&] { return node("n1").attach("v2", "h1"); }));
+    const model::Cluster cluster = loaded().cluster;
+    const model::Places places(cluster);
+    const v1::Volume& volume = cluster.volumes.at("v2");
+    const v1::LogicalDisk member =
+        places.remote_members(volume).contains(volume.legs(0).members(0).uuid())
+            ? volume.legs(0).members(0)
+            : volume.legs(0).members(1);
+    const plan::DisallowHost step{.nqn = model::logical_disk_nqn(member.uuid()),
+                                  .host_nqn = node(places.node_of(volume)).nqn()};
+    TestNode& ailing = node(places.node_of(member));
+    ailing.hurt([&](sys::Simulator& sim) {
+        ASSERT_DONE(sim.run(step));
+        sim.fail_matching("allow host", EIO);
+    });
+    const auto fails = ailing.ask<bool>(
+        [&](Daemon& daemon) { return daemon.agent().reconcile().failed.contains(volume.uuid()); });
+    ASSERT_TRUE(fails.value());
+    ASSERT_DONE(node(places.node_of(volume)).detach("v2", "h1"));
+}
+
 TEST_F(OfflineTest, VolumeOfAnOwnerThatIsGoneIsDeletedByForce) {
     stop("n1");
     EXPECT_REFUSED(remove(delete_volume, "v1"), Code::precondition, "give --force");

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Two daemons work out at the same time where something goes, and both find the same place.
+// Another daemon writes while a request is under way: both have found the same place for something,
+// or it changes the record that the request is about.
 #include <functional>
 #include <utility>
 
@@ -37,8 +38,19 @@ class OvertakenStore : public store::ForwardingStore {
                 std::exchange(rival_, nullptr)(record->volume());
             }
         }
-        return ForwardingStore::transact(compares, writes);
+        if (before_next) {
+            std::exchange(before_next, nullptr)();
+        }
+        auto written = ForwardingStore::transact(compares, writes);
+        if (std::exchange(loses_next_answer, false)) {
+            return fail(Code::unknown, "the answer was lost");
+        }
+        return written;
     }
+
+    /// Of the next transaction, whatever it writes.
+    std::function<void()> before_next;
+    bool loses_next_answer = false;
 
   private:
     Rival rival_;
@@ -66,6 +78,33 @@ class Rivals : public Machine {
         }
         const auto loaded = store::load(*store_);
         ASSERT_DONE(store::Change(*loaded).put(volume).commit(*store_));
+    }
+    /// Once, when the agent has run for the request.
+    void meanwhile(std::function<void()> change) {
+        agent_->on_outcome([change = std::move(change)](const Outcome& /*outcome*/) mutable {
+            if (change) {
+                std::exchange(change, nullptr)();
+            }
+        });
+    }
+    void change_volume(const std::string& name, const std::function<void(v1::Volume&)>& change) {
+        const auto loaded = store::load(*store_);
+        v1::Volume volume = loaded->cluster.volumes.at(name);
+        store::Change written(*loaded);
+        const std::string key = store::key_of(volume);
+        change(volume);
+        if (volume.name() != name) {
+            written.erase(key);
+        }
+        ASSERT_DONE(written.put(volume).commit(*store_));
+    }
+    std::string error_of_create(const std::string& name) {
+        sim_.fail_matching("create dm device dnvme-front-", EIO);
+        const Status created = create_volume(name);
+        return created ? "" : created.error().message();
+    }
+    bool has_label(const v1::Disk& disk) {
+        return sim_.disks().inspect(disk.path()).value().label_uuid == disk.uuid();
     }
     void expect_apart(const v1::Volume& one, const v1::Volume& other) {
         EXPECT_NE(one.port_offset(), other.port_offset());
@@ -154,6 +193,75 @@ TEST_F(Rivals, NoVolumeIsAttachedToAHostThatGoes) {
     ASSERT_FALSE(attached);
     EXPECT_THAT(attached.error().message(), testing::HasSubstr("is being deleted"));
     EXPECT_THAT(cluster().volumes.at("v1").hosts(), testing::IsEmpty());
+}
+
+TEST_F(Rivals, UndoLeavesAloneWhoeverHasItsNameByThen) {
+    furnish();
+    ASSERT_DONE(create_volume("old"));
+    const std::string old = cluster().volumes.at("old").uuid();
+    meanwhile([this] {
+        change_volume("v1", [](v1::Volume& made) { made.set_name("other"); });
+        change_volume("old", [](v1::Volume& kept) { kept.set_name("v1"); });
+    });
+    EXPECT_THAT(error_of_create("v1"), testing::HasSubstr("everything was undone"));
+    ASSERT_THAT(cluster().volumes, testing::ElementsAre(testing::Key("v1")));
+    EXPECT_EQ(cluster().volumes.at("v1").uuid(), old);
+}
+
+TEST_F(Rivals, UndoDeletesNoVolumeThatAHostHasGot) {
+    furnish();
+    meanwhile([this] { change_volume("v1", [](v1::Volume& made) { made.add_hosts("h1"); }); });
+    EXPECT_THAT(error_of_create("v1"),
+                testing::HasSubstr("it was not taken back: it was attached to h1 meanwhile"));
+    ASSERT_TRUE(cluster().volumes.contains("v1"));
+    EXPECT_FALSE(cluster().volumes.at("v1").deleting());
+}
+
+TEST_F(Rivals, UndoThatIsOvertakenIsWrittenAgain) {
+    furnish();
+    meet(nullptr);
+    meanwhile([this] {
+        overtaken_->before_next = [this] {
+            change_volume("v1", [](v1::Volume& made) { made.set_port_offset(77); });
+        };
+    });
+    EXPECT_THAT(error_of_create("v1"), testing::HasSubstr("everything was undone"));
+    EXPECT_THAT(cluster().volumes, testing::IsEmpty());
+}
+
+TEST_F(Rivals, WhatIsDeletedBeforeItIsShownIsAnError) {
+    furnish();
+    meanwhile([this] {
+        const auto loaded = store::load(*store_);
+        const std::string key = store::key_of(loaded->cluster.hosts.at("h2"));
+        ASSERT_DONE(store::Change(*loaded).erase(key).commit(*store_));
+    });
+    const Status created = create_host("h2", kOtherNqn);
+    ASSERT_FALSE(created);
+    EXPECT_THAT(created.error().message(), testing::HasSubstr("host 'h2' was deleted meanwhile"));
+}
+
+TEST_F(Rivals, DiskThatGotAVolumeBeforeItWentKeepsItsLabel) {
+    furnish();
+    ASSERT_DONE(create_volume("v1"));
+    const model::Cluster before = cluster();
+    const v1::Volume volume = before.volumes.at("v1");
+    const v1::Disk disk = *model::Places(before).disk(volume.legs(0).members(0).disk_uuid());
+    ASSERT_DONE(delete_volume("v1"));
+    meet(nullptr);
+    overtaken_->before_next = [&] { write_twin(volume); };
+    const Status deleted = delete_disk(disk.name());
+    ASSERT_FALSE(deleted);
+    EXPECT_THAT(deleted.error().message(), testing::HasSubstr("holds parts of volumes (twin)"));
+    EXPECT_TRUE(has_label(disk));
+}
+
+TEST_F(Rivals, DiskThatMayBeOnRecordKeepsItsLabel) {
+    ASSERT_DONE(create_node());
+    meet(nullptr);
+    overtaken_->loses_next_answer = true;
+    ASSERT_FALSE(create_disk("/dev/sim0", false, "d1"));
+    EXPECT_TRUE(has_label(cluster().disks.at("d1")));
 }
 
 }  // namespace

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "operations/afterwards.h"
+
+#include <fmt/format.h>
+
+#include "view.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+void put_view(v1::Event& event, const Observation& seen, const v1::Node& node) {
+    *event.mutable_node() = view_node(seen, node);
+}
+void put_view(v1::Event& event, const Observation& seen, const v1::Disk& disk) {
+    *event.mutable_disk() = view_disk(seen, disk);
+}
+void put_view(v1::Event& event, const Observation& seen, const v1::Volume& volume) {
+    *event.mutable_volume() = view_volume(seen, volume);
+}
+void put_view(v1::Event& event, const Observation& seen, const v1::Host& host) {
+    *event.mutable_host() = view_host(seen.cluster, host);
+}
+void put_view(v1::Event& event, const Observation& seen, const v1::Head& head) {
+    *event.mutable_head() = view_head(seen, head);
+}
+
+template <class Record>
+decltype(Intent::finish) show_among(std::map<std::string, Record> model::Cluster::*records,
+                                    const char* noun, const Record& record) {
+    return [records, noun, uuid = record.uuid(),
+            name = record.name()](const Observation& seen) -> Result<std::optional<v1::Event>> {
+        const Record* found = find_again(seen.cluster.*records, uuid);
+        if (found == nullptr) {
+            return fail(Code::not_found, fmt::format("{} '{}' was deleted meanwhile", noun, name));
+        }
+        v1::Event event;
+        put_view(event, seen, *found);
+        return std::optional(event);
+    };
+}
+
+}  // namespace
+
+decltype(Intent::finish) show(const v1::Node& node) {
+    return show_among(&model::Cluster::nodes, "node", node);
+}
+
+decltype(Intent::finish) show(const v1::Disk& disk) {
+    return show_among(&model::Cluster::disks, "disk", disk);
+}
+
+decltype(Intent::finish) show(const v1::Volume& volume) {
+    return show_among(&model::Cluster::volumes, "volume", volume);
+}
+
+decltype(Intent::finish) show(const v1::Host& host) {
+    return show_among(&model::Cluster::hosts, "host", host);
+}
+
+decltype(Intent::finish) show(const v1::Head& head) {
+    return show_among(&model::Cluster::heads, "head", head);
+}
+
+decltype(Intent::finish) show_served(const v1::Volume& volume) {
+    return [shown = show(volume)](const Observation& seen) {
+        auto event = shown(seen);
+        if (event && (*event)->volume().health() == v1::HEALTH_DOWN) {
+            event = fail(Code::conflict, fmt::format("its owner does not serve it yet: it {} "
+                                                     "(dnvmed goes on trying)",
+                                                     (*event)->volume().problem()));
+        }
+        return event;
+    };
+}
+
+}  // namespace dnvme::daemon
