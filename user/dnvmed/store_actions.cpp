@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/unix_time.h"
+#include "find_uuid.h"
 #include "model/growth.h"
 #include "model/handover.h"
 #include "plan/grow_legs.h"
@@ -20,17 +21,6 @@ namespace {
 
 constexpr int kTries = 3;
 constexpr const char* kOwnerChanged = "its owner has changed again: it is looked at again";
-
-/// The record with this uuid in a map by name; null if it is not there.
-template <class Record>
-const Record* find_uuid(const std::map<std::string, Record>& records, const std::string& uuid) {
-    for (const auto& [name, record] : records) {
-        if (record.uuid() == uuid) {
-            return &record;
-        }
-    }
-    return nullptr;
-}
 
 /// What actions make of the records, before any of it is written.
 class Draft {

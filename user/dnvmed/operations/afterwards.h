@@ -1,30 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "find_uuid.h"
 #include "operations/intent.h"
 
 /// What a request does with its record after it was written. By then others may have renamed or
 /// deleted it, and given its name to another: it is known by its uuid.
 namespace dnvme::daemon {
 
-/// Null if it is gone.
-template <class Record>
-const Record* find_again(const std::map<std::string, Record>& records, const std::string& uuid) {
-    const auto found = std::ranges::find_if(
-        records, [&](const auto& entry) { return entry.second.uuid() == uuid; });
-    return found == records.end() ? nullptr : &found->second;
-}
-
 /// For Intent::undo: the record as @p change leaves it, or nothing if it is gone.
 template <class Record, class Change>
 std::vector<Edit> edit_again(const std::map<std::string, Record>& records, const std::string& uuid,
                              const Change& change) {
-    const Record* found = find_again(records, uuid);
+    const Record* found = find_uuid(records, uuid);
     if (found == nullptr) {
         return {};
     }

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "elsewhere.h"
+#include "find_uuid.h"
 #include "model/layout.h"
 
 namespace dnvme::daemon {
@@ -40,12 +41,6 @@ tl::unexpected<Error> refuse(const sys::BlockDevice& device, const std::string& 
     return fail(Code::precondition, fmt::format("{} {}", device.path, why));
 }
 
-const v1::Disk* find_uuid(const model::Cluster& cluster, const std::string& uuid) {
-    const auto disk = std::ranges::find_if(
-        cluster.disks, [&](const auto& entry) { return entry.second.uuid() == uuid; });
-    return disk == cluster.disks.end() ? nullptr : &disk->second;
-}
-
 Status check_label(const model::Cluster& cluster, const sys::BlockDevice& device) {
     if (device.label_uuid.empty()) {
         return {};
@@ -55,7 +50,7 @@ Status check_label(const model::Cluster& cluster, const sys::BlockDevice& device
                                           "if that cluster is gone, zero the first MiB of the disk",
                                           device.label_cluster));
     }
-    if (const v1::Disk* disk = find_uuid(cluster, device.label_uuid)) {
+    if (const v1::Disk* disk = find_uuid(cluster.disks, device.label_uuid)) {
         return fail(Code::exists,
                     fmt::format("{} is disk '{}' already", device.path, disk->name()));
     }
@@ -96,7 +91,7 @@ Status check_device(const model::Cluster& cluster, const sys::BlockDevice& devic
 
 bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& device) {
     return !device.label_uuid.empty() && device.label_cluster == cluster.self.uuid() &&
-           find_uuid(cluster, device.label_uuid) == nullptr;
+           find_uuid(cluster.disks, device.label_uuid) == nullptr;
 }
 
 Result<std::set<std::string>> present_disks(const Context& context) {

@@ -60,7 +60,7 @@ Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bo
 
 /// A host that it was attached to meanwhile may have written to it.
 Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
-    const v1::Volume* made = find_again(cluster.volumes, uuid);
+    const v1::Volume* made = find_uuid(cluster.volumes, uuid);
     if (made != nullptr && !made->hosts().empty()) {
         return fail(Code::precondition,
                     fmt::format("it was attached to {} meanwhile", fmt::join(made->hosts(), ", ")));
