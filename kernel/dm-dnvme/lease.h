@@ -17,6 +17,8 @@
  *			read that a mirror answers from one half says nothing of
  *			the other.
  *
+ * For such a small read a medium error counts as well: it has passed every gate.
+ *
  * A probe is in flight on its leg like any bio: a fence waits for it, and none
  * is sent through a gate that is held or fenced, nor while it is suspended.
  *
