@@ -5,6 +5,7 @@
 #include <linux/device-mapper.h>
 #include <linux/dm-dnvme.h>
 #include <linux/kernel.h>
+#include <linux/log2.h>
 #include <linux/string.h>
 #include <linux/stringify.h>
 
@@ -128,6 +129,29 @@ static unsigned int emit_mode(const struct option_row *row, const struct dnvme_o
 	return sz;
 }
 
+static int parse_block_size(const struct option_row *row, struct dnvme_options *opts,
+			    unsigned int argc, char **args, char **error)
+{
+	u64 bytes;
+
+	if (dnvme_parse_u64(args[0], &bytes) || bytes < DNVME_BLOCK_SIZE_MIN ||
+	    bytes > DNVME_BLOCK_SIZE_MAX || !is_power_of_2(bytes)) {
+		*error = "block_size must be a power of two from 512 to 4096";
+		return -EINVAL;
+	}
+	opts->block_size = bytes;
+	return 0;
+}
+
+static unsigned int emit_block_size(const struct option_row *row, const struct dnvme_options *opts,
+				    char *result, unsigned int maxlen)
+{
+	unsigned int sz = 0;
+
+	DMEMIT(" %u", opts->block_size);
+	return sz;
+}
+
 #define MS_RANGE(_field, _min, _max)					\
 	offsetof(struct dnvme_options, _field), (_min), (_max),		\
 	#_field " must be a number from " __stringify(_min) " to " __stringify(_max)
@@ -147,6 +171,7 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 		MS_RANGE(drain_ms, DNVME_DRAIN_MS_MIN, DNVME_DRAIN_MS_MAX) },
 	[DNVME_OPTION_MODE] = { DNVME_OPT_MODE, 1, parse_mode, emit_mode },
 	[DNVME_OPTION_IDLE_TIME] = { DNVME_OPT_IDLE_TIME, 0, parse_nothing },
+	[DNVME_OPTION_BLOCK_SIZE] = { DNVME_OPT_BLOCK_SIZE, 1, parse_block_size, emit_block_size },
 };
 
 static int find_option(const char *word, char **error)

@@ -22,6 +22,7 @@ enum dnvme_option {
 	DNVME_OPTION_DRAIN_MS,
 	DNVME_OPTION_MODE,
 	DNVME_OPTION_IDLE_TIME,
+	DNVME_OPTION_BLOCK_SIZE,
 	DNVME_NR_OPTIONS
 };
 
@@ -35,6 +36,7 @@ struct dnvme_options {
 	u32 drain_ms;
 	u32 write_ttl_ms;	/* 0: none */
 	u32 lease_ms;		/* 0: none */
+	u32 block_size;		/* bytes; 0: none */
 	unsigned int nr_probes;
 	const char *probe[DNVME_PROBES_MAX];
 };

@@ -107,6 +107,22 @@ static int parse_opts(struct dnvme_spec *spec, struct dm_arg_set *as, char **err
 	return dnvme_options_parse(&spec->opts, spec->nr_legs, as->argc, as->argv, error);
 }
 
+static int check_blocks(const struct dnvme_spec *spec, sector_t len, char **error)
+{
+	sector_t odd = len;
+	unsigned int i;
+
+	if (!spec->opts.block_size)
+		return 0;
+	for (i = 0; i < spec->nr_legs; i++)
+		odd |= spec->leg[i].offset;
+	if (odd & ((spec->opts.block_size >> SECTOR_SHIFT) - 1)) {
+		*error = "Target length or a leg offset is no multiple of block_size";
+		return -EINVAL;
+	}
+	return 0;
+}
+
 int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		      unsigned int argc, char **argv, char **error)
 {
@@ -128,6 +144,8 @@ int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		r = parse_legs(spec, &as, error);
 	if (!r)
 		r = parse_opts(spec, &as, error);
+	if (!r)
+		r = check_blocks(spec, len, error);
 	return r;
 }
 

@@ -29,6 +29,10 @@ static int check_leg(struct dnvme *d, const struct dnvme_leg *leg)
 		d->ti->error = "Leg device is too small";
 		return -EINVAL;
 	}
+	if (d->spec.opts.block_size && block > d->spec.opts.block_size >> SECTOR_SHIFT) {
+		d->ti->error = "Leg has larger blocks than block_size";
+		return -EINVAL;
+	}
 	if (leg->offset & (block - 1)) {
 		d->ti->error = "Leg offset is no multiple of the leg's logical block size";
 		return -EINVAL;
@@ -281,10 +285,19 @@ static int dnvme_iterate_devices(struct dm_target *ti, iterate_devices_callout_f
 	return r;
 }
 
+/* With the logical size alone, the block layer would call the device misaligned. */
+static void raise_block_size(struct queue_limits *limits, unsigned int bytes)
+{
+	limits->logical_block_size = max(limits->logical_block_size, bytes);
+	limits->physical_block_size = max(limits->physical_block_size, bytes);
+	limits->io_min = max(limits->io_min, bytes);
+}
+
 static void dnvme_io_hints(struct dm_target *ti, struct queue_limits *limits)
 {
 	struct dnvme *d = ti->private;
 
+	raise_block_size(limits, d->spec.opts.block_size);
 	if (d->write_flags)
 		compat_limits_no_write_cache(limits);
 	if (d->geo.nr_legs < 2)
@@ -347,5 +360,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.5.0");
+MODULE_VERSION("1.6.0");
 MODULE_LICENSE("GPL");

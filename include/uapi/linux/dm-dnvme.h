@@ -12,7 +12,7 @@
 
 /* Target version: major incompatible, minor feature, patch fix. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		5
+#define DNVME_VERSION_MINOR		6
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -38,6 +38,7 @@
 #define DNVME_OPT_DRAIN_MS		"drain_ms"	/* <ms> */
 #define DNVME_OPT_MODE			"mode"		/* held|live|fenced */
 #define DNVME_OPT_IDLE_TIME		"idle_time"
+#define DNVME_OPT_BLOCK_SIZE		"block_size"	/* <bytes> */
 
 #define DNVME_MODE_HELD			"held"
 #define DNVME_MODE_LIVE			"live"
@@ -51,6 +52,8 @@
 #define DNVME_LEASE_MS_MIN		100
 #define DNVME_LEASE_MS_MAX		600000
 #define DNVME_PROBES_MAX		64
+#define DNVME_BLOCK_SIZE_MIN		512
+#define DNVME_BLOCK_SIZE_MAX		4096
 
 /*
  * Messages. fence and drain answer with one line, which only ever grows at its end:

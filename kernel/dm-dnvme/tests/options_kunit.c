@@ -91,6 +91,7 @@ struct refusal {
 	const char *error;
 };
 
+#define BLOCK_RANGE "block_size must be a power of two from 512 to 4096"
 #define DRAIN_RANGE "drain_ms must be a number from 0 to 600000"
 #define LEASE_RANGE "lease_ms must be a number from 100 to 600000"
 #define PROBE_RANGE "probe wants a number of devices from 1 to 64"
@@ -123,6 +124,9 @@ static const struct refusal refusals[] = {
 	{ "lease_ms 100 confirm_reads", 1, "confirm_reads needs probe" },
 	{ "probe 1 a lease_ms 100", 2, "probe conflicts with more than one leg" },
 	{ "lease_ms 100", 0, "lease_ms conflicts with zero legs" },
+	{ "block_size 256", 1, BLOCK_RANGE },
+	{ "block_size 520", 1, BLOCK_RANGE },
+	{ "block_size 8192", 0, BLOCK_RANGE },
 	{ "mode dead", 1, "mode must be held, live or fenced" },
 	{ "mode Live", 1, "mode must be held, live or fenced" },
 	{ "hold_on_error", 0, "hold_on_error conflicts with zero legs" },
@@ -156,6 +160,7 @@ static void refused_with_its_reason(struct kunit *test)
 static const enum dnvme_option free_options[] = {
 	DNVME_OPTION_HOLD_ON_ERROR, DNVME_OPTION_WRITE_THROUGH, DNVME_OPTION_LEASE_MS,
 	DNVME_OPTION_WRITE_TTL_MS, DNVME_OPTION_DRAIN_MS, DNVME_OPTION_MODE,
+	DNVME_OPTION_BLOCK_SIZE,
 };
 
 static const char * const modes[] = { "held", "live", "fenced" };
@@ -186,6 +191,9 @@ static unsigned int add_option(char *line, enum dnvme_option option, struct rnd_
 		return 2;
 	case DNVME_OPTION_MODE:
 		line_add(line, " mode %s", modes[random_up_to(rnd, 2)]);
+		return 2;
+	case DNVME_OPTION_BLOCK_SIZE:
+		line_add(line, " block_size %u", 512 << random_up_to(rnd, 3));
 		return 2;
 	default:
 		return 0;

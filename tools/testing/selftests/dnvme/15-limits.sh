@@ -33,4 +33,14 @@ same "the best is a row" 65536 "$(queue_limit s optimal_io_size)"
 
 create m "$(stripe_table 64 1024 /dev/nullb0 /dev/nullb1)"
 same "legs of 512 and 4096 byte blocks give 4096" 4096 "$(queue_limit m logical_block_size)"
+
+create b "0 2048 dnvme 1 8 1 /dev/nullb1 0 2 block_size 4096"
+same "block_size makes the blocks of a leg larger" 4096 "$(queue_limit b logical_block_size)"
+same "and leaves it aligned" 0 "$(blockdev --getalignoff /dev/mapper/b)"
+like "and is given back" " 2 block_size 4096$" "$(dmsetup table b)"
+create z "0 2048 dnvme 1 8 0 2 block_size 4096"
+same "a standby has it without legs" 4096 "$(queue_limit z logical_block_size)"
+refused "it makes none smaller" dmsetup reload b --table "0 2048 dnvme 1 8 1 /dev/nullb0 0 2 block_size 512"
+refused "a length must be whole blocks" dmsetup reload b --table "0 2047 dnvme 1 8 1 /dev/nullb1 0 2 block_size 4096"
+refused "and so must an offset" dmsetup reload b --table "0 2048 dnvme 1 8 1 /dev/nullb1 1 2 block_size 4096"
 finish
