@@ -31,7 +31,7 @@ _dnvmectl_options() {
 	node\ list | disk\ list | volume\ list) echo "--label" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
-		--preferred-site --place --dry-run" ;;
+		--preferred-site --place --sector-size --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --label --remove-label --preferred-site \
 		--no-preferred-site --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
@@ -104,7 +104,7 @@ _dnvmectl_takes_value() {
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
-		--anti-affinity | --preferred-site | --place | --lease-ms) return 0 ;;
+		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size) return 0 ;;
 	esac
 	return 1
 }

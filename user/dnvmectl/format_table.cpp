@@ -88,6 +88,23 @@ std::string exact_size(std::uint64_t bytes) {
     return fmt::format("{} ({} bytes)", format_size(bytes), bytes);
 }
 
+/// These go without saying.
+constexpr std::uint32_t kUsualSector = 512;
+
+std::uint32_t sector_bytes(const v1::Volume& volume) {
+    return volume.legs().empty() ? 0 : volume.legs(0).sector_bytes();
+}
+
+void add_sectors(Table& table, std::uint32_t bytes) {
+    if (bytes > kUsualSector) {
+        table.row({"sectors", fmt::format("{} bytes", bytes)});
+    }
+}
+
+std::string and_sectors(std::uint32_t bytes) {
+    return bytes > kUsualSector ? fmt::format(", sectors of {} bytes", bytes) : "";
+}
+
 /// Name and node of a member's disk.
 std::vector<Cell> disk_cells(const v1::LogicalDisk& member, const DisksByUuid& disks) {
     const auto found = disks.find(member.disk_uuid());
@@ -437,6 +454,7 @@ class TableFormatter final : public Formatter {
             .row({"path", device_path(view)})
             .row({"given as", disk.path()})
             .row({"labels", label_list(disk)});
+        add_sectors(table, disk.sector_bytes());
         add_problem(table, disk.name(), view.problem());
         print(table);
     }
@@ -460,6 +478,7 @@ class TableFormatter final : public Formatter {
         if (!volume.labels().empty()) {
             table.row({"labels", label_list(volume)});
         }
+        add_sectors(table, sector_bytes(volume));
         if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
             table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
         }
@@ -546,15 +565,17 @@ class TableFormatter final : public Formatter {
     }
 
     void created(const v1::DiskView& view) override {
-        say("disk {} created: {} on node {} ({})", view.disk().name(),
-            format_size(view.disk().size_bytes()), view.disk().node(), device_path(view));
+        say("disk {} created: {} on node {} ({}){}", view.disk().name(),
+            format_size(view.disk().size_bytes()), view.disk().node(), device_path(view),
+            and_sectors(view.disk().sector_bytes()));
     }
 
     void created(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
-        say("volume {} created: {}, {} {}, redundancy {}", volume.name(),
+        say("volume {} created: {}, {} {}, redundancy {}{}", volume.name(),
             format_size(volume.size_bytes()), volume.legs_size(),
-            volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view));
+            volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view),
+            and_sectors(sector_bytes(volume)));
     }
 
     void created(const v1::HostView& view) override {

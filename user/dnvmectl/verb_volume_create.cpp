@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/size.h"
 #include "dnvmectl/arguments.h"
 #include "dnvmectl/verbs.h"
 #include "dnvmectl/words.h"
@@ -15,7 +16,8 @@ struct VolumeCreateOptions {
     std::uint64_t size_bytes = 0;
     std::uint32_t legs = 1;
     RedundancyWish redundancy;
-    std::uint64_t chunk_bytes = 0;  ///< 0: the daemon's default
+    std::uint64_t chunk_bytes = 0;   ///< 0: the daemon's default
+    std::uint32_t sector_bytes = 0;  ///< the same
     bool thin = false;
     std::uint32_t actives = 1;
     v1::Mode mode = v1::MODE_UNSPECIFIED;
@@ -39,6 +41,7 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_redundancy(arguments.redundancy.kind);
     request.set_members(arguments.redundancy.members);
     request.set_chunk_bytes(arguments.chunk_bytes);
+    request.set_sector_bytes(arguments.sector_bytes);
     request.set_thin(arguments.thin);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
@@ -88,6 +91,14 @@ Result<std::optional<std::uint32_t>> parse_lease(const std::string& text) {
         return fail(Code::invalid, fmt::format("'{}' is no lease: give 500 to 10000", text));
     }
     return *lease;
+}
+
+Result<std::uint32_t> parse_sector(const std::string& text) {
+    const std::uint64_t bytes = parse_size(text).value_or(0);
+    if (bytes != 512 && bytes != 4096) {
+        return fail(Code::invalid, fmt::format("'{}' is no sector size: give 512 or 4096", text));
+    }
+    return static_cast<std::uint32_t>(bytes);
 }
 
 /// KEY=VALUE each; rules are told apart from labels by what stands between.
@@ -200,6 +211,9 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
                "Of each leg: none (usual), raid1, raid5, raid6, raid10", parse_redundancy)
         ->type_name("WORD[:MEMBERS]");
     add_size(*verb, "--chunk", arguments->chunk_bytes, "Stripe unit, 4K to 1G, a power of 2 (64K)");
+    add_parsed(*verb, "--sector-size", arguments->sector_bytes,
+               "512 or 4096 (the largest that a disk has)", parse_sector)
+        ->type_name("BYTES");
     verb->add_flag("--thin", arguments->thin, "Take space from the disks as it fills");
     add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
     add_controllers(*verb, *arguments);

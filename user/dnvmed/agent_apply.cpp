@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // How the agent carries a plan out, on the machine and in the store.
+#include <algorithm>
 #include <chrono>
 #include <span>
 #include <utility>
 #include <variant>
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 #include "agent_round.h"
@@ -14,6 +16,7 @@
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "plan/references.h"
+#include "plan/slices.h"
 #include "store_actions.h"
 
 namespace dnvme::daemon {
@@ -89,6 +92,25 @@ bool Agent::Round::is_for_later(const plan::Action& action) const {
     return !is_store_action(action) && (has_let_go || (has_given_receipt && connects));
 }
 
+bool Agent::Round::has_room(std::size_t number) {
+    const plan::DmDevice* old = plan::slice_in_the_way(plan[number], actual);
+    if (old != nullptr) {
+        in_the_way.insert(old->uuid);
+        fail(owners->of(plan[number]),
+             {Code::conflict,
+              fmt::format("{}: {} still has that part of the disk, and may write to it",
+                          plan::describe(plan[number]), old->name)});
+    }
+    return old == nullptr;
+}
+
+bool Agent::Round::has_made_room() const {
+    return std::ranges::any_of(done, [this](std::size_t number) {
+        const auto* removal = std::get_if<plan::RemoveDm>(&plan[number]);
+        return removal != nullptr && in_the_way.contains(removal->uuid);
+    });
+}
+
 void Agent::Round::finish(std::size_t number) {
     const std::string sentence = plan::describe(plan[number]);
     spdlog::info("{}", sentence);
@@ -135,6 +157,7 @@ Status Agent::apply(Round& round) {
             ++i;
         }
     }
+    round.outcome.goes_on |= round.has_made_room();
     return {};
 }
 
@@ -144,7 +167,9 @@ class Agent::BatchOverseer final : public sys::Overseer {
     BatchOverseer(Agent& agent, Round& round, const Owners& owners, std::size_t first)
         : agent_(agent), round_(round), owners_(owners), first_(first) {}
 
-    bool may_take(std::size_t step) override { return round_.may_take(owner_of(step)); }
+    bool may_take(std::size_t step) override {
+        return round_.may_take(owner_of(step)) && round_.has_room(first_ + step);
+    }
     void took(std::size_t step, const Status& done) override {
         const plan::Action& action = round_.plan[first_ + step];
         if (done) {

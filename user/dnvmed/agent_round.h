@@ -36,6 +36,7 @@ struct Agent::Round {
     std::set<std::string> connecting{};  ///< uuids of volumes: see plan::Desired::connecting
     std::set<std::string> refused{};     ///< those of them that did not get a connection
     std::vector<std::size_t> done{};     ///< numbers of actions in the plan
+    std::set<std::string> in_the_way{};  ///< dm uuids: see plan/slices.h
     bool has_let_go = false;             ///< of a volume's legs
     bool has_given_receipt = false;      ///< of a member
     bool has_written = false;            ///< since the records were read
@@ -66,6 +67,10 @@ struct Agent::Round {
     void note_receipt(const std::string& gate, const v1::Receipt& said);
     /// Whether a step goes behind what comes of those that were taken, in the next run.
     [[nodiscard]] bool is_for_later(const plan::Action& action) const;
+    /// Whether no logical disk is in the way of an action of the plan; else that fails.
+    bool has_room(std::size_t number);
+    /// Whether one that was is gone, so that another run gets further.
+    [[nodiscard]] bool has_made_room() const;
     /// An action of the plan.
     void finish(std::size_t number);
 };

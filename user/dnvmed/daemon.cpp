@@ -84,7 +84,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       store_(std::move(store)),
       kernel_(std::move(kernel)),
       health_(store_words(config.store), [this] { thread_.post([this] { store_recovered(); }); }),
-      observed_(*store_, health_),
+      observed_(*store_, health_,
+                [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }),
       impatient_(observed_, health_),
       agent_(impatient_, *kernel_, settings_of(config, identity)),
       operations_(impatient_, *kernel_, agent_, config.node),
@@ -160,7 +161,8 @@ void Daemon::take_up_work() {
     spdlog::info("node {} runs, {} action(s) were needed", config_.node, outcome.done);
 }
 
-/// Whatever is built stays; it may be the other daemon's.
+/// Whatever is built stays: it may be another daemon's, or is found again by the next one. Of a
+/// store that was replaced, all revisions that this one knows and tells would mean something else.
 void Daemon::refuse(const Error& why) {
     refusal_ = why;
     thread_.stop();

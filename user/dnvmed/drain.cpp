@@ -41,6 +41,10 @@ class Drain {
     [[nodiscard]] bool is_here(const v1::LogicalDisk& member) const {
         return places_.node_of(member) == node_;
     }
+    [[nodiscard]] bool is_there(const std::string& disk_uuid) const {
+        const v1::Disk* disk = places_.disk(disk_uuid);
+        return disk != nullptr && !absent_.contains(disk->name());
+    }
     Result<std::optional<Step>> leave_front(const v1::Volume& volume, bool for_good);
     Result<Step> give_away(const v1::Volume& volume);
     Result<Step> move_standby(v1::Volume volume, std::uint32_t number);
@@ -203,10 +207,16 @@ Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number)
     const v1::Leg& leg = volume.legs(number.leg);
     const v1::LogicalDisk& member = leg.members(number.member);
     const bool others = std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& other) {
-        return is_here(other) || other.sync() == v1::LogicalDisk::IN_SYNC;
+        return is_here(other) ||
+               (other.sync() == v1::LogicalDisk::IN_SYNC && is_there(other.disk_uuid()));
     });
-    if (!others || !plan::can_do_without(volume, leg, member.disk_uuid())) {
-        return fail(Code::conflict, "its members on other nodes are not all in sync");
+    const auto there = [this](const std::string& disk) { return is_there(disk); };
+    if (!others || !plan::can_do_without(volume, leg, member.disk_uuid(), there)) {
+        return fail(Code::conflict, "its members on other nodes are not all in sync and there");
+    }
+    if (const std::string owner = places_.node_of(volume); !statuses_.online.contains(owner)) {
+        return fail(Code::conflict,
+                    fmt::format("node {}, which would rebuild it, is offline", owner));
     }
     return {};
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -53,6 +54,15 @@ std::vector<Step> steps_of(model::Cluster& cluster, const std::vector<plan::Memb
     return found;
 }
 
+/// Whether @p node would get something if the disks of all others were there.
+bool waits_for_others(const model::Cluster& cluster, const store::Statuses& statuses,
+                      const std::string& node) {
+    std::set<std::string> own = absent_disks(cluster, statuses);
+    std::erase_if(own, [&](const auto& disk) { return cluster.disks.at(disk).node() != node; });
+    const auto moves = plan::fill_node(cluster, node, own, 1);
+    return moves && !moves->empty();
+}
+
 }  // namespace
 
 Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& statuses) {
@@ -64,18 +74,27 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
             rebuilds >= kMostRebuilds) {
             continue;
         }
-        const auto moves = plan::fill_node(cluster, name, absent_disks(cluster, statuses),
-                                           static_cast<std::uint32_t>(kMostRebuilds - rebuilds));
+        auto moves = plan::fill_node(cluster, name, absent_disks(cluster, statuses),
+                                     static_cast<std::uint32_t>(kMostRebuilds - rebuilds));
         if (!moves) {
             continue;
         }
         // What is being rebuilt may be what has to move next.
-        if (moves->empty() && rebuilds == 0) {
+        if (moves->empty() && rebuilds == 0 && !waits_for_others(cluster, statuses, name)) {
             v1::Node filled = node;
             filled.clear_fill_since_unix_s();
             filling.done.push_back(std::move(filled));
         }
-        std::ranges::move(steps_of(cluster, *moves), std::back_inserter(filling.steps));
+        // Nobody would rebuild it.
+        const model::Places places(recorded);
+        std::erase_if(*moves, [&](const plan::MemberMove& move) {
+            return !statuses.online.contains(places.node_of(recorded.volumes.at(move.volume)));
+        });
+        // One node at a time: a volume is written once.
+        filling.steps = steps_of(cluster, *moves);
+        if (!filling.steps.empty()) {
+            break;
+        }
     }
     return filling;
 }

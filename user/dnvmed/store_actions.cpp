@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/unix_time.h"
-#include "find_uuid.h"
+#include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/handover.h"
 #include "plan/grow_legs.h"
@@ -31,7 +31,8 @@ class Draft {
     /// As it is by now; null if there is none.
     [[nodiscard]] const v1::Volume* volume(const std::string& uuid) const {
         const auto changed = volumes_.find(uuid);
-        return changed == volumes_.end() ? find_uuid(cluster().volumes, uuid) : &changed->second;
+        return changed == volumes_.end() ? model::find_uuid(cluster().volumes, uuid)
+                                         : &changed->second;
     }
     /// All records as they are by now.
     [[nodiscard]] model::Cluster all() const {
@@ -181,15 +182,15 @@ Status forget(Draft& draft, const Record* record) {
 }
 
 Status run(Draft& draft, const plan::ForgetVolume& action) {
-    return forget(draft, find_uuid(draft.cluster().volumes, action.uuid));
+    return forget(draft, model::find_uuid(draft.cluster().volumes, action.uuid));
 }
 
 Status run(Draft& draft, const plan::ForgetHost& action) {
-    return forget(draft, find_uuid(draft.cluster().hosts, action.uuid));
+    return forget(draft, model::find_uuid(draft.cluster().hosts, action.uuid));
 }
 
 Status run(Draft& draft, const plan::ForgetHead& action) {
-    return forget(draft, find_uuid(draft.cluster().heads, action.uuid));
+    return forget(draft, model::find_uuid(draft.cluster().heads, action.uuid));
 }
 
 template <class Action>

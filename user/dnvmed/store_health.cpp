@@ -9,7 +9,7 @@
 namespace dnvme::daemon {
 
 void StoreHealth::note(const Error& error) {
-    if (error.code() != Code::unavailable) {
+    if (error.code() != Code::unavailable && error.code() != Code::unknown) {
         note_answer();
         return;
     }
@@ -55,7 +55,20 @@ Result<T> ObservedStore::noted(Result<T> answer) {
 }
 
 Result<store::Snapshot> ObservedStore::list(const std::string& prefix) {
-    return noted(ForwardingStore::list(prefix));
+    const std::int64_t before = listed_;
+    auto snapshot = noted(ForwardingStore::list(prefix));
+    if (snapshot && snapshot->revision < before) {
+        const Error why(Code::precondition,
+                        fmt::format("the store was at revision {} and is at {}: it was replaced, "
+                                    "and dnvmed has to start anew",
+                                    before, snapshot->revision));
+        replaced_(why);
+        return pass(why);
+    }
+    if (snapshot) {
+        listed_ = snapshot->revision;
+    }
+    return snapshot;
 }
 
 Result<std::int64_t> ObservedStore::transact(const std::vector<store::Compare>& compares,

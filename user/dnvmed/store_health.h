@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -40,7 +41,10 @@ class StoreHealth {
 /// Tells what each call came to. Thread-safe, as the store below.
 class ObservedStore : public store::ForwardingStore {
   public:
-    ObservedStore(Store& below, StoreHealth& health) : ForwardingStore(below), health_(health) {}
+    /// @p replaced is called, in the thread of whoever notices, for each list with a lower revision
+    /// than one before it had. That list fails.
+    ObservedStore(Store& below, StoreHealth& health, std::function<void(const Error&)> replaced)
+        : ForwardingStore(below), health_(health), replaced_(std::move(replaced)) {}
 
     Result<store::Snapshot> list(const std::string& prefix) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
@@ -54,6 +58,8 @@ class ObservedStore : public store::ForwardingStore {
     Result<T> noted(Result<T> answer);
 
     StoreHealth& health_;
+    const std::function<void(const Error&)> replaced_;
+    std::atomic<std::int64_t> listed_ = 0;  ///< revision of a list that has ended lately
 };
 
 /// Does not ask a store that is known not to answer: others find out when it does again, and who

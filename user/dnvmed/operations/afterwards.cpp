@@ -30,7 +30,7 @@ decltype(Intent::finish) show_among(std::map<std::string, Record> model::Cluster
                                     const char* noun, const Record& record) {
     return [records, noun, uuid = record.uuid(),
             name = record.name()](const Observation& seen) -> Result<std::optional<v1::Event>> {
-        const Record* found = find_uuid(seen.cluster.*records, uuid);
+        const Record* found = model::find_uuid(seen.cluster.*records, uuid);
         if (found == nullptr) {
             return fail(Code::not_found, fmt::format("{} '{}' was deleted meanwhile", noun, name));
         }

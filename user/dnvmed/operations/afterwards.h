@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "find_uuid.h"
+#include "model/find_uuid.h"
 #include "operations/intent.h"
 
 /// What a request does with its record after it was written. By then others may have renamed or
@@ -16,7 +16,7 @@ namespace dnvme::daemon {
 template <class Record, class Change>
 std::vector<Edit> edit_again(const std::map<std::string, Record>& records, const std::string& uuid,
                              const Change& change) {
-    const Record* found = find_uuid(records, uuid);
+    const Record* found = model::find_uuid(records, uuid);
     if (found == nullptr) {
         return {};
     }

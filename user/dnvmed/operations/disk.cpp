@@ -29,6 +29,7 @@ v1::Disk make_disk(const std::string& name, const std::string& node, const std::
     disk.set_node(node);
     disk.set_path(path);
     disk.set_size_bytes(device.size_bytes / model::kSector * model::kSector);
+    disk.set_sector_bytes(device.sector_bytes);
     disk.set_data_offset_bytes(model::kDiskDataOffset);
     return disk;
 }

@@ -9,8 +9,9 @@
 #include <fmt/format.h>
 
 #include "elsewhere.h"
-#include "find_uuid.h"
+#include "model/find_uuid.h"
 #include "model/layout.h"
+#include "model/sectors.h"
 
 namespace dnvme::daemon {
 
@@ -50,7 +51,7 @@ Status check_label(const model::Cluster& cluster, const sys::BlockDevice& device
                                           "if that cluster is gone, zero the first MiB of the disk",
                                           device.label_cluster));
     }
-    if (const v1::Disk* disk = find_uuid(cluster.disks, device.label_uuid)) {
+    if (const v1::Disk* disk = model::find_uuid(cluster.disks, device.label_uuid)) {
         return fail(Code::exists,
                     fmt::format("{} is disk '{}' already", device.path, disk->name()));
     }
@@ -86,12 +87,16 @@ Status check_device(const model::Cluster& cluster, const sys::BlockDevice& devic
         return refuse(device, fmt::format("has {} bytes, and a disk needs at least 16 MiB",
                                           device.size_bytes));
     }
+    if (!model::is_sector_size(device.sector_bytes)) {
+        return refuse(device, fmt::format("has sectors of {} bytes: format it with 512 or 4096",
+                                          device.sector_bytes));
+    }
     return check_signature(device, force);
 }
 
 bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& device) {
     return !device.label_uuid.empty() && device.label_cluster == cluster.self.uuid() &&
-           find_uuid(cluster.disks, device.label_uuid) == nullptr;
+           model::find_uuid(cluster.disks, device.label_uuid) == nullptr;
 }
 
 Result<std::set<std::string>> present_disks(const Context& context) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
@@ -7,6 +8,7 @@
 #include "base/unix_time.h"
 #include "model/moves.h"
 #include "model/places.h"
+#include "model/sectors.h"
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
 #include "plan/new_member.h"
@@ -19,12 +21,12 @@ namespace {
 /// Gives volumes new members on one disk for those on another.
 class Replacement {
   public:
-    Replacement(const model::Cluster& cluster, const v1::Disk& from, bool is_there,
-                const v1::Disk& to)
+    Replacement(const model::Cluster& cluster, const v1::Disk& from, const v1::Disk& to,
+                std::set<std::string> present)
         : cluster_(cluster),
           from_(from),
-          is_there_(is_there),
           to_(to),
+          present_(std::move(present)),
           space_(plan::free_space(cluster, to)) {}
 
     Status replace_all() {
@@ -85,7 +87,14 @@ class Replacement {
         if (volume.deleting()) {
             return fail(Code::precondition, "it is being deleted: try again when it is gone");
         }
-        const bool is_copied = is_there_ && plan::is_only_copy(volume, number);
+        if (model::sector_of(to_) > model::sector_of(leg)) {
+            return fail(Code::invalid,
+                        fmt::format("its sectors have {} bytes, and those of disk '{}' {}: choose "
+                                    "another disk",
+                                    model::sector_of(leg), to_.name(), model::sector_of(to_)));
+        }
+        const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
+        const bool is_copied = is_there(from_.uuid()) && plan::is_only_copy(volume, number);
         if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
             return fail(Code::conflict, fmt::format("leg {} {}: see 'dnvmectl job list'",
                                                     number.leg, may.error().message()));
@@ -98,10 +107,10 @@ class Replacement {
                                         number.leg, to_.name()));
             }
         }
-        if (!is_copied && !plan::can_do_without(volume, leg, from_.uuid())) {
+        if (!is_copied && !plan::can_do_without(volume, leg, from_.uuid(), is_there)) {
             return fail(Code::precondition,
                         fmt::format("leg {} has not all its data without disk '{}': only what "
-                                    "other members have can be rebuilt",
+                                    "members have that are in sync and there can be rebuilt",
                                     number.leg, from_.name()));
         }
         return {};
@@ -126,8 +135,8 @@ class Replacement {
 
     const model::Cluster& cluster_;
     const v1::Disk& from_;
-    const bool is_there_;  ///< from_ can be read
     const v1::Disk& to_;
+    const std::set<std::string> present_;  ///< uuids of the disks that can be read
     plan::placement::FreeSpace space_;
     model::Cluster edited_ = cluster_;
 };
@@ -160,7 +169,7 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
         return fail(Code::precondition,
                     fmt::format("disk '{}' is not there: see disk show", to->name()));
     }
-    Replacement replacement(context.cluster, *from, present->contains(from->uuid()), *to);
+    Replacement replacement(context.cluster, *from, *to, *present);
     if (auto replaced = replacement.replace_all(); !replaced) {
         return pass(replaced.error());
     }

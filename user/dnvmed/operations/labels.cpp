@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "model/sectors.h"
 #include "operations/afterwards.h"
 
 namespace dnvme::daemon {
@@ -50,6 +51,10 @@ Status check_labels(const Labels& labels) {
         }
         if (key == "node") {
             return fail(Code::invalid, "label 'node' cannot be set: it is the name of the node");
+        }
+        if (key == model::kSectorLabel) {
+            return fail(Code::invalid,
+                        "label 'sector' cannot be set: disks with sectors of 4096 bytes have it");
         }
     }
     return {};

@@ -33,6 +33,13 @@ bool is_lost(const Context& context, const v1::Volume& volume) {
     return offline_nodes(context).contains(model::Places(context.cluster).node_of(volume));
 }
 
+/// As far as anybody knows.
+bool is_served(const Context& context, const v1::Volume& volume) {
+    return std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {
+        return !front->shut() && !is_lost(context, *front);
+    });
+}
+
 /// The owner of each of its parts takes that down, and then forgets it. With @p force one whose
 /// owner is offline is forgotten at once; every node removes what has no record.
 Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bool force) {
@@ -60,7 +67,7 @@ Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bo
 
 /// A host that it was attached to meanwhile may have written to it.
 Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
-    const v1::Volume* made = find_uuid(cluster.volumes, uuid);
+    const v1::Volume* made = model::find_uuid(cluster.volumes, uuid);
     if (made != nullptr && !made->hosts().empty()) {
         return fail(Code::precondition,
                     fmt::format("it was attached to {} meanwhile", fmt::join(made->hosts(), ", ")));
@@ -224,7 +231,7 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     if (auto own = check_own(*volume); !own) {
         return pass(own.error());
     }
-    const bool cannot_detach = request.force() && is_lost(context, *volume);
+    const bool cannot_detach = request.force() && !is_served(context, *volume);
     if (!volume->hosts().empty() && !cannot_detach) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' is attached: detach it first from {}", volume->name(),

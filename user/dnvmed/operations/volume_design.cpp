@@ -14,6 +14,7 @@
 #include "model/layout.h"
 #include "model/parity.h"
 #include "model/places.h"
+#include "model/sectors.h"
 #include "node_status.h"
 #include "operations/disk_checks.h"
 #include "operations/labels.h"
@@ -31,9 +32,17 @@ struct Wish {
     std::uint32_t legs;
     std::uint64_t chunk;
     model::Shape shape;
+    std::uint32_t sector;
 };
 
-Result<Wish> fill_in(const v1::CreateVolumeRequest& request) {
+Result<Wish> fill_in(const model::Cluster& cluster, const v1::CreateVolumeRequest& request) {
+    const std::uint32_t sector =
+        request.sector_bytes() == 0 ? model::largest_sector(cluster) : request.sector_bytes();
+    if (!model::is_sector_size(sector)) {
+        return fail(
+            Code::invalid,
+            fmt::format("sectors of {} bytes are not possible: expected 512 or 4096", sector));
+    }
     const bool unspecified = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED;
     const auto shape = model::make_shape(unspecified ? v1::REDUNDANCY_NONE : request.redundancy(),
                                          request.members());
@@ -44,6 +53,7 @@ Result<Wish> fill_in(const v1::CreateVolumeRequest& request) {
         .legs = request.legs() == 0 ? 1 : request.legs(),
         .chunk = request.chunk_bytes() == 0 ? model::kDefaultChunk : request.chunk_bytes(),
         .shape = *shape,
+        .sector = sector,
     };
 }
 
@@ -112,7 +122,8 @@ Result<plan::PlacedLegs> place(const Context& context, const v1::CreateVolumeReq
                                            .shape = wish.shape,
                                            .layout = layout.leg,
                                            .rules = request.placement(),
-                                           .pins = *pins});
+                                           .pins = *pins,
+                                           .sector_bytes = wish.sector});
 }
 
 /// As asked for; empty if nothing was.
@@ -260,7 +271,7 @@ void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>
 }  // namespace
 
 Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolumeRequest& request) {
-    const auto wish = fill_in(request);
+    const auto wish = fill_in(context.cluster, request);
     if (!wish) {
         return pass(wish.error());
     }

@@ -75,7 +75,7 @@ bool grows(const model::Cluster& cluster, const v1::Volume& volume) {
 auto show_grown(const v1::Volume& wanted) {
     return [wanted,
             shown = show(wanted)](const Observation& seen) -> Result<std::optional<v1::Event>> {
-        const v1::Volume* volume = find_uuid(seen.cluster.volumes, wanted.uuid());
+        const v1::Volume* volume = model::find_uuid(seen.cluster.volumes, wanted.uuid());
         if (volume == nullptr) {
             return shown(seen);
         }

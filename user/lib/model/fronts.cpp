@@ -7,6 +7,7 @@
 
 #include "base/uuid.h"
 #include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/spread.h"
 
 namespace dnvme::model {
@@ -44,10 +45,8 @@ std::vector<const v1::Volume*> fronts_of(const Cluster& cluster, const v1::Volum
 const v1::Volume& first_front(const Cluster& cluster, const v1::Volume& volume) {
     if (volume.front_of().empty())
         return volume;
-    const auto first =
-        std::find_if(cluster.volumes.begin(), cluster.volumes.end(),
-                     [&](const auto& entry) { return entry.second.uuid() == volume.front_of(); });
-    return first == cluster.volumes.end() ? volume : first->second;
+    const v1::Volume* first = find_uuid(cluster.volumes, volume.front_of());
+    return first == nullptr ? volume : *first;
 }
 
 }  // namespace dnvme::model

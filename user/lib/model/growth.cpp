@@ -13,6 +13,8 @@ namespace {
 
 /// Every resize makes tables longer.
 constexpr int kMaxResizes = 100;
+/// Of these a thin volume needs so many at most to get all of its size: see pool_share().
+constexpr int kFills = 16;
 
 std::uint64_t first_slice_bytes(const v1::LogicalDisk& member) {
     std::uint64_t bytes = member.size_bytes();
@@ -81,9 +83,21 @@ Status check_resizes(const v1::Volume& volume) {
     return too_large(fmt::format("it was resized {} times, which is the most", kMaxResizes));
 }
 
+Status check_can_fill(const v1::Volume& volume) {
+    const auto can = [](const v1::Leg& leg) { return leg.earlier_size() + kFills < kMaxResizes; };
+    if (!is_thin(volume) || std::all_of(volume.legs().begin(), volume.legs().end(), can))
+        return {};
+    return too_large(
+        fmt::format("it has grown so often that it could not be filled: that takes "
+                    "up to {} steps, and {} are the most in all",
+                    kFills, kMaxResizes));
+}
+
 /// The first size of a leg decides about both limits.
 Status check_limits(const v1::Volume& volume, const LegLayout& leg) {
     if (Status possible = check_resizes(volume); !possible)
+        return possible;
+    if (Status possible = check_can_fill(volume); !possible)
         return possible;
     const std::uint64_t most = kMaxGrownPoolBlocks * leg.pool_block;
     if (leg.pool_data > most)

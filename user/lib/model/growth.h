@@ -65,7 +65,8 @@ PoolAreas pool_areas(const v1::Leg& leg);
 /// What the volume takes when hosts see at least @p size_bytes of it. Legs, chunk, redundancy and
 /// the blocks of the pools stay. Precondition: a volume that can be built.
 /// Errors: invalid (no larger than it is, or larger than it can become: it was resized 100 times,
-/// or a leg has more than 4 PiB, 2^26 blocks or 2^21 regions of the write-intent bitmap).
+/// 84 if it is thin, or a leg has more than 4 PiB, 2^26 blocks or 2^21 regions of the write-intent
+/// bitmap).
 Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_bytes);
 
 /// What a thin volume takes when each of its pools has got one more share. Errors: invalid (it was

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -77,6 +78,8 @@ std::uint64_t raid_bytes(std::uint64_t member_bytes, const Shape& shape);
 /// becomes of its size.
 std::uint64_t raid_region(const v1::Leg& leg, v1::Redundancy redundancy);
 
+/// Of its controllers, and of its members that are exported.
+std::set<std::uint32_t> port_offsets_of(const v1::Volume& volume);
 /// The lowest port_offset that no controller and no member has, those of volumes being deleted
 /// included. Errors: no_space (all are taken, or the TCP port on some portal would be beyond
 /// 65535).

@@ -69,7 +69,8 @@ std::string Places::node_of(const v1::LogicalDisk& member) const {
 std::string Places::first_node_of(const v1::Volume& volume) const {
     if (!volume.node().empty() || volume.legs().empty() || volume.legs(0).members().empty())
         return volume.node();
-    return node_of(volume.legs(0).members(0));
+    const v1::Disk* first = disk(volume.legs(0).members(0).disk_uuid());
+    return first == nullptr ? "" : first->node();
 }
 
 std::string Places::node_of(const v1::Volume& volume, std::uint32_t controller) const {

@@ -11,18 +11,6 @@
 namespace dnvme::model {
 namespace {
 
-/// Of its controllers and of its members that are exported.
-void add_offsets(const v1::Volume& volume, std::set<std::uint32_t>& taken) {
-    for (const v1::Controller& controller : controllers_of(volume))
-        taken.insert(controller.port_offset());
-    for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.has_port_offset())
-                taken.insert(member.port_offset());
-        }
-    }
-}
-
 std::uint32_t highest_portal(const Cluster& cluster) {
     std::uint32_t highest = 0;
     for (const auto& [name, node] : cluster.nodes) {
@@ -34,10 +22,23 @@ std::uint32_t highest_portal(const Cluster& cluster) {
 
 }  // namespace
 
+std::set<std::uint32_t> port_offsets_of(const v1::Volume& volume) {
+    std::set<std::uint32_t> taken;
+    for (const v1::Controller& controller : controllers_of(volume))
+        taken.insert(controller.port_offset());
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.has_port_offset())
+                taken.insert(member.port_offset());
+        }
+    }
+    return taken;
+}
+
 Result<std::uint32_t> free_port_offset(const Cluster& cluster) {
     std::set<std::uint32_t> taken;
     for (const auto& [name, volume] : cluster.volumes)
-        add_offsets(volume, taken);
+        taken.merge(port_offsets_of(volume));
     std::uint32_t offset = 0;
     while (taken.contains(offset))
         offset++;

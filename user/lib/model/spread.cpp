@@ -11,6 +11,7 @@
 #include "model/growth.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sectors.h"
 
 namespace dnvme::model {
 
@@ -30,6 +31,7 @@ void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
         leg.set_uuid(make_uuid());
         leg.set_epoch(1);
         leg.set_size_bytes(below.size_bytes());
+        leg.set_sector_bytes(sector_of(below));
         leg.set_formatted(true);
         v1::LogicalDisk& member = *leg.add_members();
         member.set_uuid(make_uuid());

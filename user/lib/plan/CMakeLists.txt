@@ -4,5 +4,5 @@ dnvme_add_library(dnvme_plan
             desired_missing.cpp diff.cpp diff_connections.cpp diff_dm.cpp diff_nvmet.cpp heads.cpp
             fill_node.cpp grow_legs.cpp members.cpp new_member.cpp normalise.cpp order.cpp
             order_connections.cpp order_legs.cpp parts.cpp place_legs.cpp portals.cpp reach.cpp
-            references.cpp stock.cpp tables.cpp
+            references.cpp slices.cpp stock.cpp tables.cpp
     DEPS dnvme_model dnvme_placement dnvme_uapi)

@@ -7,6 +7,7 @@
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/redundancy.h"
+#include "model/sectors.h"
 #include "plan/placement/rebalance.h"
 #include "plan/stock.h"
 
@@ -27,13 +28,14 @@ bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
 /// All legs on disks, under names by which their moves are known again.
 class Legs {
   public:
-    explicit Legs(const model::Cluster& cluster) {
+    Legs(const model::Cluster& cluster, const std::set<std::string>& absent)
+        : cluster_(cluster), absent_(absent) {
         for (const auto& [name, disk] : cluster.disks)
             disks_[disk.uuid()] = name;
     }
 
     Status add(const v1::Volume& volume) {
-        const auto selector = selector_of(volume.placement());
+        const auto selector = selector_of(cluster_, volume.placement(), model::sector_of(volume));
         if (!selector)
             return pass(selector.error(), "volume " + volume.name());
         for (int i = 0; i < volume.legs_size(); i++) {
@@ -46,7 +48,7 @@ class Legs {
                               .redundancy = placement_kind(volume.redundancy()),
                               .members = slices_of(volume, leg),
                               .members_on = *selector,
-                              .pinned = !may_give(volume, leg)});
+                              .pinned = !may_give(volume, leg) || !is_there(leg)});
         }
         return {};
     }
@@ -68,6 +70,11 @@ class Legs {
             return disks_.contains(member.disk_uuid());
         });
     }
+    [[nodiscard]] bool is_there(const v1::Leg& leg) const {
+        return std::ranges::none_of(leg.members(), [this](const v1::LogicalDisk& member) {
+            return absent_.contains(disks_.at(member.disk_uuid()));
+        });
+    }
     [[nodiscard]] std::vector<placement::Slice> slices_of(const v1::Volume& volume,
                                                           const v1::Leg& leg) const {
         std::vector<placement::Slice> slices;
@@ -80,6 +87,8 @@ class Legs {
         return slices;
     }
 
+    const model::Cluster& cluster_;
+    const std::set<std::string>& absent_;
     std::map<std::string, std::string> disks_;  ///< uuid -> name
     std::map<std::string, MemberMove> places_;  ///< by uuid of the leg
 };
@@ -92,7 +101,7 @@ Result<std::vector<MemberMove>> fill_node(const model::Cluster& cluster, const s
     const auto inventory = take_stock(cluster, absent);
     if (!inventory)
         return pass(inventory.error());
-    Legs legs(cluster);
+    Legs legs(cluster, absent);
     for (const auto& [name, volume] : cluster.volumes) {
         if (model::is_spread(volume))
             continue;  // its legs are volumes, too

@@ -33,10 +33,11 @@ placement::Others others_of(const model::Cluster& cluster, const v1::Volume& vol
 
 }  // namespace
 
-bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid) {
+bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
+                    const std::function<bool(const std::string&)>& is_there) {
     std::vector<bool> rest;
     for (const v1::LogicalDisk& member : leg.members())
-        rest.push_back(member.disk_uuid() != disk_uuid &&
+        rest.push_back(member.disk_uuid() != disk_uuid && is_there(member.disk_uuid()) &&
                        member.sync() == v1::LogicalDisk::IN_SYNC);
     return leg.formatted() && model::survives(volume.redundancy(), rest);
 }
@@ -81,6 +82,7 @@ Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Vo
     const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
     LegsWanted wanted{.shape = *shape, .layout = {}, .rules = volume.placement(), .pins = {}};
     wanted.layout.member = bytes;
+    wanted.sector_bytes = model::sector_of(volume);
     placement::Others others = others_of(cluster, volume, number);
     others.absent = absent;
     const auto placed = place_one(cluster, wanted, others);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 
@@ -14,7 +15,10 @@
 namespace dnvme::plan {
 
 /// Whether the others have all data of the leg, which gives up its members on disk @p disk_uuid.
-bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid);
+/// Only those count whose disk @p is_there, asked by uuid: one that is lost stays in-sync on record
+/// until an owner has missed it, and the owner may be lost, too.
+bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
+                    const std::function<bool(const std::string&)>& is_there);
 
 /// Stale, since it has nothing yet. It is another one than before: what the old member holds counts
 /// for nothing should it come back (L4).

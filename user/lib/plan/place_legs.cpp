@@ -14,8 +14,8 @@
 namespace dnvme::plan {
 namespace {
 
-Result<placement::Request> make_request(const LegsWanted& wanted) {
-    const auto selector = selector_of(wanted.rules);
+Result<placement::Request> make_request(const model::Cluster& cluster, const LegsWanted& wanted) {
+    const auto selector = selector_of(cluster, wanted.rules, wanted.sector_bytes);
     if (!selector)
         return pass(selector.error());
     placement::Request request;
@@ -30,8 +30,9 @@ Result<placement::Request> make_request(const LegsWanted& wanted) {
     return request;
 }
 
-v1::Leg make_leg(const model::Cluster& cluster, const model::LegLayout& layout,
+v1::Leg make_leg(const model::Cluster& cluster, const LegsWanted& wanted,
                  const placement::Leg& placed) {
+    const model::LegLayout& layout = wanted.layout;
     v1::Leg leg;
     leg.set_uuid(make_uuid());
     leg.set_epoch(1);
@@ -39,6 +40,7 @@ v1::Leg make_leg(const model::Cluster& cluster, const model::LegLayout& layout,
     leg.set_pool_metadata_bytes(layout.pool_metadata);
     leg.set_pool_data_bytes(layout.thin ? layout.pool_data : 0);
     leg.set_pool_block_bytes(layout.pool_block);
+    leg.set_sector_bytes(wanted.sector_bytes);
     for (const placement::Member& place : placed.members) {
         v1::LogicalDisk* member = leg.add_members();
         member->set_uuid(make_uuid());
@@ -89,7 +91,7 @@ Result<Pins> make_pins(const std::vector<Pin>& pins, std::uint32_t legs, std::ui
 }
 
 Result<PlacedLegs> place_legs(const model::Cluster& cluster, const LegsWanted& wanted) {
-    const auto request = make_request(wanted);
+    const auto request = make_request(cluster, wanted);
     if (!request)
         return pass(request.error());
     const auto inventory = take_stock(cluster);
@@ -101,14 +103,14 @@ Result<PlacedLegs> place_legs(const model::Cluster& cluster, const LegsWanted& w
     PlacedLegs result;
     for (const placement::Leg& leg : placed->legs) {
         add_notes(result.legs.size(), leg, result.notes);
-        result.legs.push_back(make_leg(cluster, wanted.layout, leg));
+        result.legs.push_back(make_leg(cluster, wanted, leg));
     }
     return result;
 }
 
 Result<placement::Member> place_one(const model::Cluster& cluster, const LegsWanted& wanted,
                                     const placement::Others& others) {
-    const auto request = make_request(wanted);
+    const auto request = make_request(cluster, wanted);
     if (!request)
         return pass(request.error());
     const auto inventory = take_stock(cluster);

@@ -6,6 +6,7 @@
 
 #include "model/cluster.h"
 #include "model/layout.h"
+#include "model/sectors.h"
 #include "plan/placement/place_one.h"
 
 /// From the records of a cluster to plan/placement, and back. Pure but for the uuids that it makes.
@@ -33,6 +34,7 @@ struct LegsWanted {
     Pins pins;
     /// Whether members of a leg may be on one node, where there are too few.
     bool share_nodes = true;
+    std::uint32_t sector_bytes = model::kSmallSector;
 };
 
 struct PlacedLegs {

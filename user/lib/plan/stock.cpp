@@ -6,7 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "model/growth.h"
+#include "model/sectors.h"
 
 namespace dnvme::plan {
 namespace {
@@ -16,6 +19,13 @@ using placement::Inventory;
 
 placement::Labels labels_of(const google::protobuf::Map<std::string, std::string>& labels) {
     return {labels.begin(), labels.end()};
+}
+
+placement::Labels labels_of(const v1::Disk& disk) {
+    placement::Labels labels = labels_of(disk.labels());
+    if (model::sector_of(disk) != model::kSmallSector)
+        labels[model::kSectorLabel] = std::to_string(model::sector_of(disk));
+    return labels;
 }
 
 Extent room_on(const v1::Disk& disk) {
@@ -71,8 +81,8 @@ Result<Inventory> take_stock(const model::Cluster& cluster, const std::set<std::
     Names names;
     for (const auto& [name, disk] : cluster.disks) {
         names[disk.uuid()] = name;
-        if (Status added = inventory.add(
-                placement::Disk{name, disk.node(), room_on(disk), labels_of(disk.labels())});
+        if (Status added =
+                inventory.add(placement::Disk{name, disk.node(), room_on(disk), labels_of(disk)});
             !added)
             return pass(added.error());
     }
@@ -100,13 +110,20 @@ placement::Redundancy placement_kind(v1::Redundancy redundancy) {
     }
 }
 
-Result<placement::Selector> selector_of(const v1::PlacementRules& rules) {
-    return placement::Selector::parse({rules.rules().begin(), rules.rules().end()});
+/// Errors name the rules, so there is none about sectors where it would keep nothing out.
+Result<placement::Selector> selector_of(const model::Cluster& cluster,
+                                        const v1::PlacementRules& rules,
+                                        std::uint32_t sector_bytes) {
+    std::vector<std::string> all(rules.rules().begin(), rules.rules().end());
+    if (const std::uint32_t largest = model::largest_sector(cluster); largest > sector_bytes)
+        all.push_back(fmt::format("{}!={}", model::kSectorLabel, largest));
+    return placement::Selector::parse(all);
 }
 
 std::set<std::string> excluded_nodes(const model::Cluster& cluster,
                                      const v1::PlacementRules& rules) {
-    const placement::Selector selector = selector_of(rules).value_or(placement::Selector());
+    const placement::Selector selector =
+        selector_of(cluster, rules, model::kLargeSector).value_or(placement::Selector());
     std::set<std::string> excluded;
     for (const auto& [name, node] : cluster.nodes) {
         if (!selector.matches(name, labels_of(node.labels())))
@@ -115,7 +132,7 @@ std::set<std::string> excluded_nodes(const model::Cluster& cluster,
     for (const auto& [name, disk] : cluster.disks) {
         if (excluded.contains(disk.node()) &&
             selector.matches(disk.node(), labels_of(cluster.nodes.at(disk.node()).labels()),
-                             labels_of(disk.labels())))
+                             labels_of(disk)))
             excluded.erase(disk.node());
     }
     return excluded;

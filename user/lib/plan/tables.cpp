@@ -17,6 +17,7 @@
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "model/sectors.h"
 #include "plan/references.h"
 
 namespace dnvme::plan {
@@ -123,11 +124,20 @@ DmDevice with_option(DmDevice gate, const std::string& before, const std::string
     return gate;
 }
 
+/// <#opts> <opt>... of a gate that others see, whatever is below it: a disk with smaller sectors,
+/// or nothing.
+std::string with_block_size(std::string options, std::uint32_t sector_bytes) {
+    if (sector_bytes != model::kSmallSector)
+        options += fmt::format(" {} {}", DNVME_OPT_BLOCK_SIZE, sector_bytes);
+    return fmt::format("{} {}", split_words(options).size(), options);
+}
+
 DmDevice client_gate(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below,
                      std::uint32_t drain_ms) {
+    const std::string options = fmt::format("drain_ms {} {}", drain_ms, DNVME_OPT_IDLE_TIME);
     return device(DmKind::gate, member.uuid(), member.size_bytes(), "dnvme",
-                  fmt::format("{} {} 1 {} 0 3 drain_ms {} {}", leg.epoch(), kGateChunkSectors,
-                              below, drain_ms, DNVME_OPT_IDLE_TIME));
+                  fmt::format("{} {} 1 {} 0 {}", leg.epoch(), kGateChunkSectors, below,
+                              with_block_size(options, model::sector_of(leg))));
 }
 
 /// What the front of a volume stands on, one for each leg.
@@ -329,9 +339,10 @@ DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::u
     for (int i = 0; owner && i < volume.legs_size(); i++)
         legs += fmt::format(" {} 0", below_front(volume, volume.legs(i)));
     const std::string uuid = model::controllers_of(volume).at(controller).uuid();
+    const std::string options = fmt::format("write_through drain_ms {}", drain_ms);
     return device(DmKind::front, uuid, volume.size_bytes(), "dnvme",
-                  fmt::format("{} {} {} 3 write_through drain_ms {}", volume.epoch(),
-                              volume.chunk_bytes() / kSector, legs, drain_ms));
+                  fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector, legs,
+                              with_block_size(options, model::sector_of(volume))));
 }
 
 const char* raid_module(v1::Redundancy redundancy) {

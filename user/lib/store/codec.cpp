@@ -8,6 +8,7 @@
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
+#include "model/sectors.h"
 #include "store/records.h"
 
 namespace dnvme::store {
@@ -40,6 +41,8 @@ constexpr std::uint32_t kEleventhVersion = 11;
 constexpr std::uint32_t kTwelfthVersion = 12;
 /// Volumes with a leg that moves.
 constexpr std::uint32_t kThirteenthVersion = 13;
+/// Disks and volumes with large sectors.
+constexpr std::uint32_t kFourteenthVersion = 14;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -49,6 +52,9 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (model::sector_of(volume) != model::kSmallSector) {
+        return kFourteenthVersion;
+    }
     if (std::ranges::any_of(volume.legs(),
                             [&](const v1::Leg& leg) { return model::is_moving(volume, leg); })) {
         return kThirteenthVersion;
@@ -146,7 +152,8 @@ std::string encode(const v1::Node& node) {
 }
 
 std::string encode(const v1::Disk& disk) {
-    v1::Record record = empty_record();
+    const bool is_small = model::sector_of(disk) == model::kSmallSector;
+    v1::Record record = empty_record(is_small ? kFirstVersion : kFourteenthVersion);
     *record.mutable_disk() = disk;
     return record.SerializeAsString();
 }

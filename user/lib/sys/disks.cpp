@@ -73,6 +73,8 @@ Result<BlockDevice> read_device(int fd, const std::string& path) {
     BlockDevice disk;
     disk.path = path;
     disk.size_bytes = *size;
+    if (::ioctl(fd, BLKSSZGET, &disk.sector_bytes) != 0)
+        return refused(errno, "size of the sectors of " + path);
     if (*label) {
         disk.label_uuid = (*label)->disk_uuid;
         disk.label_cluster = (*label)->cluster_uuid;

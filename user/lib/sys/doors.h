@@ -25,8 +25,9 @@ namespace dnvme::sys {
 struct BlockDevice {
     std::string path;  ///< canonical, such as /dev/nvme0n1
     std::uint64_t size_bytes = 0;
-    std::string label_uuid;     ///< uuid on our label; empty if there is none
-    std::string label_cluster;  ///< cluster uuid on our label
+    std::uint32_t sector_bytes = 512;  ///< logical block size
+    std::string label_uuid;            ///< uuid on our label; empty if there is none
+    std::string label_cluster;         ///< cluster uuid on our label
     // From inspect() only:
     std::string in_use;     ///< who has it: "mounted on /srv", "held by md0", ...; or empty
     std::string signature;  ///< what libblkid recognises: "ext4", "LVM2_member", ...; or empty
@@ -127,8 +128,9 @@ class Kernel {
 Result<std::unique_ptr<Kernel>> open_kernel();
 
 /// A machine in memory (sys/sim.h): disks /dev/sim0 to /dev/sim7 of 1 TiB each and /dev/sim8 of 32
-/// TiB (not in use), /dev/simused (mounted), /dev/simext4 (an ext4 signature). Keeps the rules of
-/// the real one (removing an open device fails with EBUSY and so on).
+/// TiB (not in use), /dev/sim4k (sectors of 4096 bytes), /dev/simused (mounted), /dev/simext4 (an
+/// ext4 signature). Keeps the rules of the real one (removing an open device fails with EBUSY and
+/// so on).
 std::unique_ptr<Kernel> make_simulator();
 
 }  // namespace dnvme::sys

@@ -35,6 +35,9 @@ SimDisks::SimDisks(const plan::KernelState& kernel) : kernel_(kernel) {
     for (int number = 0; number < 8; ++number)
         add(make_disk(fmt::format("/dev/sim{}", number), kTiB));
     add(make_disk("/dev/sim8", 32 * kTiB));
+    BlockDevice large = make_disk("/dev/sim4k", kTiB);
+    large.sector_bytes = 4096;
+    add(large);
     BlockDevice used = make_disk("/dev/simused", kTiB);
     used.in_use = "mounted on /srv";
     used.signature = "xfs";

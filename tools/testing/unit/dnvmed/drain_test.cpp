@@ -197,5 +197,25 @@ TEST_F(DrainTest, NoCopyIsMadeToWhereItCouldNotStay) {
     EXPECT_TRUE(has_part("n1"));
 }
 
+/// Only an owner records members as stale, so that of a lost one stays in-sync.
+TEST_F(DrainTest, TheLastCopyThatIsThereStays) {
+    volume().clear_standbys();
+    volume().set_node("n3");
+    drain("n1");
+    ASSERT_THAT(found(), SizeIs(1));
+    statuses.online.at("n2").clear_disks();
+    EXPECT_THAT(found(), IsEmpty());
+    EXPECT_THAT(refusal("n1"), HasSubstr("not all in sync and there"));
+}
+
+TEST_F(DrainTest, NoMemberIsGivenUpThatNobodyWouldRebuild) {
+    volume().clear_standbys();
+    volume().set_node("n3");
+    drain("n1");
+    statuses.online.erase("n3");
+    EXPECT_THAT(found(), IsEmpty());
+    EXPECT_THAT(refusal("n1"), HasSubstr("node n3, which would rebuild it, is offline"));
+}
+
 }  // namespace
 }  // namespace dnvme::daemon

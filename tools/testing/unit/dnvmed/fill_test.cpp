@@ -80,6 +80,44 @@ TEST_F(FillTest, DiskThatIsNotThereGetsNothing) {
     EXPECT_THAT(found().steps, IsEmpty());
 }
 
+/// The members of n1 may not leave their site, so those of n2 would move.
+TEST_F(FillTest, TheLastCopyThatIsThereStays) {
+    for (auto& [name, node] : cluster.nodes) {
+        (*node.mutable_labels())["site"] = name == "n1" ? "a" : "b";
+    }
+    ASSERT_FALSE(found().steps.empty());
+    statuses.online.at("n1").clear_disks();
+    EXPECT_THAT(found().steps, IsEmpty());
+    EXPECT_THAT(found().done, IsEmpty()) << "it goes on when the disk is back";
+}
+
+TEST_F(FillTest, NoMemberIsGivenUpThatNobodyWouldRebuild) {
+    cluster.nodes["n4"].set_name("n4");
+    for (auto& [name, volume] : cluster.volumes) {
+        volume.set_node("n4");
+    }
+    EXPECT_THAT(found().steps, IsEmpty());
+    EXPECT_THAT(found().done, IsEmpty());
+}
+
+/// The store takes no transaction that has a key twice.
+TEST_F(FillTest, VolumeIsWrittenOnceThoughTwoNodesGetMembersOfIt) {
+    for (int i = 1; i < 4; ++i) {
+        *volume().add_legs() = cluster.volumes.at("v" + std::to_string(i)).legs(0);
+    }
+    std::erase_if(cluster.volumes, [](const auto& entry) { return entry.first != "v"; });
+    v1::Disk& disk = cluster.disks["d-n4"] = cluster.disks.at("d-n3");
+    disk.set_uuid("uuid-n4");
+    disk.set_name("d-n4");
+    disk.set_node("n4");
+    (cluster.nodes["n4"] = cluster.nodes.at("n3")).set_name("n4");
+    (statuses.online["n4"] = statuses.online.at("n3")).mutable_disks(0)->set_uuid("uuid-n4");
+    EXPECT_THAT(found().steps, SizeIs(1));
+    take(found().steps);
+    ASSERT_THAT(found().steps, SizeIs(1));
+    EXPECT_THAT(found().steps[0].words, Contains(HasSubstr("to disk d-n4")));
+}
+
 class JoinedTest : public ThreeNodes {
   protected:
     /// Two more mirrors on n1 and n2, since n3 is without for so long.

@@ -111,7 +111,10 @@ TestNode::TestNode(const std::string& name, std::unique_ptr<Line> line, Sim sim,
     daemon_ = std::make_unique<Daemon>(
         config, true, identity ? *identity : identify(name, true).value(), std::move(line),
         std::make_unique<SharedKernel>(sim_, life_), *thread_);
-    loop_ = std::thread([this] { (void)thread_->run(); });
+    loop_ = std::thread([this] {
+        (void)thread_->run();
+        has_ended_ = true;
+    });
     thread_->post([this] { daemon_->start(); });
     (void)ask<bool>([](Daemon& /*daemon*/) { return true; });  // it has started
 }

@@ -98,6 +98,7 @@ class TestNode {
     void plug(const std::string& path);
     /// With which it connects to other nodes.
     std::string nqn();
+    [[nodiscard]] bool has_ended() const { return has_ended_; }
     /// Why the daemon ended by itself; waits for it.
     std::optional<Error> refusal();
 
@@ -113,6 +114,7 @@ class TestNode {
     std::unique_ptr<StateThread> thread_;
     std::unique_ptr<Daemon> daemon_;
     std::atomic<bool> is_asked_ = false;
+    std::atomic<bool> has_ended_ = false;
     std::thread loop_;
 };
 

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // A disk, broken or well, is replaced by another one.
+#include <cerrno>
+
 #include <gmock/gmock.h>
 
 #include "machine.h"
 #include "model/names.h"
+#include "plan/new_member.h"
+#include "store/records.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -29,6 +33,23 @@ class ReplaceTest : public Machine {
         request.set_with(with);
         request.set_dry_run(dry_run);
         return run(daemon::replace_disk, request);
+    }
+    /// Member 0, as by a node that knows nothing of what has just happened here.
+    void replace_on_record(const std::string& with) {
+        const store::Loaded loaded = store::load(*store_).value();
+        v1::Volume volume = loaded.cluster.volumes.at("v1");
+        const v1::Disk& disk = loaded.cluster.disks.at(with);
+        plan::replace_member(
+            volume, {},
+            plan::new_member(disk, disk.data_offset_bytes(), member(0).size_bytes(), 1));
+        ASSERT_DONE(store::Change(loaded).put(volume).commit(*store_));
+    }
+    Status create_on(const std::string& disk) {
+        v1::CreateVolumeRequest request;
+        request.set_name("v2");
+        request.set_size_bytes(1ULL << 30);
+        request.add_pins()->set_disk(disk);
+        return run(daemon::create_volume, request);
     }
     v1::LogicalDisk member(int index) { return cluster().volumes.at("v1").legs(0).members(index); }
     std::string disk_of(int index) {
@@ -116,7 +137,8 @@ TEST_F(ReplaceTest, AMemberGetsNothingMoreThoughItsVolumeIsDown) {
     const std::string other = disk_of(1);
     sim_.unplug("/dev/" + other);
     sim_.err_member(member(1).uuid());
-    (void)replace(disk_of(0), "sim3");
+    replace_on_record("sim3");
+    agent_->reconcile();
     ASSERT_NE(member(0).uuid(), old);
     ASSERT_EQ(shown().health(), v1::HEALTH_DOWN);
     for (const auto kind : {model::DmKind::rmeta, model::DmKind::rdata}) {
@@ -146,6 +168,9 @@ TEST_F(ReplaceTest, WhatWouldLoseDataIsRefused) {
     EXPECT_REFUSED(replace(first, "sim3"), Code::precondition, "disk 'sim3' is not there");
     sim_.plug("/dev/sim3");
     sim_.unplug("/dev/" + other);
+    ASSERT_EQ(member(1).sync(), v1::LogicalDisk::IN_SYNC) << "nobody has missed it yet";
+    EXPECT_REFUSED(replace(first, "sim3"), Code::precondition,
+                   "leg 0 has not all its data without disk '" + first + "'");
     sim_.err_member(member(1).uuid());
     agent_->reconcile();
     EXPECT_REFUSED(replace(first, "sim3"), Code::precondition,
@@ -164,6 +189,20 @@ TEST_F(ReplaceTest, ItNeedsRoom) {
     ASSERT_DONE(run(daemon::create_volume, request));
     EXPECT_REFUSED(replace(disk_of(0), "sim4"), Code::no_space, "volume 'v1': member 0.0 needs ",
                    "on disk 'sim4' in one piece");
+}
+
+/// L1: a write that hangs there would land in the next volume.
+TEST_F(ReplaceTest, ItsSpaceIsNobodysUntilItsDeviceIsGone) {
+    furnish_mirror();
+    const std::string disk = disk_of(0);
+    const std::string old = model::dm_name(model::DmKind::ld, member(0).uuid());
+    sim_.fail_matching(old, EBUSY);
+    (void)replace(disk, "sim3");
+    const Status early = create_on(disk);
+    ASSERT_FALSE(early);
+    EXPECT_THAT(early.error().message(), HasSubstr(old + " still has that part of the disk"));
+    sim_.fail_matching("", 0);
+    ASSERT_DONE(create_on(disk));
 }
 
 }  // namespace

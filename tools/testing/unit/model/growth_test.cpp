@@ -179,5 +179,21 @@ TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
                 HasSubstr("the write-intent bitmap of its legs is for 8 TiB each at most"));
 }
 
+TEST(Growth, AThinVolumeGetsNoSizeThatItCouldNotFill) {
+    v1::Volume volume = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_NONE, 1});
+    v1::Leg& leg = *volume.mutable_legs(0);
+    leg.set_pool_data_bytes(64 * kMiB);
+    for (int i = 0; i < 84; i++)
+        resize(volume, layout_grown(volume, volume.size_bytes() + kGiB).value());
+    const auto often = layout_grown(volume, volume.size_bytes() + kGiB);
+    ASSERT_FALSE(often);
+    EXPECT_THAT(often.error().message(), HasSubstr("it could not be filled"));
+    while (const auto more = layout_filled(volume)) {
+        resize(volume, *more);
+        leg.set_pool_data_bytes(more->leg.pool_data);
+    }
+    EXPECT_EQ(pool_data_bytes(leg), volume.size_bytes());
+}
+
 }  // namespace
 }  // namespace dnvme::model

@@ -225,5 +225,13 @@ TEST(Places, NobodyKnownIsEverybody) {
     EXPECT_THAT(places.nodes_of(volume_on({"d9", "d1"})), ElementsAre("n1"));
 }
 
+TEST(Places, RecordOfALegThatStandsOnItselfIsNowhere) {
+    Cluster cluster = three_nodes();
+    v1::Volume& odd = cluster.volumes["v"] = volume_on({"u"});
+    odd.set_uuid("u");
+    odd.set_leg_of("u");
+    EXPECT_EQ(Places(cluster).node_of(odd), "");
+}
+
 }  // namespace
 }  // namespace dnvme::model

@@ -4,17 +4,16 @@
 #include <map>
 #include <string>
 
-namespace dnvme::daemon {
+namespace dnvme::model {
 
-/// The record with this uuid among those that model::Cluster keeps by name; null if there is none.
+/// The record with this uuid among those that a Cluster keeps by name; null if there is none.
 template <class Record>
 const Record* find_uuid(const std::map<std::string, Record>& records, const std::string& uuid) {
     for (const auto& [name, record] : records) {
-        if (record.uuid() == uuid) {
+        if (record.uuid() == uuid)
             return &record;
-        }
     }
     return nullptr;
 }
 
-}  // namespace dnvme::daemon
+}  // namespace dnvme::model
