@@ -24,6 +24,19 @@ Status check_here(const Snapshot& snapshot) {
                             moved->value));
 }
 
+/// Daemons go on telling how they are, and nothing of that is copied.
+std::vector<Compare> records_as_in(const Snapshot& snapshot) {
+    const Entry* places = find_entry(snapshot, kPlacesKey);
+    std::vector<Compare> compares{
+        {.key = kPlacesKey, .mod_revision = places == nullptr ? 0 : places->mod_revision}};
+    for (const Entry& entry : snapshot.entries) {
+        if (is_lasting_record(entry)) {
+            compares.push_back({.key = entry.key, .mod_revision = entry.mod_revision});
+        }
+    }
+    return compares;
+}
+
 /// Thread-safe, as the store below.
 class MovableStore : public ForwardingStore {
   public:
@@ -63,12 +76,9 @@ Status mark_moved(Store& store, const Snapshot& copied, const std::string& where
     if (!now) {
         return pass(now.error());
     }
-    if (now->revision != copied.revision) {
+    const std::vector<Compare> compares = records_as_in(copied);
+    if (records_as_in(*now).size() != compares.size()) {
         return fail(Code::conflict, "the store was changed meanwhile: try again");
-    }
-    std::vector<Compare> compares;
-    for (const Entry& entry : copied.entries) {
-        compares.push_back({.key = entry.key, .mod_revision = entry.mod_revision});
     }
     const auto written = store.transact(compares, {{.key = kMovedKey, .value = where}});
     return written ? Status() : pass(written.error());

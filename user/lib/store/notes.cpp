@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "store/codec.h"
+#include "store/statuses.h"
 
 namespace dnvme::store {
 
@@ -22,20 +23,29 @@ bool is_note(const std::string& key) {
     return key.starts_with(std::string(kRoot) + ".");
 }
 
+bool is_lasting_record(const Entry& entry) {
+    return entry.lease == kNoLease && is_record(entry.key) && !is_note(entry.key);
+}
+
 const Entry* find_entry(const Snapshot& snapshot, const std::string& key) {
     const auto found = std::ranges::find(snapshot.entries, key, &Entry::key);
     return found == snapshot.entries.end() ? nullptr : &*found;
 }
 
+RevisionBase::RevisionBase(const Snapshot& snapshot) {
+    if (const Entry* base = find_entry(snapshot, kRevisionBaseKey)) {
+        base_ = to_number(base->value);
+        since_ = base->mod_revision;
+    }
+}
+
 std::int64_t total_revision(const Snapshot& snapshot) {
-    const Entry* base = find_entry(snapshot, kRevisionBaseKey);
-    return snapshot.revision + (base == nullptr ? 0 : to_number(base->value));
+    return snapshot.revision + RevisionBase(snapshot).base();
 }
 
 Result<std::vector<Entry>> records_of(const Snapshot& snapshot) {
     std::vector<Entry> records = snapshot.entries;
-    std::erase_if(records,
-                  [](const Entry& entry) { return entry.lease != kNoLease || is_note(entry.key); });
+    std::erase_if(records, [](const Entry& entry) { return !is_lasting_record(entry); });
     std::stable_partition(records.begin(), records.end(),
                           [](const Entry& entry) { return entry.key != kClusterKey; });
     if (records.empty() || records.back().key != kClusterKey) {

@@ -26,14 +26,33 @@ inline constexpr const char* kPlacesKey = "/dnvme/.places";
 inline constexpr const char* kIncomingKey = "/dnvme/.incoming";
 
 bool is_note(const std::string& key);
+/// Neither a note, nor what daemons say, nor anything that vanishes with a lease.
+bool is_lasting_record(const Entry& entry);
 
 /// Null if it is not there.
 const Entry* find_entry(const Snapshot& snapshot, const std::string& key);
 
+/// What kRevisionBaseKey says in a list of all records.
+class RevisionBase {
+  public:
+    explicit RevisionBase(const Snapshot& snapshot);
+
+    [[nodiscard]] std::int64_t base() const { return base_; }
+    /// When @p entry was written, counted as total_revision(). What a move or a restore has brought
+    /// is no newer than the store that it came from.
+    [[nodiscard]] std::int64_t written(const Entry& entry) const {
+        return base_ + (entry.mod_revision <= since_ ? 0 : entry.mod_revision);
+    }
+
+  private:
+    std::int64_t base_ = 0;
+    std::int64_t since_ = 0;
+};
+
 /// The store's revision, counted on over every move and restore.
 std::int64_t total_revision(const Snapshot& snapshot);
 
-/// What a backup or a copy takes: no notes, and nothing that vanishes with a lease. The cluster's
+/// What a backup or a copy takes: what is_lasting_record(). The cluster's
 /// record comes last, so that a copy that was interrupted is refused by load(). Errors:
 /// precondition (there is no cluster's record).
 Result<std::vector<Entry>> records_of(const Snapshot& snapshot);

@@ -55,6 +55,18 @@ bool is_newest(const Known& known, const Backup& backup) {
     return newest != 0 && revision_of(backup) >= newest;
 }
 
+/// What is there stays, and would be believed from then on.
+Status check_not_put_back(const Known& known, Place place) {
+    const Witness now = witness_of(known.now);
+    if (place != Place::live || now.cluster_uuid != known.seen.cluster_uuid ||
+        check_witness(known.seen, now)) {
+        return {};
+    }
+    return fail(Code::precondition,
+                "the store has records that are older than what this node has seen, and a restore "
+                "changes none that is there: restore into an empty store");
+}
+
 Status check_force(const Known& known, const Backup& backup, Place place, bool force) {
     if (force) {
         return {};
@@ -231,6 +243,9 @@ Result<Restoration> plan_restore(const Known& known, const Backup& backup,
     const Place place = place_of(known.now);
     if (auto same = check_cluster(known, backup, place == Place::live); !same) {
         return pass(same.error());
+    }
+    if (auto newest = check_not_put_back(known, place); !newest) {
+        return pass(newest.error());
     }
     if (auto wanted = check_force(known, backup, place, options.force); !wanted) {
         return pass(wanted.error());

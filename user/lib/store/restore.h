@@ -44,7 +44,8 @@ struct RestoreOptions {
 /// (L3: an owner of before is fenced), and no leg in it is unformatted, which would wipe it.
 ///
 /// Errors: precondition (the store has records and force is not given; this node has seen newer
-/// records and it is not given; another cluster; what is there stands in the way: says which).
+/// records and it is not given; another cluster; a store that was put back; what is there stands in
+/// the way: says which).
 Result<Restoration> plan_restore(const Known& known, const Backup& backup,
                                  const RestoreOptions& options);
 

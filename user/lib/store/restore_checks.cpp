@@ -5,8 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/growth.h"
+#include "model/layout.h"
 #include "model/redundancy.h"
 
 namespace dnvme::store {
@@ -78,11 +79,9 @@ bool share_space(const v1::Volume& a, const v1::Volume& b) {
 }
 
 bool share_ports(const v1::Volume& a, const v1::Volume& b) {
-    const auto theirs = model::controllers_of(b);
-    return std::ranges::any_of(model::controllers_of(a), [&](const v1::Controller& mine) {
-        return std::ranges::find(theirs, mine.port_offset(), &v1::Controller::port_offset) !=
-               theirs.end();
-    });
+    const auto theirs = model::port_offsets_of(b);
+    return std::ranges::any_of(model::port_offsets_of(a),
+                               [&](std::uint32_t mine) { return theirs.contains(mine); });
 }
 
 /// Legs that are volumes have records of their own.
@@ -92,9 +91,7 @@ Status check_disks(const model::Cluster& cluster, const v1::Volume& volume) {
     }
     bool all = true;
     for_each_member(volume, [&](const v1::LogicalDisk& member) {
-        all = all && std::ranges::any_of(cluster.disks, [&](const auto& disk) {
-                  return disk.second.uuid() == member.disk_uuid();
-              });
+        all = all && model::find_uuid(cluster.disks, member.disk_uuid()) != nullptr;
     });
     return all ? Status() : in_the_way("a disk of it was taken away from dnvme since");
 }
@@ -168,8 +165,7 @@ bool is_there(const model::Cluster& cluster, const v1::Record& record) {
         return true;
     }
     return with_kind(cluster, record, [](const auto& things, const auto& thing) {
-        return std::ranges::any_of(
-            things, [&](const auto& there) { return there.second.uuid() == thing.uuid(); });
+        return model::find_uuid(things, thing.uuid()) != nullptr;
     });
 }
 

@@ -56,7 +56,7 @@ Result<Both> list_both(Store& from, Store& to) {
 bool arrived(const std::vector<Entry>& records, std::size_t count, const Snapshot& to) {
     std::map<std::string, std::string> there;
     for (const Entry& entry : to.entries) {
-        if (!is_note(entry.key) && entry.lease == kNoLease) {
+        if (is_lasting_record(entry)) {
             there[entry.key] = entry.value;
         }
     }

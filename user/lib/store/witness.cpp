@@ -16,10 +16,26 @@ namespace {
 constexpr const char* kAdvice =
     "put back a newer backup; if there is none, the admin guide says how to go on";
 
+/// Of what both have.
+template <class Numbers>
+Status check_no_lower(const Numbers& seen, const Numbers& now, const char* has) {
+    for (const auto& [name, number] : seen) {
+        const auto found = now.find(name);
+        if (found != now.end() && found->second < number) {
+            return fail(Code::precondition,
+                        fmt::format("{} {} {} in the store and this node has seen {}: the store "
+                                    "was put back from an older backup: {}",
+                                    name, has, found->second, number, kAdvice));
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
-Testimony::Told Testimony::told_by(const Entry& entry) {
-    Told told{.mod_revision = entry.mod_revision, .cluster_uuid = "", .epochs = {}};
+Testimony::Told Testimony::told_by(const Entry& entry, std::int64_t written) {
+    Told told{
+        .mod_revision = entry.mod_revision, .written = written, .cluster_uuid = "", .epochs = {}};
     const auto record = decode(entry);
     if (record && record->has_cluster()) {
         told.cluster_uuid = record->cluster().uuid();
@@ -33,6 +49,7 @@ Testimony::Told Testimony::told_by(const Entry& entry) {
 }
 
 bool Testimony::hear(const Snapshot& snapshot) {
+    const RevisionBase base(snapshot);
     witness_.revision = total_revision(snapshot);
     std::map<std::string, Told> before = std::move(told_);
     told_.clear();
@@ -42,10 +59,11 @@ bool Testimony::hear(const Snapshot& snapshot) {
             continue;
         }
         auto known = before.extract(entry.key);
-        if (known && known.mapped().mod_revision == entry.mod_revision) {
+        if (known && known.mapped().mod_revision == entry.mod_revision &&
+            known.mapped().written == base.written(entry)) {
             told_.insert(told_.end(), std::move(known));
         } else {
-            told_[entry.key] = told_by(entry);
+            told_[entry.key] = told_by(entry, base.written(entry));
             has_changed = true;
         }
     }
@@ -54,10 +72,14 @@ bool Testimony::hear(const Snapshot& snapshot) {
     }
     witness_.cluster_uuid.clear();
     witness_.epochs.clear();
+    witness_.written.clear();
     for (const auto& [key, told] : told_) {
         witness_.cluster_uuid += told.cluster_uuid;
         witness_.epochs.insert(told.epochs.begin(), told.epochs.end());
+        witness_.written.emplace_hint(witness_.written.end(), key, told.written);
     }
+    // It tells of records that are missing. No move and no restore takes it along.
+    witness_.written.try_emplace(kPlacesKey, base.base());
     return true;
 }
 
@@ -90,16 +112,9 @@ Status check_witness(const Witness& seen, const Witness& now) {
                                 "back from an older backup: {}",
                                 now.revision, seen.revision, kAdvice));
     }
-    for (const auto& [uuid, epoch] : seen.epochs) {
-        const auto found = now.epochs.find(uuid);
-        if (found != now.epochs.end() && found->second < epoch) {
-            return fail(Code::precondition,
-                        fmt::format("{} has epoch {} in the store and this node has seen {}: the "
-                                    "store was put back from an older backup: {}",
-                                    uuid, found->second, epoch, kAdvice));
-        }
-    }
-    return {};
+    return check_no_lower(seen.epochs, now.epochs, "has epoch").and_then([&] {
+        return check_no_lower(seen.written, now.written, "is of revision");
+    });
 }
 
 }  // namespace dnvme::store

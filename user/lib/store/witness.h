@@ -16,6 +16,8 @@ struct Witness {
     std::string cluster_uuid;                     ///< empty: nothing was seen yet
     std::int64_t revision = 0;                    ///< see total_revision()
     std::map<std::string, std::uint64_t> epochs;  ///< by uuid, of volumes' fronts and of legs
+    /// By key, see RevisionBase::written(). A member that goes stale raises no epoch.
+    std::map<std::string, std::int64_t> written{};
 
     bool operator==(const Witness&) const = default;
 };
@@ -33,10 +35,11 @@ class Testimony {
     /// By one record.
     struct Told {
         std::int64_t mod_revision = 0;
+        std::int64_t written = 0;
         std::string cluster_uuid;
         std::map<std::string, std::uint64_t> epochs;
     };
-    static Told told_by(const Entry& entry);
+    static Told told_by(const Entry& entry, std::int64_t written);
 
     std::map<std::string, Told> told_;  ///< by key
     Witness witness_;
@@ -46,8 +49,9 @@ class Testimony {
 Witness witness_of(const Snapshot& snapshot);
 
 /// Whether the store can be what became of what was seen: the same cluster, no lower revision, no
-/// lower epoch of what still exists. The epochs tell even when others have written to the old store
-/// so much that its revision has caught up. Pure. Errors: precondition.
+/// lower epoch and no earlier record of what still exists. The last two tell even when so much was
+/// written to the old store that its revision has caught up, as daemons do that just say how they
+/// are. Pure. Errors: precondition.
 Status check_witness(const Witness& seen, const Witness& now);
 
 /// A file that does not exist is a witness that saw nothing. Errors: precondition (damaged),

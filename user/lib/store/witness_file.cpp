@@ -16,7 +16,8 @@ using nlohmann::json;
 std::string to_text(const Witness& witness) {
     const json object = {{"cluster_uuid", witness.cluster_uuid},
                          {"revision", witness.revision},
-                         {"epochs", witness.epochs}};
+                         {"epochs", witness.epochs},
+                         {"written", witness.written}};
     return object.dump(2) + "\n";
 }
 
@@ -24,7 +25,8 @@ std::optional<Witness> from_text(const std::string& text) try {
     const json object = json::parse(text);
     return Witness{.cluster_uuid = object.at("cluster_uuid"),
                    .revision = object.at("revision"),
-                   .epochs = object.at("epochs")};
+                   .epochs = object.at("epochs"),
+                   .written = object.value("written", json::object())};
 } catch (const json::exception&) {
     return std::nullopt;
 }

@@ -74,7 +74,7 @@ Status WitnessedStore::testify(const Snapshot& snapshot) {
     if (auto fits = check_witness(*seen_, now); !fits) {
         return fits;
     }
-    if (now != *seen_ && !now.cluster_uuid.empty()) {
+    if (now.written != seen_->written && !now.cluster_uuid.empty()) {
         if (auto remembered = remember(now); !remembered) {
             return remembered;
         }

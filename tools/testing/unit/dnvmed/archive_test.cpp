@@ -189,5 +189,15 @@ TEST_F(ArchiveTest, EtcdOfAnotherClusterIsRefused) {
                    "has other records already");
 }
 
+TEST_F(ArchiveTest, BackupStaysTheNewestThoughTheDaemonRestarts) {
+    const std::string file = back_up();
+    ASSERT_TRUE(store_->transact({}, {{.key = store::status_key("n1"), .value = ""}}));
+    start();
+    ASSERT_TRUE(store::load(*store_));
+    lose_store();
+    const auto restored = archive_->restore(file, options());
+    EXPECT_TRUE(restored) << restored.error().message();
+}
+
 }  // namespace
 }  // namespace dnvme::daemon

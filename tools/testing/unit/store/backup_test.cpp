@@ -9,6 +9,7 @@
 
 #include "store/codec.h"
 #include "store/notes.h"
+#include "store/statuses.h"
 
 namespace dnvme::store {
 namespace {
@@ -35,6 +36,7 @@ Snapshot sample() {
     return {.revision = 7,
             .entries = {{.key = std::string(kRoot) + "leader", .value = "n1", .lease = 3},
                         {.key = kRevisionBaseKey, .value = "100"},
+                        {.key = absence_key("n2"), .value = "has no lease"},
                         cluster_entry(),
                         host_entry("h1"),
                         host_entry("h2")}};
@@ -104,7 +106,7 @@ TEST(Backup, NewerRecordIsRefused) {
     record.set_schema_version(1000);
     record.mutable_host()->set_name("h1");
     Snapshot snapshot = sample();
-    snapshot.entries[3].value = record.SerializeAsString();
+    snapshot.entries[4].value = record.SerializeAsString();
     expect_refused(encode(take_backup(snapshot, kTime).value()),
                    "'/dnvme/hosts/h1': the record has schema 1000");
 }

@@ -54,5 +54,12 @@ TEST_F(Moved, WhatWasWrittenSinceTheCopyIsNotLost) {
     EXPECT_TRUE(load(*store_));
 }
 
+TEST_F(Moved, WhatADaemonSaysMeanwhileIsNoChange) {
+    ASSERT_TRUE(load(*store_));
+    const Snapshot copied = *store_->list(kRoot);
+    ASSERT_TRUE(store_->transact({}, {{.key = status_key("n1"), .value = ""}}));
+    EXPECT_TRUE(mark_moved(*store_, copied, "etcd"));
+}
+
 }  // namespace
 }  // namespace dnvme::store

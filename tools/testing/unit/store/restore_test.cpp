@@ -153,6 +153,29 @@ TEST_F(RestoreTest, RevisionsGoOnSoThatOtherNodesTakeTheStoreToo) {
     EXPECT_TRUE(check_witness(other_node, witness_of(*store_->look())));
 }
 
+// L4: the other one knows of a member that went stale.
+TEST_F(RestoreTest, NodeThatHasSeenMoreRefusesWhatCameBackForGood) {
+    const Backup backup = take();
+    const Witness behind = *store_->seen();
+    put(volume("v1", 4));
+    const Witness other_node = *store_->seen();
+    ASSERT_TRUE(write_witness(*directory_ / "seen", behind));
+    lose_store();
+    restore(backup);
+    put(host("h2", "nqn.2"));
+    EXPECT_FALSE(check_witness(other_node, witness_of(*store_->look())));
+}
+
+// Its records would stay, and be believed.
+TEST_F(RestoreTest, StoreThatWasPutBackIsRefusedEvenWithForce) {
+    const Snapshot old = *store_->look();
+    put(volume("v1", 9));
+    const auto planned =
+        plan_restore({.now = old, .seen = *store_->seen()}, take(), {.force = true});
+    ASSERT_FALSE(planned);
+    EXPECT_THAT(planned.error().message(), HasSubstr("restore into an empty store"));
+}
+
 TEST_F(RestoreTest, StoreWithRecordsIsRefused) {
     expect_refused(take(), false, "--force adds those that are missing");
 }
@@ -264,6 +287,10 @@ TEST_F(RestoreTest, WhatIsSomebodyElsesByNowIsRefused) {
     put(other);
     expect_refused(backup, true, "volume 'v7' has its TCP port by now");
     other.set_port_offset(1);
+    other.mutable_legs(0)->mutable_members(0)->set_port_offset(0);
+    put(other);
+    expect_refused(backup, true, "volume 'v7' has its TCP port by now");
+    other.mutable_legs(0)->mutable_members(0)->clear_port_offset();
     put(other);
     EXPECT_EQ(plan(backup, true)->added, 1U);
     erase(key_of(disk()));

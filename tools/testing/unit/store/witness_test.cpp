@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "files.h"
+#include "store/notes.h"
 #include "store/records.h"
 #include "store/witnessed_store.h"
 
@@ -40,6 +41,19 @@ class WitnessedStoreTest : public testing::Test {
         ASSERT_TRUE(loaded) << loaded.error().message();
         ASSERT_TRUE(Change(*loaded).put(volume(epoch)).commit(*store_));
         ASSERT_TRUE(load(*store_));
+    }
+
+    void add_volume(const std::string& name) {
+        v1::Volume added;
+        added.set_name(name);
+        ASSERT_TRUE(Change(*load(*store_)).put(added).commit(*store_));
+        ASSERT_TRUE(load(*store_));
+    }
+
+    void say_how_it_is() {
+        for (int i = 0; i < 5; ++i) {
+            ASSERT_TRUE(store_->transact({}, {{.key = status_key("n1"), .value = ""}}));
+        }
     }
 
     void back_up() {
@@ -104,6 +118,29 @@ TEST_F(WitnessedStoreTest, OlderStoreThatCaughtUpIsRefusedByItsEpochs) {
     std::filesystem::rename(witness_ + ".kept", witness_);
     reopen();
     expect_refused("u1 has epoch 1 in the store and this node has seen 2");
+}
+
+// L4: a member that is recorded as stale raises no epoch.
+TEST_F(WitnessedStoreTest, OlderStoreStaysRefusedWhileDaemonsSayHowTheyAre) {
+    write_epoch(1);
+    back_up();
+    write_epoch(1);
+    restore();
+    say_how_it_is();
+    expect_refused("/dnvme/volumes/v1 is of revision 2 in the store and this node has seen 3");
+}
+
+// Its devices would be taken for leftovers.
+TEST_F(WitnessedStoreTest, SoDoesOneThatLacksAVolume) {
+    write_epoch(1);
+    ASSERT_TRUE(
+        store_->transact({}, {{.key = kPlacesKey, .value = std::nullopt}}));  // as if restored
+    std::filesystem::remove(witness_);
+    back_up();
+    add_volume("v2");
+    restore();
+    say_how_it_is();
+    expect_refused("was put back from an older backup");
 }
 
 TEST_F(WitnessedStoreTest, StoreOfAnotherClusterIsRefused) {
