@@ -2,6 +2,7 @@
 #include "departure.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -10,6 +11,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "node_status.h"
 #include "planned_move.h"
 
 namespace dnvme::daemon {
@@ -29,6 +31,16 @@ std::optional<int> count_hosts(const store::Statuses& statuses, const std::strin
         }
     }
     return std::nullopt;
+}
+
+/// As far as its node tells.
+bool may_serve(const store::Statuses& statuses, const std::string& node, const v1::Volume& front) {
+    const auto status = statuses.online.find(node);
+    if (status == statuses.online.end()) {
+        return false;
+    }
+    const v1::VolumeStatus* told = find_volume(status->second, front.uuid());
+    return told == nullptr || told->health() != v1::HEALTH_DOWN;
 }
 
 /// What there is to say about the volumes of one node.
@@ -53,7 +65,11 @@ class Departure {
     }
     [[nodiscard]] std::string where_to(const v1::Volume& volume) const;
     [[nodiscard]] int count_members(const v1::Volume& volume) const;
-    [[nodiscard]] bool has_all_elsewhere(const v1::Volume& volume) const;
+    [[nodiscard]] bool has_copy_here(const v1::Volume& volume) const;
+    /// But for the nodes in @p without.
+    [[nodiscard]] bool has_all_elsewhere(const v1::Volume& volume,
+                                         const std::set<std::string>& without = {}) const;
+    [[nodiscard]] std::set<std::string> in_maintenance() const;
     [[nodiscard]] bool is_whole(const v1::Volume& volume) const {
         return are_whole(places_, statuses_, volume);
     }
@@ -77,17 +93,37 @@ int Departure::count_members(const v1::Volume& volume) const {
     return count;
 }
 
-bool Departure::has_all_elsewhere(const v1::Volume& volume) const {
+bool Departure::has_copy_here(const v1::Volume& volume) const {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            return member.sync() == v1::LogicalDisk::IN_SYNC && places_.node_of(member) == node_;
+        });
+    });
+}
+
+std::set<std::string> Departure::in_maintenance() const {
+    std::set<std::string> nodes;
+    for (const auto& [name, node] : cluster_.nodes) {
+        if (node.leave().kind() == v1::Leave::MAINTENANCE) {
+            nodes.insert(name);
+        }
+    }
+    return nodes;
+}
+
+bool Departure::has_all_elsewhere(const v1::Volume& volume,
+                                  const std::set<std::string>& without) const {
     return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
         std::vector<bool> there;
         for (const auto& member : leg.members()) {
             if (const v1::Volume* below = places_.leg(member)) {
-                there.push_back(has_all_elsewhere(*below));
+                there.push_back(has_all_elsewhere(*below, without));
                 continue;
             }
             const std::string node = places_.node_of(member);
             there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && node != node_ &&
-                            is_online(node));
+                            is_online(node) && !without.contains(node) &&
+                            !is_missed(statuses_, places_.disk(member.disk_uuid())));
         }
         return model::survives(volume.redundancy(), there);
     });
@@ -116,7 +152,9 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return "no other node that is online has all its data";
     }
     if (!owns(volume) || successor(volume) || is_served_without(cluster_, statuses_, volume)) {
-        return {};
+        return !has_copy_here(volume) || has_all_elsewhere(volume, in_maintenance())
+                   ? ""
+                   : "the other nodes that have its data are in maintenance, and may stop, too";
     }
     if (!is_online(node_)) {
         return "the node is offline and cannot hand it over";
@@ -179,7 +217,7 @@ bool is_served_without(const model::Cluster& cluster, const store::Statuses& sta
            std::ranges::any_of(model::fronts_of(cluster, volume), [&](const v1::Volume* front) {
                const std::string node = places.node_of(*front);
                return front->uuid() != volume.uuid() && !front->shut() &&
-                      statuses.online.contains(node) && !places.takes_leave(node);
+                      may_serve(statuses, node, *front) && !places.takes_leave(node);
            });
 }
 

@@ -2,6 +2,7 @@
 #include "elsewhere.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <optional>
 #include <set>
@@ -156,6 +157,17 @@ VolumeState with_record(const v1::Volume& volume, VolumeState state) {
     return state;
 }
 
+/// If @p health is worse than that of @p state.
+void worsen(VolumeState& state, v1::Health health, std::string problem, std::int64_t since_unix_s) {
+    constexpr std::array kOrder{v1::HEALTH_OK, v1::HEALTH_DEGRADED, v1::HEALTH_UNKNOWN,
+                                v1::HEALTH_DOWN};
+    if (std::ranges::find(kOrder, health) > std::ranges::find(kOrder, state.health)) {
+        state.health = health;
+        state.problem = std::move(problem);
+        state.since_unix_s = since_unix_s;
+    }
+}
+
 bool is_served(const VolumeState& state) {
     return state.health == v1::HEALTH_OK || state.health == v1::HEALTH_DEGRADED;
 }
@@ -170,6 +182,29 @@ bool has_all_data_on(const v1::Volume& volume, const std::set<std::string>& disk
         }
         return model::survives(volume.redundancy(), there);
     });
+}
+
+/// Its owner notices that a disk of another node is gone only when it uses that.
+VolumeState with_disks(const Observation& seen, const model::Places& places,
+                       const v1::Volume& volume, VolumeState state) {
+    std::set<std::string> left;
+    std::string missed;
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() == v1::LogicalDisk::IN_SYNC &&
+                places.node_of(member) != places.node_of(volume) &&
+                is_missed(seen.statuses, places.disk(member.disk_uuid()))) {
+                missed = places.where(member);
+            } else {
+                left.insert(member.disk_uuid());
+            }
+        }
+    }
+    if (!missed.empty()) {
+        worsen(state, has_all_data_on(volume, left) ? v1::HEALTH_DEGRADED : v1::HEALTH_DOWN,
+               missed + " is not there", 0);
+    }
+    return state;
 }
 
 /// For one that has all its data and would wait for ever, unless somebody takes a risk. Else empty.
@@ -197,6 +232,7 @@ VolumeState front_state(const Observation& seen, const v1::Volume& volume) {
     VolumeState state = places.is_served_by(volume, seen.node)
                             ? state_here(seen, volume)
                             : with_record(volume, state_on(seen, places.node_of(volume), volume));
+    state = with_disks(seen, places, volume, std::move(state));
     if (const std::string how = is_served(state) ? "" : way_out(seen, volume); !how.empty()) {
         state.problem += "; " + how;
     }
@@ -232,11 +268,8 @@ VolumeState fronts_state(const Observation& seen, const v1::Volume& volume) {
 VolumeState with_legs(const Observation& seen, const v1::Volume& volume, VolumeState state) {
     for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
         const VolumeState below = volume_state(seen, *leg);
-        if (state.health == v1::HEALTH_OK && below.health != v1::HEALTH_OK) {
-            state.health = v1::HEALTH_DEGRADED;
-            state.problem = fmt::format("leg {}: {}", leg->name(), below.problem);
-            state.since_unix_s = below.since_unix_s;
-        }
+        worsen(state, below.health, fmt::format("leg {}: {}", leg->name(), below.problem),
+               below.since_unix_s);
     }
     return state;
 }
@@ -266,7 +299,7 @@ void view_disk_elsewhere(const Observation& seen, const v1::Disk& disk, v1::Disk
     }
     const auto found = std::ranges::find_if(
         status->disks(), [&](const v1::FoundDisk& one) { return one.uuid() == disk.uuid(); });
-    if (found == status->disks().end()) {
+    if (found == status->disks().end() || (found->path().empty() && found->problem().empty())) {
         view.set_health(v1::HEALTH_DOWN);
         view.set_problem(missing_words(seen, disk));
         return;

@@ -70,6 +70,13 @@ void add_disks(const Observation& seen, v1::NodeStatus& status) {
         disk.set_uuid(uuid);
         disk.set_problem("its label is on " + where + ": remove the copy");
     }
+    const std::set<std::string> found = seen.disks.uuids();
+    for (const auto& [name, disk] : seen.cluster.disks) {
+        if (disk.node() == seen.node && !found.contains(disk.uuid()) &&
+            !seen.disks.ambiguous.contains(disk.uuid())) {
+            status.add_disks()->set_uuid(disk.uuid());
+        }
+    }
 }
 
 /// Of the volume's controller here. Its port may be closed just now, and then nobody is.
@@ -138,6 +145,15 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     add_connected(seen, status);
     add_lost_addresses(seen, status);
     return status;
+}
+
+bool is_missed(const store::Statuses& statuses, const v1::Disk* disk) {
+    const auto status =
+        disk == nullptr ? statuses.online.end() : statuses.online.find(disk->node());
+    return status != statuses.online.end() &&
+           std::ranges::any_of(status->second.disks(), [&](const v1::FoundDisk& one) {
+               return one.uuid() == disk->uuid() && one.path().empty();
+           });
 }
 
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before) {

@@ -17,6 +17,10 @@ std::string offline_words(const std::string& node, const store::Statuses& status
 v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before,
                            std::int64_t now_unix_s);
 
+/// Whether its node says that it has looked for @p disk, and cannot use it; not of one that it has
+/// yet to tell of, nor of null.
+bool is_missed(const store::Statuses& statuses, const v1::Disk* disk);
+
 /// Whether the two differ in more than how far the node has come.
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before);
 

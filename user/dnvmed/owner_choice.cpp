@@ -206,7 +206,9 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
     }
     auto moved = move_planned(places_, statuses_, volume, next->owner, next->reason);
     if (moved) {
-        note_own_move(*moved, now_unix_ms_);
+        if (!model::lacks_served(volume)) {  // from where it goes back to, it goes back no more
+            note_own_move(*moved, now_unix_ms_);
+        }
         model::record_decision(*moved, now_unix_ms_);
     }
     return moved;

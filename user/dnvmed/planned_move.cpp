@@ -7,6 +7,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/redundancy.h"
+#include "node_status.h"
 
 namespace dnvme::daemon {
 
@@ -29,7 +30,9 @@ bool are_whole(const model::Places& places, const store::Statuses& statuses,
     return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
         return leg.formatted() && std::ranges::all_of(leg.members(), [&](const auto& member) {
                    return member.sync() == v1::LogicalDisk::IN_SYNC
-                              ? statuses.online.contains(places.node_of(member))
+                              ? statuses.online.contains(places.node_of(member)) &&
+                                    !(model::has_parity(volume.redundancy()) &&
+                                      is_missed(statuses, places.disk(member.disk_uuid())))
                               : !model::has_parity(volume.redundancy());
                });
     });

@@ -30,6 +30,17 @@ bool stands_on_front(const plan::DmDevice& gate) {
         below, [](const std::string& uuid) { return model::is_kind(uuid, {DmKind::front}); });
 }
 
+/// Its gate waits for it, or for a decision about it.
+bool is_held(const Observation& seen, const v1::LogicalDisk& member) {
+    const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, member.uuid()));
+    return gate != seen.kernel.dm.end() && gate->second.leg == DNVME_STATE_HELD;
+}
+
+bool is_damaged(const Observation& seen, const v1::Leg& leg) {
+    const auto pool = seen.kernel.dm.find(model::dm_uuid(DmKind::pool, leg.uuid()));
+    return pool != seen.kernel.dm.end() && pool->second.is_damaged;
+}
+
 bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     const auto remote = seen.kernel.connections.find(model::logical_disk_nqn(member.uuid()));
     if (remote != seen.kernel.connections.end()) {
@@ -46,7 +57,8 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
 bool survives(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
     std::vector<bool> there;
     for (const auto& member : leg.members()) {
-        there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && is_there(seen, member));
+        there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && is_there(seen, member) &&
+                        !is_held(seen, member));
     }
     return model::survives(volume.redundancy(), there);
 }
@@ -82,7 +94,8 @@ bool front_serves(const plan::KernelState& kernel, const v1::Volume& volume) {
 bool runs(const Observation& seen, const v1::Volume& volume) {
     return front_serves(seen.kernel, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
-               return is_leg_live(seen, volume, leg) && survives(seen, volume, leg);
+               return is_leg_live(seen, volume, leg) && !is_damaged(seen, leg) &&
+                      survives(seen, volume, leg);
            });
 }
 
@@ -96,10 +109,16 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     }
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
-            if (!is_there(seen, member)) {
+            if (!is_there(seen, member) || is_held(seen, member)) {
                 return "waits for " + model::Places(seen.cluster).where(member);
             }
         }
+    }
+    if (std::ranges::any_of(volume.legs(),
+                            [&](const auto& leg) { return is_damaged(seen, leg); })) {
+        return "a thin pool of it has failed or is read-only, so that hosts get errors: see the "
+               "kernel's log on node " +
+               seen.node;
     }
     if (auto failed = seen.last.of({volume.uuid()}); !failed) {
         return failed.error().message();

@@ -73,9 +73,12 @@ Status LinuxKernel::read_status(plan::DmDevice& device) {
     const bool raid = model::is_kind(device.uuid, {model::DmKind::raid});
     const bool gate = is_gate_that_may_die(device);
     const std::uint64_t mark = low_water_mark(device);
-    if (!raid && !gate && mark == 0)
+    // A pool raises an event when it changes its mode, and there are too many to ask them all.
+    const bool pool =
+        mark != 0 || (device.has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
+    if (!raid && !gate && !pool)
         return {};
-    const auto targets = mark != 0 ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
+    const auto targets = pool ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
     if (!targets || targets->empty())  // gone since it was listed, not built yet, or stuck
         return {};
     const plan::DmTarget& target = targets->front();
@@ -84,12 +87,13 @@ Status LinuxKernel::read_status(plan::DmDevice& device) {
         if (!status)
             return pass(status.error(), device.name);
         device.raid = health_of(*status);
-    } else if (mark != 0) {
+    } else if (pool) {
         const auto status = parse_pool_status(target.params);
         if (!status)
             return pass(status.error(), device.name);
-        device.is_low =
-            !status->failed && status->total_data_blocks - status->used_data_blocks <= mark;
+        device.is_low = mark != 0 && !status->failed &&
+                        status->total_data_blocks - status->used_data_blocks <= mark;
+        device.is_damaged = status->failed || status->mode == "ro" || status->needs_check;
     } else if (target.type == DNVME_TARGET_NAME) {
         const auto status = parse_dnvme_status(target.params);
         if (!status)
@@ -116,7 +120,8 @@ Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const De
                           .name = info.name,
                           .table = *std::move(table),
                           .suspended = (info.suspended || waits) && !dm_.is_busy(info.uuid),
-                          .opens = info.opens};
+                          .opens = info.opens,
+                          .has_had_event = info.has_had_event};
 }
 
 Status LinuxKernel::probe_dm(plan::KernelState& state) {

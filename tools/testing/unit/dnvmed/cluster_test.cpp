@@ -372,6 +372,18 @@ TEST_P(ClusterTest, LostAddressIsNamed) {
     }));
 }
 
+// Its connection stays, and nobody uses it.
+TEST_P(ClusterTest, MirrorIsNotCalledWholeWhileADiskOfAnotherNodeIsGone) {
+    ASSERT_DONE(n1_->create_disk("/dev/sim0", "d1"));
+    ASSERT_DONE(create_mirror());
+    ASSERT_TRUE(
+        Wires(nodes_).eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_OK; }));
+    n2_->hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    ASSERT_DONE(n2_->create_host("h2"));  // it looks around, and says what it sees
+    ASSERT_TRUE(eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_DEGRADED; }));
+    EXPECT_EQ(view(*n1_, "v1").problem(), "disk d2 on node n2 is not there");
+}
+
 TEST_P(ClusterTest, DiskThatMovedIsNamed) {
     const std::string uuid = cluster().disks.at("d2").uuid();
     n2_->hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });

@@ -96,6 +96,9 @@ TEST_F(DepartureTest, ParityGoesWithAllItsMembers) {
     volume().set_redundancy(v1::REDUNDANCY_RAID6);
     leave("n1");
     EXPECT_THAT(found(), SizeIs(1));
+    statuses.online.at("n3").mutable_disks(0)->clear_path();
+    EXPECT_THAT(found(), IsEmpty());
+    statuses.online.at("n3").mutable_disks(0)->set_path("/dev/sim0");
     volume().mutable_legs(0)->mutable_members(2)->set_sync(v1::LogicalDisk::REBUILDING);
     EXPECT_THAT(found(), IsEmpty());
     EXPECT_TRUE(prospect("n1").is_cut_off);
@@ -108,6 +111,20 @@ TEST_F(DepartureTest, OnlyVolumesWithAPartAreTold) {
     leave("n1");
     EXPECT_THAT(prospects(cluster, statuses, "n1"), IsEmpty());
     EXPECT_THAT(found(), IsEmpty());
+}
+
+/// Nobody has used its member since.
+TEST_F(DepartureTest, CopyOnADiskThatIsGoneDoesNotCount) {
+    statuses.online.at("n1").mutable_disks(0)->clear_path();
+    EXPECT_TRUE(prospect("n2").is_cut_off);
+}
+
+TEST_F(DepartureTest, NorDoesOneOnANodeInMaintenance) {
+    hand_over_to(2);
+    leave("n1");
+    EXPECT_FALSE(prospect("n1").is_cut_off);
+    EXPECT_TRUE(prospect("n2").is_cut_off);
+    EXPECT_THAT(prospect("n2").words, HasSubstr("are in maintenance"));
 }
 
 }  // namespace

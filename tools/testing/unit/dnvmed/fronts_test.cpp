@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 
+#include "departure.h"
 #include "front_choice.h"
 #include "machine.h"
 #include "model/handover.h"
@@ -214,6 +215,14 @@ struct FrontChoiceTest : testing::Test {
     std::vector<v1::Volume> found;
 };
 
+TEST_F(FrontChoiceTest, OneThatIsDownServesInNobodysPlace) {
+    EXPECT_TRUE(is_served_without(cluster, statuses, front(0)));
+    v1::VolumeStatus& told = *statuses.online.at("n2").add_volumes();
+    told.set_uuid(front(1).uuid());
+    told.set_health(v1::HEALTH_DOWN);
+    EXPECT_FALSE(is_served_without(cluster, statuses, front(0)));
+}
+
 TEST_F(FrontChoiceTest, HostsHaveTimeToAsk) {
     EXPECT_EQ(wait(), -1);
     shut(1);
@@ -247,6 +256,21 @@ TEST_F(FrontChoiceTest, ANodeThatWasLostLetsGoFirst) {
     EXPECT_EQ(wait(), -1);
     model::record_let_go(front(1));
     EXPECT_EQ(wait(), FrontChoice::kQuiet.count());
+}
+
+TEST_F(FrontsTest, ForceDeletesNothingThatHostsStillUse) {
+    ASSERT_DONE(node("n1").create_host("h1"));
+    ASSERT_DONE(attach(v1::RETRIES_ASK));
+    const std::vector<std::string> nodes = served_by();
+    nodes_.erase(nodes[0]);
+    ASSERT_TRUE(eventually([&] { return loaded().statuses.absent.contains(nodes[0]); }));
+    v1::DeleteRequest request;
+    request.set_name("joint");
+    request.set_force(true);
+    const Status deleted =
+        wires_.during([&] { return node(nodes[1]).run(delete_volume, request); });
+    ASSERT_FALSE(deleted);
+    EXPECT_THAT(deleted.error().message(), HasSubstr("is attached"));
 }
 
 }  // namespace

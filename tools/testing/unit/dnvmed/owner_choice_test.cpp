@@ -163,6 +163,8 @@ TEST_F(OwnerChoiceTest, VolumeGoesBackIfItIsNotServed) {
     ASSERT_TRUE(moves_within(seconds(2)));
     EXPECT_EQ(moved.owner(), 0U);
     EXPECT_EQ(moved.handover().reason(), "node n2 could not serve it");
+    hand_over();
+    EXPECT_FALSE(moves_within(2 * OwnerChoice::kServes)) << "it may just take long";
 }
 
 /// Its first owner is lost, and comes back.

@@ -54,6 +54,19 @@ TEST_F(SpreadTest, EachActiveControllerOwnsALeg) {
     EXPECT_THAT(alone.error().message(), HasSubstr("is a leg of another"));
 }
 
+TEST_F(SpreadTest, ItIsAsBadAsItsWorstLeg) {
+    Observation seen = node("n3").observe();
+    const v1::Volume& big = seen.cluster.volumes.at("big");
+    for (auto& [name, status] : seen.statuses.online) {
+        for (v1::VolumeStatus& told : *status.mutable_volumes()) {
+            if (told.uuid() != big.uuid()) {
+                told.set_health(v1::HEALTH_DOWN);
+            }
+        }
+    }
+    EXPECT_EQ(view_volume(seen, big).health(), v1::HEALTH_DOWN);
+}
+
 TEST_F(SpreadTest, ALegIsActivatedElsewhere) {
     const std::string before = owner(1);
     ASSERT_DONE(wires_.during([&] { return node("n3").activate("big/1", 1); }));

@@ -79,6 +79,26 @@ TEST_F(Views, FailedMemberIsDegraded) {
     EXPECT_EQ(volume("v1").problem(), "disk " + path_of_member(0).substr(5) + " on node n1 failed");
 }
 
+TEST_F(Views, VolumeThatHoldsAllItsIoIsDown) {
+    furnish();
+    ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
+    const v1::Leg leg = cluster().volumes.at("v1").legs(0);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        sim_.err_member(member.uuid());
+    }
+    EXPECT_EQ(volume("v1").health(), v1::HEALTH_DOWN);
+}
+
+TEST_F(Views, VolumeWithADamagedPoolIsDown) {
+    furnish();
+    ASSERT_DONE(create_volume("v1"));
+    Observation seen = observe();
+    const v1::Volume& record = seen.cluster.volumes.at("v1");
+    seen.kernel.dm.at(model::dm_uuid(model::DmKind::pool, record.legs(0).uuid())).is_damaged = true;
+    EXPECT_EQ(view_volume(seen, record).health(), v1::HEALTH_DOWN);
+    EXPECT_THAT(view_volume(seen, record).problem(), HasSubstr("a thin pool of it has failed"));
+}
+
 TEST_F(Views, VolumeThatCannotBeBuiltSaysWhy) {
     furnish();
     ASSERT_DONE(create_volume("v1"));

@@ -130,6 +130,23 @@ TEST_P(VolumeOnKernel, DataStandsAfterItIsBuiltAgain) {
     EXPECT_TRUE(read_pattern(front) == std::string(kPatternBytes, 'x'));
 }
 
+/// As dm-thin makes it after an error of its metadata.
+TEST(PoolOnKernel, OneThatIsReadOnlyIsSeen) {
+    VmNode node;
+    const v1::Volume& volume = node.add_volume(1, v1::REDUNDANCY_NONE);
+    node.reconcile();
+    const std::string uuid = model::dm_uuid(model::DmKind::pool, volume.legs(0).uuid());
+    plan::DmDevice pool = node.actual().dm.at(uuid);
+    EXPECT_FALSE(pool.is_damaged);
+    std::string& params = pool.table.at(0).params;
+    params.replace(params.rfind("1 error_if_no_space"), std::string::npos, "1 read_only");
+    EXPECT_TRUE(node.kernel().run(plan::ReloadDm{.device = pool}));
+    EXPECT_TRUE(node.actual().dm.at(uuid).is_damaged);
+    node.delete_all();
+    node.reconcile();
+    expect_nothing_left(node.actual());
+}
+
 TEST_P(VolumeOnKernel, ArraysAreWhole) {
     make();
     std::size_t arrays = 0;
