@@ -97,7 +97,9 @@ std::string message_of(const grpc::Status& status, const std::string& socket) {
             return fmt::format("the daemon on {} does not know this request: update dnvmed",
                                socket);
         default:
-            return status.error_message();
+            return status.error_message().empty()
+                       ? "the daemon could not read the request: is all text in it UTF-8?"
+                       : status.error_message();
     }
 }
 

@@ -75,6 +75,19 @@ std::vector<Connection> left_behind(const std::vector<Connection>& present,
     return left;
 }
 
+std::vector<Connection> other_ways(const std::vector<Connection>& present,
+                                   const std::vector<Connection>& wanted) {
+    std::vector<Connection> others;
+    for (const Connection& old : present) {
+        const auto same = std::ranges::find(wanted, old.subsystem_nqn, &Connection::subsystem_nqn);
+        if (same != wanted.end() && !contains_way(wanted, old)) {
+            others.push_back(old);
+            others.back().volume = same->volume;
+        }
+    }
+    return others;
+}
+
 std::string to_string(const Connection& connection) {
     v1::Portal portal;
     portal.set_address(connection.address);

@@ -40,6 +40,11 @@ bool contains_way(const std::vector<Connection>& connections, const Connection& 
 std::vector<Connection> left_behind(const std::vector<Connection>& present,
                                     const std::vector<Connection>& wanted);
 
+/// Those of @p present that lead to the subsystem of a @p wanted one, but not as any of these does:
+/// its controller has moved, or is no more.
+std::vector<Connection> other_ways(const std::vector<Connection>& present,
+                                   const std::vector<Connection>& wanted);
+
 /// "192.0.2.1:4420, controller 0 of volume v1".
 std::string to_string(const Connection& connection);
 

@@ -117,6 +117,10 @@ Status disconnect_host(Session& session, Initiator& initiator, const ConnectArgu
             round.leave("not connected", way);
         }
     }
+    for (const Connection& way : other_ways(ways->present, ways->wanted)) {
+        round.run("disconnect from", "disconnected, it has moved or gone", way,
+                  [&] { return initiator.disconnect(way); });
+    }
     return round.finish();
 }
 

@@ -71,17 +71,6 @@ nvme_fabrics_config settings() {
     return config;
 }
 
-tl::unexpected<Error> refused(int reason, const std::string& what) {
-    auto error = fail_errno(reason, what);
-    if (reason == EACCES || reason == EPERM) {
-        return fail(Code::precondition, error.value().message() + ": be root");
-    }
-    if (reason == ENOENT) {
-        return fail(Code::precondition, error.value().message() + ": run 'modprobe nvme-tcp'");
-    }
-    return error;
-}
-
 class LibNvme final : public Initiator {
   public:
     Result<std::string> host_nqn() override {
@@ -117,13 +106,13 @@ class LibNvme final : public Initiator {
                                                connection.address.c_str(), nullptr, nullptr,
                                                std::to_string(connection.port).c_str());
         if (c == nullptr) {
-            return refused(errno, "connect to " + to_string(connection));
+            return libnvme_error(errno, "connect to " + to_string(connection));
         }
         const nvme_fabrics_config config = settings();
         if (nvmf_add_ctrl(host, c, &config) != 0) {
             const int reason = errno;
             nvme_free_ctrl(c);
-            return refused(reason, "connect to " + to_string(connection));
+            return libnvme_error(reason, "connect to " + to_string(connection));
         }
         return {};
     }
@@ -136,7 +125,7 @@ class LibNvme final : public Initiator {
         Status done;
         for_each_controller(tree, [&](nvme_ctrl_t c) {
             if (same_way(connection_of(c), connection) && nvme_disconnect_ctrl(c) != 0) {
-                done = refused(errno, "disconnect from " + to_string(connection));
+                done = libnvme_error(errno, "disconnect from " + to_string(connection));
             }
         });
         return done;
@@ -144,6 +133,22 @@ class LibNvme final : public Initiator {
 };
 
 }  // namespace
+
+tl::unexpected<Error> libnvme_error(int reason, const std::string& what) {
+    if (reason == ENVME_CONNECT_OPEN) {
+        return fail(
+            Code::precondition,
+            what + ": /dev/nvme-fabrics cannot be opened: be root, and run 'modprobe nvme-tcp'");
+    }
+    if (reason >= ENVME_CONNECT_RESOLVE) {
+        return fail(Code::internal, fmt::format("{}: {}", what, nvme_errno_to_string(reason)));
+    }
+    auto error = fail_errno(reason, what);
+    if (reason == EACCES || reason == EPERM) {
+        return fail(Code::precondition, error.value().message() + ": be root");
+    }
+    return error;
+}
 
 std::unique_ptr<Initiator> open_initiator() {
     return std::make_unique<LibNvme>();

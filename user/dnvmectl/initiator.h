@@ -25,6 +25,9 @@ class Initiator {
     virtual Status disconnect(const Connection& connection) = 0;
 };
 
+/// @p reason: what libnvme left in errno, for which it has numbers of its own, too.
+tl::unexpected<Error> libnvme_error(int reason, const std::string& what);
+
 /// Through libnvme.
 std::unique_ptr<Initiator> open_initiator();
 

@@ -11,6 +11,16 @@ namespace dnvme::ctl {
 
 namespace {
 
+/// To the API nothing means "as usual": a variable that is not set would choose this node's disk.
+void refuse_empty(int argc, const char* const* argv) {
+    for (int i = 1; i < argc; ++i) {
+        if (*argv[i] == '\0') {
+            throw CLI::ValidationError(
+                fmt::format("the argument after '{}' is empty", argv[i - 1]));
+        }
+    }
+}
+
 Status run_verb(const CommandLine& line, const Streams& streams) {
     auto client = Client::connect(line.options);
     if (!client) {
@@ -33,6 +43,7 @@ int run_command(int argc, const char* const* argv, const Streams& streams) {
     build(app, line);
     try {
         app.parse(argc, argv);
+        refuse_empty(argc, argv);
     } catch (const CLI::ParseError& stop) {
         return report_parse_stop(app, stop, streams);
     }

@@ -2,6 +2,7 @@
 #include "dnvmectl/words.h"
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <optional>
 
@@ -91,6 +92,22 @@ SplitPortal split_portal(std::string_view text) {
         return {text.substr(0, colon), text.substr(colon)};
     }
     return {text, {}};
+}
+
+/// As one word that a shell makes nothing else of.
+std::string for_shell(const std::string& text) {
+    const auto is_plain = [](unsigned char letter) {
+        return std::isalnum(letter) != 0 || letter == '.' || letter == ':' || letter == '-' ||
+               letter == '_';
+    };
+    if (std::ranges::all_of(text, is_plain)) {
+        return text;
+    }
+    std::string quoted = "'";
+    for (const char letter : text) {
+        quoted += letter == '\'' ? R"('\'')" : std::string(1, letter);
+    }
+    return quoted + "'";
 }
 
 }  // namespace
@@ -225,7 +242,8 @@ Result<std::map<std::string, std::string>> parse_labels(const std::vector<std::s
 std::string connect_command(const v1::Portal& portal, const std::string& subsystem_nqn,
                             const std::string& host_nqn) {
     return fmt::format("nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}", portal.address(),
-                       portal.port(), subsystem_nqn, host_nqn, kReconnectSeconds, kLossSeconds);
+                       portal.port(), subsystem_nqn, for_shell(host_nqn), kReconnectSeconds,
+                       kLossSeconds);
 }
 
 }  // namespace dnvme::ctl

@@ -17,6 +17,7 @@
 
 #include "base/whole_file.h"
 #include "model/names.h"
+#include "store/etcd.h"
 
 namespace dnvme::daemon {
 
@@ -221,6 +222,12 @@ Status check_store(const StoreConfig& store) {
     }
     if (store.user.empty() != store.password_file.empty()) {
         return fail(Code::invalid, "store.user and store.password_file are needed together");
+    }
+    for (const std::string& url : store.endpoints) {
+        if (auto usable = store::check_endpoint(url, !store.ca.empty() || !store.cert.empty());
+            !usable) {
+            return pass(usable.error(), "store.endpoints");
+        }
     }
     return {};
 }

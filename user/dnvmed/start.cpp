@@ -141,7 +141,7 @@ int start(int argc, char** argv, const OpenKernel& open_kernel) {
     }
     const auto config = effective_config(options);
     if (!config) {
-        return report(config.error());
+        return report({Code::invalid, config.error().message()});
     }
     if (options.check_config) {
         fmt::print("the configuration is fine\n");

@@ -39,9 +39,10 @@ bool is_name_letter(char letter) {
     return is_lower_or_digit(letter) || letter == '-' || letter == '_' || letter == '.';
 }
 
-/// The name becomes a directory in configfs, so no slash; no blanks, because people type it.
+/// The name becomes a directory in configfs, so no slash; no blanks, because people type it; and
+/// a comma ends it among the options of a connection.
 bool is_nqn_letter(char letter) {
-    return letter > ' ' && letter <= '~' && letter != '/';
+    return letter > ' ' && letter <= '~' && letter != '/' && letter != ',';
 }
 
 /// Firmware writes upper case now and then.
@@ -182,7 +183,7 @@ Status check_nqn(std::string_view nqn) {
     if (nqn.size() > kMaxNqn)
         return bad_nqn(nqn, fmt::format("it is longer than {} bytes", kMaxNqn));
     if (!std::all_of(nqn.begin(), nqn.end(), is_nqn_letter))
-        return bad_nqn(nqn, "blanks, '/' and characters outside ASCII are not taken");
+        return bad_nqn(nqn, "blanks, '/', ',' and characters outside ASCII are not taken");
     if (!nqn.starts_with("nqn.") || !is_nqn_tail(nqn.substr(4)))
         return bad_nqn(nqn, "expected nqn.<yyyy-mm>.<reverse domain>:<name>");
     if (nqn.starts_with(kNqnUuidPrefix) && !is_uuid_of_any_case(nqn.substr(kNqnUuidPrefix.size())))

@@ -34,6 +34,9 @@ struct EtcdOptions {
     std::chrono::milliseconds keepalive{10000};
 };
 
+/// Error: invalid (it is none of EtcdOptions::endpoints, or would not use the certificates).
+Status check_endpoint(const std::string& url, bool has_certificates);
+
 /// A store in etcd, under the keys as they are. Does not connect yet: every call does when it needs
 /// to. Errors: invalid (an endpoint, a file that cannot be read; says which).
 Result<std::unique_ptr<Store>> open_etcd(const EtcdOptions& options);

@@ -91,6 +91,19 @@ std::unique_ptr<EtcdClient::Member> make_member(const std::string& url,
 
 }  // namespace
 
+Status check_endpoint(const std::string& url, bool has_certificates) {
+    if (const auto target = target_of(url); !target) {
+        return pass(target.error());
+    }
+    if (has_certificates && !url.starts_with(kTls)) {
+        return fail(Code::invalid,
+                    fmt::format("etcd endpoint '{}' would be spoken to in plain text, though there "
+                                "are certificates: write https://",
+                                url));
+    }
+    return {};
+}
+
 Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const EtcdOptions& options) {
     if (options.endpoints.empty()) {
         return fail(Code::invalid, "etcd needs one endpoint or more");

@@ -94,6 +94,16 @@ TEST(Client, AttachPrintsWhatTheHostRuns) {
     EXPECT_EQ(daemon.attach_request.host(), "h1");
 }
 
+// A host says its NQN itself, and the line is run by root.
+TEST(Client, AttachGivesAShellNothingElseToRun) {
+    FakeDaemon daemon;
+    daemon.volume = make_volume_view();
+    *daemon.hosts.add_hosts() = make_host_view();
+    daemon.hosts.mutable_hosts(0)->mutable_host()->set_nqn("nqn.h1;$(reboot)'");
+    EXPECT_THAT(run({"--socket", daemon.socket(), "volume", "attach", "v1", "h1"}).out,
+                HasSubstr("-q 'nqn.h1;$(reboot)'\\''' -c 2"));
+}
+
 TEST(Client, AttachToAHostThatVanishesSaysThatItIsDone) {
     FakeDaemon daemon;
     daemon.volume = make_volume_view();

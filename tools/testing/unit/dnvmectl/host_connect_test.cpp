@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include <gmock/gmock.h>
+#include <libnvme.h>
 
 #include "fake_daemon.h"
 #include "views.h"
@@ -121,6 +122,20 @@ TEST_F(HostConnectTest, WhereAControllerWasBeforeIsGivenUp) {
         HasSubstr("192.0.2.8:4420, controller 0 of volume v1: disconnected, it has moved\n"));
     ASSERT_THAT(initiator.present, SizeIs(3));
     EXPECT_EQ(initiator.present[0].address, "192.0.2.9") << "it works, whatever it is";
+}
+
+TEST_F(HostConnectTest, DisconnectLeavesNoWayToTheVolume) {
+    initiator.present = {
+        {.volume = "", .address = "192.0.2.9", .port = 4429, .subsystem_nqn = "nqn.v1"}};
+    ASSERT_TRUE(run(disconnect_host, {.volumes = {"v1"}}));
+    EXPECT_THAT(initiator.present, IsEmpty());
+}
+
+TEST(Libnvme, ItsOwnErrorsAreSaidInWords) {
+    EXPECT_THAT(libnvme_error(ENVME_CONNECT_OPEN, "connect").value().message(),
+                HasSubstr("be root, and run 'modprobe nvme-tcp'"));
+    EXPECT_THAT(libnvme_error(ENVME_CONNECT_WRITE, "connect").value().message(),
+                HasSubstr("failed to write to nvme-fabrics device"));
 }
 
 TEST_F(HostConnectTest, DryRunConnectsNothing) {

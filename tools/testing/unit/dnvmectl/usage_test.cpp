@@ -73,6 +73,8 @@ TEST(Usage, BadValuesSayWhatIsExpected) {
              {{"--legs", "x"}, "--legs: 'x' is no number of legs"},
              {{"--legs", "4294967296"}, "--legs: '4294967296' is no number of legs"},
              {{"--redundancy", "raid7"}, "--redundancy: 'raid7' is no redundancy: choose from"},
+             {{"--sector-size", "1K"}, "--sector-size: '1K' is no sector size: give 512 or 4096"},
+             {{"--node", ""}, "the argument after '--node' is empty"},
              {{"--output", "xml"}, "--output: 'xml' is no format: choose table or json"},
              {{"--timeout", "0"}, "--timeout: '0' is no time limit: give 1 to 86400 seconds"},
              {{"--timeout", "86401"}, "--timeout: '86401' is no time limit"}}) {

@@ -108,6 +108,12 @@ TEST(Config, StoreKindDecidesWhatItNeeds) {
     EXPECT_THAT(resolve(config).error().message(), HasSubstr("must be one of sqlite, etcd"));
     config.store.kind = "etcd";
     EXPECT_THAT(resolve(config).error().message(), HasSubstr("members in store.endpoints"));
+    config.store.endpoints = {"192.0.2.1:2379"};
+    EXPECT_THAT(resolve(config).error().message(), HasSubstr("must be http://address:port"));
+    config.store.endpoints = {"https://192.0.2.1:2379", "http://192.0.2.2:2379"};
+    config.store.ca = "/etc/dnvme/ca.pem";
+    EXPECT_THAT(resolve(config).error().message(),
+                HasSubstr("'http://192.0.2.2:2379' would be spoken to in plain text"));
     config.store = {};
     config.store.user = "dnvme";
     EXPECT_THAT(resolve(config).error().message(), HasSubstr("nothing but store.path"));

@@ -96,6 +96,7 @@ TEST(CheckNqn, RefusesTheRestAndSaysWhatIsExpected) {
           std::string("nqn.2014-08.:a"), std::string("nqn.2014-08.com.example"),
           std::string("nqn.2014-08.com.example:"), std::string("nqn.2014-08.com.example:a/b"),
           std::string("nqn.2014-08.com.example:a b"), std::string("nqn.2014-08.com.example:\n"),
+          std::string("nqn.2014-08.com.example:a,traddr=b"),
           std::string("nqn.2014-08.org.nvmexpress.discovery"),
           std::string("nqn.2014-08.org.nvmexpress:uuid:1234"),
           "nqn.2014-08.com.example:" + std::string(200, 'x')}) {
