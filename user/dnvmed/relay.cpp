@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "relay.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include <fmt/format.h>
@@ -53,21 +54,18 @@ void Relay::start() {
 void Relay::run() {
     while (!stop_) {
         const auto asked = store_.list(prefix_for(node_));
-        if (!asked) {
+        if (asked && serve_all(*asked)) {
+            wait_for_more(asked->revision + 1);
+        } else {
             std::this_thread::sleep_for(kLook);
-            continue;
         }
-        serve_all(*asked);
-        wait_for_more(asked->revision + 1);
     }
 }
 
-void Relay::serve_all(const store::Snapshot& asked) {
-    for (const store::Entry& entry : asked.entries) {
-        if (!stop_) {
-            serve(entry);
-        }
-    }
+/// False if one is left.
+bool Relay::serve_all(const store::Snapshot& asked) {
+    return std::ranges::all_of(
+        asked.entries, [this](const store::Entry& entry) { return !stop_ && serve(entry); });
 }
 
 /// What is said here is looked up again: a watch that has lost its history tells as much.
@@ -81,15 +79,17 @@ void Relay::wait_for_more(std::int64_t from) {
     }
 }
 
-void Relay::serve(const store::Entry& entry) {
+/// False if it could not be taken, and is still there for all we know.
+bool Relay::serve(const store::Entry& entry) {
     v1::RelayedRequest request;
     const bool is_known = request.ParseFromString(entry.value) &&
                           request.schema_version() == kVersion &&
                           request.request_case() != v1::RelayedRequest::REQUEST_NOT_SET;
     const auto taken = store_.transact({{.key = entry.key, .mod_revision = entry.mod_revision}},
                                        {{.key = entry.key, .value = std::nullopt}});
+    const bool is_gone = taken || taken.error().code() == Code::conflict;
     if (request.roll_call()) {
-        return;
+        return is_gone;
     }
     if (taken && is_known) {
         answer(entry.key, request, worker_(request));
@@ -104,6 +104,7 @@ void Relay::serve(const store::Entry& entry) {
         answer(entry.key, request,
                to_relayed({Code::conflict, "the store did not answer: try again"}));
     }
+    return is_gone;
 }
 
 /// Until it is there, or nobody waits for it any more.

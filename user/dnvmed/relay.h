@@ -42,8 +42,8 @@ class Relay {
 
   private:
     void run();
-    void serve_all(const store::Snapshot& asked);
-    void serve(const store::Entry& entry);
+    bool serve_all(const store::Snapshot& asked);
+    bool serve(const store::Entry& entry);
     void answer(const std::string& key, const v1::RelayedRequest& request,
                 const v1::RelayedAnswer& answer);
     void wait_for_more(std::int64_t from);

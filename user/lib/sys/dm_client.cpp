@@ -18,6 +18,7 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "sys/dm_names.h"
+#include "sys/number.h"
 #include "sys/refused.h"
 #include "sys/text_file.h"
 
@@ -108,6 +109,23 @@ Status suspend_and_resume(const plan::DmDevice& device) {
         return pass(suspended.error(), "suspend");
     }
     return resume_with_new_table(device.uuid);
+}
+
+/// Who has the numbers in its table now, by uuid; empty: nobody, or no device of device-mapper.
+std::vector<std::string> devices_named(const plan::DmDevice& device) {
+    std::vector<std::string> uuids;
+    for (const plan::DmTarget& target : device.table) {
+        for (const std::string& word : split_words(target.params)) {
+            const std::size_t colon = word.find(':');
+            if (colon == std::string::npos)
+                continue;
+            const dev_t number = makedev(to_number<unsigned>(word.substr(0, colon)).value_or(0),
+                                         to_number<unsigned>(word.substr(colon + 1)).value_or(0));
+            uuids.push_back(
+                ask(DmTask::by_number(DM_DEVICE_INFO, number)).map(&DmInfo::uuid).value_or(""));
+        }
+    }
+    return uuids;
 }
 
 /// Of a device: the numbers of those that it stands on.
@@ -344,18 +362,25 @@ Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step me
     const Result<DmInfo> live = info(device.uuid);
     if (!live)
         return pass(live.error());
-    return run_slowly(*live, [device, meanwhile = std::move(meanwhile)]() -> Status {
-        if (Status suspended = DmTask::by_uuid(DM_DEVICE_SUSPEND, device.uuid).run(); !suspended)
-            return pass(suspended.error(), "suspend");
-        Status loaded = meanwhile();
-        if (loaded)
-            loaded = load(device);
-        if (loaded)
-            return resume_with_new_table(device.uuid);
-        if (Status back = DmTask::by_uuid(DM_DEVICE_RESUME, device.uuid).run(); !back)
-            return pass(loaded.error(), "the old table stays suspended");
-        return loaded;
-    });
+    return run_slowly(
+        *live,
+        [device, named = devices_named(device), meanwhile = std::move(meanwhile)]() -> Status {
+            if (Status suspended = DmTask::by_uuid(DM_DEVICE_SUSPEND, device.uuid).run();
+                !suspended)
+                return pass(suspended.error(), "suspend");
+            Status loaded = meanwhile();
+            // This step may have been left alone for long, and the daemon has gone on.
+            if (loaded && devices_named(device) != named)
+                loaded =
+                    fail(Code::conflict, "a device that the new table names has gone meanwhile");
+            if (loaded)
+                loaded = load(device);
+            if (loaded)
+                return resume_with_new_table(device.uuid);
+            if (Status back = DmTask::by_uuid(DM_DEVICE_RESUME, device.uuid).run(); !back)
+                return pass(loaded.error(), "the old table stays suspended");
+            return loaded;
+        });
 }
 
 Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,

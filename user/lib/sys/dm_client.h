@@ -65,7 +65,8 @@ class DmClient {
     /// or of a leg holds it holds with its new table. A slow step, see is_busy().
     Status reload(const plan::DmDevice& device);
     /// The same, but suspends first and does @p meanwhile before it loads: for what must not change
-    /// while the device runs.
+    /// while the device runs. Error: also conflict (a number in the table is another device's by
+    /// then).
     Status reload_stopped(const plan::DmDevice& device, SlowSteps::Step meanwhile);
     /// Of two tables, one live and one that an interrupted reload loaded, the live one stays.
     Status resume(const std::string& uuid);

@@ -134,5 +134,32 @@ TEST_F(RelayTest, WhatNobodyUnderstandsIsClearedAway) {
     EXPECT_THAT(answer.message(), HasSubstr("older than the one that asks"));
 }
 
+/// Is not reached the first time that a request is to be taken.
+class Stumbling : public Line {
+  public:
+    using Line::Line;
+    Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
+                                  const std::vector<store::Write>& writes) override {
+        if (!compares.empty() && compares[0].key.starts_with(store::kRequestPrefix) &&
+            !has_stumbled_.exchange(true)) {
+            return fail(Code::unavailable, "not now");
+        }
+        return Line::transact(compares, writes);
+    }
+
+  private:
+    std::atomic<bool> has_stumbled_ = false;
+};
+
+TEST_F(RelayTest, RequestThatCouldNotBeTakenIsTriedAgain) {
+    n2_.reset();
+    v1::RelayedRequest call;
+    call.set_roll_call(true);
+    ASSERT_TRUE(store_->transact({}, {request_for("n2", call, store::kNoLease)}));
+    n2_ = std::make_unique<TestNode>("n2", std::make_unique<Stumbling>(store_),
+                                     std::make_shared<sys::Simulator>());
+    EXPECT_TRUE(eventually([&] { return is_tidy(); }));
+}
+
 }  // namespace
 }  // namespace dnvme::daemon

@@ -153,5 +153,21 @@ TEST_F(HangOnKernel, ExportThatHangsAgainGetsAllTheTimeAgain) {
     answer();
 }
 
+// The array would take that one for its member.
+TEST_F(DmOnKernel, TableIsNotLoadedWhenItsNumberIsAnotherDevicesByThen) {
+    const DmInfo named = make(model::DmKind::rdata, "error", "");
+    DmInfo other;
+    const Status loaded = dm.reload_stopped(device("linear", named.number + " 0"), [&] {
+        EXPECT_TRUE(dm.remove(named.uuid));
+        other = make(model::DmKind::rmeta, "error", "");
+        return Status();
+    });
+    EXPECT_EQ(other.number, named.number);
+    EXPECT_FALSE(loaded);
+    expect_live(0);
+    EXPECT_TRUE(dm.reload(slice(0)));
+    EXPECT_TRUE(dm.remove(other.uuid));
+}
+
 }  // namespace
 }  // namespace dnvme::sys
