@@ -26,9 +26,8 @@ Status check_here(const Snapshot& snapshot) {
 
 /// Daemons go on telling how they are, and nothing of that is copied.
 std::vector<Compare> records_as_in(const Snapshot& snapshot) {
-    const Entry* places = find_entry(snapshot, kPlacesKey);
     std::vector<Compare> compares{
-        {.key = kPlacesKey, .mod_revision = places == nullptr ? 0 : places->mod_revision}};
+        {.key = kPlacesKey, .mod_revision = revision_in(snapshot, kPlacesKey)}};
     for (const Entry& entry : snapshot.entries) {
         if (is_lasting_record(entry)) {
             compares.push_back({.key = entry.key, .mod_revision = entry.mod_revision});

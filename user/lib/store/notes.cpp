@@ -32,6 +32,11 @@ const Entry* find_entry(const Snapshot& snapshot, const std::string& key) {
     return found == snapshot.entries.end() ? nullptr : &*found;
 }
 
+std::int64_t revision_in(const Snapshot& snapshot, const std::string& key) {
+    const Entry* entry = find_entry(snapshot, key);
+    return entry == nullptr ? 0 : entry->mod_revision;
+}
+
 RevisionBase::RevisionBase(const Snapshot& snapshot) {
     if (const Entry* base = find_entry(snapshot, kRevisionBaseKey)) {
         base_ = to_number(base->value);

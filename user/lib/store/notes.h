@@ -31,6 +31,8 @@ bool is_lasting_record(const Entry& entry);
 
 /// Null if it is not there.
 const Entry* find_entry(const Snapshot& snapshot, const std::string& key);
+/// As a Compare wants it: 0 if it is not there.
+std::int64_t revision_in(const Snapshot& snapshot, const std::string& key);
 
 /// What kRevisionBaseKey says in a list of all records.
 class RevisionBase {

@@ -156,9 +156,8 @@ void keep(const Entry& record, Restoration& restoration) {
 
 void write_base(const Known& known, const Backup& backup, Restoration& restoration) {
     const std::int64_t base = std::max(revision_of(backup), newest_known(known, backup));
-    const Entry* there = find_entry(known.now, kRevisionBaseKey);
     const Step step{.write = {.key = kRevisionBaseKey, .value = std::to_string(base)},
-                    .mod_revision = there == nullptr ? 0 : there->mod_revision};
+                    .mod_revision = revision_in(known.now, kRevisionBaseKey)};
     restoration.steps.insert(restoration.steps.end() - 1, step);
 }
 

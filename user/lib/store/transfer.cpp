@@ -84,11 +84,6 @@ Status check_free(const Both& both) {
                 "uses it, delete all its keys that begin with /dnvme/");
 }
 
-std::int64_t revision_in(const Snapshot& snapshot, const std::string& key) {
-    const Entry* entry = find_entry(snapshot, key);
-    return entry == nullptr ? 0 : entry->mod_revision;
-}
-
 /// Everything but the cluster's record; what an earlier attempt has left is overwritten or goes.
 std::vector<Step> steps_of(const Both& both) {
     std::map<std::string, std::int64_t> there;

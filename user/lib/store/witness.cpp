@@ -50,7 +50,7 @@ Testimony::Told Testimony::told_by(const Entry& entry, std::int64_t written) {
 
 bool Testimony::hear(const Snapshot& snapshot) {
     const RevisionBase base(snapshot);
-    witness_.revision = total_revision(snapshot);
+    witness_.revision = base.base() + snapshot.revision;
     std::map<std::string, Told> before = std::move(told_);
     told_.clear();
     bool has_changed = false;
