@@ -43,6 +43,16 @@ bool may_serve(const store::Statuses& statuses, const std::string& node, const v
     return told == nullptr || told->health() != v1::HEALTH_DOWN;
 }
 
+std::set<std::string> in_maintenance(const model::Cluster& cluster) {
+    std::set<std::string> nodes;
+    for (const auto& [name, node] : cluster.nodes) {
+        if (node.leave().kind() == v1::Leave::MAINTENANCE) {
+            nodes.insert(name);
+        }
+    }
+    return nodes;
+}
+
 /// What there is to say about the volumes of one node.
 class Departure {
   public:
@@ -69,7 +79,6 @@ class Departure {
     /// But for the nodes in @p without.
     [[nodiscard]] bool has_all_elsewhere(const v1::Volume& volume,
                                          const std::set<std::string>& without = {}) const;
-    [[nodiscard]] std::set<std::string> in_maintenance() const;
     [[nodiscard]] bool is_whole(const v1::Volume& volume) const {
         return are_whole(places_, statuses_, volume);
     }
@@ -78,6 +87,7 @@ class Departure {
     const store::Statuses& statuses_;
     const model::Places places_;
     const std::string node_;
+    const std::set<std::string> in_maintenance_ = in_maintenance(cluster_);
 };
 
 /// Legs that are volumes leave by themselves.
@@ -99,16 +109,6 @@ bool Departure::has_copy_here(const v1::Volume& volume) const {
             return member.sync() == v1::LogicalDisk::IN_SYNC && places_.node_of(member) == node_;
         });
     });
-}
-
-std::set<std::string> Departure::in_maintenance() const {
-    std::set<std::string> nodes;
-    for (const auto& [name, node] : cluster_.nodes) {
-        if (node.leave().kind() == v1::Leave::MAINTENANCE) {
-            nodes.insert(name);
-        }
-    }
-    return nodes;
 }
 
 bool Departure::has_all_elsewhere(const v1::Volume& volume,
@@ -152,7 +152,7 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return "no other node that is online has all its data";
     }
     if (!owns(volume) || successor(volume) || is_served_without(cluster_, statuses_, volume)) {
-        return !has_copy_here(volume) || has_all_elsewhere(volume, in_maintenance())
+        return !has_copy_here(volume) || has_all_elsewhere(volume, in_maintenance_)
                    ? ""
                    : "the other nodes that have its data are in maintenance, and may stop, too";
     }

@@ -29,13 +29,14 @@ bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
 class Legs {
   public:
     Legs(const model::Cluster& cluster, const std::set<std::string>& absent)
-        : cluster_(cluster), absent_(absent) {
+        : largest_sector_(model::largest_sector(cluster)), absent_(absent) {
         for (const auto& [name, disk] : cluster.disks)
             disks_[disk.uuid()] = name;
     }
 
     Status add(const v1::Volume& volume) {
-        const auto selector = selector_of(cluster_, volume.placement(), model::sector_of(volume));
+        const auto selector =
+            selector_of(volume.placement(), model::sector_of(volume), largest_sector_);
         if (!selector)
             return pass(selector.error(), "volume " + volume.name());
         for (int i = 0; i < volume.legs_size(); i++) {
@@ -87,7 +88,7 @@ class Legs {
         return slices;
     }
 
-    const model::Cluster& cluster_;
+    const std::uint32_t largest_sector_;
     const std::set<std::string>& absent_;
     std::map<std::string, std::string> disks_;  ///< uuid -> name
     std::map<std::string, MemberMove> places_;  ///< by uuid of the leg

@@ -15,7 +15,8 @@ namespace dnvme::plan {
 namespace {
 
 Result<placement::Request> make_request(const model::Cluster& cluster, const LegsWanted& wanted) {
-    const auto selector = selector_of(cluster, wanted.rules, wanted.sector_bytes);
+    const auto selector =
+        selector_of(wanted.rules, wanted.sector_bytes, model::largest_sector(cluster));
     if (!selector)
         return pass(selector.error());
     placement::Request request;

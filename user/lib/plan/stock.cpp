@@ -111,11 +111,10 @@ placement::Redundancy placement_kind(v1::Redundancy redundancy) {
 }
 
 /// Errors name the rules, so there is none about sectors where it would keep nothing out.
-Result<placement::Selector> selector_of(const model::Cluster& cluster,
-                                        const v1::PlacementRules& rules,
-                                        std::uint32_t sector_bytes) {
+Result<placement::Selector> selector_of(const v1::PlacementRules& rules, std::uint32_t sector_bytes,
+                                        std::uint32_t largest) {
     std::vector<std::string> all(rules.rules().begin(), rules.rules().end());
-    if (const std::uint32_t largest = model::largest_sector(cluster); largest > sector_bytes)
+    if (largest > sector_bytes)
         all.push_back(fmt::format("{}!={}", model::kSectorLabel, largest));
     return placement::Selector::parse(all);
 }
@@ -123,7 +122,8 @@ Result<placement::Selector> selector_of(const model::Cluster& cluster,
 std::set<std::string> excluded_nodes(const model::Cluster& cluster,
                                      const v1::PlacementRules& rules) {
     const placement::Selector selector =
-        selector_of(cluster, rules, model::kLargeSector).value_or(placement::Selector());
+        selector_of(rules, model::kLargeSector, model::kLargeSector)
+            .value_or(placement::Selector());
     std::set<std::string> excluded;
     for (const auto& [name, node] : cluster.nodes) {
         if (!selector.matches(name, labels_of(node.labels())))

@@ -17,11 +17,10 @@ Result<placement::Inventory> take_stock(const model::Cluster& cluster,
                                         const std::set<std::string>& absent = {});
 
 placement::Redundancy placement_kind(v1::Redundancy redundancy);
-/// The disks that @p rules let in, and whose sectors are no larger than @p sector_bytes. Errors:
-/// invalid (a rule that is none).
-Result<placement::Selector> selector_of(const model::Cluster& cluster,
-                                        const v1::PlacementRules& rules,
-                                        std::uint32_t sector_bytes);
+/// The disks that @p rules let in, and whose sectors are no larger than @p sector_bytes, where
+/// @p largest is model::largest_sector(). Errors: invalid (a rule that is none).
+Result<placement::Selector> selector_of(const v1::PlacementRules& rules, std::uint32_t sector_bytes,
+                                        std::uint32_t largest);
 /// Nodes that @p rules do not let in, with their own labels or with those of any of their disks: no
 /// controller goes there unasked.
 std::set<std::string> excluded_nodes(const model::Cluster& cluster,
