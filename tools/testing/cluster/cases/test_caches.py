@@ -5,16 +5,19 @@ from __future__ import annotations
 
 from cases.test_handover import Apart
 from stage import StorageNode
+from stage.case import soak_only
 from stage.load import Load
 
 # At most. md flushes its members whenever it writes their superblocks, as after 200 ms without a
 # write, and a power cut that comes right then finds nothing to lose.
 POWER_CUTS = 6
+# 4096 blocks of the pool: far more than the load gets to.
+SIZE = 256 << 20
 # What dnvmed would put back at once if it ran. From the bottom: each device looks whether those
 # below it have a cache when it gets its table.
 DO_NOT_WRITE_THROUGH = """
 set -e
-for kind in rmeta rdata raid tmeta tdata pool thin leg front; do
+for kind in {kinds}; do
     for device in $(dmsetup ls | grep -oE "^dnvme-$kind-[^[:space:]]*"); do
         dmsetup suspend $device
         dmsetup table $device |
@@ -23,20 +26,55 @@ for kind in rmeta rdata raid tmeta tdata pool thin leg front; do
         dmsetup resume $device
     done
 done
-! dmsetup table | grep write_through
+! dmsetup table | grep -E "^dnvme-($(tr ' ' '|' <<<'{kinds}'))-.*write_through"
 """
 
 
-class CachesTest(Apart):
+class Caches(Apart):
     """A mirror over both nodes, on blocks that nobody has written before; store1 owns it."""
 
     further_disks = []
     volatile = True
 
+    def assert_loses_writes(self, kinds: str) -> None:
+        """Both nodes lose their power at once, while such devices do not write through."""
+        self.assertTrue(any(self.loses_writes(kinds) for _ in range(POWER_CUTS)),
+                        f"{POWER_CUTS} power cuts have done no harm")
+
+    def loses_writes(self, kinds: str) -> bool:
+        """Of a load on a new volume, by one power cut."""
+        device, nqn = self.connected_mirror(size=SIZE)
+        load = Load(self.host, device, flushes=False, fresh=SIZE)
+        for node in self.nodes:
+            node.stop_daemon("KILL")
+        self.nodes[0].machine.run(DO_NOT_WRITE_THROUGH.format(kinds=kinds))
+        load.wait_writes()
+        for node in self.nodes:
+            node.machine.power_cut()
+        load.stop()
+        self.boot(*self.nodes)
+        self.wait_served_by(0)
+        lost = load.has_lost_writes()
+        self.delete_leaves_nothing(nqn)
+        return lost
+
+    @staticmethod
+    def boot(*nodes: StorageNode) -> None:
+        for node in nodes:
+            node.machine.power_on()
+        for node in nodes:
+            node.machine.wait_ready()
+            node.start_daemon()
+
+
+class CachesTest(Caches):
+    """With and without writing through."""
+
     def test_what_was_acknowledged_stays(self) -> None:
         """The owner's node loses its power, and then the one that has taken over."""
         first, second = self.nodes
-        load, nqn = self.loaded_mirror(flushes=False)
+        device, nqn = self.connected_mirror(size=SIZE)
+        load = Load(self.host, device, flushes=False, fresh=SIZE)
         first.machine.power_cut()
         self.wait_served_by(1, "degraded")
         load.wait_writes()
@@ -48,30 +86,12 @@ class CachesTest(Apart):
         self.delete_leaves_nothing(nqn)
 
     def test_without_write_through_some_is_lost(self) -> None:
-        """Both nodes lose their power at once."""
-        device, nqn = self.connected_mirror()
-        self.assertTrue(any(self.loses_writes(device) for _ in range(POWER_CUTS)),
-                        f"{POWER_CUTS} power cuts have done no harm")
-        self.delete_leaves_nothing(nqn)
+        self.assert_loses_writes("rmeta rdata raid tmeta tdata pool thin leg front")
 
-    def loses_writes(self, device: str) -> bool:
-        """Of a new load, by one power cut."""
-        load = Load(self.host, device, flushes=False)
-        for node in self.nodes:
-            node.stop_daemon("KILL")
-        self.nodes[0].machine.run(DO_NOT_WRITE_THROUGH)
-        load.wait_writes()
-        for node in self.nodes:
-            node.machine.power_cut()
-        load.stop()
-        self.boot(*self.nodes)
-        self.wait_served_by(0)
-        return load.has_lost_writes()
 
-    @staticmethod
-    def boot(*nodes: StorageNode) -> None:
-        for node in nodes:
-            node.machine.power_on()
-        for node in nodes:
-            node.machine.wait_ready()
-            node.start_daemon()
+@soak_only
+class MappingsTest(Caches):
+    """All data gets to the disks, but the pool is not told to record where."""
+
+    def test_without_write_through_at_the_front_some_is_lost(self) -> None:
+        self.assert_loses_writes("front")

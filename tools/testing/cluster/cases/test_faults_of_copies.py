@@ -16,6 +16,8 @@ from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR
 # Of the volume. The first one is the load's.
 REGIONS = 16
 STOP = "/run/stop-trail"
+# On the host: what the volume has to hold.
+SHADOW = "/run/shadow"
 # A block every five seconds, each in another region: it comes to the same one again after more than
 # a minute, and then to another block.
 TRAIL = f"""
@@ -23,12 +25,16 @@ trap '' PIPE
 rm -f {STOP}
 for ((n = 0; ; n++)); do
     region=$((1 + n % {REGIONS - 1})) lap=$((n / {REGIONS - 1}))
-    dd if=/dev/urandom of={{device}} bs={BLOCK} count=1 iflag=fullblock oflag=direct status=none \\
-        seek=$((region * {REGION // BLOCK} + lap % {REGION // BLOCK})) || exit
+    at=$((region * {REGION // BLOCK} + lap % {REGION // BLOCK}))
+    dd if=/dev/urandom of={SHADOW} bs={BLOCK} count=1 seek=$at conv=notrunc status=none || exit
+    dd if={SHADOW} of={{device}} bs={BLOCK} count=1 skip=$at seek=$at oflag=direct status=none ||
+        exit
     [ ! -e {STOP} ] || exit 0
     sleep 5
 done
 """
+IS_AS_WRITTEN = (f"dd if={{device}} bs={REGION} count={REGIONS} iflag=direct status=none |"
+                 f"cmp --ignore-initial={REGION} - {SHADOW}")
 SUMS = f"""
 set -eo pipefail
 member={MEMBER}
@@ -49,15 +55,15 @@ class FaultsOfCopiesTest(Faults):
     def test_copies_are_equal_when_all_is_well(self) -> None:
         device, nqn = self.connected_mirror()
         # In order, so that the regions of the volume are regions of the members.
-        self.host.machine.run(f"yes | dd of={device} bs={REGION} count={REGIONS} "
-                              "iflag=fullblock oflag=direct")
+        self.host.machine.run(f"yes | head -c {REGIONS * REGION} >{SHADOW}")
+        self.host.machine.run(f"dd if={SHADOW} of={device} bs={REGION} oflag=direct")
         start = self.start_of_data()
         before = self.sums(self.nodes[0], start)
         self.assertEqual(self.regions_that_differ(start), [])
 
         for first in range(1, COUNT + 1, OF_ONE_BURST):
             trail = self.host.machine.start(TRAIL.format(device=device))
-            load = Load(self.host, device)
+            load = Load(self.host, device, flushes=False)
             with self.states_if_it_fails():
                 self.hurt(range(first, min(first + OF_ONE_BURST, COUNT + 1)))
                 self.host.machine.run(["touch", STOP])
@@ -65,6 +71,7 @@ class FaultsOfCopiesTest(Faults):
                 load.assert_verified()
                 wait_until("all is still well", self.is_well, WELL_S)
                 self.assertEqual(self.regions_that_differ(start), [])
+                self.host.machine.run(IS_AS_WRITTEN.format(device=device))
         self.assertNotEqual(self.sums(self.nodes[0], start)[1:], before[1:], "there is no trail")
 
         self.nodes[1].machine.run(f"dd if=/dev/urandom of={MEMBER} bs={BLOCK} count=1 "

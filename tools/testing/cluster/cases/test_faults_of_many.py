@@ -20,7 +20,10 @@ VOLUMES = {
 }
 CONTROLLERS = {"copies": 3, "thin": 2, "spread": 3, "plain": 2}
 # What is written to the thin one at a time, behind the blocks of the load; and how often.
-FILL = "dd if=/dev/zero of={device} bs=1M seek={at} count=32 oflag=direct"
+# Not zeros: so a block reads whose mapping is lost.
+FILL = "yes {at} | dd of={device} bs=1M seek={at} count=32 iflag=fullblock oflag=direct"
+IS_FILLED = ("cmp <(yes {at} | head -c 32M) "
+             "<(dd if={device} bs=1M skip={at} count=32 iflag=direct status=none)")
 MOST_FILLS = 6
 # What can be told to change its owner.
 MOVED = (*VOLUMES, "spread/0", "spread/1", "spread/2")
@@ -43,6 +46,8 @@ class FaultsOfManyTest(Faults):
         self.endure(*(device for device, _ in self.connected.values()))
         for fill in self.fills:
             self.assertTrue(fill.wait().ok, "a thin volume has run full")
+        for number in range(min(len(self.fills), MOST_FILLS)):
+            self.host.machine.run(self.of_fill(IS_FILLED, number))
         for name, (_, nqn) in self.connected.items():
             self.host.disconnect(nqn)
             self.nodes[0].ctl(f"volume detach {name} host1")
@@ -84,10 +89,12 @@ class FaultsOfManyTest(Faults):
 
     @contextmanager
     def sees_a_volume_fill(self, _node: StorageNode) -> Iterator[None]:
-        at = 1 + 32 * (len(self.fills) % MOST_FILLS)
-        device, _ = self.connected["thin"]
-        self.fills.append(self.host.machine.start(FILL.format(device=device, at=at)))
+        self.fills.append(self.host.machine.start(self.of_fill(FILL, len(self.fills))))
         yield
+
+    def of_fill(self, script: str, number: int) -> str:
+        device, _ = self.connected["thin"]
+        return script.format(device=device, at=1 + 32 * (number % MOST_FILLS))
 
     @contextmanager
     def is_in_maintenance(self, node: StorageNode) -> Iterator[None]:

@@ -49,16 +49,16 @@ class Apart(ClusterCase):
         self.host.machine.run(
             f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
 
-    def connected_mirror(self, options: str = "") -> tuple[str, str]:
+    def connected_mirror(self, options: str = "", size: int = 64 << 20) -> tuple[str, str]:
         """The same of a new one with a member on each node."""
-        self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+        self.nodes[0].ctl(f"volume create v1 --size {size} --redundancy raid1 --node store1 "
                           f"--standbys 1 --place 0.0=disk1 --place 0.1=disk2 {options}")
         return self.connected_volume()
 
-    def loaded_mirror(self, flushes: bool = True) -> tuple[Load, str]:
+    def loaded_mirror(self) -> tuple[Load, str]:
         """On the host, a load; and the subsystem's NQN."""
         device, nqn = self.connected_mirror()
-        return Load(self.host, device, flushes=flushes), nqn
+        return Load(self.host, device), nqn
 
     def take_over(self, _asked: StorageNode) -> None:
         """The leader does, once store2 has no connection from store1 any more."""

@@ -16,7 +16,7 @@ TORTURE = f"{BIN}/dnvme-torture"
 # I/Os a second, in bursts. At full speed the emulated CPUs would do nothing else, and whatever a
 # test waits for would take several times as long.
 RATE = 50
-# Percent of all I/O, to an eighth of the blocks: what comes late lands on something newer there.
+# Percent of all I/O, to every eighth block: what comes late lands on something newer there.
 HOT = 90
 # Tells where I/O is that does not come back.
 WHEREABOUTS = (
@@ -32,18 +32,21 @@ class Load:
     """dnvme-torture on the first blocks of a device, until assert_verified()."""
 
     def __init__(self, host: Host, device: str, size: int = 1 << 20, depth: int = 4,
-                 flushes: bool = True, rate: int = RATE) -> None:
+                 flushes: bool = True, rate: int = RATE, fresh: int = 0) -> None:
         """`depth` writes and as many reads are under way. Without flushes nothing asks the volume
-        to put anything on its disks."""
+        to put anything on its disks. `fresh`: it is scattered over so many bytes that were never
+        written instead, so that most writes need a new mapping of the pool."""
         self.host = host
         self.device = device
         self.blocks = size // BLOCK
         self.history = f"/run/torture-{next(NUMBERS)}"
         durable = [] if flushes else ["--flush", "0", "--fua", "0"]
+        where = (["--blocks", str(fresh // BLOCK), "--hot", "0", "--no-fill"] if fresh
+                 else ["--blocks", str(self.blocks), "--hot", str(HOT)])
         self.command = host.machine.start([
-            TORTURE, "run", device, "--history", self.history, "--blocks", str(self.blocks),
+            TORTURE, "run", device, "--history", self.history, *where,
             "--writers", "1", "--readers", "1", "--depth", str(depth), "--rate", str(rate),
-            "--hot", str(HOT), "--apart", "--quiet", *durable])
+            "--apart", "--quiet", *durable])
         self.wait_writes()
 
     def wait_writes(self, share: int = 4) -> None:

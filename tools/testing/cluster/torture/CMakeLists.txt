@@ -5,8 +5,8 @@ find_package(nlohmann_json REQUIRED)
 pkg_check_modules(uring REQUIRED IMPORTED_TARGET liburing)
 
 # Pure: no file, no device, no clock.
-add_library(dnvme_torture_checker STATIC checker.cpp history.cpp parse_history.cpp report.cpp
-            stamp.cpp)
+add_library(dnvme_torture_checker STATIC block_choice.cpp checker.cpp history.cpp
+            parse_history.cpp report.cpp stamp.cpp)
 dnvme_setup(dnvme_torture_checker)
 target_link_libraries(dnvme_torture_checker PUBLIC dnvme_base nlohmann_json::nlohmann_json)
 target_include_directories(dnvme_torture_checker PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/..)

@@ -92,14 +92,12 @@ class BlockCheck {
     void add_read(const Operation& read) {
         ++verdict_.reads;
         const Found found = read.content.found;
-        if (found == Found::torn) {
-            if (first_unknown_ > read.end) {
-                report({Wrong::torn, read, {}, {}, {}});
-            }
+        if (found == Found::torn && first_unknown_ > read.end) {
+            report({Wrong::torn, read, {}, {}, {}});
             return;
         }
         const auto place = clusters_.find(found == Found::zeros ? before : read.content.value);
-        if ((found != Found::stamp && found != Found::zeros) || place == clusters_.end()) {
+        if (found == Found::garbage || found == Found::misplaced || place == clusters_.end()) {
             report({Wrong::foreign, read, {}, {}, {}});
         } else if (read.end < place->second.write.begin) {
             report({Wrong::early, read, place->second.write, {}, {}});

@@ -77,9 +77,9 @@ Result<std::vector<Operation>> operations_of(const History& history) {
 
 void widen(Operation& operation, std::int64_t offset, std::optional<std::int64_t> clock_error) {
     const std::int64_t half = clock_error.value_or(0) / 2;
-    operation.begin = clock_error ? operation.begin + offset - half : always;
+    operation.begin = clock_error ? operation.begin + offset - half : sometime;
     if (operation.end != never) {
-        operation.end = clock_error ? operation.end + offset + half : never - 1;
+        operation.end = clock_error ? operation.end + offset + half : at_last - 1;
     }
 }
 

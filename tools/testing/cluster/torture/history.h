@@ -16,6 +16,10 @@ namespace dnvme::torture {
 
 constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t always = std::numeric_limits<std::int64_t>::min();
+/// When I/O began whose time is not known: after what was there before the runs.
+constexpr std::int64_t sometime = always + 1;
+/// When the blocks are looked at after the runs: after all that had an answer.
+constexpr std::int64_t at_last = never - 1;
 
 /// First in a history file, in the byte order of the machine.
 struct Header {

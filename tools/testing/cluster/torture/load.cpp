@@ -7,6 +7,7 @@
 #include <cstring>
 #include <ctime>
 #include <deque>
+#include <optional>
 #include <random>
 
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <liburing.h>
 
 #include "base/whole_file.h"
+#include "torture/block_choice.h"
 #include "torture/device.h"
 #include "torture/history_file.h"
 
@@ -55,7 +57,12 @@ struct Copy {
 class Load {
   public:
     Load(const LoadOptions& options, HistoryWriter history, std::uint64_t run)
-        : options_(options), history_(std::move(history)), run_(run), random_(options.seed) {}
+        : options_(options),
+          history_(std::move(history)),
+          run_(run),
+          random_(options.seed),
+          choice_(options.blocks, options.hot_percent, std::size_t{options.readers} * options.depth,
+                  random_()) {}
     ~Load() {
         if (ring_ready_) {
             io_uring_queue_exit(&ring_);
@@ -75,7 +82,7 @@ class Load {
     void submit_new(std::size_t number);
     void send(std::size_t number);
     void start(Slot& slot, std::uint64_t block);
-    std::uint64_t pick_block();
+    std::optional<std::uint64_t> pick_block(Kind kind);
     [[nodiscard]] bool is_taken(std::uint64_t block, Kind kind) const;
     void switch_path();
     Status push();
@@ -89,6 +96,7 @@ class Load {
     HistoryWriter history_;
     std::uint64_t run_;
     std::mt19937_64 random_;
+    BlockChoice choice_;
     Fd active_;
     Fd standby_;
     io_uring ring_{};
@@ -168,12 +176,19 @@ bool Load::may_start() {
     return true;
 }
 
-// Half of the I/O, or what was asked for, goes to an eighth of the blocks.
-std::uint64_t Load::pick_block() {
-    const bool hot = random_() % 100 < options_.hot_percent;
-    const std::uint64_t among =
-        hot ? std::max<std::uint64_t>(options_.blocks / 8, 1) : options_.blocks;
-    return options_.first_block + random_() % among;
+// Readers try for longer, so that writers have enough to follow.
+std::optional<std::uint64_t> Load::pick_block(Kind kind) {
+    if (kind == Kind::flush) {
+        return options_.first_block;
+    }
+    for (int tries = kind == Kind::read ? 8 : 1; tries > 0; --tries) {
+        const std::uint64_t block =
+            options_.first_block + (kind == Kind::read ? choice_.to_read() : choice_.to_write());
+        if (!options_.apart || !is_taken(block, kind)) {
+            return block;
+        }
+    }
+    return std::nullopt;
 }
 
 void Load::start(Slot& slot, std::uint64_t block) {
@@ -210,20 +225,20 @@ void Load::submit_new(std::size_t number) {
         if (slot.writes && random_() % 100 < options_.flush_percent) {
             slot.kind = Kind::flush;
         }
-        const std::uint64_t block = pick_block();
-        if (options_.apart && is_taken(block, slot.kind)) {
+        const auto block = pick_block(slot.kind);
+        if (!block) {
             return;  // with another block next time
         }
-        start(slot, block);
+        start(slot, *block);
     }
     send(number);
 }
 
 bool Load::is_taken(std::uint64_t block, Kind kind) const {
-    return kind != Kind::flush && std::ranges::any_of(slots_, [&](const Slot& other) {
-               return other.busy && other.block == block && other.kind != Kind::flush &&
-                      (kind == Kind::write || other.kind == Kind::write);
-           });
+    return std::ranges::any_of(slots_, [&](const Slot& other) {
+        return other.busy && other.block == block && other.kind != Kind::flush &&
+               (kind == Kind::write || other.kind == Kind::write);
+    });
 }
 
 void Load::send(std::size_t number) {
@@ -340,6 +355,7 @@ void Load::end(Slot& slot, bool done) {
             const Content content = read_stamp(block_of(slot.buffer), slot.block);
             record.found = content.found;
             record.value = content.value;
+            choice_.was_read(slot.block - options_.first_block);
         }
         history_.add(record);
     }

@@ -64,7 +64,7 @@ void add_run(CLI::App& app, LoadOptions& options) {
     run.add_option("--fua", options.fua_percent, "Percent of writes with FUA")
         ->check(CLI::Range(0, 100))
         ->capture_default_str();
-    run.add_option("--hot", options.hot_percent, "Percent of I/O to an eighth of the blocks")
+    run.add_option("--hot", options.hot_percent, "Percent of I/O to every eighth block")
         ->check(CLI::Range(0, 100))
         ->capture_default_str();
     run.add_option("--seed", options.seed, "Seed of what is random")->capture_default_str();

@@ -19,7 +19,7 @@ std::string name(Value value) {
 }
 
 std::string span(const Operation& operation) {
-    if (operation.begin == always) {
+    if (operation.begin <= sometime) {
         return "at an unknown time";
     }
     if (operation.end == never) {

@@ -31,7 +31,7 @@ Result<std::vector<Operation>> read_now(const std::string& device,
             static_cast<ssize_t>(block_bytes)) {
             return fail_errno(errno, fmt::format("read block {} of {}", block, device));
         }
-        reads.push_back({false, block, never - 1, never - 1, read_stamp(block_of(buffer), block),
+        reads.push_back({false, block, at_last, at_last, read_stamp(block_of(buffer), block),
                          Value{0, reads.size() + 1}});
         if (!quiet && reads.size() % 4096 == 0) {
             fmt::print(stderr, "\rread {} of {} blocks ", reads.size(), blocks.size());

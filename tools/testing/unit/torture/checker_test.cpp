@@ -99,6 +99,11 @@ TEST(Checker, permits_a_torn_block_after_a_write_of_unknown_outcome) {
     expect_wrong(Wrong::torn, {wrote(1, 5, never), found({Found::torn, {1, 1}}, 3, 4)});
 }
 
+TEST(Checker, refuses_that_a_write_comes_back_in_part) {
+    expect_wrong(Wrong::lost, {wrote(1, 1, never), saw(1, 3, 4), wrote(2, 5, 6),
+                               found({Found::torn, {1, 1}}, 7, 8)});
+}
+
 TEST(Checker, says_what_should_have_been_there) {
     const std::string text =
         as_text(check({wrote(1, 1, 2), wrote(2, 3, 4), saw(2, 5, 6), holds(1)}, 9));

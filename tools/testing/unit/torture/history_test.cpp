@@ -110,5 +110,12 @@ TEST(Merge, across_hosts_only_what_is_certain_counts) {
     EXPECT_EQ(violations({one, reader('b')}, 100), 1U);
 }
 
+TEST(Merge, that_all_writes_are_lost_is_certain_without_a_clock) {
+    auto operations = merge({one, reader('b')}, {}).value();
+    operations.push_back(
+        {false, operations[0].block, at_last, at_last, {Found::zeros, {}}, {0, 1}});
+    EXPECT_EQ(check(operations, 9).count, 1U);
+}
+
 }  // namespace
 }  // namespace dnvme::torture
