@@ -33,37 +33,33 @@ static int complain(const struct mp_path *path, const struct mp_identity *is,
 	return -EXDEV;
 }
 
-/* Any path that is there, whose identity is that of all. */
-static const struct mp_path *sibling(struct mp_head *head)
+static bool has_path(struct mp_head *head)
 {
-	struct mp_path *path, *found = NULL;
+	bool has;
 
 	spin_lock_irq(&head->lock);
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
-		found = path;
+	has = mp_path_first(head);
 	spin_unlock_irq(&head->lock);
-	return found;
+	return has;
 }
 
 /*
- * A path leaves its slot without the mutex, but its memory stays until its
- * directory goes, which takes the mutex.
+ * A disk stays what it is also when all its paths are gone: what is queued is
+ * meant for that, and their names may be those of other devices by now.
  */
 static int check_against_head(const struct mp_path *path)
 {
-	const struct mp_identity *should = &path->head->settings.identity;
-	const struct mp_path *other = sibling(path->head);
-	const char *who = "the head";
+	struct mp_head *head = path->head;
+	const struct mp_identity *stated = &head->settings.identity;
 
-	if (!should->len && !other)
-		return 0;
-	if (!should->len) {
-		should = &other->identity;
-		who = other->name;
-	}
-	if (mp_identity_same(&path->identity, should))
-		return 0;
-	return complain(path, &path->identity, who, should);
+	lockdep_assert_held(&head->mutex);
+	if (stated->len && !mp_identity_same(&path->identity, stated))
+		return complain(path, &path->identity, "the head", stated);
+	if (!head->disk && !has_path(head))
+		head->identity = path->identity;
+	if (!mp_identity_same(&path->identity, &head->identity))
+		return complain(path, &path->identity, "the head's first path", &head->identity);
+	return 0;
 }
 
 /*

@@ -99,6 +99,7 @@ struct mp_head {
 
 	struct mutex mutex;	/* one configuration at a time */
 	struct mp_settings settings;	/* mutex */
+	struct mp_identity identity;	/* mutex; of its first path */
 	struct gendisk *disk;		/* mutex, NULL: not live */
 	struct compat_limits limits;	/* mutex; what the disk has */
 	int number;			/* of the disk; mutex */

@@ -125,7 +125,7 @@ same "it is ready" ready "$(cat "$HEADS/h/paths/a/state")"
 takes h/paths/b/device /dev/mapper/b
 takes h/paths/b/uuid "$OTHER"
 refuses h/paths/b/enable EXDEV 1
-check "the log has both" logged "is $OTHER, but a is $UUID"
+check "the log has both" logged "is $OTHER, but the head's first path is $UUID"
 takes h/paths/b/uuid "$UUID"
 takes h/paths/b/device /dev/nullb1
 refuses h/paths/b/enable EFBIG 1
@@ -153,4 +153,11 @@ takes h/paths/b/device /dev/mapper/b
 takes h/paths/b/enable 1
 check "another path becomes the active one" put h active_path=b
 check "soon" wait_for reads get h active_path b
+takes h/paths/a/enable 0
+takes h/paths/b/enable 0
+check "all paths are gone" wait_for path_is h a off
+check "that one, too" wait_for path_is h b off
+takes h/paths/b/uuid "$OTHER"
+refuses h/paths/b/enable EXDEV 1
+takes h/paths/a/enable 1
 end
