@@ -314,6 +314,17 @@ plan::Readiness Activations::readiness(const std::set<std::string>& busy) const 
     for (const auto& [owner, error] : agent_.last().failed) {
         readiness.failed.insert(owner);
     }
+    for (const auto& [node, status] : records_.statuses.online) {
+        readiness.online.insert(node);
+    }
+    // A command may come sooner than the word that another node has changed the owner.
+    const auto& known = agent_.records().cluster.volumes;
+    for (const auto& [name, volume] : records_.cluster.volumes) {
+        const auto was = known.find(name);
+        if (was == known.end() || was->second.epoch() != volume.epoch()) {
+            readiness.failed.insert(volume.uuid());
+        }
+    }
     return readiness;
 }
 

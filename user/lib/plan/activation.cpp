@@ -40,6 +40,8 @@ bool is_well_formed(const ActivationCommand& command) {
 struct Place {
     const v1::Volume& volume;
     std::uint32_t number;
+    bool takes_leave;  ///< its node
+    std::string owner_node;
 
     [[nodiscard]] bool owns() const { return volume.owner() == number; }
 };
@@ -63,7 +65,7 @@ std::optional<Place> find_place(const model::Cluster& cluster, const std::string
         for (const v1::Controller& controller : model::controllers_of(volume)) {
             if (model::exported_nqn(volume, controller) == nqn &&
                 places.node_of(volume, number) == node)
-                return Place{volume, number};
+                return Place{volume, number, places.takes_leave(node), places.node_of(volume)};
             number++;
         }
     }
@@ -82,6 +84,8 @@ class Decision {
             return {say(final(NVME_MPATH_EXT_SC_REFUSED))};
         if (command_.epoch != 0 && command_.epoch < place_.volume.epoch())
             return {say(final(NVME_MPATH_EXT_SC_STALE_EPOCH))};
+        if (would_only_be_moved_again())
+            return {say(final(NVME_MPATH_EXT_SC_REFUSED))};
         if (readiness_.busy.contains(uuid_) ||
             (!place_.owns() && !model::is_handed_over(place_.volume)))
             return {say(NVME_MPATH_EXT_SC_IN_PROGRESS, kRetry)};
@@ -97,6 +101,12 @@ class Decision {
     }
 
   private:
+    /// As by a head's failback. A host that has lost the owner is better served here than nowhere.
+    [[nodiscard]] bool would_only_be_moved_again() const {
+        return place_.takes_leave && !place_.owns() && model::are_apart(place_.volume) &&
+               command_.flags == NVME_MPATH_EXT_PLANNED &&
+               readiness_.online.contains(place_.owner_node);
+    }
     [[nodiscard]] bool serves() const {
         return !readiness_.blind && !readiness_.down.contains(uuid_) &&
                !readiness_.failed.contains(uuid_) && !readiness_.busy.contains(uuid_);

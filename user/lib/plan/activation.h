@@ -34,11 +34,12 @@ struct ActivationAnswer {
 /// What the last run of the agent came to, by volume uuid. A volume in none of these serves through
 /// its owner.
 struct Readiness {
-    std::set<std::string> down;    ///< waits for something
-    std::set<std::string> failed;  ///< could not be brought to what its record says
-    std::set<std::string> busy;    ///< its record was changed since
-    bool blind = false;            ///< the run came to nothing: no volume is known to serve
-    std::string node;              ///< whose agent that is, and where the command came
+    std::set<std::string> down;      ///< waits for something
+    std::set<std::string> failed;    ///< was not brought to what its record says, or not yet
+    std::set<std::string> busy;      ///< its record was changed since
+    bool blind = false;              ///< the run came to nothing: no volume is known to serve
+    std::string node;                ///< whose agent that is, and where the command came
+    std::set<std::string> online{};  ///< names of nodes
 };
 
 /// One or the other.

@@ -119,6 +119,18 @@ TEST_F(ActivationsTest, ActivationIsAnsweredWhenTheControllerServes) {
     EXPECT_EQ(agent_->reconcile().done, 0U);
 }
 
+TEST_F(ActivationsTest, OwnerOnRecordIsNotAcknowledgedBeforeTheAgentHasFenced) {
+    furnish_volume(1);
+    v1::Volume changed = volume();
+    model::change_owner(changed, 1);
+    ASSERT_TRUE(store::Change(store::load(*store_).value()).put(changed).commit(*store_));
+    const auto early = ask(NVME_MPATH_EXT_ACTIVATE, 1);
+    EXPECT_EQ(early.status, NVME_MPATH_EXT_SC_NOT_FENCED);
+    EXPECT_EQ(early.state, NVME_MPATH_EXT_STATE_ACTIVATING);
+    agent_->reconcile();
+    EXPECT_EQ(ask(NVME_MPATH_EXT_ACTIVATE, 1).status, 0);
+}
+
 TEST_F(ActivationsTest, OwnerIsAnsweredAtOnce) {
     furnish_volume(1);
     const std::size_t before = sim_.history().size();

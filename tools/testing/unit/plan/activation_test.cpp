@@ -183,6 +183,26 @@ TEST(Activation, NoHostTakesAVolumeToWhereItWouldNotStart) {
     EXPECT_EQ(verdict.answer.status, kNotFenced);
 }
 
+TEST(Activation, NoFailbackTakesAVolumeToANodeInMaintenance) {
+    model::Cluster cluster = sample_cluster();
+    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
+    volume.set_node("n1");
+    add_standby(volume, "n2");
+    attach(volume, "h0");
+    cluster.nodes["n2"].mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
+    Readiness standby = serving();
+    standby.node = "n2";
+    standby.online = {"n1", "n2"};
+    ActivationCommand command = ask(kActivate, 0);
+    EXPECT_FALSE(decide(command, cluster, standby).changes.empty()) << "it has lost the owner";
+    command.flags = NVME_MPATH_EXT_PLANNED;
+    const Verdict verdict = decide(command, cluster, standby);
+    EXPECT_TRUE(verdict.changes.empty());
+    EXPECT_EQ(verdict.answer.status, kRefused);
+    standby.online.erase("n1");
+    EXPECT_FALSE(decide(command, cluster, standby).changes.empty()) << "as for a head that starts";
+}
+
 TEST(Activation, PlannedOneIsTakenToo) {
     ActivationCommand command = ask(kActivate, 0);
     command.flags = NVME_MPATH_EXT_PLANNED;
