@@ -43,6 +43,23 @@ plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) 
     return found;
 }
 
+/// Since @p before: its device may have gone and come back under the same name.
+bool has_lost_a_path(const plan::KernelState& before, sys::Heads& kernel) {
+    if (before.heads.empty()) {
+        return false;
+    }
+    auto now = kernel.status().value_or(std::map<std::string, sys::HeadStatus>());
+    for (const auto& [directory, head] : before.heads) {
+        for (const auto& [name, path] : head.paths) {
+            const std::string& state = now[directory].paths[name].state;
+            if (path.enabled && (state.empty() || state == "off" || state == "gone")) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void warn_ambiguous(const FoundDisks& found) {
     for (const auto& [uuid, where] : found.ambiguous) {
         spdlog::warn("disk label {} was found on {}: none of them is used", uuid, where);
@@ -262,7 +279,8 @@ bool Agent::sees_devices_change() {
     };
     return !labelled || !actual || sort_found(*labelled, records_.cluster.self) != seen_.disks ||
            find_paths(records_.cluster, kernel_.heads()) != seen_.paths ||
-           !std::ranges::equal(seen_.kernel.connections, actual->connections, has_same_device);
+           !std::ranges::equal(seen_.kernel.connections, actual->connections, has_same_device) ||
+           has_lost_a_path(seen_.kernel, kernel_.heads());
 }
 
 bool Agent::has_portals() const {

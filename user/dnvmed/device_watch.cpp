@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <chrono>
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 namespace dnvme::daemon {
@@ -25,28 +26,35 @@ bool may_be_a_path(std::string_view name) {
 }
 
 DeviceWatch::DeviceWatch(StateThread& thread, StateThread::Task task)
-    : task_(std::move(task)), watch_(thread), settle_(thread) {}
+    : task_(std::move(task)),
+      kernel_{.name = "kernel", .watch = FdWatch(thread)},
+      udevd_{.name = "udev", .watch = FdWatch(thread)},
+      settle_(thread) {}
 
 Status DeviceWatch::start() {
     context_.reset(udev_new());
-    if (context_) {
-        monitor_.reset(udev_monitor_new_from_netlink(context_.get(), "kernel"));
-    }
-    if (!monitor_) {
-        return fail_errno(errno, "listen to the kernel's device events");
-    }
-    udev_monitor_filter_add_match_subsystem_devtype(monitor_.get(), "block", nullptr);
-    udev_monitor_filter_add_match_subsystem_devtype(monitor_.get(), "nvme", nullptr);
-    if (const int error = udev_monitor_enable_receiving(monitor_.get()); error < 0) {
-        return fail_errno(-error, "listen to the kernel's device events");
-    }
-    return watch_.set(udev_monitor_get_fd(monitor_.get()), [this] { drain(); });
+    return listen(kernel_).and_then([this] { return listen(udevd_); });
 }
 
-void DeviceWatch::drain() {
+Status DeviceWatch::listen(Source& source) {
+    const std::string what = fmt::format("listen to the device events of {}", source.name);
+    source.monitor.reset(udev_monitor_new_from_netlink(context_.get(), source.name));
+    udev_monitor* monitor = source.monitor.get();
+    if (monitor == nullptr) {
+        return fail_errno(errno, what);
+    }
+    udev_monitor_filter_add_match_subsystem_devtype(monitor, "block", nullptr);
+    udev_monitor_filter_add_match_subsystem_devtype(monitor, "nvme", nullptr);
+    if (const int error = udev_monitor_enable_receiving(monitor); error < 0) {
+        return fail_errno(-error, what);
+    }
+    return source.watch.set(udev_monitor_get_fd(monitor), [this, &source] { drain(source); });
+}
+
+void DeviceWatch::drain(const Source& source) {
     bool matters = false;
     while (const std::unique_ptr<udev_device, Unref> device{
-        udev_monitor_receive_device(monitor_.get())}) {
+        udev_monitor_receive_device(source.monitor.get())}) {
         const char* name = udev_device_get_sysname(device.get());
         matters = matters || (name != nullptr && may_be_a_path(name));
     }

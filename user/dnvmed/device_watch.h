@@ -11,8 +11,8 @@
 namespace dnvme::daemon {
 
 /// Runs a task some time after block devices or NVMe controllers came, changed or went, by what the
-/// kernel itself says: there need be no udevd. Many within a short time count as one. State thread
-/// only.
+/// kernel itself says: there need be no udevd. If there is one, also when that has made their
+/// links. Many within a short time count as one. State thread only.
 class DeviceWatch {
   public:
     DeviceWatch(StateThread& thread, StateThread::Task task);
@@ -21,17 +21,25 @@ class DeviceWatch {
     Status start();
 
   private:
-    void drain();
-
     struct Unref {
         void operator()(udev* context) const { udev_unref(context); }
         void operator()(udev_monitor* monitor) const { udev_monitor_unref(monitor); }
         void operator()(udev_device* device) const { udev_device_unref(device); }
     };
+    /// Of events.
+    struct Source {
+        const char* name;  ///< for libudev
+        std::unique_ptr<udev_monitor, Unref> monitor{};
+        FdWatch watch;
+    };
+
+    Status listen(Source& source);
+    void drain(const Source& source);
+
     StateThread::Task task_;
     std::unique_ptr<udev, Unref> context_;
-    std::unique_ptr<udev_monitor, Unref> monitor_;
-    FdWatch watch_;
+    Source kernel_;
+    Source udevd_;
     Alarm settle_;
 };
 

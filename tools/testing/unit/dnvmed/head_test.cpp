@@ -129,6 +129,14 @@ TEST_F(HeadTest, TakesAPathThatCameBack) {
     EXPECT_EQ(view().health(), v1::HEALTH_OK);
 }
 
+TEST_F(HeadTest, NoticesAPathThatWentAndCameBackAtOnce) {
+    make_head();
+    EXPECT_FALSE(agent_->sees_devices_change());
+    sim_.unplug_namespace("/dev/simns0");
+    sim_.plug_namespace("/dev/simns0");
+    EXPECT_TRUE(agent_->sees_devices_change());
+}
+
 TEST_F(HeadTest, RefusesADeviceThatIsAnotherAndTakesItBack) {
     make_head();
     const Status created = create_path("c", "/dev/simns2");
