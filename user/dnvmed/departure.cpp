@@ -43,14 +43,29 @@ bool may_serve(const store::Statuses& statuses, const std::string& node, const v
     return told == nullptr || told->health() != v1::HEALTH_DOWN;
 }
 
-std::set<std::string> in_maintenance(const model::Cluster& cluster) {
-    std::set<std::string> nodes;
-    for (const auto& [name, node] : cluster.nodes) {
-        if (node.leave().kind() == v1::Leave::MAINTENANCE) {
-            nodes.insert(name);
-        }
+/// The other controllers of a volume that several serve, as far as they do, on nodes that stay.
+std::vector<const v1::Volume*> other_fronts(const model::Cluster& cluster,
+                                            const store::Statuses& statuses,
+                                            const v1::Volume& volume) {
+    const model::Places places(cluster);
+    auto fronts = model::fronts_of(cluster, volume);
+    std::erase_if(fronts, [&](const v1::Volume* front) {
+        const std::string node = places.node_of(*front);
+        return front->uuid() == volume.uuid() || front->shut() ||
+               !may_serve(statuses, node, *front) || places.takes_leave(node);
+    });
+    return fronts;
+}
+
+/// @p here and @p there: as of count_hosts(), where they are now and on @p node.
+Status check_as_many(std::optional<int> here, std::optional<int> there, const std::string& node) {
+    if (!here || !there || *there >= *here) {
+        return {};
     }
-    return nodes;
+    return fail(Code::conflict,
+                fmt::format("it waits for its hosts to connect to node {}, as {} of {} have: run "
+                            "'dnvmectl host connect --all' on them",
+                            node, *there, *here));
 }
 
 /// What there is to say about the volumes of one node.
@@ -87,7 +102,8 @@ class Departure {
     const store::Statuses& statuses_;
     const model::Places places_;
     const std::string node_;
-    const std::set<std::string> in_maintenance_ = in_maintenance(cluster_);
+    const std::set<std::string> in_maintenance_ =
+        model::nodes_on_leave(cluster_, v1::Leave::MAINTENANCE);
 };
 
 /// Legs that are volumes leave by themselves.
@@ -212,13 +228,22 @@ std::vector<Prospect> prospects(const model::Cluster& cluster, const store::Stat
 
 bool is_served_without(const model::Cluster& cluster, const store::Statuses& statuses,
                        const v1::Volume& volume) {
+    return model::is_active_active(volume) && !other_fronts(cluster, statuses, volume).empty();
+}
+
+Status check_hosts_have_another(const model::Cluster& cluster, const store::Statuses& statuses,
+                                const v1::Volume& front) {
     const model::Places places(cluster);
-    return model::is_active_active(volume) &&
-           std::ranges::any_of(model::fronts_of(cluster, volume), [&](const v1::Volume* front) {
-               const std::string node = places.node_of(*front);
-               return front->uuid() != volume.uuid() && !front->shut() &&
-                      may_serve(statuses, node, *front) && !places.takes_leave(node);
-           });
+    const auto here = count_hosts(statuses, places.node_of(front), front);
+    Status reached;
+    for (const v1::Volume* other : other_fronts(cluster, statuses, front)) {
+        const std::string node = places.node_of(*other);
+        reached = check_as_many(here, count_hosts(statuses, node, *other), node);
+        if (reached) {
+            break;
+        }
+    }
+    return reached;
 }
 
 bool may_change_owner(const v1::Volume& volume) {
@@ -228,15 +253,8 @@ bool may_change_owner(const v1::Volume& volume) {
 Status check_hosts_follow(const model::Places& places, const store::Statuses& statuses,
                           const v1::Volume& volume, std::uint32_t next) {
     const std::string node = places.node_of(volume, next);
-    const auto here = count_hosts(statuses, places.node_of(volume), volume);
-    const auto there = count_hosts(statuses, node, volume);
-    if (!here || !there || *there >= *here) {
-        return {};
-    }
-    return fail(Code::conflict,
-                fmt::format("it waits for its hosts to connect to node {}, as {} of {} have: run "
-                            "'dnvmectl host connect --all' on them",
-                            node, *there, *here));
+    return check_as_many(count_hosts(statuses, places.node_of(volume), volume),
+                         count_hosts(statuses, node, volume), node);
 }
 
 Result<v1::Volume> hand_over(const model::Cluster& cluster, const store::Statuses& statuses,

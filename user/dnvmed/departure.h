@@ -32,6 +32,11 @@ std::vector<Prospect> prospects(const model::Cluster& cluster, const store::Stat
 bool is_served_without(const model::Cluster& cluster, const store::Statuses& statuses,
                        const v1::Volume& volume);
 
+/// Whether as many hosts are connected to one of those as to @p front. Errors: as
+/// check_hosts_follow().
+Status check_hosts_have_another(const model::Cluster& cluster, const store::Statuses& statuses,
+                                const v1::Volume& front);
+
 /// Whether its owner may change now: one change after the other.
 bool may_change_owner(const v1::Volume& volume);
 

@@ -15,6 +15,7 @@
 #include "model/moves.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "plan/new_member.h"
 #include "plan/stock.h"
 #include "rebuilds.h"
@@ -52,6 +53,8 @@ class Drain {
     [[nodiscard]] bool has_only_copy_here(const v1::Volume& volume) const;
     [[nodiscard]] Status check_rebuild(const v1::Volume& volume, plan::MemberNumber number) const;
     [[nodiscard]] Status check_copy(const v1::Volume& volume, int number) const;
+    [[nodiscard]] Status check_apart(const v1::Volume& volume, plan::MemberNumber number,
+                                     const std::string& to) const;
     Result<std::string> move_member(v1::Volume& volume, plan::MemberNumber number);
 
     model::Cluster& cluster_;
@@ -117,6 +120,9 @@ Result<std::optional<Step>> Drain::leave_front(const v1::Volume& volume, bool fo
         return fail(Code::precondition,
                     "no other of its controllers serves it on a node that stays");
     }
+    if (auto reached = check_hosts_have_another(cluster_, statuses_, volume); !reached) {
+        return pass(reached.error());
+    }
     v1::Volume changed = volume;
     model::shut(changed);
     changed.mutable_handover()->set_reason(fmt::format("node {} takes its leave", node_));
@@ -143,7 +149,8 @@ Result<Step> Drain::give_away(const v1::Volume& volume) {
 /// Its front holds, wherever it is: there is nothing to hand over.
 Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     auto nodes = model::nodes_for_controller(cluster_, volume);
-    const std::set<std::string> excluded = plan::excluded_nodes(cluster_, volume.placement());
+    const std::set<std::string> excluded =
+        plan::excluded_nodes(cluster_, model::rules_of(cluster_, volume));
     std::erase_if(nodes, [&](const auto& node) {
         return !statuses_.online.contains(node) || excluded.contains(node) ||
                model::has_to_let_go(volume, node);
@@ -221,6 +228,28 @@ Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number)
     return {};
 }
 
+/// Members of a leg do not come to share node @p to for good because another one is away for a
+/// while.
+Status Drain::check_apart(const v1::Volume& volume, plan::MemberNumber number,
+                          const std::string& to) const {
+    const v1::Leg& leg = volume.legs(number.leg);
+    if (!places_.has_member_on(leg, to)) {
+        return {};
+    }
+    model::Cluster all_back = cluster_;
+    for (const std::string& node : model::nodes_on_leave(cluster_, v1::Leave::MAINTENANCE)) {
+        all_back.nodes.at(node).clear_leave();
+    }
+    const auto better = plan::place_member(all_back, volume, number, {}, unix_now());
+    if (!better || places_.has_member_on(leg, places_.node_of(*better))) {
+        return {};
+    }
+    return fail(Code::conflict,
+                fmt::format("it would share node {} with another member, and waits until {} takes "
+                            "new ones again, or is deleted",
+                            to, places_.where(*better)));
+}
+
 Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber number) {
     const std::string name = fmt::format("member {}.{}", number.leg, number.member);
     auto placed = plan::place_member(cluster_, volume, number, absent_, unix_now());
@@ -228,6 +257,9 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
         return pass(placed.error(), name);
     }
     const v1::Disk& disk = *places_.disk(placed->disk_uuid());
+    if (auto apart = check_apart(volume, number, disk.node()); !apart) {
+        return pass(apart.error(), name);
+    }
     plan::replace_member(volume, number, std::move(*placed));
     // Settled at once, so that the next member finds the disk as it will be.
     if (auto settled = model::settle(cluster_, volume, places_.node_of(volume, 0)); !settled) {

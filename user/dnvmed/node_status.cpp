@@ -7,6 +7,7 @@
 
 #include "base/unix_time.h"
 #include "model/controllers.h"
+#include "model/fronts.h"
 #include "model/names.h"
 #include "model/places.h"
 #include "plan/portals.h"
@@ -99,7 +100,7 @@ void add_connected(const Observation& seen, v1::NodeStatus& status) {
     const model::Places places(seen.cluster);
     std::map<std::set<std::string>, std::vector<std::string>> volumes;
     for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (model::are_apart(volume) && !volume.hosts().empty() &&
+        if (model::are_apart(volume) && !model::first_front(seen.cluster, volume).hosts().empty() &&
             model::has_controller(volume, volume.owner()) &&
             places.has_controller_on(volume, seen.node)) {
             volumes[connected_hosts(seen.kernel, volume)].push_back(volume.uuid());

@@ -3,11 +3,13 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/size.h"
 #include "base/unix_time.h"
 #include "model/moves.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 #include "model/sectors.h"
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
@@ -93,6 +95,11 @@ class Replacement {
                                     "another disk",
                                     model::sector_of(leg), to_.name(), model::sector_of(to_)));
         }
+        if (!plan::is_let_in(cluster_, volume.placement(), to_)) {
+            return fail(Code::invalid,
+                        fmt::format("its rules ({}) do not let in disk '{}': choose another disk",
+                                    fmt::join(volume.placement().rules(), ", "), to_.name()));
+        }
         const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
         const bool is_copied = is_there(from_.uuid()) && plan::is_only_copy(volume, number);
         if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
@@ -127,9 +134,14 @@ class Replacement {
                             "is free there has {}",
                             name, format_size(bytes), to_.name(), format_size(space_.largest())));
         }
+        const bool shares =
+            from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
+            model::Places(cluster_).has_member_on(volume.legs(number.leg), to_.node());
         plan::replace_member(volume, number, plan::new_member(to_, *offset, bytes, unix_now()));
-        notes.push_back(fmt::format("{} of volume {} goes to disk {} of node {}, from {} on", name,
-                                    volume.name(), to_.name(), to_.node(), format_size(*offset)));
+        notes.push_back(fmt::format("{} of volume {} goes to disk {} of node {}, from {} on{}",
+                                    name, volume.name(), to_.name(), to_.node(),
+                                    format_size(*offset),
+                                    shares ? ": it shares that node with another member" : ""));
         return {};
     }
 

@@ -26,8 +26,15 @@ Status check_portals(const v1::CreateNodeRequest& request) {
         if (auto formed = model::check_portal(portal.address(), portal.port()); !formed) {
             return formed;
         }
+        const std::string address = model::canonical_address(portal.address());
+        if (address == "0.0.0.0" || address == "::" || address.starts_with("fe80:")) {
+            return fail(Code::invalid,
+                        fmt::format("{} cannot be a portal: expected an address by which hosts and "
+                                    "other nodes reach this one, and not a link-local one",
+                                    portal.address()));
+        }
         // One address a portal: the ranges of TCP ports of two portals would overlap.
-        if (!addresses.insert(portal.address()).second) {
+        if (!addresses.insert(address).second) {
             return fail(Code::invalid,
                         fmt::format("address {} is given twice: a node has one portal an address",
                                     portal.address()));

@@ -8,6 +8,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "plan/stock.h"
 
 namespace dnvme::daemon {
@@ -120,7 +121,7 @@ model::Cluster without(model::Cluster cluster, const std::set<std::string>& node
 
 model::Cluster for_controllers(const Context& context, const v1::Volume& volume) {
     std::set<std::string> shunned = offline_nodes(context);
-    shunned.merge(plan::excluded_nodes(context.cluster, volume.placement()));
+    shunned.merge(plan::excluded_nodes(context.cluster, model::rules_of(context.cluster, volume)));
     return without(context.cluster, shunned);
 }
 

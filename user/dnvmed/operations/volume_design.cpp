@@ -63,8 +63,8 @@ NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
             .nodes = {request.standby_nodes().begin(), request.standby_nodes().end()}};
 }
 
-/// The cluster with only those disks that are there, and the names of the others. Of the disks of
-/// other nodes this one knows nothing better.
+/// The cluster with only those disks that are there, and the names of the others. One of another
+/// node counts until that has looked for it in vain.
 Result<std::vector<std::string>> drop_absent_disks(const Context& context,
                                                    model::Cluster& cluster) {
     const auto present = present_disks(context);
@@ -73,7 +73,8 @@ Result<std::vector<std::string>> drop_absent_disks(const Context& context,
     }
     std::vector<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
-        if (disk.node() == context.node && !present->contains(disk.uuid())) {
+        if (disk.node() == context.node ? !present->contains(disk.uuid())
+                                        : is_missed(context.statuses, &disk)) {
             absent.push_back(name);
         }
     }
@@ -102,7 +103,12 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     for (const std::string& node : offline) {
         absent->push_back(offline_words(node, context.statuses));
     }
-    wanted.share_nodes = offline.empty();
+    const auto paused = wanted.pins.empty() ? model::nodes_on_leave(present, v1::Leave::MAINTENANCE)
+                                            : std::set<std::string>();
+    for (const std::string& node : paused) {
+        absent->push_back(fmt::format("node '{}' is in maintenance", node));
+    }
+    wanted.share_nodes = offline.empty() && paused.empty();
     auto legs = plan::place_legs(present, wanted);
     if (!legs && !absent->empty()) {
         return fail(legs.error().code(),

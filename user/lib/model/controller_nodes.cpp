@@ -24,12 +24,16 @@ struct Duties {
     auto operator<=>(const Duties&) const = default;
 };
 
+bool is_drained(const Cluster& cluster, const std::string& node) {
+    return nodes_on_leave(cluster, v1::Leave::DRAIN).contains(node);
+}
+
 /// The order of the nodes for the next controller of one volume.
 class Ranking {
   public:
     Ranking(const Cluster& cluster, const v1::Volume& volume);
 
-    /// The node has one of its controllers.
+    /// The node has one of its controllers; site and rack count unless that is to leave.
     void take(const std::string& node);
     /// All that take new ones and are not taken, the best first.
     [[nodiscard]] std::vector<std::string> spare() const;
@@ -91,6 +95,8 @@ void Ranking::count(const v1::Volume& other, bool is_alike) {
 
 void Ranking::take(const std::string& node) {
     taken_.insert(node);
+    if (is_drained(cluster_, node))
+        return;
     sites_.insert(places_.site_of(node));
     racks_.insert(places_.rack_of(node));
 }
@@ -172,11 +178,19 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
 std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume) {
     const Places places(cluster);
     Ranking ranking(cluster, volume);
+    bool has_preferred = false;
     for (const v1::Volume* front : fronts_of(cluster, volume)) {
-        for (std::uint32_t number = 0; has_controller(*front, number); number++)
-            ranking.take(places.node_of(*front, number));
+        for (std::uint32_t number = 0; has_controller(*front, number); number++) {
+            const std::string node = places.node_of(*front, number);
+            ranking.take(node);
+            has_preferred |= places.is_preferred(volume, node) && !is_drained(cluster, node);
+        }
     }
-    return ranking.spare();
+    auto nodes = ranking.spare();
+    if (!has_preferred)
+        std::ranges::stable_partition(
+            nodes, [&](const std::string& node) { return places.is_preferred(volume, node); });
+    return nodes;
 }
 
 }  // namespace dnvme::model

@@ -22,7 +22,7 @@ std::string first_node(const Cluster& cluster, const v1::Volume& volume);
 Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1::Volume& volume,
                                                const std::string& node, std::uint32_t count);
 /// Nodes that can take one of its controllers, which is to leave its own: those without any, the
-/// best first.
+/// best first. The preferred site keeps one.
 std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume);
 
 }  // namespace dnvme::model

@@ -145,6 +145,11 @@ Places::Rack Places::rack_of(const std::string& node) const {
     return {site_of(node), rack == racks_.end() ? "" : rack->second};
 }
 
+bool Places::has_member_on(const v1::Leg& leg, const std::string& node) const {
+    return std::ranges::any_of(leg.members(),
+                               [&](const auto& one) { return node_of(one) == node; });
+}
+
 bool Places::is_preferred(const v1::Volume& volume, const std::string& node) const {
     const std::string& preferred = volume.placement().preferred_site();
     return !preferred.empty() && site_of(node) == preferred;
@@ -158,6 +163,15 @@ std::optional<std::uint32_t> Places::first_choice(const v1::Volume& volume,
     if (preferred != able.end())
         return *preferred;
     return able.empty() ? std::nullopt : std::optional(able.front());
+}
+
+std::set<std::string> nodes_on_leave(const Cluster& cluster, v1::Leave::Kind kind) {
+    std::set<std::string> nodes;
+    for (const auto& [name, node] : cluster.nodes) {
+        if (node.leave().kind() == kind)
+            nodes.insert(name);
+    }
+    return nodes;
 }
 
 Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& node,

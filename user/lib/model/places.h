@@ -49,6 +49,8 @@ class Places {
     [[nodiscard]] std::set<std::string> nodes_of(const v1::Volume& volume) const;
     /// Whether @p node is one of them; everybody is if nobody is known to be.
     [[nodiscard]] bool takes_part(const v1::Volume& volume, const std::string& node) const;
+    /// Whether a member of @p leg is on @p node.
+    [[nodiscard]] bool has_member_on(const v1::Leg& leg, const std::string& node) const;
     /// Whether some controller reaches this member through the network.
     [[nodiscard]] bool is_shared(const v1::Volume& volume, const v1::LogicalDisk& member) const;
     /// Uuids of the members that the owner reaches through the network.
@@ -78,6 +80,9 @@ class Places {
     std::map<std::string, std::string> sites_;       ///< by name of the node
     std::map<std::string, std::string> racks_;       ///< the same
 };
+
+/// Names of the nodes that take their leave in this way.
+std::set<std::string> nodes_on_leave(const Cluster& cluster, v1::Leave::Kind kind);
 
 /// Gives a volume that has its legs its controllers: 0 on @p node, and the others as by
 /// add_standbys(). Errors: as settle().

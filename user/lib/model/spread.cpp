@@ -41,6 +41,11 @@ void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
     }
 }
 
+const v1::PlacementRules& rules_of(const Cluster& cluster, const v1::Volume& volume) {
+    const auto legs = legs_of(cluster, volume);
+    return legs.empty() ? volume.placement() : legs.front()->placement();
+}
+
 std::vector<const v1::Volume*> legs_of(const Cluster& cluster, const v1::Volume& volume) {
     std::vector<const v1::Volume*> legs;
     if (!is_spread(volume))

@@ -22,6 +22,8 @@ void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs);
 
 /// The legs of @p volume that are volumes, in their order; none if it owns them itself.
 std::vector<const v1::Volume*> legs_of(const Cluster& cluster, const v1::Volume& volume);
+/// Its rules of placement, which those keep for it.
+const v1::PlacementRules& rules_of(const Cluster& cluster, const v1::Volume& volume);
 
 /// The volume as if it had the members of its legs itself; any other one as it is.
 v1::Volume gathered(const Cluster& cluster, const v1::Volume& volume);

@@ -29,9 +29,11 @@ bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
 class Legs {
   public:
     Legs(const model::Cluster& cluster, const std::set<std::string>& absent)
-        : largest_sector_(model::largest_sector(cluster)), absent_(absent) {
-        for (const auto& [name, disk] : cluster.disks)
-            disks_[disk.uuid()] = name;
+        : largest_sector_(model::largest_sector(cluster)) {
+        for (const auto& [name, disk] : cluster.disks) {
+            if (!absent.contains(name))
+                disks_[disk.uuid()] = name;
+        }
     }
 
     Status add(const v1::Volume& volume) {
@@ -41,7 +43,7 @@ class Legs {
             return pass(selector.error(), "volume " + volume.name());
         for (int i = 0; i < volume.legs_size(); i++) {
             const v1::Leg& leg = volume.legs(i);
-            if (!is_known(leg))
+            if (!is_there(leg))
                 continue;
             places_[leg.uuid()] =
                 MemberMove{.volume = volume.name(), .number = {.leg = i}, .from = "", .to = ""};
@@ -49,7 +51,7 @@ class Legs {
                               .redundancy = placement_kind(volume.redundancy()),
                               .members = slices_of(volume, leg),
                               .members_on = *selector,
-                              .pinned = !may_give(volume, leg) || !is_there(leg)});
+                              .pinned = !may_give(volume, leg)});
         }
         return {};
     }
@@ -66,14 +68,9 @@ class Legs {
     std::vector<placement::PlacedLeg> placed;
 
   private:
-    [[nodiscard]] bool is_known(const v1::Leg& leg) const {
+    [[nodiscard]] bool is_there(const v1::Leg& leg) const {
         return std::ranges::all_of(leg.members(), [this](const v1::LogicalDisk& member) {
             return disks_.contains(member.disk_uuid());
-        });
-    }
-    [[nodiscard]] bool is_there(const v1::Leg& leg) const {
-        return std::ranges::none_of(leg.members(), [this](const v1::LogicalDisk& member) {
-            return absent_.contains(disks_.at(member.disk_uuid()));
         });
     }
     [[nodiscard]] std::vector<placement::Slice> slices_of(const v1::Volume& volume,
@@ -89,8 +86,7 @@ class Legs {
     }
 
     const std::uint32_t largest_sector_;
-    const std::set<std::string>& absent_;
-    std::map<std::string, std::string> disks_;  ///< uuid -> name
+    std::map<std::string, std::string> disks_;  ///< uuid -> name, of those that are there
     std::map<std::string, MemberMove> places_;  ///< by uuid of the leg
 };
 

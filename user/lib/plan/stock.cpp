@@ -56,16 +56,16 @@ std::vector<placement::Slice> slices_on(const model::Cluster& cluster, const Nam
     return slices;
 }
 
-/// Nothing more goes to that disk.
-void fill_up(Inventory& inventory, const std::string& name) {
-    const auto disk = inventory.find_disk(name);
-    while (disk && inventory.disks()[*disk].space.largest() != 0) {
-        const placement::FreeSpace& space = inventory.disks()[*disk].space;
-        const std::uint64_t begin = space.first_fit(space.largest()).value();
-        const Extent all{begin, begin + space.largest()};
-        if (!inventory.take({.disk = name, .extent = all, .anti_affinity = ""}))
-            return;
-    }
+/// Whatever the sectors; rules that are none let all in.
+placement::Selector by_labels(const v1::PlacementRules& rules) {
+    return selector_of(rules, model::kLargeSector, model::kLargeSector)
+        .value_or(placement::Selector());
+}
+
+bool matches(const model::Cluster& cluster, const placement::Selector& selector,
+             const v1::Disk& disk) {
+    return selector.matches(disk.node(), labels_of(cluster.nodes.at(disk.node()).labels()),
+                            labels_of(disk));
 }
 
 }  // namespace
@@ -80,6 +80,8 @@ Result<Inventory> take_stock(const model::Cluster& cluster, const std::set<std::
     }
     Names names;
     for (const auto& [name, disk] : cluster.disks) {
+        if (absent.contains(name))
+            continue;
         names[disk.uuid()] = name;
         if (Status added =
                 inventory.add(placement::Disk{name, disk.node(), room_on(disk), labels_of(disk)});
@@ -90,8 +92,6 @@ Result<Inventory> take_stock(const model::Cluster& cluster, const std::set<std::
         if (Status taken = inventory.take(slice); !taken)
             return pass(taken.error());
     }
-    for (const std::string& disk : absent)
-        fill_up(inventory, disk);
     return inventory;
 }
 
@@ -119,20 +119,21 @@ Result<placement::Selector> selector_of(const v1::PlacementRules& rules, std::ui
     return placement::Selector::parse(all);
 }
 
+bool is_let_in(const model::Cluster& cluster, const v1::PlacementRules& rules,
+               const v1::Disk& disk) {
+    return matches(cluster, by_labels(rules), disk);
+}
+
 std::set<std::string> excluded_nodes(const model::Cluster& cluster,
                                      const v1::PlacementRules& rules) {
-    const placement::Selector selector =
-        selector_of(rules, model::kLargeSector, model::kLargeSector)
-            .value_or(placement::Selector());
+    const placement::Selector selector = by_labels(rules);
     std::set<std::string> excluded;
     for (const auto& [name, node] : cluster.nodes) {
         if (!selector.matches(name, labels_of(node.labels())))
             excluded.insert(name);
     }
     for (const auto& [name, disk] : cluster.disks) {
-        if (excluded.contains(disk.node()) &&
-            selector.matches(disk.node(), labels_of(cluster.nodes.at(disk.node()).labels()),
-                             labels_of(disk)))
+        if (excluded.contains(disk.node()) && matches(cluster, selector, disk))
             excluded.erase(disk.node());
     }
     return excluded;

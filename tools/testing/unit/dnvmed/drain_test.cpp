@@ -103,6 +103,62 @@ TEST_F(DrainTest, OwnerWaitsUntilItsHostsReachAStandby) {
     EXPECT_EQ(go_on(), "volume v goes to node n3");
 }
 
+TEST_F(DrainTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
+    volume().clear_standbys();
+    volume().set_node("n2");
+    cluster.disks.at("d-n4").set_node("n2");
+    *statuses.online.at("n2").add_disks() = statuses.online.at("n4").disks(0);
+    drain("n1");
+    cluster.nodes.at("n3").mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
+    EXPECT_THAT(found(), IsEmpty());
+    cluster.nodes.at("n3").clear_leave();
+    statuses.online.erase("n3");
+    EXPECT_THAT(found(), IsEmpty());
+    EXPECT_THAT(obstacles(cluster, statuses, "n1"),
+                ElementsAre(HasSubstr("would share node n2 with another member, and waits until "
+                                      "disk d-n3 on node n3")));
+    cluster.disks.at("d-n3").set_size_bytes(1 << 20);  // it could not take it anyway
+    EXPECT_THAT(go_on(), HasSubstr("goes to disk d-n4 of node n2"));
+}
+
+/// n1 and n4 are in site a, n2 and n3 in site b; n2 has the only other controller, and owns it.
+struct DrainOfASiteTest : DrainTest {
+    DrainOfASiteTest() {
+        for (auto& [name, node] : cluster.nodes) {
+            (*node.mutable_labels())["site"] = name == "n1" || name == "n4" ? "a" : "b";
+        }
+        volume().mutable_standbys()->RemoveLast();
+        volume().set_owner(1);
+        drain("n1");
+    }
+};
+
+TEST_F(DrainOfASiteTest, ControllerStaysInItsSite) {
+    EXPECT_THAT(go_on(), HasSubstr("controller 0 of volume v goes to node n4"));
+}
+
+TEST_F(DrainOfASiteTest, PreferredSiteCountsForMoreThanMembers) {
+    member(1).set_disk_uuid("uuid-n3");
+    volume().mutable_placement()->set_preferred_site("a");
+    EXPECT_THAT(go_on(), HasSubstr("controller 0 of volume v goes to node n4"));
+}
+
+TEST_F(DrainTest, ControllerOverLegsKeepsToTheirRules) {
+    v1::Volume& below = cluster.volumes["v/0"];
+    below.set_name("v/0");
+    below.set_uuid("uuid-below");
+    below.set_node("n2");
+    below.set_leg_of(volume().uuid());
+    below.mutable_placement()->add_rules("node!=n3");
+    volume().set_redundancy(v1::REDUNDANCY_SPREAD);
+    volume().mutable_legs(0)->mutable_members()->RemoveLast();
+    member(0).set_disk_uuid(below.uuid());
+    volume().mutable_standbys()->RemoveLast();
+    volume().set_owner(1);
+    drain("n1");
+    EXPECT_THAT(go_on(), HasSubstr("controller 0 of volume v goes to node n4"));
+}
+
 TEST_F(DrainTest, MembersMoveOneAfterTheOther) {
     volume().set_owner(2);
     drain("n1");

@@ -80,6 +80,33 @@ TEST_F(FillTest, DiskThatIsNotThereGetsNothing) {
     EXPECT_THAT(found().steps, IsEmpty());
 }
 
+TEST_F(FillTest, DiskThatIsNotThereIsNoPartOfTheShare) {
+    v1::Disk& gone = cluster.disks["gone"] = cluster.disks.at("d-n3");
+    gone.set_uuid("uuid-gone");
+    gone.set_name("gone");
+    gone.set_size_bytes(64 << 20);
+    EXPECT_THAT(found().steps, SizeIs(4));
+}
+
+/// Each has two members on n1 and one on n2, whose disk is large.
+TEST_F(FillTest, NoDiskGetsASecondMemberOfALeg) {
+    v1::Disk& second = cluster.disks["d-n1b"] = cluster.disks.at("d-n1");
+    second.set_uuid("uuid-n1b");
+    second.set_name("d-n1b");
+    v1::NodeStatus& first = statuses.online.at("n1");
+    *first.add_disks() = first.disks(0);
+    first.mutable_disks(1)->set_uuid(second.uuid());
+    for (auto& [name, volume] : cluster.volumes) {
+        volume.set_redundancy(v1::REDUNDANCY_RAID5);
+        v1::LogicalDisk& third = *volume.mutable_legs(0)->add_members();
+        third = volume.legs(0).members(0);
+        third.set_uuid(third.uuid() + "b");
+        third.set_disk_uuid(second.uuid());
+    }
+    cluster.disks.at("d-n2").set_size_bytes(64 << 20);
+    EXPECT_THAT(moves_to(cluster, statuses, "n2").value(), IsEmpty());
+}
+
 /// The members of n1 may not leave their site, so those of n2 would move.
 TEST_F(FillTest, TheLastCopyThatIsThereStays) {
     for (auto& [name, node] : cluster.nodes) {

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "departure.h"
+#include "drain.h"
 #include "front_choice.h"
 #include "machine.h"
 #include "model/handover.h"
@@ -221,6 +222,19 @@ TEST_F(FrontChoiceTest, OneThatIsDownServesInNobodysPlace) {
     told.set_uuid(front(1).uuid());
     told.set_health(v1::HEALTH_DOWN);
     EXPECT_FALSE(is_served_without(cluster, statuses, front(0)));
+}
+
+TEST_F(FrontChoiceTest, OneLeavesOnlyWhenItsHostsReachAnother) {
+    cluster.nodes["n1"].mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
+    for (const std::uint32_t number : {0U, 1U}) {
+        statuses.online.at(front(number).node()).add_connected()->add_volumes(front(number).uuid());
+    }
+    statuses.online.at("n1").mutable_connected(0)->add_addresses("192.0.2.100");
+    EXPECT_THAT(next_steps(cluster, statuses), IsEmpty());
+    EXPECT_THAT(obstacles(cluster, statuses, "n1"),
+                Contains(HasSubstr("waits for its hosts to connect to node n2, as 0 of 1 have")));
+    statuses.online.at("n2").mutable_connected(0)->add_addresses("192.0.2.100");
+    EXPECT_THAT(next_steps(cluster, statuses), SizeIs(1));
 }
 
 TEST_F(FrontChoiceTest, HostsHaveTimeToAsk) {

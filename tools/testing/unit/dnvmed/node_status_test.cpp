@@ -52,6 +52,15 @@ TEST_F(NodeStatusTest, VolumesWithTheSameHostsAreToldTogether) {
     EXPECT_THAT(told.connected(0).volumes(), ElementsAre("uuid-v", "uuid-v"));
 }
 
+TEST_F(NodeStatusTest, FurtherFrontHasTheHostsOfTheFirst) {
+    v1::Volume& front = cluster.volumes["v/front1"] = volume();
+    front.set_uuid("uuid-front");
+    front.set_mode(v1::MODE_ACTIVE_ACTIVE);
+    front.set_front_of(volume().uuid());
+    front.clear_hosts();
+    EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-v", "uuid-front"));
+}
+
 TEST_F(NodeStatusTest, SaysNothingOfHostsThatItCannotSee) {
     seen.kernel.peers.reset();
     EXPECT_THAT(status().connected(), IsEmpty());

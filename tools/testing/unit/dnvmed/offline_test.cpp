@@ -5,6 +5,7 @@
 #include "machine.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "node_status.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -79,6 +80,42 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
     v1::CreateVolumeRequest request;
     request.set_redundancy(v1::REDUNDANCY_RAID1);
     EXPECT_REFUSED(create(request), Code::precondition, "node 'n2' is offline");
+}
+
+TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreInMaintenance) {
+    ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
+    ASSERT_DONE(remove(delete_volume, "v1"));
+    for (const char* name : {"n1", "n2"}) {
+        v1::SetMaintenanceRequest pause;
+        pause.set_name(name);
+        pause.set_on(true);
+        ASSERT_DONE(wires_.during([&] { return node("n3").run(set_maintenance, pause); }));
+    }
+    v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    EXPECT_REFUSED(create(request), Code::precondition, "node 'n2' is in maintenance");
+}
+
+/// It is the only one that is empty, and would be the first choice.
+TEST_F(OfflineTest, NewVolumeGoesToNoDiskThatAnotherNodeMisses) {
+    node("n3").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n3").look_around();
+    ASSERT_TRUE(wires_.eventually([&] {
+        const store::Loaded now = loaded();
+        return is_missed(now.statuses, &now.cluster.disks.at("d3"));
+    }));
+    ASSERT_DONE(wires_.during([&] { return node("n1").create_volume("v2"); }));
+    EXPECT_FALSE(nodes_of("v2").contains("n3"));
+}
+
+TEST_F(OfflineTest, ReplacementSaysThatCopiesComeToShareANode) {
+    ASSERT_DONE(node("n2").create_disk("/dev/sim1", "d4"));
+    v1::ReplaceDiskRequest request;
+    request.set_name("d1");
+    request.set_with("d4");
+    ASSERT_DONE(wires_.during([&] { return node("n2").run(replace_disk, request); }));
+    EXPECT_THAT(node("n2").events.front().plan().notes(0),
+                HasSubstr("shares that node with another member"));
 }
 
 TEST_F(OfflineTest, StandbyGoesToNoNodeThatIsExcluded) {

@@ -146,6 +146,16 @@ TEST_F(ReplaceTest, AMemberGetsNothingMoreThoughItsVolumeIsDown) {
     }
 }
 
+TEST_F(ReplaceTest, RulesOfTheVolumeHold) {
+    furnish_mirror();
+    const store::Loaded loaded = store::load(*store_).value();
+    v1::Volume volume = loaded.cluster.volumes.at("v1");
+    volume.mutable_placement()->add_rules("class=fast");
+    ASSERT_DONE(store::Change(loaded).put(volume).commit(*store_));
+    EXPECT_REFUSED(replace(disk_of(0), "sim3"), Code::invalid,
+                   "its rules (class=fast) do not let in disk 'sim3'");
+}
+
 TEST_F(ReplaceTest, DryRunTellsThePlanAndDoesNothing) {
     furnish_mirror();
     const Fingerprint before = fingerprint();

@@ -56,6 +56,16 @@ TEST_F(Rules, PortalAddressIsGivenOnce) {
                    "address 192.0.2.1 is given twice");
 }
 
+TEST_F(Rules, PortalIsWhereOthersReachTheNode) {
+    for (const char* address : {"0.0.0.0", "0::0", "FE80::1"}) {
+        EXPECT_REFUSED(run(daemon::create_node, node_request(address, 4420)), Code::invalid,
+                       "cannot be a portal");
+    }
+    v1::CreateNodeRequest request = node_request("2001:db8::1", 4420);
+    *request.add_portals() = node_request("2001:DB8:0::1", 4420).portals(0);
+    EXPECT_REFUSED(run(daemon::create_node, request), Code::invalid, "is given twice");
+}
+
 TEST_F(Rules, PortalMustBeAnAddressAndAPort) {
     EXPECT_REFUSED(run(daemon::create_node, node_request("storage.example", 4420)), Code::invalid,
                    "storage.example");

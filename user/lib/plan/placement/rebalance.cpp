@@ -168,12 +168,14 @@ const Inventory::NodeEntry& Rebalance::node_of(const Slice& slice) const {
     return trial_.nodes()[trial_.disks()[trial_.find_disk(slice.disk).value()].node];
 }
 
-/// The least used disk of the node that has room and does not get too full.
+/// The least used disk of the node that has room and no member of the leg, and does not get too
+/// full.
 std::optional<Id> Rebalance::target(const Piece& piece, Id from) const {
     const Node& node = trial_.nodes()[node_].node;
     std::optional<Inventory::Ranked> best;
     for (const Id disk : trial_.nodes()[node_].disks) {
         if (!trial_.disks()[disk].space.fits(piece.size) ||
+            std::ranges::count(piece.leg->members, trial_.disks()[disk].name, &Slice::disk) != 0 ||
             !piece.leg->members_on.matches(node.name, node.labels, trial_.disks()[disk].labels) ||
             !is_fuller(from, disk, piece.size))
             continue;

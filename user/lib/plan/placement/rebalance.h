@@ -34,7 +34,8 @@ struct Move {
 /// The moves are at most @p max_moves and together at most what the node lacks of its fair share:
 /// it gets no fuller than all usable nodes together are. Of a leg one member moves at most. Each
 /// move makes the use of disks more even, keeps all that the labels, the key and the redundancy ask
-/// for, and has no member share a site, a rack or a node with more others than before. Pure.
+/// for, and has no member share a site, a rack or a node with more others than before, nor a disk
+/// with any. Pure.
 ///
 /// Nodes that are not usable get nothing and give nothing. Errors: not_found (a node or disk),
 /// conflict (the inventory has not what a leg is said to have).
