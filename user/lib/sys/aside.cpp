@@ -67,11 +67,4 @@ void start_aside(std::function<void()> work) {
     pool->start(std::move(work));
 }
 
-std::future<Status> run_aside(std::function<Status()> work) {
-    auto task = std::make_shared<std::packaged_task<Status()>>(std::move(work));
-    std::future<Status> ended = task->get_future();
-    start_aside([task] { (*task)(); });
-    return ended;
-}
-
 }  // namespace dnvme::sys

@@ -3,8 +3,9 @@
 
 #include <functional>
 #include <future>
-
-#include "base/result.h"
+#include <memory>
+#include <type_traits>
+#include <utility>
 
 namespace dnvme::sys {
 
@@ -15,6 +16,12 @@ void start_aside(std::function<void()> work);
 
 /// The same with a result. Unlike that of std::async, the future can be let go of before @p work
 /// has ended, which then has to own all that it refers to.
-std::future<Status> run_aside(std::function<Status()> work);
+template <class Work>
+auto run_aside(Work work) {
+    auto task = std::make_shared<std::packaged_task<std::invoke_result_t<Work>()>>(std::move(work));
+    auto ended = task->get_future();
+    start_aside([task] { (*task)(); });
+    return ended;
+}
 
 }  // namespace dnvme::sys

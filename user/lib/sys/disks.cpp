@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <utility>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -13,6 +14,7 @@
 #include <sys/sysmacros.h>
 
 #include "model/layout.h"
+#include "sys/aside.h"
 #include "sys/block_users.h"
 #include "sys/config_fs.h"
 #include "sys/dm_names.h"
@@ -80,6 +82,14 @@ Result<BlockDevice> read_device(int fd, const std::string& path) {
         disk.label_cluster = (*label)->cluster_uuid;
     }
     return disk;
+}
+
+/// One that cannot be read, or whose label cannot, is none that we could use: whoever waits for it
+/// is told so, and inspect() says why.
+std::optional<BlockDevice> read_labelled(const std::string& path) {
+    const auto device = open_device(path, O_RDONLY);
+    auto disk = device ? read_device(device->get(), path) : pass(device.error());
+    return disk && !disk->label_uuid.empty() ? std::optional(*std::move(disk)) : std::nullopt;
 }
 
 Result<Fd> open_free(const std::string& path) {
@@ -171,6 +181,11 @@ Result<BlockDevice> LinuxDisks::inspect(const std::string& path) {
     const auto number = device_number(path);
     if (!number)
         return pass(number.error());
+    std::error_code gone;
+    if (waits_for_a_path(fs::canonical("/sys/dev/block/" + *number, gone)))
+        return fail(Code::invalid, path +
+                                       " is a part of a volume of dnvme, or stands on one or on "
+                                       "a head: it cannot be a disk");
     const auto device = open_device(fs::canonical(path), O_RDONLY);
     if (!device)
         return pass(device.error());
@@ -185,16 +200,28 @@ Result<BlockDevice> LinuxDisks::inspect(const std::string& path) {
     return disk;
 }
 
-/// One that cannot be read, or whose label cannot, is none that we could use: whoever waits for it
-/// is told so, and inspect() says why.
+void LinuxDisks::Look::wait_until(std::chrono::steady_clock::time_point time) {
+    if (reading.valid() && reading.wait_until(time) == std::future_status::ready)
+        found = reading.get();
+}
+
 Result<std::vector<BlockDevice>> LinuxDisks::labelled() {
-    std::vector<BlockDevice> found;
+    const MutexLock lock(mutex_);
+    const auto now = std::chrono::steady_clock::now();
+    auto before = std::exchange(looks_, {});
     for (const std::string& name : label_candidates(own_devices())) {
-        const std::string path = "/dev/" + name;
-        const auto device = open_device(path, O_RDONLY);
-        auto disk = device ? read_device(device->get(), path) : pass(device.error());
-        if (disk && !disk->label_uuid.empty())
-            found.push_back(*std::move(disk));
+        Look& look = looks_[name] = std::move(before[name]);
+        look.wait_until(now);
+        if (!look.reading.valid()) {
+            look.reading = run_aside([name] { return read_labelled("/dev/" + name); });
+            look.until = now + patience_;
+        }
+    }
+    std::vector<BlockDevice> found;
+    for (auto& [name, look] : looks_) {
+        look.wait_until(look.until);
+        if (look.found)
+            found.push_back(*look.found);
     }
     return found;
 }

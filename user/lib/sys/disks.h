@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <future>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/fd.h"
+#include "base/mutex.h"
 #include "base/result.h"
 #include "sys/disk_label.h"
 #include "sys/doors.h"
@@ -17,11 +21,32 @@ namespace dnvme::sys {
 /// The disks of this machine: labels, signatures, who uses what.
 class LinuxDisks final : public Disks {
   public:
+    /// How long labelled() waits for devices. One that hangs, be it ours or not, holds up nothing
+    /// after that: it counts for what it was until it has answered.
+    static constexpr std::chrono::milliseconds kPatience{5000};
+
+    explicit LinuxDisks(std::chrono::milliseconds patience = kPatience) : patience_(patience) {}
+
     Result<BlockDevice> inspect(const std::string& path) override;
     Result<std::vector<BlockDevice>> labelled() override;
     Status write_label(const std::string& path, const std::string& disk_uuid,
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
+
+  private:
+    /// For the label of one device.
+    struct Look {
+        std::future<std::optional<BlockDevice>> reading;
+        std::chrono::steady_clock::time_point until;  ///< it is waited for
+        std::optional<BlockDevice> found;             ///< by the last one that has ended
+
+        /// Takes what the reading has found, if it ends by then.
+        void wait_until(std::chrono::steady_clock::time_point time);
+    };
+
+    std::chrono::milliseconds patience_;
+    Mutex mutex_;                                                 ///< for the steps of a batch
+    std::map<std::string, Look> looks_ DNVME_GUARDED_BY(mutex_);  ///< by name
 };
 
 /// The label at the start of the disk at @p path; nothing if there is none.

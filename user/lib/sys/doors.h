@@ -38,7 +38,8 @@ struct BlockDevice {
 class Disks {
   public:
     virtual ~Disks() = default;
-    /// What stands at @p path (a link is followed). Errors: not_found, invalid (no block device).
+    /// What stands at @p path (a link is followed). Errors: not_found, invalid (no block device,
+    /// or one that dnvme serves).
     virtual Result<BlockDevice> inspect(const std::string& path) = 0;
     /// All block devices that carry a label of ours.
     virtual Result<std::vector<BlockDevice>> labelled() = 0;

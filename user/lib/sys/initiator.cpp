@@ -241,6 +241,12 @@ Status Initiator::run(const std::string& nqn, SlowSteps::Step step) {
 Status Initiator::connect(const plan::Connection& connection) {
     if (silent_.contains(connection.address))
         return refused(ETIMEDOUT, connection.address);
+    if (steps_.is_busy(stalled_))
+        return fail(Code::unavailable,
+                    fmt::format("the kernel makes one connection at a time, and still waits for an "
+                                "answer from {}",
+                                stalled_));
+    const bool was_busy = steps_.is_busy(connection.nqn);  // with the end of another one
     const auto attempt = [&] {
         const auto last = answered_.extract(connection.address);
         const bool has_answered =
@@ -257,6 +263,7 @@ Status Initiator::connect(const plan::Connection& connection) {
         refused_for_ += pause;
         connected = attempt();
     }
+    stalled_ = !was_busy && steps_.is_busy(connection.nqn) ? connection.nqn : "";
     if (connected) {
         connected_.push_back(model::uuid_in_nqn(connection.nqn).value_or(""));
         answered_[connection.address] = std::chrono::steady_clock::now();
@@ -296,6 +303,8 @@ Status Initiator::check_free(const std::string& nqn) const {
 Status Initiator::disconnect(const plan::Disconnect& a) {
     if (Status free = a.is_below_gate ? Status() : check_free(a.nqn); !free)
         return free;
+    if (!steps_.is_busy(stalled_))
+        stalled_.clear();  // or this step would be taken for that one
     return run(a.nqn, [sys = sys_, a] { return delete_controllers(sys, a); });
 }
 

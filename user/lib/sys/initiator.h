@@ -55,7 +55,7 @@ class Initiator {
 
     /// The kernel looks for namespaces in the background: see settle(). A node that has not
     /// answered is not asked again before that; one that refuses is for a second. Error:
-    /// unavailable (it takes long, and goes on).
+    /// unavailable (it takes long, and goes on; or an earlier one does).
     Status connect(const plan::Connection& connection);
     /// Waits for the devices of all that was connected since the last time, up to two seconds.
     void settle();
@@ -82,6 +82,7 @@ class Initiator {
     const int patience_s_;
     std::vector<std::string> connected_;  ///< uuids of logical disks whose devices are to appear
     std::set<std::string> silent_;        ///< addresses where nobody has answered
+    std::string stalled_;  ///< NQN of the last attempt, if that was left to the kernel
     /// By address: when the last attempt ended, if it succeeded.
     std::map<std::string, std::chrono::steady_clock::time_point> answered_;
     std::chrono::milliseconds refused_for_{0};

@@ -204,6 +204,11 @@ Status NvmetConfigfs::create_port(const plan::NvmetPort& port) {
     if (Status can = can_change_ports(); !can)
         return can;
     const Path dir = change_port(port.id);
+    // A crash of ours leaves one without an address, or with this one.
+    if (const std::string address = text_of(dir / "addr_traddr");
+        !address.empty() &&
+        (address != port.address || text_of(dir / "addr_trsvcid") != std::to_string(port.service)))
+        return taken(dir);
     if (Status made = make_bare_dir(dir, {"subsystems", "referrals"}); !made)
         return made;
     Status filled = fill_port(dir, port);

@@ -6,12 +6,15 @@
 
 #include <gtest/gtest.h>
 
+#include "base/result.h"
+
 namespace dnvme::sys {
 namespace {
 
 TEST(AsideTest, TellsWhatCameOfIt) {
-    EXPECT_EQ(run_aside([] { return fail(Code::exists, "taken"); }).get().error().code(),
-              Code::exists);
+    EXPECT_EQ(
+        run_aside([]() -> Status { return fail(Code::exists, "taken"); }).get().error().code(),
+        Code::exists);
 }
 
 /// More each time than there are threads from the time before.

@@ -233,6 +233,9 @@ TEST_F(InitiatorTest, LeavesToTheKernelWhatTakesLong) {
     const Status left = hasty.connect(wanted);
     ASSERT_FALSE(left);
     EXPECT_THAT(left.error().message(), HasSubstr("the kernel goes on"));
+    plan::Connection further = wanted;
+    further.nqn = model::logical_disk_nqn(kNode);
+    EXPECT_THAT(hasty.connect(further).error().message(), HasSubstr("one connection at a time"));
     EXPECT_FALSE(hasty.disconnect({.nqn = kDiskNqn, .host_nqn = kNodeNqn})) << "not before that";
     end.set_value({});
     while (!hasty.disconnect({.nqn = kDiskNqn, .host_nqn = kNodeNqn}))

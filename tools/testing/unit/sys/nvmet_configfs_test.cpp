@@ -252,6 +252,17 @@ TEST_F(NvmetTest, ForeignThingsAreNotSeenOrTaken) {
     EXPECT_TRUE(fs::exists(fake.root() / "ports/1/subsystems" / kForeign));
 }
 
+TEST_F(NvmetTest, PortWithAnotherAddressIsNotTakenThoughNothingIsLinked) {
+    ok(fake.make_dir(fake.root() / "ports/1"));
+    ok(fake.write(fake.root() / "ports/1/addr_traddr", "192.0.2.1"));
+    ok(fake.write(fake.root() / "ports/1/addr_trsvcid", "4420"));
+    const Status taken =
+        nvmet.create_port({.id = 1, .address = "192.0.2.2", .service = 4420, .subsystems = {}});
+    ASSERT_FALSE(taken);
+    EXPECT_EQ(taken.error().code(), Code::exists);
+    ok(nvmet.create_port({.id = 1, .address = "192.0.2.1", .service = 4420, .subsystems = {}}));
+}
+
 TEST_F(NvmetTest, OurLinkInAForeignPortCanBeCutButThePortStays) {
     ok(nvmet.create_subsystem(kFrontNqn, "s"));
     ok(fake.make_dir(fake.root() / "ports/9"));

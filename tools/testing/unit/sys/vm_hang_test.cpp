@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A disk keeps I/O and reports no error: a slice that is suspended. In a guest: see vm_test.cpp.
+#include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <future>
 #include <string>
 
@@ -151,6 +153,57 @@ TEST_F(HangOnKernel, ExportThatHangsAgainGetsAllTheTimeAgain) {
     EXPECT_TRUE(is_left(end_export(kernel)));
     EXPECT_GT(kernel.draining_since(gate.uuid), hung_again);
     answer();
+}
+
+/// Of another program: one on top of another, which can be made to hang.
+class ForeignHangOnKernel : public testing::Test {
+  protected:
+    void SetUp() override {
+        ASSERT_EQ(
+            std::system("dmsetup create lower --table '0 8192 linear /dev/vdb 8192' && "
+                        "dmsetup create upper --table '0 4096 linear /dev/mapper/lower 4096'"),
+            0);
+        ASSERT_TRUE(LinuxDisks().write_label("/dev/mapper/upper", uuid, make_uuid()));
+    }
+    void TearDown() override {
+        EXPECT_TRUE(eventually([] { return std::system("dmsetup remove --retry upper") == 0; }));
+        EXPECT_EQ(std::system("dmsetup remove --retry lower"), 0);
+    }
+    static void hang() { EXPECT_EQ(std::system("udevadm settle; dmsetup suspend lower"), 0); }
+    static void answer() { EXPECT_EQ(std::system("dmsetup resume lower"), 0); }
+    [[nodiscard]] bool is_found(LinuxDisks& disks) const {
+        const auto found = disks.labelled().value();
+        return std::ranges::count(found, uuid, &BlockDevice::label_uuid) == 1;
+    }
+
+    std::string uuid = make_uuid();
+};
+
+TEST_F(ForeignHangOnKernel, DiskCountsForWhatItWas) {
+    LinuxDisks disks(kHungAfter);
+    EXPECT_TRUE(eventually([&] { return is_found(disks); }));
+    hang();
+    EXPECT_TRUE(is_found(disks));
+    LinuxDisks later(kHungAfter);
+    EXPECT_FALSE(is_found(later));
+    answer();
+    EXPECT_TRUE(eventually([&] { return is_found(later); }));
+}
+
+TEST_F(ForeignHangOnKernel, SearchForLabelsWaitsWithoutTheLimit) {
+    LinuxDisks disks(kTestPatience);
+    hang();
+    auto found = run_aside([&] { return is_found(disks); });
+    EXPECT_EQ(found.wait_for(kLonger), std::future_status::timeout);
+    answer();
+    EXPECT_TRUE(found.get());
+}
+
+// Nothing stands on it, as on a member of another node while its volume is down.
+TEST_F(DmOnKernel, PartOfAVolumeIsNoDisk) {
+    const auto seen = LinuxDisks().inspect(dm_path(slice(0).name));
+    ASSERT_FALSE(seen);
+    EXPECT_EQ(seen.error().code(), Code::invalid);
 }
 
 // The array would take that one for its member.
