@@ -238,12 +238,11 @@ std::size_t Agent::fence(Round& round, const Owners& owners, std::size_t first) 
 
 /// If it was a front that got its legs from another node.
 void Agent::note_opening(const Round& round, const plan::Action& action) {
-    const auto* made = std::get_if<plan::CreateDm>(&action);
-    const auto* changed = std::get_if<plan::ReloadDm>(&action);
-    if (made == nullptr && changed == nullptr) {
+    const plan::DmDevice* changed = plan::device_of(action);
+    if (changed == nullptr) {
         return;
     }
-    const plan::DmDevice& device = made != nullptr ? made->device : changed->device;
+    const plan::DmDevice& device = *changed;
     const auto before = round.actual.dm.find(device.uuid);
     const bool had_legs =
         before != round.actual.dm.end() && !plan::dm_devices_below(before->second).empty();

@@ -2,7 +2,6 @@
 #include "daemon.h"
 
 #include <algorithm>
-#include <limits>
 #include <random>
 #include <utility>
 
@@ -33,7 +32,7 @@ plan::Settings settings_of(const Config& config, const Identity& identity) {
 }
 
 /// Of the store: none that it has reached is as new.
-constexpr std::int64_t kNewest = std::numeric_limits<std::int64_t>::max();
+constexpr std::int64_t kNewest = StoreWatch::kAnyRevision;
 /// How long other nodes may take for their part of a request.
 constexpr std::chrono::seconds kPatience{60};
 /// When to look at how others are, if nobody waits for it.
@@ -155,6 +154,11 @@ void Daemon::start() {
     sd_notify(0, "READY=1");
 }
 
+void Daemon::stop() {
+    events_.close();
+    waiting_.give_up();
+}
+
 void Daemon::take_up_work() {
     in_place_ = true;
     const Outcome outcome = agent_.reconcile();
@@ -217,12 +221,12 @@ void Daemon::statuses_changed(std::int64_t revision, bool of_absent) {
 /// Whether a node that is absent is still connected is for each of the others to say.
 void Daemon::look_at_statuses() {
     next_statuses_.clear();
-    const store::Statuses before = noted_ ? noted_->statuses : store::Statuses();
     const store::Loaded* records = note_events(statuses_);
     waiting_.look(records);
     if (!in_place_ || records == nullptr) {
         return;
     }
+    const store::Statuses before = std::exchange(looked_at_, records->statuses);
     if (!records->statuses.absent.empty() ||
         records->statuses.online.size() < before.online.size()) {
         coordinator_.look();
@@ -359,7 +363,8 @@ void Daemon::after_run(const Outcome& outcome) {
     look_for_io();
     look_at_portals();
     // Others may wait for it; with nobody else there is time.
-    const bool others = agent_.records().cluster.nodes.size() > 1;
+    const store::Loaded& records = agent_.records();
+    const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
     awaited_ = others ? std::max(awaited_, outcome.concern) : Concern::none;
     const bool is_calm = outcome.settled() && !tells_of_want(told_);
     if (awaited_ == Concern::part && is_calm && told_.revision() != 0) {

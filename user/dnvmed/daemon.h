@@ -39,6 +39,8 @@ class Daemon {
     /// Takes this daemon's place among those on the store, then the first run of the agent; tells
     /// systemd that the node is ready, whatever came of it.
     void start();
+    /// When the loop has ended: lets go all clients that wait, as the server waits for them.
+    void stop();
 
     Agent& agent() { return agent_; }
     [[nodiscard]] const std::string& node() const { return config_.node; }
@@ -106,6 +108,7 @@ class Daemon {
     Alarm next_listen_;
     Alarm next_statuses_;
     std::int64_t statuses_ = 0;  ///< the last one changed at this revision
+    store::Statuses looked_at_;  ///< as look_at_statuses() has seen them last
     v1::NodeStatus told_;        ///< what the other daemons were told last
     /// What others have written since then, and may wait for this node with.
     Concern awaited_ = Concern::none;

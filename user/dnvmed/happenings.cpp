@@ -193,11 +193,15 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
             add("volume", record.name(), fmt::format("was attached to host '{}'", host));
         }
     }
-    if (old.epoch() != record.epoch()) {
+    if (old.shut() && !record.shut()) {
+        add("volume", record.name(), "may serve again");
+    } else if (old.epoch() != record.epoch()) {
         const std::string& reason = record.handover().reason();
+        const std::string what =
+            record.shut() ? "shut" : fmt::format("owned by controller {}", record.owner());
         add("volume", record.name(),
-            fmt::format("is owned by controller {} from epoch {}{}{}", record.owner(),
-                        record.epoch(), reason.empty() ? "" : ": ", reason));
+            fmt::format("is {} from epoch {}{}{}", what, record.epoch(), reason.empty() ? "" : ": ",
+                        reason));
     }
     if (old.size_bytes() != record.size_bytes()) {
         add("volume", record.name(),

@@ -29,6 +29,9 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
     app.add_flag("--sim", options.simulate,
                  "Serve the API on a simulated machine; needs no root and keeps nothing");
     app.add_flag("--check-config", options.check_config, "Check the configuration and exit");
+    app.add_flag("--halt", options.halt,
+                 "Stop all I/O until the next reboot, and exit: for when the machine shuts down")
+        ->excludes("--sim", "--check-config");
     try {
         app.parse(argc, argv);
         return std::nullopt;

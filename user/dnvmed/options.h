@@ -17,6 +17,7 @@ struct Options {
     std::optional<std::string> log_level;
     bool simulate = false;
     bool check_config = false;
+    bool halt = false;
 };
 
 /// Parses argv. A value is the exit status to end with at once (after --help, --version, or an

@@ -51,10 +51,11 @@ void Relay::start() {
     thread_ = std::thread([this] { run(); });
 }
 
+/// Without a lease it may be the second daemon of this name, and the requests are not for it.
 void Relay::run() {
     while (!stop_) {
         const auto asked = store_.list(prefix_for(node_));
-        if (asked && serve_all(*asked)) {
+        if (asked && presence_.lease() && serve_all(*asked)) {
             wait_for_more(asked->revision + 1);
         } else {
             std::this_thread::sleep_for(kLook);

@@ -14,17 +14,21 @@
 
 #include "archive.h"
 #include "base/log.h"
+#include "base/whole_file.h"
 #include "daemon.h"
 #include "instance_lock.h"
 #include "open_store.h"
 #include "options.h"
 #include "service.h"
+#include "sys/executor.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
 constexpr const char* kNodeLock = "/run/dnvme/dnvmed.lock";
+/// There from `dnvmed --halt` until the next boot.
+constexpr const char* kHalted = "/run/dnvme/halted";
 /// Store and socket are nobody else's business; the socket's group is let in afterwards.
 constexpr mode_t kUmask = 0077;
 /// How long clients may go on reading the end of what they asked for.
@@ -83,7 +87,7 @@ Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread
     const Status ended = thread.run();
     spdlog::info("stopping; what was built stays and goes on serving");
     sd_notify(0, "STOPPING=1");
-    daemon.events().close();
+    daemon.stop();
     (*server)->Shutdown(std::chrono::system_clock::now() + kGrace);
     (*server)->Wait();
     if (daemon.refusal()) {
@@ -101,6 +105,9 @@ Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
     const auto locks = take_all(files);
     if (!locks) {
         return pass(locks.error());
+    }
+    if (!simulate && std::filesystem::exists(kHalted)) {
+        return fail(Code::precondition, "this node was halted for a shutdown: reboot it");
     }
     auto thread = StateThread::make();
     if (!thread) {
@@ -127,6 +134,18 @@ Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
     return serve_until_stopped(daemon, archive, **thread, config.socket);
 }
 
+/// Needs neither configuration nor store: either may be what is wrong with the node.
+Status halt() {
+    const auto lock =
+        make_directory_of(kNodeLock).and_then([] { return InstanceLock::take(kNodeLock); });
+    if (!lock) {
+        return pass(lock.error());
+    }
+    return write_whole(kHalted, "", IfThere::replace).and_then([] {
+        return sys::LinuxKernel().halt();
+    });
+}
+
 int report(const Error& error) {
     fmt::print(stderr, "dnvmed: {}\n", error.message());
     return error.code() == Code::invalid ? 1 : 2;
@@ -138,6 +157,10 @@ int start(int argc, char** argv, const OpenKernel& open_kernel) {
     Options options;
     if (const auto status = parse_options(argc, argv, options)) {
         return *status;
+    }
+    if (options.halt) {
+        const Status halted = halt();
+        return halted ? 0 : report(halted.error());
     }
     const auto config = effective_config(options);
     if (!config) {

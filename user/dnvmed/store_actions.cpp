@@ -79,19 +79,6 @@ class Draft {
     std::size_t bytes_ = 0;                      ///< of the volumes
 };
 
-Status run(Draft& draft, const plan::MarkFormatted& action) {
-    const v1::Volume* found = draft.volume(action.volume_uuid);
-    if (found == nullptr) {
-        return {};
-    }
-    v1::Volume volume = *found;
-    for (auto& leg : *volume.mutable_legs()) {
-        leg.set_formatted(true);
-    }
-    draft.put(std::move(volume));
-    return {};
-}
-
 Status run(Draft& draft, const plan::RecordMember& action) {
     const v1::Volume* found = draft.volume(action.volume_uuid);
     if (found == nullptr || !plan::may_record(*found, action)) {
@@ -118,6 +105,14 @@ Status take_step(Draft& draft, const std::string& uuid, std::uint64_t epoch,
     step(volume);
     draft.put(std::move(volume));
     return {};
+}
+
+Status run(Draft& draft, const plan::MarkFormatted& action) {
+    return take_step(draft, action.volume_uuid, action.epoch, [](v1::Volume& volume) {
+        for (auto& leg : *volume.mutable_legs()) {
+            leg.set_formatted(true);
+        }
+    });
 }
 
 Status run(Draft& draft, const plan::RecordReceipt& action) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 
 #include <spdlog/spdlog.h>
 
@@ -45,7 +46,7 @@ void StoreWatch::follow() {
         return;
     }
     const auto watch = store_.watch(store::kRoot, present->revision + 1);
-    listener_.records(present->revision);
+    listener_.records(kAnyRevision);
     listener_.statuses(present->revision, true);
     while (!stop_) {
         const auto changes = watch->next(kSlice);
@@ -59,17 +60,20 @@ void StoreWatch::follow() {
 }
 
 void StoreWatch::tell(const store::Changes& changes) {
-    std::int64_t records = 0;
+    std::set<std::int64_t> records;
     std::int64_t statuses = 0;
     bool of_absent = false;
     for (const store::Event& event : changes.events) {
-        std::int64_t& last = store::is_record(event.key) ? records : statuses;
-        last = std::max(last, event.mod_revision);
+        if (store::is_record(event.key)) {
+            records.insert(event.mod_revision);
+        } else {
+            statuses = std::max(statuses, event.mod_revision);
+        }
         of_absent |= event.key.starts_with(store::kAbsencePrefix) ||
                      (!event.value && event.key.starts_with(store::kStatusPrefix));
     }
-    if (records != 0) {
-        listener_.records(records);
+    for (const std::int64_t revision : records) {
+        listener_.records(revision);
     }
     if (statuses != 0) {
         listener_.statuses(statuses, of_absent);

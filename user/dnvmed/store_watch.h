@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <thread>
 
 #include "base/result.h"
@@ -14,11 +15,15 @@ namespace dnvme::daemon {
 /// Tells of every change in the store, by whomever, in a thread of its own.
 class StoreWatch {
   public:
+    /// Stands for all up to now.
+    static constexpr std::int64_t kAnyRevision = std::numeric_limits<std::int64_t>::max();
+
     struct Listener {
-        /// Records changed, the last one at this revision.
+        /// Records changed at this revision. Each one is told: who knows a later one, as he has
+        /// written it, may not know those before.
         std::function<void(std::int64_t revision)> records;
-        /// The same for what daemons say of themselves. @p of_absent: among them is that one is
-        /// gone, is noted as absent, or not any more.
+        /// What daemons say of themselves changed, last at this revision. @p of_absent: among them
+        /// is that one is gone, is noted as absent, or not any more.
         std::function<void(std::int64_t revision, bool of_absent)> statuses;
     };
 

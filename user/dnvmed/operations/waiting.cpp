@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "operations/waiting.h"
 
+#include <utility>
+
 #include <spdlog/spdlog.h>
 
 namespace dnvme::daemon {
@@ -25,6 +27,14 @@ void Waiting::look(const store::Loaded* recent) {
         alarm_.clear();
     } else if (auto set = alarm_.set(kLookAgain, [this] { look(); }); !set) {
         spdlog::error("{}", set.error().message());
+    }
+}
+
+void Waiting::give_up() {
+    for (const Request& request : std::exchange(requests_, {})) {
+        request.sink->finish(fail(Code::conflict, request.pending.intent.what +
+                                                      ": dnvmed is stopping (it is recorded, and "
+                                                      "the nodes go on with it)"));
     }
 }
 

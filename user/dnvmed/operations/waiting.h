@@ -28,6 +28,8 @@ class Waiting {
     void add(Pending pending, std::shared_ptr<QueueSink> sink);
     /// To be called when some status has changed; with the records as of then, or they are read.
     void look(const store::Loaded* recent = nullptr);
+    /// Tells all that nobody waits here any more. What they asked for stays recorded.
+    void give_up();
     [[nodiscard]] bool is_empty() const { return requests_.empty(); }
 
   private:

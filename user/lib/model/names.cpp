@@ -146,6 +146,10 @@ std::string subsystem_serial(std::string_view uuid) {
     return serial.substr(0, kSerialLength);
 }
 
+std::string logical_disk_serial(std::string_view uuid) {
+    return subsystem_serial(uuid).replace(0, 2, "ld");
+}
+
 std::string head_dir(std::string_view head_uuid) {
     return fmt::format("{}{}", kHeadPrefix, head_uuid);
 }

@@ -43,9 +43,12 @@ std::string logical_disk_nqn(std::string_view logical_disk_uuid);
 std::string node_nqn(std::string_view node_uuid);
 /// Back from these three; nothing if the NQN holds no uuid.
 std::optional<std::string> uuid_in_nqn(std::string_view nqn);
-/// Serial number of the subsystem: 20 hex digits of the uuid of the volume, or of the logical disk.
-/// By it a host knows controllers of one volume whose namespaces differ.
+/// Serial number of the subsystem: 20 hex digits of the uuid of the volume. By it a host knows
+/// controllers of one volume whose namespaces differ.
 std::string subsystem_serial(std::string_view uuid);
+/// The same for a logical disk, but that it begins with "ld": by that udev knows a device that is
+/// not to be looked into (dist/udev).
+std::string logical_disk_serial(std::string_view uuid);
 /// NSID of the only namespace of each subsystem.
 inline constexpr std::uint32_t exported_nsid = 1;
 /// NGUID of a namespace that tells none. Only that of controller 0 tells one, the volume's uuid.

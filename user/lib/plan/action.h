@@ -222,10 +222,12 @@ struct RemovePath {
     std::string path;
 };
 /// Store: all legs of a volume are formatted from here on. One record for all of them, since each
-/// makes every node look.
+/// makes every node look. Refused if the owner has changed since @ref epoch: the next one may have
+/// wiped them again.
 struct MarkFormatted {
     std::string volume_uuid;
     std::string volume;  ///< its name
+    std::uint64_t epoch = 0;
 };
 /// Store: a member has another state of sync from here on. Refused if it is not @ref from any more,
 /// if too few members would be left in-sync, if the owner has changed since @ref epoch of the
@@ -240,6 +242,8 @@ struct RecordMember {
     v1::LogicalDisk::Sync to = v1::LogicalDisk::SYNC_UNSPECIFIED;
     v1::LogicalDisk::Trouble trouble = v1::LogicalDisk::TROUBLE_UNSPECIFIED;
     std::string where;  ///< "disk d2 on node n1"
+    /// Parity is being computed, which md gives up, of regions that the bitmap may not mark.
+    bool interrupts_resync = false;
 };
 /// Store: nothing that an owner before wrote can reach the member any more. Refused if the owner
 /// has changed since @ref epoch of the volume.
@@ -318,6 +322,14 @@ using Action =
                  SetPriority, EnablePath, DisablePath, RemovePath, MarkFormatted, RecordMember,
                  RecordReceipt, RecordLetGo, RecordServed, RecordGrowth, GrowPools, RecordBoot,
                  ForgetVolume, ForgetHost, ForgetHead>;
+
+/// The dm device as @p action leaves it; null unless it gives one a table.
+inline const DmDevice* device_of(const Action& action) {
+    if (const auto* made = std::get_if<CreateDm>(&action))
+        return &made->device;
+    const auto* changed = std::get_if<ReloadDm>(&action);
+    return changed == nullptr ? nullptr : &changed->device;
+}
 
 /// One sentence in the imperative, the same for --dry-run, progress and the log:
 /// "create dm device dnvme-gate-...: 0 2097152 dnvme 1 8 1 {dm:...} 0 2 drain_ms 3000".

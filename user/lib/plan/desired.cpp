@@ -7,6 +7,7 @@
 
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/layout.h"
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/parity.h"
@@ -55,20 +56,18 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
         lead_back(volume, leg);
 }
 
-/// What has grown of members does not shrink again for others that are late: it may have grown
-/// while another node was the owner, or before one of them went away.
+/// What has grown does not shrink again for others that are late: it may have grown while another
+/// node was the owner, or before one of them went away.
 void DesiredBuilder::keep_grown(const v1::Volume& volume) {
     if (!desired_.growing.contains(volume.uuid()))
         return;
     const RemoteMembers remote = places().remote_members(volume);
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
-            for (DmDevice& device : devices_on(volume, leg, member, remote)) {
-                const std::uint64_t sectors = sectors_there(device.uuid);
-                const auto wanted = desired_.kernel.dm.find(device.uuid);
-                if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
-                    add(cut_to(std::move(device), sectors));
-            }
+        for (DmDevice& device : devices_of(volume, leg, remote)) {
+            const std::uint64_t sectors = sectors_there(device.uuid);
+            const auto wanted = desired_.kernel.dm.find(device.uuid);
+            if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
+                add(cut_to(std::move(device), sectors));
         }
     }
 }
@@ -197,6 +196,28 @@ void DesiredBuilder::let_go(const v1::Volume& volume) {
                                    .node = settings_.node});
 }
 
+/// md lets no array with parity grow that runs without a member: the new part is yet to get its
+/// parity. Returns how many resizes the leg can have, and adds to @p late whom it waits for.
+int DesiredBuilder::resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
+                                             std::set<std::string>& late) const {
+    int resizes = model::resizes_of(volume);
+    const std::uint64_t there = sectors_there(model::dm_uuid(model::DmKind::raid, leg.uuid()));
+    const auto missing = std::ranges::find_if(leg.members(), [](const v1::LogicalDisk& member) {
+        return member.sync() != v1::LogicalDisk::IN_SYNC;
+    });
+    if (!model::has_parity(volume.redundancy()) || there == 0 || missing == leg.members().end())
+        return resizes;
+    const auto sizes = model::sizes_of(leg);
+    const model::Shape shape = model::shape_of(volume).value();
+    while (resizes > 0 &&
+           there * model::kSector <
+               model::raid_bytes(sizes[static_cast<std::size_t>(resizes)].member_bytes(), shape)) {
+        late.insert(reach_.where(*missing));
+        resizes--;
+    }
+    return resizes;
+}
+
 /// Nothing is ever larger than what it stands on: after a resize all legs keep the size that they
 /// had until the last of the members on other nodes has grown. Those that are not in sync are taken
 /// in when they have (see members.h), so what has grown stays so.
@@ -216,6 +237,7 @@ v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
             while (resizes > 0 && there < sizes[static_cast<std::size_t>(resizes)].member_bytes())
                 resizes--;
         }
+        resizes = std::min(resizes, resizes_without_a_member(volume, leg, late));
     }
     const char* what = "members";
     if (late.empty()) {
@@ -284,18 +306,25 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
                          const RemoteMembers& remote) {
     if (!leg.formatted())
         desired_.unformatted[leg.uuid()] = volume.uuid();
-    const LeftOut without = left_out(volume, leg);
-    std::vector<DmDevice> devices =
-        model::is_spread(volume) ? devices_on(volume, leg, leg.members(0), remote)
-                                 : leg_devices(volume, leg, remote, without, settings_.drain_ms);
-    for (DmDevice& device : devices)
+    for (DmDevice& device : devices_of(volume, leg, remote))
         add(std::move(device));
-    if (model::has_lease(volume))
-        add(lease_device(leg, without, settings_.confirm_reads));
+    const LeftOut without = left_out(volume, leg);
     for (const v1::LogicalDisk& member : leg.members()) {
         if (!without.contains(member.uuid()) && !reach_.is_there(member))
             keep(member);
     }
+}
+
+/// All of a leg, here at its owner.
+std::vector<DmDevice> DesiredBuilder::devices_of(const v1::Volume& volume, const v1::Leg& leg,
+                                                 const RemoteMembers& remote) const {
+    const LeftOut without = left_out(volume, leg);
+    std::vector<DmDevice> devices =
+        model::is_spread(volume) ? devices_on(volume, leg, leg.members(0), remote)
+                                 : leg_devices(volume, leg, remote, without, settings_.drain_ms);
+    if (model::has_lease(volume))
+        devices.push_back(lease_device(leg, without, settings_.confirm_reads));
+    return devices;
 }
 
 /// One that is being rebuilt is trusted with nothing: a leg starts without it. Nor is anything

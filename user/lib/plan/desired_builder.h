@@ -91,6 +91,10 @@ class DesiredBuilder {
     [[nodiscard]] std::vector<DmDevice> offered(const v1::Leg& leg,
                                                 const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
+    int resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
+                                 std::set<std::string>& late) const;
+    [[nodiscard]] std::vector<DmDevice> devices_of(const v1::Volume& volume, const v1::Leg& leg,
+                                                   const RemoteMembers& remote) const;
     [[nodiscard]] v1::Volume as_far_as_shown(const v1::Volume& volume, std::uint32_t number) const;
     void keep_grown(const v1::Volume& volume);
     [[nodiscard]] std::uint64_t sectors_there(const std::string& uuid) const;

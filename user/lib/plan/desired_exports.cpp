@@ -117,7 +117,7 @@ void DesiredBuilder::add_member(const v1::Leg& leg, const v1::LogicalDisk& recor
         return;
     add_export({.uuid = member.uuid(),
                 .nqn = model::logical_disk_nqn(member.uuid()),
-                .serial = model::subsystem_serial(member.uuid()),
+                .serial = model::logical_disk_serial(member.uuid()),
                 .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
                 .nguid = member.uuid(),
                 .hosts = {model::node_nqn(client.uuid())},

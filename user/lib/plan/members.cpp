@@ -100,15 +100,20 @@ bool LegJudge::goes_on_without(int index) const {
 
 void LegJudge::record(const LogicalDisk& member, LogicalDisk::Sync to,
                       LogicalDisk::Trouble trouble) {
-    decisions_.records.push_back({.volume_uuid = volume_.uuid(),
-                                  .epoch = volume_.epoch(),
-                                  .leg_epoch = leg_.epoch(),
-                                  .leg_uuid = leg_.uuid(),
-                                  .member_uuid = member.uuid(),
-                                  .from = member.sync(),
-                                  .to = to,
-                                  .trouble = trouble,
-                                  .where = reach_.where(member)});
+    const RaidHealth* raid = reach_.raid(leg_);
+    const bool computes_parity =
+        model::has_parity(volume_.redundancy()) && raid != nullptr && !raid->idle;
+    decisions_.records.push_back(
+        {.volume_uuid = volume_.uuid(),
+         .epoch = volume_.epoch(),
+         .leg_epoch = leg_.epoch(),
+         .leg_uuid = leg_.uuid(),
+         .member_uuid = member.uuid(),
+         .from = member.sync(),
+         .to = to,
+         .trouble = trouble,
+         .where = reach_.where(member),
+         .interrupts_resync = computes_parity && member.sync() == LogicalDisk::IN_SYNC});
 }
 
 void LegJudge::judge(int index) {
@@ -178,7 +183,8 @@ void LegJudge::judge_rebuilding(int index) {
     const RaidHealth* raid = reach_.raid(leg_);
     if (!begun || raid == nullptr || !raid->idle || letter(index) != kInSync)
         return;
-    if (model::has_lease(volume_) && !reach_.is_probed(leg_, member))
+    if (reach_.passes_errors(member) ||
+        (model::has_lease(volume_) && !reach_.is_probed(leg_, member)))
         return;
     decisions_.synced.insert(member.uuid());
     if (history_.synced.contains(member.uuid()))
@@ -371,7 +377,7 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
         // A sector that cannot be read is marked nowhere: it becomes well when it is written.
         member.set_bitmap_covers(change.to != LogicalDisk::IN_SYNC &&
                                  change.trouble != LogicalDisk::ERRORS &&
-                                 !model::trusts_parity(volume) &&
+                                 !model::trusts_parity(volume) && !change.interrupts_resync &&
                                  (member.bitmap_covers() || change.from == LogicalDisk::IN_SYNC));
         member.set_sync(change.to);
         member.set_trouble(change.trouble);

@@ -54,17 +54,29 @@ std::vector<std::string> Orderer::leaving(const v1::Leg& leg) const {
 /// stale.
 void Orderer::let_go() {
     for (const auto& [name, volume] : cluster_.volumes) {
-        for (const v1::Leg& leg : volume.legs()) {
-            fail_dropped(volume, leg);
-            if (model::has_raid(volume.redundancy()))
-                let_go(leg);
-            else
-                end_copy(leg);
-            if (!model::has_let_go(volume))
-                fail_stale(leg);
-            stop_probing(volume, leg);
-        }
+        for (const v1::Leg& leg : volume.legs())
+            let_go(volume, leg);
     }
+}
+
+/// md refuses the table of an array with parity for as long as that goes on with a resync, and the
+/// lease must not wait for it.
+void Orderer::let_go(const v1::Volume& volume, const v1::Leg& leg) {
+    fail_dropped(volume, leg);
+    const bool has_parity = model::has_parity(volume.redundancy());
+    if (model::has_raid(volume.redundancy())) {
+        for (const std::string& gate : leaving(leg))
+            fail_member(gate);
+        if (!has_parity)
+            reload_without_leaving(leg);
+    } else {
+        end_copy(leg);
+    }
+    if (!model::has_let_go(volume))
+        fail_stale(leg);
+    stop_probing(volume, leg);
+    if (has_parity)
+        reload_without_leaving(leg);
 }
 
 /// A leg that is to go has to have its I/O done first, which would wait for members that the store
@@ -129,11 +141,8 @@ bool Orderer::grows(const DmDevice& wanted) const {
     return there != actual_.dm.end() && there->second.sectors() < wanted.sectors();
 }
 
-void Orderer::let_go(const v1::Leg& leg) {
-    const std::vector<std::string> gone = leaving(leg);
-    for (const std::string& gate : gone)
-        fail_member(gate);
-    if (gone.empty())
+void Orderer::reload_without_leaving(const v1::Leg& leg) {
+    if (leaving(leg).empty())
         return;
     DmDevice raid = diff_.wanted.dm.at(model::dm_uuid(DmKind::raid, leg.uuid()));
     for (const v1::LogicalDisk* member : entering(leg))
@@ -232,7 +241,8 @@ void Orderer::build(const v1::Volume& volume) {
         build(volume, leg);
     if (std::any_of(volume.legs().begin(), volume.legs().end(),
                     [this](const v1::Leg& leg) { return is_unformatted(leg); }))
-        add(MarkFormatted{.volume_uuid = volume.uuid(), .volume = volume.name()});
+        add(MarkFormatted{
+            .volume_uuid = volume.uuid(), .volume = volume.name(), .epoch = volume.epoch()});
     for (const std::string& front : front_parts(volume))
         build(front);
 }

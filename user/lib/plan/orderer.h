@@ -86,7 +86,8 @@ class Orderer {
     void build(const v1::Volume& volume);
     void build(const v1::Volume& volume, const v1::Leg& leg);
     [[nodiscard]] bool grows(const DmDevice& wanted) const;
-    void let_go(const v1::Leg& leg);
+    void let_go(const v1::Volume& volume, const v1::Leg& leg);
+    void reload_without_leaving(const v1::Leg& leg);
     void fail_stale(const v1::Leg& leg);
     void fail_member(const std::string& gate);
     void fail_dropped(const v1::Volume& volume, const v1::Leg& leg);

@@ -12,6 +12,7 @@
 #include "model/names.h"
 #include "plan/parts.h"
 #include "plan/references.h"
+#include "plan/tables.h"
 
 namespace dnvme::plan {
 
@@ -137,6 +138,13 @@ bool Reach::has_gate(const v1::LogicalDisk& member, char state) const {
     return std::any_of(gates.begin(), gates.end(), [&](const std::string& uuid) {
         const auto gate = actual_.dm.find(uuid);
         return gate != actual_.dm.end() && gate->second.leg == state;
+    });
+}
+
+bool Reach::passes_errors(const v1::LogicalDisk& member) const {
+    return std::ranges::any_of(member_gates(member), [this](const std::string& uuid) {
+        const auto gate = actual_.dm.find(uuid);
+        return gate != actual_.dm.end() && as_assembled(gate->second) != gate->second;
     });
 }
 

@@ -69,6 +69,9 @@ class Reach {
     }
     /// Whether a member gate holds, or has failed, what it got: DNVME_STATE_*.
     [[nodiscard]] bool has_gate(const v1::LogicalDisk& member, char state) const;
+    /// Whether a member gate is still as for_assembly() has made it: dm-raid would go on without
+    /// that member before anybody has recorded it (L2).
+    [[nodiscard]] bool passes_errors(const v1::LogicalDisk& member) const;
     /// Whether dm-raid goes on without member @p index, which is in its table.
     [[nodiscard]] bool has_failed(const v1::Leg& leg, int index) const;
     /// Of the array of a leg; null if there is none.

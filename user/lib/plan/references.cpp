@@ -76,6 +76,10 @@ std::set<std::string> logical_disks_below(const DmDevice& device) {
     return all_below(device, kNvmePrefix);
 }
 
+bool is_array(const DmDevice& device) {
+    return device.table.size() == 1 && device.table[0].type == "raid";
+}
+
 std::vector<std::string> raid_metadata(const DmTarget& raid) {
     // <type> <#params> [<param>...] <#members> [<metadata> <data>]...
     const std::vector<std::string> words = split_words(raid.params);

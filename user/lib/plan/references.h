@@ -26,6 +26,8 @@ std::set<std::string> dm_devices_below(const DmDevice& device);
 /// The same for logical disks of other nodes.
 std::set<std::string> logical_disks_below(const DmDevice& device);
 
+/// Whether its table is one of dm-raid.
+bool is_array(const DmDevice& device);
 /// Dm uuids of the metadata devices of an array's members, by position; "" for one that it does
 /// without. Precondition: a table of ours.
 std::vector<std::string> raid_metadata(const DmTarget& raid);

@@ -37,13 +37,6 @@ bool overlap(const DmDevice& one, const DmDevice& other) {
     });
 }
 
-const DmDevice* device_of(const Action& action) {
-    if (const auto* made = std::get_if<CreateDm>(&action))
-        return &made->device;
-    const auto* changed = std::get_if<ReloadDm>(&action);
-    return changed == nullptr ? nullptr : &changed->device;
-}
-
 }  // namespace
 
 const DmDevice* slice_in_the_way(const Action& action, const KernelState& actual) {

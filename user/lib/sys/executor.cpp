@@ -3,8 +3,6 @@
 
 #include <iterator>
 #include <map>
-#include <optional>
-#include <set>
 #include <variant>
 
 #include <fmt/format.h>
@@ -44,35 +42,6 @@ tl::unexpected<Error> found_twice(const std::string& disk_uuid, const std::strin
                             disk_uuid, path));
 }
 
-bool is_array(const plan::DmDevice& device) {
-    return device.table.size() == 1 && device.table[0].type == "raid";
-}
-
-/// raid10: see set_sizes_on() in sys/raid_superblock.h.
-bool is_of_pairs(const plan::DmDevice& device) {
-    return is_array(device) && device.table[0].params.starts_with("raid10 ");
-}
-
-/// Of the members at @p paths, by their positions in the array.
-Status prepare_superblocks(const std::map<int, std::string>& paths,
-                           const std::optional<RaidSizes>& sizes, const std::set<int>& returning) {
-    const std::string* in_sync = nullptr;
-    for (const auto& [position, path] : paths) {
-        if (returning.contains(position))
-            continue;
-        in_sync = &path;
-        if (Status told = sizes ? set_sizes_on(path, *sizes) : Status(); !told)
-            return told;
-    }
-    if (in_sync == nullptr)
-        return fail(Code::internal, "an array gets all its members back");
-    for (const int position : returning) {
-        if (Status made = make_returning_on(paths.at(position), *in_sync, position); !made)
-            return made;
-    }
-    return {};
-}
-
 }  // namespace
 
 /// What each action does, by one call of the door it is for.
@@ -86,7 +55,7 @@ struct LinuxKernel::Runner {
         const auto device = kernel.with_numbers(a.device);
         if (!device)
             return pass(device.error());
-        const auto prepare = kernel.preparing(a.device);
+        const auto prepare = kernel.preparing(a);
         if (Status prepared = prepare ? (*prepare)() : pass(prepare.error()); !prepared)
             return prepared;
         kernel.fail_no_more(a.device.uuid);
@@ -97,11 +66,11 @@ struct LinuxKernel::Runner {
         if (!device)
             return pass(device.error());
         kernel.fail_no_more(a.device.uuid);
-        if (!is_array(a.device))
+        if (!plan::is_array(a.device))
             return kernel.dm_.reload(*device);
         // An array that stops writes down what its members have missed. The next one reads that
         // while it gets its table, and drops it from the bitmap if it finds it older.
-        auto prepare = kernel.preparing(a.device, a.returning);
+        auto prepare = kernel.preparing(a);
         return prepare ? kernel.dm_.reload_stopped(*device, *std::move(prepare))
                        : Status(pass(prepare.error()));
     }
@@ -219,30 +188,6 @@ Status LinuxKernel::wipe_remote(const plan::WipeRemote& a) {
     return initiator_.with_device(a.logical_disk, [&](const std::string& path) {
         return zero_device(path, a.offset_bytes, a.length_bytes);
     });
-}
-
-Result<SlowSteps::Step> LinuxKernel::preparing(const plan::DmDevice& device,
-                                               const std::set<int>& returning) {
-    if (!is_of_pairs(device) && returning.empty())
-        return [] { return Status(); };
-    std::map<int, std::string> paths;
-    const std::vector<std::string> metadata = plan::raid_metadata(device.table[0]);
-    for (std::size_t i = 0; i < metadata.size(); i++) {
-        if (metadata[i].empty())
-            continue;
-        const auto found = dm_.info(metadata[i]);
-        if (!found)
-            return pass(found.error());
-        paths.emplace(static_cast<int>(i), dm_path(found->name));
-    }
-    std::optional<RaidSizes> sizes;
-    if (is_of_pairs(device)) {
-        const std::uint64_t array = device.table[0].length_sectors;
-        sizes = RaidSizes{.array = array, .member = array * 2 / metadata.size()};
-    }
-    return [paths = std::move(paths), sizes, returning] {
-        return prepare_superblocks(paths, sizes, returning);
-    };
 }
 
 Result<std::string> LinuxKernel::known_path(const std::string& disk_uuid) const {

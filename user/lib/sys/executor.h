@@ -42,6 +42,11 @@ class LinuxKernel final : public Kernel {
 
     std::uint64_t ios_done(const std::string& dm_uuid) override;
     Result<CommandDevice> open_commands() override { return CommandDevice::open(); }
+    /// For a machine that is shut down, which flushes and removes all devices and would wait for
+    /// ever for what a gate holds. Cuts all exports, and has all gates fail all I/O: to disks,
+    /// hosts and other nodes it is as a power cut. Only a reboot ends that. After an error
+    /// nothing fails that anybody could still hear of.
+    Status halt();
 
     /// That device-mapper can be used at all. Also mends what a daemon that died may have left, and
     /// no probe shows.
@@ -79,8 +84,8 @@ class LinuxKernel final : public Kernel {
     Status wipe_remote(const plan::WipeRemote& a);
     /// What has to be written to superblocks before an array gets this table; for any other device
     /// nothing.
-    Result<SlowSteps::Step> preparing(const plan::DmDevice& device,
-                                      const std::set<int>& returning = {});
+    Result<SlowSteps::Step> preparing(const plan::CreateDm& a);
+    Result<SlowSteps::Step> preparing(const plan::ReloadDm& a);
     /// @p device with a table in the kernel's words.
     Result<plan::DmDevice> with_numbers(const plan::DmDevice& device);
     /// Error: whatever is wrong with a disk. What else is missing is just not in there.

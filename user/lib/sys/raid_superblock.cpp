@@ -26,6 +26,7 @@ constexpr std::size_t kEventsAt = 16;        // events
 constexpr std::size_t kFailedAt = 24;        // failed_devices, a bit each
 constexpr std::size_t kRecoveredAt = 32;     // disk_recovery_offset
 constexpr std::size_t kResyncOffsetAt = 40;  // array_resync_offset
+constexpr std::size_t kLevelAt = 48;         // level, 32 bits
 constexpr std::size_t kArraySectorsAt = 88;  // array_sectors
 constexpr std::size_t kSectorsAt = 112;      // sectors
 // In the superblock of the bitmap.
@@ -133,6 +134,12 @@ bool has_outdated_marks(const RaidHead& head) {
            number_at(bitmap, kBitmapEventsAt) < number_at(head.superblock.bytes, kEventsAt);
 }
 
+bool may_lack_parity(const RaidSuperblock& superblock) {
+    const std::uint8_t level = superblock.bytes[kLevelAt];
+    return (level == 5 || level == 6) && number_at(superblock.bytes, kResyncOffsetAt) !=
+                                             std::numeric_limits<std::uint64_t>::max();
+}
+
 /// With the greatest number of events: another member may have a newer superblock than this one.
 Status keep_marks(RaidHead& head) {
     auto& bitmap = head.bitmap;
@@ -152,7 +159,7 @@ Status distrust_sync_on(const std::string& path) {
                     distrust_sync(edited.superblock).and_then([&] { return keep_marks(edited); });
                 !made)
                 return pass(made.error(), path);
-            if (has_outdated_marks(head)) {
+            if (has_outdated_marks(head) || may_lack_parity(head.superblock)) {
                 mark_all(edited);
                 if (Status marked = mark_all_on(device, path, head); !marked)
                     return marked;
@@ -180,6 +187,19 @@ Status set_sizes_on(const std::string& path, RaidSizes sizes) {
     return with_block<RaidSuperblock>(
         path, O_RDWR, [&](const Fd& device, RaidSuperblock& superblock) {
             return set_sizes(superblock, sizes) ? write_block(device, path, superblock) : Status();
+        });
+}
+
+bool forget_failures(RaidSuperblock& superblock, std::uint64_t members) {
+    return is_superblock(superblock) &&
+           put(superblock, kFailedAt, number_at(superblock.bytes, kFailedAt) & ~members);
+}
+
+Status forget_failures_on(const std::string& path, std::uint64_t members) {
+    return with_block<RaidSuperblock>(
+        path, O_RDWR, [&](const Fd& device, RaidSuperblock& superblock) {
+            return forget_failures(superblock, members) ? write_block(device, path, superblock)
+                                                        : Status();
         });
 }
 

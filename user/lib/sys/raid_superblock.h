@@ -38,6 +38,10 @@ struct RaidHead {
 /// ends, which is after the new one has begun. Pure.
 bool has_outdated_marks(const RaidHead& head);
 
+/// Whether an array with parity has stopped before its resync was done. That may have been of a
+/// part that it got by growing, which md marks in its memory only. Pure.
+bool may_lack_parity(const RaidSuperblock& superblock);
+
 /// Makes md believe the bitmap, and keep its marks while members are missing. A mirror with one
 /// member calls itself in sync whatever distrust_sync() says, and md then drops all marks if the
 /// bitmap is out of date, or if nothing has changed since it last cleared one. Pure. Error:
@@ -45,7 +49,7 @@ bool has_outdated_marks(const RaidHead& head);
 Status keep_marks(RaidHead& head);
 
 /// distrust_sync() and keep_marks() on the metadata device at @p path, which nobody may hold. A
-/// bitmap that is out of date gets every mark first.
+/// bitmap that is out of date, or of an array that may lack parity, gets every mark first.
 Status distrust_sync_on(const std::string& path);
 
 /// The opposite of distrust_sync(): nothing is left to resync. Pure. The same error.
@@ -68,7 +72,19 @@ bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes);
 /// longer while it runs, but counts the sectors of one member for those of the array there: the
 /// write-intent bitmap then ends before the array does. One that was always of its size is made
 /// right. The new part is as it is: see for_first_assembly() in plan/tables.h on mirrors.
+///
+/// And for one with parity that starts without a member: dm-raid would want to resync the new
+/// part, and md starts no such array that has anything to resync.
 Status set_sizes_on(const std::string& path, RaidSizes sizes);
+
+/// Has it say of @p members, a bit for each position, no more that they have failed. False if it
+/// does not say so, or is no superblock yet. Pure.
+bool forget_failures(RaidSuperblock& superblock, std::uint64_t members);
+
+/// The same on the metadata device at @p path, whose array is not there. For the members that an
+/// array of pairs starts from, which the store has as in-sync: one may be an old copy that somebody
+/// has asked for, and dm-raid would believe the newer superblock of another pair.
+Status forget_failures_on(const std::string& path, std::uint64_t members);
 
 /// Makes the superblock of a member in sync that of member @p position, which comes back to the
 /// array and is to get what the write-intent bitmap marks. Pure.

@@ -42,6 +42,23 @@ class OldCopiesTest(NodeCase):
         host.disconnect(argument_of(line, "-n"))
         self.delete("v1", 1)
 
+    def test_pair_of_a_raid10_starts_from_its_old_copy(self) -> None:
+        """The other pair has written down that this one has failed."""
+        places = " ".join(f"--place 0.{i}=d{i}" for i in range(4))
+        self.node.ctl(f"volume create v1 --size 32M --redundancy raid10 {places}")
+        self.write("O")
+        self.boot_without("disk1")
+        wait_until("it goes on without one", lambda: self.node.health("v1") == "degraded")
+        self.write("O")
+        self.boot_without("disk0")
+        wait_until("it is told to",
+                   lambda: "try again" not in self.node.ctl(FORCE, check=False).stderr)
+        self.node.ctl(f"{FORCE} -yy")
+        self.assertEqual(self.node.health("v1"), "degraded")
+        self.boot_without()
+        wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
+        self.delete("v1")
+
     def test_lost_copies_are_not_taken_for_new(self) -> None:
         """Two of four are lost, writing goes on, and then only those two are there."""
         self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")

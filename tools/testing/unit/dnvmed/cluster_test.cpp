@@ -335,6 +335,38 @@ TEST_P(ClusterTest, SecondDaemonOfOneNameIsRefused) {
     ASSERT_DONE(n2_->create_host("h2"));
 }
 
+TEST_P(ClusterTest, DaemonWithoutANodeIsToldWhatTheOnlyNodeHasDone) {
+    v1::DeleteRequest no_node;
+    no_node.set_name("n1");
+    ASSERT_DONE(n1_->run(delete_node, no_node));
+    ASSERT_DONE(n2_->create_volume("v1"));
+    ASSERT_DONE(n1_->attach("v1", "h1"));
+    ASSERT_DONE(n1_->detach("v1", "h1"));
+}
+
+TEST_P(ClusterTest, RequestThatWaitsForAnotherNodeIsAnsweredWhenTheDaemonStops) {
+    ASSERT_DONE(n1_->create_volume("v1"));
+    std::promise<void> go_on;
+    std::promise<void> stands;
+    const std::jthread stalled([&] {
+        n2_->hurt([&](sys::Simulator& /*sim*/) {
+            stands.set_value();
+            go_on.get_future().wait();
+        });
+    });
+    stands.get_future().wait();
+    auto attached = std::async(std::launch::async, [&] { return n1_->attach("v1", "h1"); });
+    EXPECT_TRUE(eventually([&] { return !cluster().volumes.at("v1").hosts().empty(); }));
+    (void)n1_->ask<bool>([](Daemon& daemon) {
+        daemon.stop();
+        return true;
+    });
+    const Status answer = attached.get();
+    go_on.set_value();
+    ASSERT_FALSE(answer);
+    EXPECT_THAT(answer.error().message(), HasSubstr("dnvmed is stopping (it is recorded"));
+}
+
 TEST_P(ClusterTest, CopyOfAMachineIsNamed) {
     const Identity n3{.node = "n3", .instance = "i3", .machine = "m", .boot = "b3"};
     const Identity n4{.node = "n4", .instance = "i4", .machine = "m", .boot = "b4"};

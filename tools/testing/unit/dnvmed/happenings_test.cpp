@@ -122,6 +122,13 @@ TEST_F(HappeningsTest, OnlyWhatWasWrittenIsCompared) {
                 ElementsAre("volume v1 has 2048 bytes instead of 1024"));
 }
 
+TEST_F(HappeningsTest, FrontThatIsShutHasNoNewOwner) {
+    volume().set_epoch(2);
+    volume().set_shut(true);
+    EXPECT_THAT(lines(), ElementsAre("volume v1 is shut from epoch 2"));
+    EXPECT_THAT(daemon::lines(now_, before_), ElementsAre("volume v1 may serve again"));
+}
+
 TEST_F(HappeningsTest, WhatTheLeaderDidHasItsReason) {
     volume().set_epoch(2);
     volume().mutable_handover()->set_reason("nobody came");

@@ -63,6 +63,18 @@ TEST_F(RelayTest, DiskOfAnotherNodeComesAndGoes) {
     EXPECT_TRUE(is_tidy());
 }
 
+/// With etcd its write would lock the first one out of the store.
+TEST_F(RelayTest, SecondDaemonOfOneNameTakesNoRequest) {
+    v1::NodeStatus first;
+    first.set_node("n3");
+    first.set_instance("the first");
+    ask_silently(store::status_key("n3"), first.SerializeAsString());
+    const store::Write request = request_for("n3", new_disk("n3", "/dev/sim0"), 0);
+    ask_silently(request.key, *request.value);
+    ASSERT_TRUE(start("n3")->refusal());
+    EXPECT_EQ(store_->list(request.key).value().entries.size(), 1U);
+}
+
 TEST_F(RelayTest, HeadOfAnotherNodeIsMadeThere) {
     v1::RelayedRequest request;
     request.mutable_create_head()->set_name("h");

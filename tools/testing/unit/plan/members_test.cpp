@@ -141,6 +141,26 @@ TEST_F(Members, TheRecordComesBeforeTheGatesFailAndTheArrayLosesItsMember) {
     EXPECT_THAT(sentences(plan()), IsEmpty());
 }
 
+TEST_F(Members, OneThatIsLostWhileParityIsComputedGetsEverything) {
+    for (const bool idle : {true, false}) {
+        make(v1::REDUNDANCY_RAID5);
+        raid().raid->idle = idle;
+        unplug(1);
+        gate(1).leg = 'H';
+        carry_out();
+        EXPECT_EQ(member(1).bitmap_covers(), idle);
+    }
+}
+
+/// As after the death of a daemon between two steps.
+TEST_F(Members, OneWhoseGatesPassErrorsIsNotInSyncYet) {
+    member(1).set_sync(LogicalDisk::REBUILDING);
+    history_.synced = {member(1).uuid()};
+    ASSERT_THAT(recorded(), ElementsAre("1 IN_SYNC"));
+    gate(1) = for_assembly(gate(1));
+    EXPECT_THAT(recorded(), IsEmpty());
+}
+
 TEST_F(Members, TheLastMemberNeverBecomesStale) {
     for (const int first : {0, 1}) {
         make(v1::REDUNDANCY_RAID1);

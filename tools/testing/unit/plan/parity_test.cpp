@@ -83,6 +83,40 @@ TEST_P(WithParity, ItStartsWithoutAMemberOnlyWhenTold) {
     EXPECT_FALSE(world.member(1).bitmap_covers());
 }
 
+/// The first leg has grown, and the second one loses a member before it has.
+TEST(Raid6, ItDoesNotGrowWithoutAMember) {
+    World world(nodes_with_disks(1));
+    v1::Volume& volume = add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID6);
+    world.settle();
+    const auto sectors = [&](int leg) {
+        const std::string uuid = model::dm_uuid(model::DmKind::raid, volume.legs(leg).uuid());
+        return world.kernels["n1"].dm.at(uuid).sectors();
+    };
+    const std::uint64_t before = sectors(1);
+    grow(world.store, "v0", model::kGiB);
+    world.run("n1", world.plan("n1").size() / 2);
+    ASSERT_GT(sectors(0), before);
+    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
+    world.settle();
+    EXPECT_GT(sectors(0), before);
+    EXPECT_EQ(sectors(1), before);
+    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::REBUILDING);
+    world.settle();
+    EXPECT_EQ(sectors(1), before);
+    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::IN_SYNC);
+    world.settle();
+    EXPECT_EQ(sectors(1), sectors(0));
+}
+
+TEST(Raid6, TheLeaseLetsGoOfAMemberBeforeTheArrayDoes) {
+    Parity world(v1::REDUNDANCY_RAID6, 4);
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    std::vector<std::string> reloads = sentences(world.plan("n1"));
+    std::erase_if(reloads, [](const std::string& line) { return !line.starts_with("reload"); });
+    EXPECT_THAT(reloads, testing::ElementsAre(HasSubstr("device dnvme-leg-"),
+                                              HasSubstr("device dnvme-raid-")));
+}
+
 TEST_P(WithParity, ThatHoldsForOneStart) {
     Parity world = stopped();
     world.trust();

@@ -103,6 +103,25 @@ TEST(RaidSuperblock, OnlyTheSizesAreChanged) {
 }
 
 /// A metadata device that was wiped has no superblock yet.
+TEST(RaidSuperblock, OnlyAnArrayWithParityThatWasNotDoneMayLackSome) {
+    RaidSuperblock superblock = superblock_in_sync();
+    superblock.bytes[48] = 5;
+    EXPECT_FALSE(may_lack_parity(superblock));
+    superblock.bytes[47] = 0;
+    EXPECT_TRUE(may_lack_parity(superblock));
+    superblock.bytes[48] = 1;
+    EXPECT_FALSE(may_lack_parity(superblock));
+}
+
+TEST(RaidSuperblock, FailuresOfOtherMembersAreKept) {
+    RaidSuperblock edited = superblock_in_sync();
+    EXPECT_TRUE(forget_failures(edited, 0b1110));
+    RaidSuperblock expected = superblock_in_sync();
+    expected.bytes[24] = 0xf1;
+    EXPECT_EQ(edited.bytes, expected.bytes);
+    EXPECT_FALSE(forget_failures(edited, 0b1110));
+}
+
 TEST(RaidSuperblock, WhatIsNoneHasNoSizes) {
     RaidSuperblock wiped;
     EXPECT_FALSE(set_sizes(wiped, {.array = 1, .member = 1}));

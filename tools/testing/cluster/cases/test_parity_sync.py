@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Something happens to a volume with parity while it grows, or its parity is being computed."""
+
+from __future__ import annotations
+
+from cases.test_handover import Apart
+from cases.test_parity import FORCE, parity_misfits, wait_for_the_way_out
+from stage import StorageNode, wait_until
+from stage.case import NodeCase, soak_only
+from stage.growth import MIB, size_of
+from stage.load import Load
+from stage.node import GOES_ON
+from stage.raid import raid_is_idle
+
+# KiB a second that md may synchronise.
+SPEED = "modprobe md_mod && echo {} | tee /proc/sys/dev/raid/speed_limit_m*"
+CRAWL = SPEED.format(1)
+HURRY = SPEED.format(200000)
+# Behind the label of each disk: of zeros the parity would be right without being computed.
+LITTER = """
+for serial in $(grep -l ^disk /sys/block/*/serial); do
+    yes $RANDOM$RANDOM | dd of=/dev/$(basename $(dirname $serial)) bs=1M seek=1 count=64 \\
+        iflag=fullblock oflag=direct status=none
+done
+"""
+
+
+class InterruptedGrowthTest(NodeCase):
+    """One node. md marks the new part of an array in its memory only."""
+
+    def test_parity_of_the_new_part_is_computed_after_a_power_cut(self) -> None:
+        machine = self.node.machine
+        machine.run(LITTER)
+        self.node.ctl("volume create v1 --size 32M --redundancy raid5")
+        wait_until("parity is computed", lambda: raid_is_idle(self.node))
+        machine.run(CRAWL)
+        self.node.ctl("volume resize v1 --size +64M")
+        self.assertFalse(raid_is_idle(self.node))
+        machine.power_cut()
+        self.node.boot()
+        self.assertEqual(parity_misfits(self.node), 0)
+        self.delete("v1")
+
+
+@soak_only
+class LostWhileGrowingTest(Apart):
+    """store1 owns a raid5, of which store2 has one member, and loses its power."""
+
+    def test_before_its_member_has_grown(self) -> None:
+        second = self.nodes[1]
+        load, nqn = self.loaded()
+        self.lose_before_it_has_grown(second)
+        self.wait_degraded(load)
+        second.boot()
+        self.finish(load, nqn)
+
+    def test_before_its_member_has_grown_and_then_the_owner(self) -> None:
+        first, second = self.nodes
+        load, nqn = self.loaded()
+        self.lose_before_it_has_grown(second)
+        self.wait_degraded(load)
+        load.end()
+        first.machine.power_cut()
+        first.boot()
+        wait_for_the_way_out(first)
+        wait_until("the node has told so",
+                   lambda: first.ctl(f"{FORCE} 0 --dry-run", check=False).status != GOES_ON)
+        first.ctl(f"{FORCE} 0")
+        self.assertEqual(first.health("v1"), "degraded")
+        second.boot()
+        self.finish(load, nqn)
+
+    def test_before_the_new_part_has_its_parity(self) -> None:
+        first, second = self.nodes
+        load, nqn = self.loaded()
+        first.machine.run(CRAWL)
+        first.ctl("volume resize v1 --size +64M")
+        second.machine.power_cut()
+        self.wait_degraded(load)
+        first.machine.run(HURRY)
+        second.boot()
+        self.finish(load, nqn)
+
+    def loaded(self) -> tuple[Load, str]:
+        first = self.nodes[0]
+        for node in self.nodes:
+            node.machine.run(LITTER)
+        first.ctl("volume create v1 --size 32M --redundancy raid5 --node store1 "
+                  "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2")
+        device, nqn = self.attached("v1", controllers=1)
+        wait_until("parity is computed", lambda: raid_is_idle(first))
+        return Load(self.host, device), nqn
+
+    def lose_before_it_has_grown(self, node: StorageNode) -> None:
+        """The resize is recorded while its daemon stands still, and is not yet missed."""
+        first = self.nodes[0]
+
+        def is_recorded() -> bool:
+            assert node.daemon
+            node.daemon.kill("STOP")
+            first.ctl("volume resize v1 --size 96M", check=False)
+            if int(first.ctl_json("volume show v1")["volume"]["size_bytes"]) == 96 * MIB:
+                return True
+            node.daemon.kill("CONT")
+            wait_until("it is online again",
+                       lambda: first.ctl("volume resize v1 --size 96M --dry-run", check=False).ok)
+            return False
+
+        wait_until("the resize is recorded", is_recorded)
+        node.machine.power_cut()
+
+    def wait_degraded(self, load: Load) -> None:
+        wait_until("the member is stale", lambda: bool(self.members(sync="stale")))
+        load.wait_writes()
+
+    def finish(self, load: Load, nqn: str) -> None:
+        first = self.nodes[0]
+        wait_until("the host sees the new size",
+                   lambda: size_of(self.host, load.device) == 96 * MIB)
+        self.assertEqual(parity_misfits(first), 0)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LostWhileSyncingTest(Apart):
+    """A raid6 with a standby, and so with a lease. md goes on with its resync without a member."""
+
+    further_disks = ["b", "c"]
+
+    def test_hosts_do_not_wait_for_the_resync(self) -> None:
+        first = self.nodes[0]
+        first.machine.run(CRAWL)
+        first.ctl("volume create v1 --size 128M --redundancy raid6 --node store1 --standbys 1 "
+                  "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk2b")
+        device, nqn = self.attached("v1")
+        load = Load(self.host, device)
+        first.ctl("disk replace disk1b disk1c", check=False)
+        self.assertEqual([disk for _, disk in self.members(sync="stale")], ["disk1c"])
+        load.wait_writes(share=1)
+        self.assertFalse(raid_is_idle(first))
+        first.machine.run(HURRY)
+        self.assertEqual(parity_misfits(first), 0)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

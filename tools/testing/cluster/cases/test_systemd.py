@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node as an operator has it: installed, and run by systemd and udev."""
+
+from __future__ import annotations
+
+from rig import Disk, RigError
+
+from cases.test_handover import Apart
+from stage import StorageNode, wait_until
+from stage.case import soak_only
+from stage.cluster import join
+from stage.etcd import Etcd
+from stage.guests import kernel
+from stage.host import Host, argument_of
+
+INSTALL = """
+set -e
+tools/setup/install-dnvme programs
+systemctl daemon-reload
+udevadm control --reload
+systemctl start dnvmed
+"""
+# Links that udev has made to NVMe namespaces, as it does where it looks into them.
+LINKS = "udevadm settle; find /dev/disk -lname '*/nvme*'"
+# A disk appears, and its link long after the kernel has told of it.
+LATE_DISK = """
+set -e
+echo 'KERNEL=="sda", PROGRAM="/bin/sleep 5", SYMLINK+="late"' >/etc/udev/rules.d/70-late.rules
+udevadm control --reload
+modprobe -a sd_mod scsi_debug
+"""
+NO_HALT = """
+set -e
+mkdir /etc/systemd/system/dnvme-halt.service.d
+printf '[Service]\\nExecStop=\\nExecStop=/bin/true\\n' >/etc/systemd/system/dnvme-halt.service.d/no.conf
+systemctl daemon-reload
+"""
+# Far longer than a shutdown takes.
+HANGS_S = 120
+
+
+class InstalledNode(StorageNode):
+    """The root of a guest is new with each boot, so it is installed each time."""
+
+    def start_daemon(self) -> None:
+        self.machine.run(INSTALL)
+
+
+class SystemdTest(Apart):
+    """store1 is such a node."""
+
+    wanted = ()
+    leaves_guests = False
+
+    @classmethod
+    def make_guests(cls) -> None:
+        first, second = (
+            cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True,
+                            disks=[Disk(f"disk{i}", "1G")], kernel_arguments=arguments)
+            for i, arguments in ((1, ["rig.systemd"]), (2, [])))
+        guest = cls.rig.machine("host1", kernel=kernel())
+        cls.rig.boot()
+        cls.nodes = [InstalledNode(first), StorageNode(second)]
+        cls.host = Host(guest)
+        cls.etcd = Etcd([guest])
+        for i, node in enumerate(cls.nodes, 1):
+            join(node, cls.etcd.endpoints, f"disk{i}")
+        cls.nodes[0].ctl(f"host create host1 --nqn {cls.host.nqn}")
+
+    def test_node_serves_and_shuts_down(self) -> None:
+        """As the owner, under load and without being told to give its volume away."""
+        first = self.nodes[0]
+        load, nqn = self.loaded_mirror()
+        before = first.kernel_objects(events=False)
+        first.machine.run("systemctl restart dnvmed")
+        self.assertFalse(first.machine.run("systemctl stop dnvme-halt", check=False).ok)
+        self.assertFalse(first.machine.run("dnvmed --halt", check=False).ok)
+        self.assertEqual(first.kernel_objects(events=False), before)
+        load.wait_writes()
+
+        self.power_off()
+        first.machine.wait_off()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        first.boot()
+        self.wait_served_by(1)
+        load.assert_verified()
+        first.ctl("volume delete far --yes")
+        self.delete_leaves_nothing(nqn)
+
+    def test_udev_looks_into_volumes_and_not_into_members(self) -> None:
+        first = self.nodes[0]
+        first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk2")
+        self.assertEqual(first.machine.run(LINKS).stdout, "")
+        as_host = Host(first.machine)
+        first.ctl(f"host create store1 --nqn {as_host.nqn}")
+        line = first.ctl("volume attach v1 store1").stdout.strip()
+        as_host.connect(line)
+        wait_until("the volume has links", lambda: bool(first.machine.run(LINKS).stdout))
+        as_host.disconnect(argument_of(line, "-n"))
+        first.ctl("volume detach v1 store1")
+        first.ctl("volume delete v1 --yes")
+
+    def test_path_is_taken_when_udev_has_made_its_link(self) -> None:
+        first = self.nodes[0]
+        first.ctl("head create h --activation none")
+        first.ctl("path create h a --device /dev/late")
+        first.machine.run(LATE_DISK)
+        wait_until("the head has its disk", lambda: first.machine.run(
+            "test -b /dev/nvmemp0", check=False).ok)
+        first.ctl("head delete h --yes")
+
+    @soak_only
+    def test_without_halt_the_shutdown_hangs(self) -> None:
+        first = self.nodes[0]
+        first.machine.run(NO_HALT)
+        self.power_off()
+        with self.assertRaisesRegex(RigError, "did not switch off"):
+            first.machine.wait_off(HANGS_S)
+
+    def power_off(self) -> None:
+        """With a volume whose only member is elsewhere: its gate would hold the last flush."""
+        first = self.nodes[0]
+        first.ctl("volume create far --size 64M --node store1 --place 0.0=disk2")
+        first.machine.run("systemd-run --on-active=1 --timer-property=AccuracySec=1 "
+                          "systemctl poweroff")

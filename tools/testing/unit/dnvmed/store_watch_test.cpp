@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store_watch.h"
+
+#include <future>
+#include <vector>
+
+#include <gmock/gmock.h>
+
+#include "eventually.h"
+#include "store/codec.h"
+
+namespace dnvme::daemon {
+namespace {
+
+/// The daemon passes over a revision that it has written itself, and so would over those before.
+TEST(StoreWatchTest, TellsEachRevisionOfWhatComesTogether) {
+    const auto store = std::move(store::open_sqlite(":memory:").value());
+    std::vector<std::int64_t> written{StoreWatch::kAnyRevision};
+    std::vector<std::int64_t> told;
+    std::promise<void> last;
+    const auto on_records = [&](std::int64_t revision) {
+        told.push_back(revision);
+        if (told.size() == 1) {
+            for (const char* name : {"a", "b"}) {
+                const std::string key = store::kVolumePrefix + std::string(name);
+                written.push_back(store->transact({}, {{.key = key, .value = ""}}).value());
+            }
+        } else if (revision == written.back()) {
+            last.set_value();
+        }
+    };
+    {
+        StoreWatch watch(*store, {.records = on_records, .statuses = [](std::int64_t, bool) {}});
+        watch.start();
+        ASSERT_EQ(last.get_future().wait_for(kTestPatience), std::future_status::ready);
+    }
+    EXPECT_EQ(told, written);
+}
+
+}  // namespace
+}  // namespace dnvme::daemon
