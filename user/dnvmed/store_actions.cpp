@@ -150,7 +150,7 @@ Status run(Draft& draft, const plan::GrowPools& action) {
     if (found->epoch() != action.epoch) {
         return fail(Code::precondition, kOwnerChanged);
     }
-    auto grown = plan::grow_pools(draft.all(), *found);
+    auto grown = plan::grow_pools(draft.all(), *found, action.spare);
     if (!grown) {
         return pass(grown.error());
     }

@@ -15,6 +15,8 @@ namespace {
 constexpr int kMaxResizes = 100;
 /// Of these a thin volume needs so many at most to get all of its size: see pool_share().
 constexpr int kFills = 16;
+/// What a pool gets the first time that it lacks some: more than the writes of a usual queue.
+constexpr std::uint64_t kSpareBlocks = 256;
 
 std::uint64_t first_slice_bytes(const v1::LogicalDisk& member) {
     std::uint64_t bytes = member.size_bytes();
@@ -43,6 +45,7 @@ void set_sizes(v1::Leg& leg, const v1::LegSizes& sizes) {
     leg.set_size_bytes(sizes.size_bytes());
     leg.set_pool_metadata_bytes(sizes.pool_metadata_bytes());
     leg.set_pool_data_bytes(sizes.pool_data_bytes());
+    leg.set_pool_spare_bytes(sizes.pool_spare_bytes());
     for (v1::LogicalDisk& member : *leg.mutable_members())
         cut(member, sizes.member_bytes());
 }
@@ -50,8 +53,9 @@ void set_sizes(v1::Leg& leg, const v1::LegSizes& sizes) {
 /// Of a leg or of what it had.
 template <class Sizes>
 std::uint64_t data_of(const Sizes& sizes, std::uint64_t pool_block) {
-    return sizes.pool_data_bytes() == 0 ? whole_blocks(sizes.size_bytes(), pool_block)
-                                        : sizes.pool_data_bytes();
+    return sizes.pool_spare_bytes() + (sizes.pool_data_bytes() == 0
+                                           ? whole_blocks(sizes.size_bytes(), pool_block)
+                                           : sizes.pool_data_bytes());
 }
 
 void add_piece(std::vector<Piece>& pieces, Piece piece) {
@@ -110,6 +114,23 @@ Status check_limits(const v1::Volume& volume, const LegLayout& leg) {
     return {};
 }
 
+/// With the same size for hosts, and so much for each pool.
+Result<VolumeLayout> layout_with(const v1::Volume& volume, std::uint64_t pool_data,
+                                 std::uint64_t pool_spare) {
+    if (Status possible = check_resizes(volume); !possible)
+        return pass(possible.error());
+    const v1::Leg& old = volume.legs(0);
+    LegLayout leg{.size = old.size_bytes(),
+                  .pool_block = old.pool_block_bytes(),
+                  .pool_metadata = old.pool_metadata_bytes(),
+                  .pool_data = pool_data,
+                  .thin = is_thin(volume),
+                  .member = 0,
+                  .pool_spare = pool_spare};
+    leg.member = std::max(member_bytes(leg, *shape_of(volume)), old.members(0).size_bytes());
+    return VolumeLayout{.size = volume.size_bytes(), .leg = leg};
+}
+
 /// What every controller shows no longer has to be told.
 void end_growth(v1::Volume& volume) {
     if (not_grown(volume).empty() && resizes_shown(volume, volume.owner()) >= resizes_of(volume))
@@ -143,6 +164,7 @@ std::vector<v1::LegSizes> sizes_of(const v1::Leg& leg) {
     now.set_size_bytes(leg.size_bytes());
     now.set_pool_metadata_bytes(leg.pool_metadata_bytes());
     now.set_pool_data_bytes(leg.pool_data_bytes());
+    now.set_pool_spare_bytes(leg.pool_spare_bytes());
     now.set_member_bytes(leg.members(0).size_bytes());
     sizes.push_back(std::move(now));
     return sizes;
@@ -225,6 +247,10 @@ std::uint64_t pool_data_bytes(const v1::Leg& leg) {
     return data_of(leg, leg.pool_block_bytes());
 }
 
+bool has_all_blocks(const v1::Leg& leg) {
+    return leg.pool_data_bytes() == 0 || leg.pool_data_bytes() >= leg.size_bytes();
+}
+
 PoolAreas pool_areas(const v1::Leg& leg) {
     PoolAreas areas;
     std::uint64_t metadata = 0;
@@ -261,6 +287,8 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
         leg.thin = true;
         leg.pool_data = old.pool_data_bytes();
     }
+    for (const v1::Leg& one : volume.legs())
+        leg.pool_spare = std::max(leg.pool_spare, one.pool_spare_bytes());
     leg.member = std::max(member_bytes(leg, *shape_of(volume)), old.members(0).size_bytes());
     return layout;
 }
@@ -268,20 +296,17 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
 Result<VolumeLayout> layout_filled(const v1::Volume& volume) {
     const v1::Leg& old = volume.legs(0);
     const std::uint64_t block = old.pool_block_bytes();
-    const std::uint64_t all = whole_blocks(old.size_bytes(), block);
-    if (pool_data_bytes(old) >= all)
+    if (has_all_blocks(old))
         return fail(Code::invalid, "it has all of its size already");
-    if (Status possible = check_resizes(volume); !possible)
-        return pass(possible.error());
-    LegLayout leg{
-        .size = old.size_bytes(),
-        .pool_block = block,
-        .pool_metadata = old.pool_metadata_bytes(),
-        .pool_data = std::min(all, pool_data_bytes(old) + pool_share(old.size_bytes(), block)),
-        .thin = true,
-        .member = 0};
-    leg.member = std::max(member_bytes(leg, *shape_of(volume)), old.members(0).size_bytes());
-    return VolumeLayout{.size = volume.size_bytes(), .leg = leg};
+    const std::uint64_t more = old.pool_data_bytes() + pool_share(old.size_bytes(), block);
+    return layout_with(volume, std::min(more, whole_blocks(old.size_bytes(), block)),
+                       old.pool_spare_bytes());
+}
+
+Result<VolumeLayout> layout_with_spare(const v1::Volume& volume) {
+    const v1::Leg& old = volume.legs(0);
+    return layout_with(volume, pool_data_bytes(old) - old.pool_spare_bytes(),
+                       std::max(2 * old.pool_spare_bytes(), kSpareBlocks * old.pool_block_bytes()));
 }
 
 }  // namespace dnvme::model

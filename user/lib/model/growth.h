@@ -54,6 +54,8 @@ void record_front_grown(v1::Volume& volume, std::uint32_t controller, int resize
 bool is_thin(const v1::Volume& volume);
 /// What the data area of the leg's pool has.
 std::uint64_t pool_data_bytes(const v1::Leg& leg);
+/// Whether that is a block for each of the leg, beside the spare ones.
+bool has_all_blocks(const v1::Leg& leg);
 
 /// Where the two areas of a leg's thin pool are on the device that the leg is built on.
 struct PoolAreas {
@@ -72,5 +74,9 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
 /// What a thin volume takes when each of its pools has got one more share. Errors: invalid (it was
 /// resized 100 times, or has all of its size).
 Result<VolumeLayout> layout_filled(const v1::Volume& volume);
+
+/// What any volume takes when each of its pools has got spare blocks: 256, or twice as many as it
+/// has. Errors: invalid (it was resized 100 times).
+Result<VolumeLayout> layout_with_spare(const v1::Volume& volume);
 
 }  // namespace dnvme::model

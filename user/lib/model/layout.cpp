@@ -70,8 +70,8 @@ std::uint64_t whole_blocks(std::uint64_t bytes, std::uint64_t block) {
 }
 
 std::uint64_t member_bytes(const LegLayout& leg, const Shape& shape) {
-    const std::uint64_t data =
-        round_up(divide_up(leg.pool_metadata + leg.pool_data, data_members(shape)), kMiB);
+    const std::uint64_t data = round_up(
+        divide_up(leg.pool_metadata + leg.pool_data + leg.pool_spare, data_members(shape)), kMiB);
     return has_raid(shape.redundancy) ? data + kRaidMetadata : data;
 }
 

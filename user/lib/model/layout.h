@@ -41,13 +41,14 @@ inline constexpr std::uint64_t kMaxRegions = 1ULL << 21;
 
 /// Sizes of one leg, all in bytes.
 struct LegLayout {
-    std::uint64_t size;           ///< thin volume
-    std::uint64_t pool_block;     ///< power of two, 64 KiB or more
-    std::uint64_t pool_metadata;  ///< multiple of MiB
-    std::uint64_t pool_data;      ///< whole blocks, enough for every block of the thin volume...
-    bool thin;                    ///< ...or less at first, and more as it fills
-    std::uint64_t member;         ///< logical disk, with raid metadata where there is raid
-                                  ///< and with its share of parity and copies
+    std::uint64_t size;            ///< thin volume
+    std::uint64_t pool_block;      ///< power of two, 64 KiB or more
+    std::uint64_t pool_metadata;   ///< multiple of MiB
+    std::uint64_t pool_data;       ///< whole blocks, enough for every block of the thin volume...
+    bool thin;                     ///< ...or less at first, and more as it fills
+    std::uint64_t member;          ///< logical disk, with raid metadata where there is raid
+                                   ///< and with its share of parity and copies
+    std::uint64_t pool_spare = 0;  ///< whole blocks beside pool_data, for those that were lost
 };
 
 struct VolumeLayout {

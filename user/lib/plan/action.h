@@ -287,6 +287,7 @@ struct GrowPools {
     std::uint64_t epoch = 0;
     int resizes = 0;
     std::string volume;  ///< name
+    bool spare = false;  ///< instead, of any volume: spare blocks, for those that crashes have cost
 };
 /// Store: the kernel @ref boot of this node has the volume's legs from here on. Refused as
 /// RecordReceipt.

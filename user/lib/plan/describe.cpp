@@ -271,6 +271,9 @@ std::string sentence(const RecordGrowth& a) {
 }
 
 std::string sentence(const GrowPools& a) {
+    if (a.spare)
+        return fmt::format("give volume {} spare blocks, since it runs full before its end",
+                           a.volume);
     return fmt::format("give the thin volume {} more of its disks, since it runs full", a.volume);
 }
 

@@ -69,6 +69,21 @@ void DesiredBuilder::keep_grown(const v1::Volume& volume) {
             if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
                 add(cut_to(std::move(device), sectors));
         }
+        add_entering_whole(volume, leg, remote);
+    }
+}
+
+/// The array that takes them in may have grown already.
+void DesiredBuilder::add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
+                                        const RemoteMembers& remote) {
+    const LeftOut without = left_out(volume, leg);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (!model::has_parity(volume.redundancy()) ||
+            member.sync() != v1::LogicalDisk::REBUILDING || without.contains(member.uuid()) ||
+            !reach_.is_there(member) || !reach_.has_grown(member))
+            continue;
+        for (DmDevice& device : devices_on(volume, leg, member, remote))
+            add(std::move(device));
     }
 }
 
@@ -266,18 +281,22 @@ void DesiredBuilder::tell_growth(const v1::Volume& volume, std::optional<std::ui
                               .volume = volume.name()});
 }
 
-/// Once all that a thin volume has of its disks is in use, and little of it free.
+/// Once all that a volume has of its disks is in use: a thin one has little of it free, or a write
+/// waits for a block.
 void DesiredBuilder::fill(const v1::Volume& volume) {
     const auto runs_full = [&](const v1::Leg& leg) {
         const auto pool = reach_.actual().dm.find(model::dm_uuid(model::DmKind::pool, leg.uuid()));
-        return pool != reach_.actual().dm.end() && pool->second.is_low &&
+        return pool != reach_.actual().dm.end() &&
+               (pool->second.is_exhausted ||
+                (pool->second.is_low && !model::has_all_blocks(leg))) &&
                pool->second.sectors() == model::pool_data_bytes(leg) / model::kSector;
     };
     if (std::any_of(volume.legs().begin(), volume.legs().end(), runs_full))
         desired_.filling.push_back({.volume_uuid = volume.uuid(),
                                     .epoch = volume.epoch(),
                                     .resizes = model::resizes_of(volume),
-                                    .volume = volume.name()});
+                                    .volume = volume.name(),
+                                    .spare = model::has_all_blocks(volume.legs(0))});
 }
 
 /// A standby has all of that at hand before it has to build them, while hosts wait.

@@ -91,6 +91,8 @@ class DesiredBuilder {
     [[nodiscard]] std::vector<DmDevice> offered(const v1::Leg& leg,
                                                 const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
+    void add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
+                            const RemoteMembers& remote);
     int resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
                                  std::set<std::string>& late) const;
     [[nodiscard]] std::vector<DmDevice> devices_of(const v1::Volume& volume, const v1::Leg& leg,

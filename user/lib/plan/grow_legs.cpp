@@ -80,6 +80,7 @@ void set_sizes(v1::Leg& leg, const model::LegLayout& layout) {
     leg.set_size_bytes(layout.size);
     leg.set_pool_metadata_bytes(layout.pool_metadata);
     leg.set_pool_data_bytes(layout.thin ? layout.pool_data : 0);
+    leg.set_pool_spare_bytes(layout.pool_spare);
 }
 
 /// An array does not change its size in the middle of one: they begin anew when it has.
@@ -107,11 +108,11 @@ Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
     return GrownVolume{.volume = std::move(volume), .notes = std::move(grower.notes)};
 }
 
-Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume) {
+Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume, bool spare) {
     if (Status whole = check_whole(volume); !whole && model::has_parity(volume.redundancy()))
         return pass(whole.error());
     end_rebuilds(volume);
-    const auto layout = model::layout_filled(volume);
+    const auto layout = spare ? model::layout_with_spare(volume) : model::layout_filled(volume);
     if (!layout)
         return pass(layout.error());
     model::begin_growth(volume);

@@ -23,9 +23,10 @@ struct GrownVolume {
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
                               const model::VolumeLayout& layout);
 
-/// A thin volume whose pools have got one more share; members that were being rebuilt are stale.
+/// A thin volume whose pools have got one more share, or with @p spare any whose pools have got
+/// spare blocks; members that were being rebuilt are stale.
 /// Errors: as grow_legs(), and precondition (with parity, a member is not in sync).
-Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume);
+Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume, bool spare = false);
 
 /// New space is equal on all members only if what they have is. Error: precondition.
 Status check_whole(const v1::Volume& volume);

@@ -48,9 +48,9 @@ struct DmDevice {
     std::int32_t opens = 0;            ///< open count
     char leg = 0;                      ///< of a dnvme target with one leg: L, H, F, E or D
     std::optional<RaidHealth> raid{};  ///< of an array
-    bool is_low = false;  ///< of a pool: no more is free than the low-water mark of its table
-    bool has_had_event = false;  ///< since it was made
-    bool is_damaged = false;  ///< of a pool: it has failed, or takes no new blocks after an error
+    bool is_low = false;        ///< of a pool: no more is free than the low-water mark of its table
+    bool is_exhausted = false;  ///< of a pool: a write has found no block
+    bool is_damaged = false;    ///< of a pool: it has failed, or takes no new blocks after an error
 
     [[nodiscard]] std::uint64_t sectors() const {
         return table.empty() ? 0 : table.back().start_sectors + table.back().length_sectors;

@@ -342,6 +342,8 @@ MemberSigns member_signs(const KernelState& actual) {
             signs[uuid] = device.raid->letters + (device.raid->idle ? " idle" : "");
         else if (device.leg != 0 && device.leg != DNVME_STATE_LIVE)
             signs[uuid] = device.leg;
+        else if (device.is_exhausted)
+            signs[uuid] = "exhausted";
         else if (device.is_low)
             signs[uuid] = "low";
     }

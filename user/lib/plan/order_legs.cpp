@@ -56,18 +56,21 @@ void Orderer::let_go() {
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& leg : volume.legs())
             let_go(volume, leg);
+        // md refuses these tables for as long as it goes on with a resync, which hosts are not to
+        // wait for.
+        for (const v1::Leg& leg : volume.legs()) {
+            if (model::has_parity(volume.redundancy()))
+                reload_without_leaving(leg);
+        }
     }
 }
 
-/// md refuses the table of an array with parity for as long as that goes on with a resync, and the
-/// lease must not wait for it.
 void Orderer::let_go(const v1::Volume& volume, const v1::Leg& leg) {
     fail_dropped(volume, leg);
-    const bool has_parity = model::has_parity(volume.redundancy());
     if (model::has_raid(volume.redundancy())) {
         for (const std::string& gate : leaving(leg))
             fail_member(gate);
-        if (!has_parity)
+        if (!model::has_parity(volume.redundancy()))
             reload_without_leaving(leg);
     } else {
         end_copy(leg);
@@ -75,8 +78,6 @@ void Orderer::let_go(const v1::Volume& volume, const v1::Leg& leg) {
     if (!model::has_let_go(volume))
         fail_stale(leg);
     stop_probing(volume, leg);
-    if (has_parity)
-        reload_without_leaving(leg);
 }
 
 /// A leg that is to go has to have its I/O done first, which would wait for members that the store

@@ -150,9 +150,7 @@ std::string below_front(const v1::Volume& volume, const v1::Leg& leg) {
 /// In blocks: no more is free of a thin volume's pool when it wants more of the disks. 0: never.
 std::uint64_t low_water_mark(const v1::Leg& leg) {
     const std::uint64_t block = leg.pool_block_bytes();
-    return model::pool_data_bytes(leg) < model::whole_blocks(leg.size_bytes(), block)
-               ? model::pool_share(leg.size_bytes(), block) / block
-               : 0;
+    return model::has_all_blocks(leg) ? 0 : model::pool_share(leg.size_bytes(), block) / block;
 }
 
 /// Without redundancy only where the member or the volume may come to be out of reach (L7), and
@@ -301,13 +299,14 @@ DmDevice tdata_device(const v1::Volume& volume, const v1::Leg& leg, const Remote
                          model::pool_areas(leg).data);
 }
 
+/// While it passes a discard down, dm-thin has its blocks as used by nobody, and it does not commit
+/// that they are free: a crash at any time before the next new mapping would cost all of them.
 DmDevice pool_device(const v1::Leg& leg) {
-    const std::uint64_t mark = low_water_mark(leg);
     return device(
         DmKind::pool, leg.uuid(), model::pool_data_bytes(leg), "thin-pool",
-        fmt::format("{} {} {} {} {}", reference(DmKind::tmeta, leg.uuid()),
-                    reference(DmKind::tdata, leg.uuid()), leg.pool_block_bytes() / kSector, mark,
-                    mark == 0 ? "1 error_if_no_space" : "0"));
+        fmt::format("{} {} {} {} 1 no_discard_passdown", reference(DmKind::tmeta, leg.uuid()),
+                    reference(DmKind::tdata, leg.uuid()), leg.pool_block_bytes() / kSector,
+                    low_water_mark(leg)));
 }
 
 DmDevice thin_device(const v1::Leg& leg) {

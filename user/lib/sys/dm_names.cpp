@@ -25,8 +25,13 @@ std::vector<DmName> names_in_list(std::span<const char> list) {
     do {
         list = list.subspan(entry.next);
         std::memcpy(&entry, list.data(), kName);
-        if (entry.dev != 0)
-            names.push_back({.name = &list[kName], .number = entry.dev});
+        if (entry.dev == 0)
+            continue;
+        DmName& device = names.emplace_back(DmName{.name = &list[kName], .number = entry.dev});
+        // The count of events follows the name and its zero, aligned to 8 bytes.
+        std::uint32_t events = 0;
+        std::memcpy(&events, &list[(kName + device.name.size() + 8) / 8 * 8], sizeof(events));
+        device.has_had_event = events != 0;
     } while (entry.next != 0);
     return names;
 }

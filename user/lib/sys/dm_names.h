@@ -14,6 +14,7 @@ namespace dnvme::sys {
 struct DmName {
     std::string name;
     dev_t number = 0;
+    bool has_had_event = false;  ///< since it was made
 };
 
 /// All devices, whoever made them: one question, however many there are. For any thread.

@@ -167,8 +167,7 @@ Result<DmInfo> DmTask::info() const {
                   .number = fmt::format("{}:{}", raw.major, raw.minor),
                   .id = makedev(raw.major, raw.minor),
                   .opens = raw.open_count,
-                  .suspended = raw.suspended != 0,
-                  .has_had_event = raw.event_nr != 0};
+                  .suspended = raw.suspended != 0};
 }
 
 std::vector<dev_t> DmTask::below() const {

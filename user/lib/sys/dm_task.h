@@ -22,7 +22,6 @@ struct DmInfo {
     dev_t id = 0;        ///< the same, as stat(2) has it
     std::int32_t opens = 0;
     bool suspended = false;
-    bool has_had_event = false;
 };
 
 /// One ioctl of device-mapper, and the udev cookie that goes with it. Used once, by one thread.

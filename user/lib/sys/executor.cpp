@@ -263,7 +263,7 @@ Status LinuxKernel::check_raid(const std::string& uuid) {
     if (!device)
         return pass(device.error());
     plan::DmDevice array{.uuid = uuid, .name = device->name, .table = {}};
-    if (Status read = read_status(array); !read)
+    if (Status read = read_status(array, /*has_had_event=*/false); !read)
         return read;
     if (array.raid && array.raid->letters.find(kFailedMember) != std::string::npos)
         return fail(Code::conflict,

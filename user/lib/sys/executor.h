@@ -77,7 +77,7 @@ class LinuxKernel final : public Kernel {
     static void probe_peers(plan::KernelState& state);
     Result<plan::DmDevice> read_device(const ListedDm& listed, const DeviceMap& devices);
     /// What the target says of itself, if the plan depends on it.
-    Status read_status(plan::DmDevice& device);
+    Status read_status(plan::DmDevice& device, bool has_had_event);
     Status check_raid(const std::string& uuid);
     [[nodiscard]] DeviceMap map_devices(const std::vector<ListedDm>& dm,
                                         const plan::KernelState& state) const;

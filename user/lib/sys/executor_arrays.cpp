@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "plan/references.h"
 #include "sys/executor.h"
@@ -17,6 +18,13 @@ using MetadataPaths = std::map<int, std::string>;
 
 bool has_level(const plan::DmDevice& device, std::string_view level) {
     return plan::is_array(device) && device.table[0].params.starts_with(level);
+}
+
+/// raid1 or raid10 whose superblocks count: neither a new one, nor that of a leg that moves.
+bool has_copies(const plan::DmDevice& device) {
+    return has_level(device, "raid1") &&
+           device.table[0].params.find(" region_size ") != std::string::npos &&
+           device.table[0].params.find(" nosync ") == std::string::npos;
 }
 
 Result<MetadataPaths> metadata_paths(DmClient& dm, const plan::DmDevice& array) {
@@ -33,12 +41,13 @@ Result<MetadataPaths> metadata_paths(DmClient& dm, const plan::DmDevice& array) 
     return paths;
 }
 
-/// Of a raid5, raid6 or raid10.
 RaidSizes sizes_of(const plan::DmDevice& array) {
     const std::uint64_t sectors = array.table[0].length_sectors;
     const std::size_t members = plan::raid_metadata(array.table[0]).size();
     if (has_level(array, "raid10"))
         return {.array = sectors, .member = sectors * 2 / members};
+    if (has_level(array, "raid1"))
+        return {.array = sectors, .member = sectors};
     return {.array = sectors, .member = sectors / (members - (has_level(array, "raid6") ? 2 : 1))};
 }
 
@@ -46,17 +55,23 @@ bool lacks_member(const plan::DmDevice& array) {
     return std::ranges::count(plan::raid_metadata(array.table[0]), "") != 0;
 }
 
+/// Of an array of pairs: those members that are the only ones of theirs.
+Status take_back_lone_members(const MetadataPaths& paths) {
+    std::uint64_t lone = 0;
+    std::vector<std::string> all;
+    for (const auto& [position, path] : paths) {
+        lone |= paths.contains(position ^ 1) ? 0 : std::uint64_t{1} << position;
+        all.push_back(path);
+    }
+    return lone == 0 ? Status() : forget_failures_on(all, lone);
+}
+
 Status prepare_start(const MetadataPaths& paths, RaidSizes sizes, bool is_of_pairs) {
-    std::uint64_t members = 0;
-    for (const auto& [position, path] : paths)
-        members |= std::uint64_t{1} << position;
     for (const auto& [position, path] : paths) {
         if (Status told = set_sizes_on(path, sizes); !told)
             return told;
-        if (Status told = is_of_pairs ? forget_failures_on(path, members) : Status(); !told)
-            return told;
     }
-    return {};
+    return is_of_pairs ? take_back_lone_members(paths) : Status();
 }
 
 Status prepare_reload(const MetadataPaths& paths, const std::optional<RaidSizes>& sizes,
@@ -83,7 +98,7 @@ Status prepare_reload(const MetadataPaths& paths, const std::optional<RaidSizes>
 Result<SlowSteps::Step> LinuxKernel::preparing(const plan::CreateDm& a) {
     const bool is_of_pairs = has_level(a.device, "raid10");
     const bool has_parity = has_level(a.device, "raid5") || has_level(a.device, "raid6");
-    if (!is_of_pairs && !(has_parity && lacks_member(a.device)))
+    if (!has_copies(a.device) && !(has_parity && lacks_member(a.device)))
         return [] { return Status(); };
     auto paths = metadata_paths(dm_, a.device);
     if (!paths)
@@ -94,13 +109,12 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::CreateDm& a) {
 }
 
 Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
-    const bool is_of_pairs = has_level(a.device, "raid10");
-    if (!is_of_pairs && a.returning.empty())
+    if (!has_copies(a.device) && a.returning.empty())
         return [] { return Status(); };
     auto paths = metadata_paths(dm_, a.device);
     if (!paths)
         return pass(paths.error());
-    const auto sizes = is_of_pairs ? std::optional(sizes_of(a.device)) : std::nullopt;
+    const auto sizes = has_copies(a.device) ? std::optional(sizes_of(a.device)) : std::nullopt;
     return [paths = *std::move(paths), sizes, returning = a.returning] {
         return prepare_reload(paths, sizes, returning);
     };

@@ -11,6 +11,7 @@
 #include "plan/portals.h"
 #include "plan/references.h"
 #include "sys/addresses.h"
+#include "sys/dm_names.h"
 #include "sys/dm_refs.h"
 #include "sys/dm_text.h"
 #include "sys/executor.h"
@@ -48,6 +49,16 @@ std::uint64_t low_water_mark(const plan::DmDevice& device) {
     return words.size() > kMark ? to_number<std::uint64_t>(words[kMark]).value_or(0) : 0;
 }
 
+/// Names of the devices that have had one. Never remembered: a write may wait for what it says.
+std::set<std::string> with_events() {
+    std::set<std::string> names;
+    for (DmName& device : list_dm_names().value_or(std::vector<DmName>())) {
+        if (device.has_had_event)
+            names.insert(std::move(device.name));
+    }
+    return names;
+}
+
 }  // namespace
 
 DeviceMap LinuxKernel::map_devices(const std::vector<ListedDm>& dm,
@@ -69,13 +80,13 @@ DeviceMap LinuxKernel::map_devices(const std::vector<ListedDm>& dm,
     return devices;
 }
 
-Status LinuxKernel::read_status(plan::DmDevice& device) {
+Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
     const bool raid = model::is_kind(device.uuid, {model::DmKind::raid});
     const bool gate = is_gate_that_may_die(device);
     const std::uint64_t mark = low_water_mark(device);
     // A pool raises an event when it changes its mode, and there are too many to ask them all.
     const bool pool =
-        mark != 0 || (device.has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
+        mark != 0 || (has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
     if (!raid && !gate && !pool)
         return {};
     const auto targets = pool ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
@@ -93,6 +104,7 @@ Status LinuxKernel::read_status(plan::DmDevice& device) {
             return pass(status.error(), device.name);
         device.is_low = mark != 0 && !status->failed &&
                         status->total_data_blocks - status->used_data_blocks <= mark;
+        device.is_exhausted = status->mode == "out_of_data_space";
         device.is_damaged = status->failed || status->mode == "ro" || status->needs_check;
     } else if (target.type == DNVME_TARGET_NAME) {
         const auto status = parse_dnvme_status(target.params);
@@ -120,8 +132,7 @@ Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const De
                           .name = info.name,
                           .table = *std::move(table),
                           .suspended = (info.suspended || waits) && !dm_.is_busy(info.uuid),
-                          .opens = info.opens,
-                          .has_had_event = info.has_had_event};
+                          .opens = info.opens};
 }
 
 Status LinuxKernel::probe_dm(plan::KernelState& state) {
@@ -129,13 +140,14 @@ Status LinuxKernel::probe_dm(plan::KernelState& state) {
     if (!ours)
         return pass(ours.error());
     const DeviceMap devices = map_devices(*ours, state);
+    const std::set<std::string> eventful = with_events();
     for (const ListedDm& listed : *ours) {
         auto device = read_device(listed, devices);
         if (!device && device.error().code() == Code::not_found)
             continue;  // gone since it was listed
         if (!device)
             return pass(device.error());
-        if (Status read = read_status(*device); !read)
+        if (Status read = read_status(*device, eventful.contains(device->name)); !read)
             return read;
         state.dm[listed.info.uuid] = *std::move(device);
     }
@@ -195,8 +207,9 @@ Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& lab
 }
 
 void LinuxKernel::ask_members(plan::KernelState& state) {
-    for (auto& [uuid, device] : state.dm)
-        (void)read_status(device);  // what cannot be read is as it was
+    const std::set<std::string> eventful = with_events();
+    for (auto& [uuid, device] : state.dm)  // what cannot be read is as it was
+        (void)read_status(device, eventful.contains(device.name));
 }
 
 Result<plan::KernelState> LinuxKernel::probe_exports() {

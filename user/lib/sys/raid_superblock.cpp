@@ -195,12 +195,31 @@ bool forget_failures(RaidSuperblock& superblock, std::uint64_t members) {
            put(superblock, kFailedAt, number_at(superblock.bytes, kFailedAt) & ~members);
 }
 
-Status forget_failures_on(const std::string& path, std::uint64_t members) {
-    return with_block<RaidSuperblock>(
-        path, O_RDWR, [&](const Fd& device, RaidSuperblock& superblock) {
-            return forget_failures(superblock, members) ? write_block(device, path, superblock)
-                                                        : Status();
+Status forget_failures_on(const std::vector<std::string>& paths, std::uint64_t members) {
+    const auto on_all = [&](const auto& edit) {
+        Status done;
+        for (const std::string& path : paths) {
+            done = done.and_then([&] {
+                return with_block<RaidHead>(path, O_RDWR, [&](const Fd& device, RaidHead& head) {
+                    return edit(device, path, head);
+                });
+            });
+        }
+        return done;
+    };
+    bool any = false;
+    Status read = on_all([&](const Fd& /*device*/, const std::string& /*path*/, RaidHead& head) {
+        any |= forget_failures(head.superblock, members);
+        return Status();
+    });
+    if (!read || !any)
+        return read;
+    return on_all(mark_all_on).and_then([&] {
+        return on_all([&](const Fd& device, const std::string& path, RaidHead& head) {
+            forget_failures(head.superblock, members);
+            return write_block(device, path, head.superblock);
         });
+    });
 }
 
 Status make_returning(RaidSuperblock& superblock, int position, std::uint64_t events_cleared) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 
@@ -68,10 +69,11 @@ bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes);
 
 /// The same on the metadata device at @p path, whose array is suspended or not there.
 ///
-/// For arrays of pairs (raid10) before a longer table is loaded. dm-raid would make such an array
-/// longer while it runs, but counts the sectors of one member for those of the array there: the
-/// write-intent bitmap then ends before the array does. One that was always of its size is made
-/// right. The new part is as it is: see for_first_assembly() in plan/tables.h on mirrors.
+/// For mirrors before a longer table is loaded. dm-raid would make them longer while they run. But
+/// md marks the new part in its memory only, and then no write there on disk, so that a member
+/// which returns does not get it; and of a raid10 the bitmap would end before the array does. One
+/// that was always of its size is made right. The new part is as it is: see for_first_assembly() in
+/// plan/tables.h on mirrors.
 ///
 /// And for one with parity that starts without a member: dm-raid would want to resync the new
 /// part, and md starts no such array that has anything to resync.
@@ -81,10 +83,11 @@ Status set_sizes_on(const std::string& path, RaidSizes sizes);
 /// does not say so, or is no superblock yet. Pure.
 bool forget_failures(RaidSuperblock& superblock, std::uint64_t members);
 
-/// The same on the metadata device at @p path, whose array is not there. For the members that an
-/// array of pairs starts from, which the store has as in-sync: one may be an old copy that somebody
-/// has asked for, and dm-raid would believe the newer superblock of another pair.
-Status forget_failures_on(const std::string& path, std::uint64_t members);
+/// The same on all metadata devices of an array that is not there. For the members that an array of
+/// pairs cannot start without, which the store has as in-sync: one may be an old copy that somebody
+/// has asked for, and dm-raid would believe the newer superblock of another pair. Then all get
+/// every mark first, since md may read the bitmap of that one.
+Status forget_failures_on(const std::vector<std::string>& paths, std::uint64_t members);
 
 /// Makes the superblock of a member in sync that of member @p position, which comes back to the
 /// array and is to get what the write-intent bitmap marks. Pure.

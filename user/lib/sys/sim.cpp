@@ -36,6 +36,8 @@ plan::KernelState Simulator::state() const {
             device.raid = health(device);
         const auto full = filled_.find(uuid);
         device.is_low = full != filled_.end() && device.sectors() <= full->second;
+        const auto out = exhausted_.find(uuid);
+        device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
         if (device.table[0].type != "dnvme")
             continue;
         const auto shut = gates_shut_.find(uuid);
@@ -54,6 +56,7 @@ void Simulator::ask_members(plan::KernelState& state) {
             asked->second.leg = device.leg;
             asked->second.raid = device.raid;
             asked->second.is_low = device.is_low;
+            asked->second.is_exhausted = device.is_exhausted;
         }
     }
 }

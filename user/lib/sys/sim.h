@@ -63,6 +63,10 @@ class Simulator final : public Kernel {
     void fill_pool(const std::string& dm_uuid) {
         filled_[dm_uuid] = kernel_.dm.at(dm_uuid).sectors();
     }
+    /// A write has found no block in what it has now.
+    void exhaust_pool(const std::string& dm_uuid) {
+        exhausted_[dm_uuid] = kernel_.dm.at(dm_uuid).sectors();
+    }
     /// Somebody had an I/O done by this device.
     void do_io(const std::string& dm_uuid) { ios_[dm_uuid]++; }
     /// A bio came back with an error to the gates of the member with this uuid: they hold.
@@ -107,6 +111,7 @@ class Simulator final : public Kernel {
     std::map<std::string, std::set<std::size_t>> failed_;      ///< raid uuid -> member indices
     std::map<std::string, std::set<std::size_t>> rebuilding_;  ///< the same
     std::map<std::string, std::uint64_t> filled_;              ///< dm uuid -> sectors then
+    std::map<std::string, std::uint64_t> exhausted_;           ///< the same
     std::map<std::string, std::uint64_t> ios_;                 ///< by dm uuid
     std::map<std::string, char> gates_shut_;                   ///< dm uuid -> H or D
     std::map<std::string, int> foreign_opens_;                 ///< by dm uuid

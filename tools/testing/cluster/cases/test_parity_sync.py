@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Something happens to a volume with parity while it grows, or its parity is being computed."""
+"""Something happens to an array while it grows, or its parity is being computed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from cases.test_handover import Apart
 from cases.test_parity import FORCE, parity_misfits, wait_for_the_way_out
 from stage import StorageNode, wait_until
 from stage.case import NodeCase, soak_only
-from stage.growth import MIB, size_of
+from stage.growth import MIB, fio_on_the_end, size_of
 from stage.load import Load
 from stage.node import GOES_ON
 from stage.raid import raid_is_idle
@@ -44,7 +44,7 @@ class InterruptedGrowthTest(NodeCase):
 
 @soak_only
 class LostWhileGrowingTest(Apart):
-    """store1 owns a raid5, of which store2 has one member, and loses its power."""
+    """store1 owns a volume, usually a raid5. store2 has one member, and loses its power."""
 
     def test_before_its_member_has_grown(self) -> None:
         second = self.nodes[1]
@@ -81,12 +81,28 @@ class LostWhileGrowingTest(Apart):
         second.boot()
         self.finish(load, nqn)
 
-    def loaded(self) -> tuple[Load, str]:
+    def test_member_of_a_mirror_gets_what_was_written_to_the_new_part(self) -> None:
+        first, second = self.nodes
+        load, nqn = self.loaded("raid1", "disk1", "disk2")
+        self.lose_before_it_has_grown(second)
+        self.wait_degraded(load)
+        wait_until("it has grown", lambda: size_of(self.host, load.device) == 96 * MIB)
+        fio_on_the_end(self.host, load.device, 64, do_verify=0)
+        load.assert_verified()
+        second.boot()
+        wait_until("it is whole", lambda: first.health("v1") == "ok")
+        first.ctl("disk replace disk1 disk1b")
+        wait_until("it is whole again", lambda: first.health("v1") == "ok")
+        fio_on_the_end(self.host, load.device, 64, verify_only=1)
+        self.delete_leaves_nothing(nqn)
+
+    def loaded(self, redundancy: str = "raid5", *disks: str) -> tuple[Load, str]:
         first = self.nodes[0]
+        places = " ".join(f"--place 0.{number}={disk}"
+                          for number, disk in enumerate(disks or ("disk1", "disk1b", "disk2")))
         for node in self.nodes:
             node.machine.run(LITTER)
-        first.ctl("volume create v1 --size 32M --redundancy raid5 --node store1 "
-                  "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2")
+        first.ctl(f"volume create v1 --size 32M --redundancy {redundancy} --node store1 {places}")
         device, nqn = self.attached("v1", controllers=1)
         wait_until("parity is computed", lambda: raid_is_idle(first))
         return Load(self.host, device), nqn

@@ -65,6 +65,25 @@ TEST_F(ThinTest, TakesAnEighthAndThenSixteenths) {
     EXPECT_TRUE(sim_.state().dm.empty());
 }
 
+/// Crashes have cost it some.
+TEST_F(ThinTest, AnyVolumeThatRunsOutOfBlocksGetsSpareOnes) {
+    furnish();
+    ASSERT_DONE(create_volume("v1", model::kGiB, 1, v1::REDUNDANCY_RAID1));
+    for (const std::uint64_t spare : {16 * model::kMiB, 32 * model::kMiB}) {
+        sim_.exhaust_pool(pool());
+        EXPECT_TRUE(agent_->sees_members_change());
+        EXPECT_TRUE(agent_->reconcile().settled());
+        EXPECT_EQ(pool_bytes(), model::kGiB + spare);
+    }
+    EXPECT_EQ(front_bytes(), model::kGiB);
+    EXPECT_FALSE(model::is_thin(volume()));
+    v1::ResizeVolumeRequest request;
+    request.set_name("v1");
+    request.set_size_bytes(2 * model::kGiB);
+    ASSERT_DONE(run(resize_volume, request));
+    EXPECT_EQ(pool_bytes(), 2 * model::kGiB + 32 * model::kMiB);
+}
+
 TEST_F(ThinTest, AllLegsGrowWhenOneRunsFull) {
     furnish();
     ASSERT_DONE(create_thin(32 * model::kGiB, 2));

@@ -214,7 +214,7 @@ TEST(Desired, IsRightBeyond16TiB) {
     EXPECT_THAT(raid.params, testing::StartsWith("raid1 3 0 region_size 32768 2 "));
     EXPECT_THAT(line(desired, model::DmKind::tdata, uuid).params, testing::EndsWith(" 335872"));
     EXPECT_THAT(line(desired, model::DmKind::pool, uuid).params,
-                HasSubstr(" 16384 0 1 error_if_no_space"));
+                HasSubstr(" 16384 0 1 no_discard_passdown"));
     EXPECT_EQ(line(desired, model::DmKind::front, volume.uuid()).length_sectors, 42949672960U);
 }
 

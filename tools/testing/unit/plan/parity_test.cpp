@@ -100,6 +100,15 @@ TEST(Raid6, ItDoesNotGrowWithoutAMember) {
     world.settle();
     EXPECT_GT(sectors(0), before);
     EXPECT_EQ(sectors(1), before);
+    v1::LogicalDisk& of_first = *volume.mutable_legs(0)->mutable_members(0);
+    for (const auto sync : {v1::LogicalDisk::STALE, v1::LogicalDisk::REBUILDING}) {
+        of_first.set_sync(sync);
+        world.settle();
+    }
+    EXPECT_EQ(
+        world.kernels["n1"].dm.at(model::dm_uuid(model::DmKind::ld, of_first.uuid())).sectors(),
+        of_first.size_bytes() / model::kSector);
+    of_first.set_sync(v1::LogicalDisk::IN_SYNC);
     volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();
     EXPECT_EQ(sectors(1), before);

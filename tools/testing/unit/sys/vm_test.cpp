@@ -139,7 +139,7 @@ TEST(PoolOnKernel, OneThatIsReadOnlyIsSeen) {
     plan::DmDevice pool = node.actual().dm.at(uuid);
     EXPECT_FALSE(pool.is_damaged);
     std::string& params = pool.table.at(0).params;
-    params.replace(params.rfind("1 error_if_no_space"), std::string::npos, "1 read_only");
+    params.replace(params.rfind("1 no_discard_passdown"), std::string::npos, "1 read_only");
     EXPECT_TRUE(node.kernel().run(plan::ReloadDm{.device = pool}));
     EXPECT_TRUE(node.actual().dm.at(uuid).is_damaged);
     node.delete_all();
