@@ -188,8 +188,9 @@ std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::
     }
     auto nodes = ranking.spare();
     if (!has_preferred)
-        std::ranges::stable_partition(
-            nodes, [&](const std::string& node) { return places.is_preferred(volume, node); });
+        std::stable_partition(nodes.begin(), nodes.end(), [&](const std::string& node) {
+            return places.is_preferred(volume, node);
+        });
     return nodes;
 }
 

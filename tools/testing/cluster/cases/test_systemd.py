@@ -31,8 +31,9 @@ modprobe -a sd_mod scsi_debug
 """
 NO_HALT = """
 set -e
-mkdir /etc/systemd/system/dnvme-halt.service.d
-printf '[Service]\\nExecStop=\\nExecStop=/bin/true\\n' >/etc/systemd/system/dnvme-halt.service.d/no.conf
+drop_ins=/etc/systemd/system/dnvme-halt.service.d
+mkdir $drop_ins
+printf '[Service]\\nExecStop=\\nExecStop=/bin/true\\n' >$drop_ins/no.conf
 systemctl daemon-reload
 """
 # Far longer than a shutdown takes.
@@ -46,18 +47,22 @@ class InstalledNode(StorageNode):
         self.machine.run(INSTALL)
 
 
-class SystemdTest(Apart):
+class Installed(Apart):
     """store1 is such a node."""
 
-    wanted = ()
     leaves_guests = False
+
+    @classmethod
+    def needs(cls) -> str:
+        return cls.__name__
 
     @classmethod
     def make_guests(cls) -> None:
         first, second = (
             cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True,
-                            disks=[Disk(f"disk{i}", "1G")], kernel_arguments=arguments)
-            for i, arguments in ((1, ["rig.systemd"]), (2, [])))
+                            disks=[Disk(f"disk{i}", "1G")],
+                            kernel_arguments=["rig.systemd"] if i == 1 else [])
+            for i in (1, 2))
         guest = cls.rig.machine("host1", kernel=kernel())
         cls.rig.boot()
         cls.nodes = [InstalledNode(first), StorageNode(second)]
@@ -67,26 +72,25 @@ class SystemdTest(Apart):
             join(node, cls.etcd.endpoints, f"disk{i}")
         cls.nodes[0].ctl(f"host create host1 --nqn {cls.host.nqn}")
 
-    def test_node_serves_and_shuts_down(self) -> None:
-        """As the owner, under load and without being told to give its volume away."""
+    def power_off(self) -> None:
+        """With a volume whose only member is elsewhere: its gate would hold the last flush."""
         first = self.nodes[0]
-        load, nqn = self.loaded_mirror()
-        before = first.kernel_objects(events=False)
-        first.machine.run("systemctl restart dnvmed")
-        self.assertFalse(first.machine.run("systemctl stop dnvme-halt", check=False).ok)
-        self.assertFalse(first.machine.run("dnvmed --halt", check=False).ok)
-        self.assertEqual(first.kernel_objects(events=False), before)
-        load.wait_writes()
+        first.ctl("volume create far --size 64M --node store1 --place 0.0=disk2")
+        first.machine.run("systemd-run --on-active=1 --timer-property=AccuracySec=1 "
+                          "systemctl poweroff")
 
-        self.power_off()
-        first.machine.wait_off()
-        self.wait_served_by(1, "degraded")
-        load.wait_writes()
-        first.boot()
-        self.wait_served_by(1)
-        load.assert_verified()
-        first.ctl("volume delete far --yes")
-        self.delete_leaves_nothing(nqn)
+
+class SystemdTest(Installed):
+    """The last one leaves store1 switched off."""
+
+    def test_path_is_taken_when_udev_has_made_its_link(self) -> None:
+        first = self.nodes[0]
+        first.ctl("head create h --activation none")
+        first.ctl("path create h a --device /dev/late")
+        first.machine.run(LATE_DISK)
+        wait_until("the head has its disk", lambda: first.machine.run(
+            "test -b /dev/nvmemp0", check=False).ok)
+        first.ctl("head delete h --yes")
 
     def test_udev_looks_into_volumes_and_not_into_members(self) -> None:
         first = self.nodes[0]
@@ -101,26 +105,43 @@ class SystemdTest(Apart):
         first.ctl("volume detach v1 store1")
         first.ctl("volume delete v1 --yes")
 
-    def test_path_is_taken_when_udev_has_made_its_link(self) -> None:
+    def test_with_halt_the_owner_shuts_down(self) -> None:
+        """As the owner, under load and without being told to give its volume away."""
         first = self.nodes[0]
-        first.ctl("head create h --activation none")
-        first.ctl("path create h a --device /dev/late")
-        first.machine.run(LATE_DISK)
-        wait_until("the head has its disk", lambda: first.machine.run(
-            "test -b /dev/nvmemp0", check=False).ok)
-        first.ctl("head delete h --yes")
+        load, _ = self.loaded_mirror()
+        before = first.kernel_objects(events=False)
+        first.machine.run("systemctl restart dnvmed")
+        self.assertFalse(first.machine.run("systemctl stop dnvme-halt", check=False).ok)
+        self.assertFalse(first.machine.run("dnvmed --halt", check=False).ok)
+        self.assertEqual(first.kernel_objects(events=False), before)
+        load.wait_writes()
 
-    @soak_only
+        self.power_off()
+        first.machine.wait_off()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        load.assert_verified()
+
+
+@soak_only
+class SystemdShutdownTest(Installed):
+    """The last one leaves store1 hanging."""
+
+    def test_node_comes_back(self) -> None:
+        first = self.nodes[0]
+        load, nqn = self.loaded_mirror()
+        self.power_off()
+        first.machine.wait_off()
+        self.wait_served_by(1, "degraded")
+        first.boot()
+        self.wait_served_by(1)
+        load.assert_verified()
+        first.ctl("volume delete far --yes")
+        self.delete_leaves_nothing(nqn)
+
     def test_without_halt_the_shutdown_hangs(self) -> None:
         first = self.nodes[0]
         first.machine.run(NO_HALT)
         self.power_off()
         with self.assertRaisesRegex(RigError, "did not switch off"):
             first.machine.wait_off(HANGS_S)
-
-    def power_off(self) -> None:
-        """With a volume whose only member is elsewhere: its gate would hold the last flush."""
-        first = self.nodes[0]
-        first.ctl("volume create far --size 64M --node store1 --place 0.0=disk2")
-        first.machine.run("systemd-run --on-active=1 --timer-property=AccuracySec=1 "
-                          "systemctl poweroff")
