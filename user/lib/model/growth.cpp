@@ -97,6 +97,14 @@ Status check_can_fill(const v1::Volume& volume) {
                     kFills, kMaxResizes));
 }
 
+Status check_regions(const v1::Volume& volume, const LegLayout& leg) {
+    const std::uint64_t regions = kMaxRegions * raid_region(volume.legs(0), volume.redundancy());
+    if (has_raid(volume.redundancy()) && raid_bytes(leg.member, *shape_of(volume)) > regions)
+        return too_large(fmt::format("the write-intent bitmap of its legs is for {} each at most",
+                                     format_size(regions)));
+    return {};
+}
+
 /// The first size of a leg decides about both limits.
 Status check_limits(const v1::Volume& volume, const LegLayout& leg) {
     if (Status possible = check_resizes(volume); !possible)
@@ -107,11 +115,7 @@ Status check_limits(const v1::Volume& volume, const LegLayout& leg) {
     if (leg.pool_data > most)
         return too_large(fmt::format("its legs have pool blocks of {} and hold {} each at most",
                                      format_size(leg.pool_block), format_size(most)));
-    const std::uint64_t regions = kMaxRegions * raid_region(volume.legs(0), volume.redundancy());
-    if (has_raid(volume.redundancy()) && raid_bytes(leg.member, *shape_of(volume)) > regions)
-        return too_large(fmt::format("the write-intent bitmap of its legs is for {} each at most",
-                                     format_size(regions)));
-    return {};
+    return check_regions(volume, leg);
 }
 
 /// With the same size for hosts, and so much for each pool.
@@ -128,6 +132,8 @@ Result<VolumeLayout> layout_with(const v1::Volume& volume, std::uint64_t pool_da
                   .member = 0,
                   .pool_spare = pool_spare};
     leg.member = std::max(member_bytes(leg, *shape_of(volume)), old.members(0).size_bytes());
+    if (Status possible = check_regions(volume, leg); !possible)
+        return pass(possible.error());
     return VolumeLayout{.size = volume.size_bytes(), .leg = leg};
 }
 
@@ -278,17 +284,18 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
         return layout;
     if (Status larger = check_larger(volume, *layout); !larger)
         return pass(larger.error());
-    if (Status possible = check_limits(volume, layout->leg); !possible)
+    LegLayout& leg = layout->leg;
+    for (const v1::Leg& one : volume.legs())
+        leg.pool_spare = std::max(leg.pool_spare, one.pool_spare_bytes());
+    leg.member = member_bytes(leg, *shape_of(volume));
+    if (Status possible = check_limits(volume, leg); !possible)
         return pass(possible.error());
     // A record may be of a dnvmed that set aside more.
-    LegLayout& leg = layout->leg;
     leg.pool_metadata = std::max(leg.pool_metadata, old.pool_metadata_bytes());
     if (is_thin(volume)) {
         leg.thin = true;
         leg.pool_data = old.pool_data_bytes();
     }
-    for (const v1::Leg& one : volume.legs())
-        leg.pool_spare = std::max(leg.pool_spare, one.pool_spare_bytes());
     leg.member = std::max(member_bytes(leg, *shape_of(volume)), old.members(0).size_bytes());
     return layout;
 }

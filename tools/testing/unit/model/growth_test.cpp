@@ -179,6 +179,12 @@ TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
                 HasSubstr("the write-intent bitmap of its legs is for 8 TiB each at most"));
 }
 
+TEST(Growth, SpareBlocksHaveToFitIntoTheBitmapToo) {
+    const Shape shape{v1::REDUNDANCY_RAID1, 2};
+    EXPECT_TRUE(layout_with_spare(volume_of(32760 * kGiB, 1, shape)));
+    EXPECT_FALSE(layout_with_spare(volume_of(32767 * kGiB, 1, shape)));
+}
+
 TEST(Growth, AThinVolumeGetsNoSizeThatItCouldNotFill) {
     v1::Volume volume = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_NONE, 1});
     v1::Leg& leg = *volume.mutable_legs(0);
