@@ -25,7 +25,8 @@ struct Duties {
 };
 
 bool is_drained(const Cluster& cluster, const std::string& node) {
-    return nodes_on_leave(cluster, v1::Leave::DRAIN).contains(node);
+    const auto record = cluster.nodes.find(node);
+    return record != cluster.nodes.end() && record->second.leave().kind() == v1::Leave::DRAIN;
 }
 
 /// The order of the nodes for the next controller of one volume.
