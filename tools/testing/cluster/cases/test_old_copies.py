@@ -55,8 +55,10 @@ class OldCopiesTest(NodeCase):
                    lambda: "try again" not in self.node.ctl(FORCE, check=False).stderr)
         self.node.ctl(f"{FORCE} -yy")
         self.assertEqual(self.node.health("v1"), "degraded")
+        self.assertEqual(self.read(), "O")
         self.boot_without()
         wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
+        self.assertEqual(self.read(), "O")
         self.delete("v1")
 
     def test_lost_copies_are_not_taken_for_new(self) -> None:

@@ -167,16 +167,23 @@ TEST(Activation, GarbageIsAnInvalidField) {
     }
 }
 
-TEST(Activation, NoHostTakesAVolumeToWhereItWouldNotStart) {
+/// Volume v0 of n1, attached to h0.
+model::Cluster with_standby_on_n2(v1::Redundancy redundancy) {
     model::Cluster cluster = sample_cluster();
-    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID5);
+    v1::Volume& volume = add_volume(cluster, "v0", 1, redundancy);
     volume.set_node("n1");
     add_standby(volume, "n2");
     attach(volume, "h0");
+    return cluster;
+}
+
+TEST(Activation, NoHostTakesAVolumeToWhereItWouldNotStart) {
+    model::Cluster cluster = with_standby_on_n2(v1::REDUNDANCY_RAID5);
     Readiness standby = serving();
     standby.node = "n2";
     const ActivationCommand command = ask(kActivate, 0);
     EXPECT_FALSE(decide(command, cluster, standby).changes.empty());
+    v1::Volume& volume = cluster.volumes.at("v0");
     volume.mutable_legs(0)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
     const Verdict verdict = decide(command, cluster, standby);
     EXPECT_TRUE(verdict.changes.empty());
@@ -184,11 +191,7 @@ TEST(Activation, NoHostTakesAVolumeToWhereItWouldNotStart) {
 }
 
 TEST(Activation, NoFailbackTakesAVolumeToANodeInMaintenance) {
-    model::Cluster cluster = sample_cluster();
-    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
-    volume.set_node("n1");
-    add_standby(volume, "n2");
-    attach(volume, "h0");
+    model::Cluster cluster = with_standby_on_n2(v1::REDUNDANCY_RAID1);
     cluster.nodes["n2"].mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
     Readiness standby = serving();
     standby.node = "n2";
