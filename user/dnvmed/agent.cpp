@@ -141,7 +141,7 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
     last_ = run_pipeline(progress, recent);
     for (int run = 1; run < kRuns && last_.goes_on; ++run) {
         const Outcome before = std::move(last_);
-        last_ = run_pipeline(progress, {});
+        last_ = run_pipeline(progress, {.follows = true});
         last_.done += before.done;
         last_.concern = std::max(last_.concern, before.concern);
     }
@@ -224,9 +224,10 @@ Result<Observation> Agent::show(Round& round) {
 Status Agent::load(Round& round) {
     const std::int64_t written = own_writes_.empty() ? 0 : *own_writes_.rbegin();
     const store::Loaded* recent = round.recent.records;
-    const bool is_new =
-        recent != nullptr && recent->revision >= std::max(records_.revision, written);
-    auto loaded = is_new ? Result<store::Loaded>(*recent) : store::load(store_);
+    const std::int64_t known = std::max(records_.revision, written);
+    auto loaded = recent != nullptr && recent->revision >= known
+                      ? Result<store::Loaded>(*recent)
+                      : store::load(store_, round.recent.follows ? known : store::kNewest);
     if (!loaded) {
         return pass(loaded.error());
     }

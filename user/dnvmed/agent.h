@@ -65,6 +65,7 @@ struct Recent {
     const store::Loaded* records = nullptr;  ///< read just now
     std::optional<std::int64_t> written{};   ///< revision of the request that this run is for
     bool rehearsed = false;  ///< as the last thing before, and the machine is as it was then
+    bool follows = false;    ///< a run that has just ended: what it knew and wrote is new enough
 };
 
 /// How this node was found, and what was done to it since.

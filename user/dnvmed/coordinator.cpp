@@ -150,7 +150,7 @@ Status Coordinator::lead(store::Election& election, Clocks& clocks) {
     }
     const bool has_changed = present->revision != read_;
     if (has_changed) {
-        auto loaded = store::load(store_);
+        auto loaded = store::load(store_, present->revision);
         if (!loaded) {
             return pass(loaded.error());
         }

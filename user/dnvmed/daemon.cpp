@@ -31,8 +31,6 @@ plan::Settings settings_of(const Config& config, const Identity& identity) {
             .patience = std::chrono::seconds(config.patience_s)};
 }
 
-/// Of the store: none that it has reached is as new.
-constexpr std::int64_t kNewest = StoreWatch::kAnyRevision;
 /// How long other nodes may take for their part of a request.
 constexpr std::chrono::seconds kPatience{60};
 /// When to look at how others are, if nobody waits for it.
@@ -130,7 +128,7 @@ StoreWatch::Listener Daemon::watch_listener() {
 }
 
 void Daemon::start() {
-    note_events(kNewest);
+    note_events(store::kNewest);
     if (auto started = simulated_ ? Status() : devices_.start(); !started) {
         spdlog::error("{}", started.error().message());
     }
@@ -193,7 +191,7 @@ const store::Loaded* Daemon::note_events(std::int64_t revision) {
     if (noted_ && noted_->revision >= revision) {
         return &*noted_;
     }
-    auto loaded = records();
+    auto loaded = store::load(impatient_, revision);
     if (!loaded) {
         return nullptr;
     }
@@ -243,7 +241,7 @@ void Daemon::look_at_statuses() {
 }
 
 void Daemon::store_recovered() {
-    const store::Loaded* records = note_events(kNewest);
+    const store::Loaded* records = note_events(store::kNewest);
     if (in_place_) {
         agent_.reconcile({}, {.records = records});
     }

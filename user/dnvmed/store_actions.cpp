@@ -217,8 +217,10 @@ Result<Recorded> run_upon(const store::Loaded& loaded, store::Store& store,
     return recorded;
 }
 
-Result<Recorded> run_once(store::Store& store, std::span<const plan::Action> actions) {
-    const auto loaded = store::load(store);
+/// Upon the records as of @p revision at least.
+Result<Recorded> run_once(store::Store& store, std::span<const plan::Action> actions,
+                          std::int64_t revision = store::kNewest) {
+    const auto loaded = store::load(store, revision);
     return loaded ? run_upon(*loaded, store, actions) : pass(loaded.error());
 }
 
@@ -244,7 +246,10 @@ Recorded run_store_actions(store::Store& store, const store::Loaded* known,
                            std::span<const plan::Action> actions) {
     // What they say may be old: only what was written upon them counts.
     if (known != nullptr) {
-        const auto recorded = run_upon(*known, store, actions);
+        auto recorded = run_upon(*known, store, actions);
+        if (!recorded && recorded.error().code() == Code::conflict) {
+            recorded = run_once(store, actions, known->revision + 1);
+        }
         if (recorded && recorded->revision != 0) {
             return *recorded;
         }

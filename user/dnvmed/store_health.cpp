@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store_health.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
@@ -54,9 +56,10 @@ Result<T> ObservedStore::noted(Result<T> answer) {
     return answer;
 }
 
-Result<store::Snapshot> ObservedStore::list(const std::string& prefix) {
+Result<store::Snapshot> ObservedStore::list_at_least(const std::string& prefix,
+                                                     std::int64_t revision) {
     const std::int64_t before = listed_;
-    auto snapshot = noted(ForwardingStore::list(prefix));
+    auto snapshot = noted(ForwardingStore::list_at_least(prefix, std::max(revision, before)));
     if (snapshot && snapshot->revision < before) {
         const Error why(Code::precondition,
                         fmt::format("the store was at revision {} and is at {}: it was replaced, "
@@ -96,11 +99,12 @@ Result<T> ImpatientStore::in_words(Result<T> answer) {
     return answer;
 }
 
-Result<store::Snapshot> ImpatientStore::list(const std::string& prefix) {
+Result<store::Snapshot> ImpatientStore::list_at_least(const std::string& prefix,
+                                                      std::int64_t revision) {
     if (health_.outage()) {
         return tl::unexpected(health_.error());
     }
-    return in_words(ForwardingStore::list(prefix));
+    return in_words(ForwardingStore::list_at_least(prefix, revision));
 }
 
 Result<std::int64_t> ImpatientStore::transact(const std::vector<store::Compare>& compares,

@@ -46,7 +46,8 @@ class ObservedStore : public store::ForwardingStore {
     ObservedStore(Store& below, StoreHealth& health, std::function<void(const Error&)> replaced)
         : ForwardingStore(below), health_(health), replaced_(std::move(replaced)) {}
 
-    Result<store::Snapshot> list(const std::string& prefix) override;
+    Result<store::Snapshot> list_at_least(const std::string& prefix,
+                                          std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
     Result<store::LeaseId> grant(std::chrono::seconds ttl) override;
@@ -68,7 +69,8 @@ class ImpatientStore : public store::ForwardingStore {
   public:
     ImpatientStore(Store& below, StoreHealth& health) : ForwardingStore(below), health_(health) {}
 
-    Result<store::Snapshot> list(const std::string& prefix) override;
+    Result<store::Snapshot> list_at_least(const std::string& prefix,
+                                          std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
 

@@ -46,7 +46,7 @@ void StoreWatch::follow() {
         return;
     }
     const auto watch = store_.watch(store::kRoot, present->revision + 1);
-    listener_.records(kAnyRevision);
+    listener_.records(store::kNewest);
     listener_.statuses(present->revision, true);
     while (!stop_) {
         const auto changes = watch->next(kSlice);

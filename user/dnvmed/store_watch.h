@@ -4,7 +4,6 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <limits>
 #include <thread>
 
 #include "base/result.h"
@@ -15,12 +14,9 @@ namespace dnvme::daemon {
 /// Tells of every change in the store, by whomever, in a thread of its own.
 class StoreWatch {
   public:
-    /// Stands for all up to now.
-    static constexpr std::int64_t kAnyRevision = std::numeric_limits<std::int64_t>::max();
-
     struct Listener {
         /// Records changed at this revision. Each one is told: who knows a later one, as he has
-        /// written it, may not know those before.
+        /// written it, may not know those before. store::kNewest stands for all up to now.
         std::function<void(std::int64_t revision)> records;
         /// What daemons say of themselves changed, last at this revision. @p of_absent: among them
         /// is that one is gone, is noted as absent, or not any more.

@@ -21,7 +21,7 @@ class EtcdStore : public Store {
     explicit EtcdStore(std::unique_ptr<EtcdClient> etcd)
         : etcd_(std::move(etcd)), chain_(*etcd_, etcd_->options().client), all_(*etcd_, kRoot) {}
 
-    Result<Snapshot> list(const std::string& prefix) override;
+    Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                   const std::vector<Write>& writes) override;
     std::unique_ptr<Watch> watch(const std::string& prefix, std::int64_t from_revision) override;
@@ -38,9 +38,9 @@ class EtcdStore : public Store {
     EtcdList all_;  ///< records and statuses
 };
 
-Result<Snapshot> EtcdStore::list(const std::string& prefix) {
+Result<Snapshot> EtcdStore::list_at_least(const std::string& prefix, std::int64_t revision) {
     if (prefix == kRoot) {
-        return all_.read();
+        return all_.read(revision);
     }
     etcdserverpb::RangeRequest request;
     set_prefix(prefix, request);
@@ -80,7 +80,8 @@ Result<std::int64_t> EtcdStore::only_compare(const std::vector<Compare>& compare
 }
 
 std::unique_ptr<Watch> EtcdStore::watch(const std::string& prefix, std::int64_t from_revision) {
-    return std::make_unique<EtcdWatch>(*etcd_, prefix, std::max<std::int64_t>(from_revision, 1));
+    return std::make_unique<EtcdWatch>(*etcd_, prefix, std::max<std::int64_t>(from_revision, 1),
+                                       prefix == kRoot ? &all_ : nullptr);
 }
 
 /// etcd forgets what led to a revision, and keeps that one's state, but not its deletions.

@@ -17,8 +17,8 @@ using Clock = std::chrono::steady_clock;
 
 }  // namespace
 
-EtcdWatch::EtcdWatch(EtcdClient& etcd, const std::string& prefix, std::int64_t from)
-    : etcd_(etcd), delivered_(from - 1) {
+EtcdWatch::EtcdWatch(EtcdClient& etcd, const std::string& prefix, std::int64_t from, EtcdList* list)
+    : etcd_(etcd), list_(list), delivered_(from - 1) {
     auto* create = request_.mutable_create_request();
     set_prefix(prefix, *create);
     // Now and then etcd says how far it has looked, so that a quiet watch does not fall behind
@@ -71,6 +71,9 @@ Status EtcdWatch::take(const etcdserverpb::WatchResponse& response, Changes& cha
     canceled_ = false;
     if (response.created()) {
         return {};  // its revision says nothing: what happened before may still come
+    }
+    if (list_ != nullptr && !response.events().empty()) {
+        list_->hear(delivered_, response);
     }
     // A response with events may be the first of several on the way to the revision in its header.
     delivered_ = std::max(delivered_, response.events().empty()

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "store/etcd_client.h"
+#include "store/etcd_list.h"
 #include "store/etcd_stream.h"
 #include "store/store.h"
 
@@ -15,7 +16,8 @@ namespace dnvme::store {
 /// etcd sending whole revisions, which it does unless asked for fragments.
 class EtcdWatch : public Watch {
   public:
-    EtcdWatch(EtcdClient& etcd, const std::string& prefix, std::int64_t from);
+    /// @p list, if not null, has the same prefix and hears of each change before it is delivered.
+    EtcdWatch(EtcdClient& etcd, const std::string& prefix, std::int64_t from, EtcdList* list);
     Result<Changes> next(std::chrono::milliseconds timeout) override;
 
   private:
@@ -25,6 +27,7 @@ class EtcdWatch : public Watch {
     Status fail_over(const Error& error, Deadline deadline);
 
     EtcdClient& etcd_;
+    EtcdList* const list_;
     etcdserverpb::WatchRequest request_;
     std::int64_t delivered_;
     std::unique_ptr<EtcdStream> stream_;

@@ -15,7 +15,9 @@ class ForwardingStore : public Store {
   public:
     explicit ForwardingStore(Store& below) : below_(below) {}
 
-    Result<Snapshot> list(const std::string& prefix) override { return below_.list(prefix); }
+    Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override {
+        return below_.list_at_least(prefix, revision);
+    }
     Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                   const std::vector<Write>& writes) override {
         return below_.transact(compares, writes);

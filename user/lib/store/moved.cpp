@@ -42,8 +42,8 @@ class MovableStore : public ForwardingStore {
     explicit MovableStore(std::unique_ptr<Store> store)
         : ForwardingStore(*store), store_(std::move(store)) {}
 
-    Result<Snapshot> list(const std::string& prefix) override {
-        auto snapshot = store_->list(prefix);
+    Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override {
+        auto snapshot = store_->list_at_least(prefix, revision);
         if (snapshot && prefix == kRoot) {
             if (auto here = check_here(*snapshot); !here) {
                 return pass(here.error());

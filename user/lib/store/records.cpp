@@ -123,8 +123,8 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
     return loaded;
 }
 
-Result<Loaded> load(Store& store) {
-    auto snapshot = store.list(kRoot);
+Result<Loaded> load(Store& store, std::int64_t revision) {
+    auto snapshot = store.list_at_least(kRoot, revision);
     if (snapshot && !has_records(*snapshot)) {
         if (auto created = create_cluster(store); !created) {
             return pass(created.error());

@@ -28,7 +28,8 @@ struct Loaded {
 
 /// Reads every record; makes the cluster record if the store is new. Errors: precondition (a
 /// record of a newer schema, a damaged record, a key that does not fit its record: names the key).
-Result<Loaded> load(Store& store);
+/// @p revision: as for Store::list_at_least().
+Result<Loaded> load(Store& store, std::int64_t revision = kNewest);
 
 /// The same of a list of all records, as they are. Pure.
 Result<Loaded> decode_all(const Snapshot& snapshot);

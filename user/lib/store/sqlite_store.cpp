@@ -55,7 +55,7 @@ Error sqlite_error(const SQLite::Exception& exception) {
 SqliteStore::SqliteStore(SqliteEntries entries)
     : entries_(std::move(entries)), history_(entries_.revision()) {}
 
-Result<Snapshot> SqliteStore::list(const std::string& prefix) {
+Result<Snapshot> SqliteStore::list_at_least(const std::string& prefix, std::int64_t /*revision*/) {
     MutexLock lock(mutex_);
     try {
         end_leases();

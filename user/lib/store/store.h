@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,9 @@ namespace dnvme::store {
 /// Names a lease of one store; kNoLease: none.
 using LeaseId = std::int64_t;
 inline constexpr LeaseId kNoLease = 0;
+
+/// Stands for the revision that a store has when it is asked.
+inline constexpr std::int64_t kNewest = std::numeric_limits<std::int64_t>::max();
 
 struct Entry {
     std::string key;
@@ -76,7 +80,10 @@ class Store {
     virtual ~Store() = default;
     /// All entries whose key starts with @p prefix, at one revision that is at least as new as
     /// everything acknowledged before the call.
-    virtual Result<Snapshot> list(const std::string& prefix) = 0;
+    Result<Snapshot> list(const std::string& prefix) { return list_at_least(prefix, kNewest); }
+    /// The same at @p revision or later, for who has heard of that one. It need not be the newest:
+    /// what a watch of this object has delivered may be told without asking anybody.
+    virtual Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) = 0;
     /// All writes or none; returns the new revision, durable on return. Without any effect (nothing
     /// to write, deleting what is not there) the revision may stay. Errors: conflict (a comparison
     /// did not hold: read again, try again), no_space, not_found (a lease), invalid (a key is

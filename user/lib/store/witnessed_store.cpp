@@ -8,12 +8,12 @@
 namespace dnvme::store {
 
 /// One list at a time: an older one must not be held against what a newer one has told.
-Result<Snapshot> WitnessedStore::list(const std::string& prefix) {
+Result<Snapshot> WitnessedStore::list_at_least(const std::string& prefix, std::int64_t revision) {
     if (prefix != kRoot) {
-        return store_->list(prefix);
+        return store_->list_at_least(prefix, revision);
     }
     MutexLock lock(mutex_);
-    auto snapshot = store_->list(prefix);
+    auto snapshot = store_->list_at_least(prefix, revision);
     if (!snapshot || path_.empty()) {
         return snapshot;
     }

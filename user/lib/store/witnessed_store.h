@@ -21,7 +21,7 @@ class WitnessedStore : public ForwardingStore {
     WitnessedStore(std::unique_ptr<Store> store, std::string path)
         : ForwardingStore(*store), store_(std::move(store)), path_(std::move(path)) {}
 
-    Result<Snapshot> list(const std::string& prefix) override;
+    Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override;
 
     /// All records as they are, neither checked nor recorded: for what puts a store right.
     Result<Snapshot> look();

@@ -69,8 +69,8 @@ class SharedKernel final : public sys::Kernel {
 
 }  // namespace
 
-Result<store::Snapshot> Line::list(const std::string& prefix) {
-    return *cut ? no_answer() : ForwardingStore::list(prefix);
+Result<store::Snapshot> Line::list_at_least(const std::string& prefix, std::int64_t revision) {
+    return *cut ? no_answer() : ForwardingStore::list_at_least(prefix, revision);
 }
 
 Result<std::int64_t> Line::transact(const std::vector<store::Compare>& compares,

@@ -35,7 +35,8 @@ class Line : public store::ForwardingStore {
 
     std::shared_ptr<std::atomic<bool>> cut = std::make_shared<std::atomic<bool>>(false);
 
-    Result<store::Snapshot> list(const std::string& prefix) override;
+    Result<store::Snapshot> list_at_least(const std::string& prefix,
+                                          std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
     std::unique_ptr<store::Watch> watch(const std::string& prefix,

@@ -15,7 +15,7 @@ namespace {
 /// The daemon passes over a revision that it has written itself, and so would over those before.
 TEST(StoreWatchTest, TellsEachRevisionOfWhatComesTogether) {
     const auto store = std::move(store::open_sqlite(":memory:").value());
-    std::vector<std::int64_t> written{StoreWatch::kAnyRevision};
+    std::vector<std::int64_t> written{store::kNewest};
     std::vector<std::int64_t> told;
     std::promise<void> last;
     const auto on_records = [&](std::int64_t revision) {

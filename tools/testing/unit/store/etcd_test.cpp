@@ -228,6 +228,21 @@ void expect_whole(Store& store, const EtcdServers& servers) {
     EXPECT_EQ(words(store.list(kRoot)), words(open(servers.options("fresh"))->list(kRoot)));
 }
 
+/// Of four keys below kRoot, some are written and some deleted.
+std::vector<Write> some_writes(std::mt19937& random, int round) {
+    std::vector<Write> writes;
+    for (const char* name : {"a", "b", "c", "d"}) {
+        std::optional<std::string> value = std::to_string(round);
+        if (random() % 3 == 0) {
+            value.reset();
+        }
+        if (random() % 3 != 0) {
+            writes.push_back({.key = std::string(kRoot) + name, .value = value});
+        }
+    }
+    return writes;
+}
+
 TEST_F(Etcd, ListHasAllThatHappenedSinceTheLastOne) {
     const EtcdServers servers(directory_ / "", 1);
     const auto store = open(servers.options("n1"));
@@ -235,17 +250,7 @@ TEST_F(Etcd, ListHasAllThatHappenedSinceTheLastOne) {
     expect_whole(*store, servers);
     std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the same each time
     for (int round = 0; round < 60; ++round) {
-        std::vector<Write> writes;
-        for (const char* name : {"a", "b", "c", "d"}) {
-            std::optional<std::string> value = std::to_string(round);
-            if (random() % 3 == 0) {
-                value.reset();
-            }
-            if (random() % 3 != 0) {
-                writes.push_back({.key = std::string(kRoot) + name, .value = value});
-            }
-        }
-        ASSERT_TRUE((round % 2 == 0 ? *store : *other).transact({}, writes));
+        ASSERT_TRUE((round % 2 == 0 ? *store : *other).transact({}, some_writes(random, round)));
         if (random() % 2 == 0) {
             expect_whole(*store, servers);
         }
@@ -257,6 +262,50 @@ TEST_F(Etcd, ListHasAllThatHappenedSinceTheLastOne) {
     expect_whole(*store, servers);
     ASSERT_TRUE(other->revoke(*lease));
     expect_whole(*store, servers);
+}
+
+/// Until it has delivered all up to @p revision.
+void follow(Watch& watch, std::int64_t revision) {
+    while (next_changes(watch).revision < revision && !testing::Test::HasFailure()) {
+    }
+}
+
+TEST_F(Etcd, WhatAWatchHasBroughtIsListedWithoutAsking) {
+    EtcdServers servers(directory_ / "", 1);
+    const auto store = open(servers.options("n1"));
+    const auto other = open(servers.options("n2"));
+    const auto watch = store->watch(kRoot, store->list(kRoot)->revision + 1);
+    std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the same each time
+    for (int round = 0; round < 30; ++round) {
+        ASSERT_TRUE(other->transact({}, some_writes(random, round)));
+        if (random() % 3 == 0) {
+            expect_whole(*store, servers);  // ahead of the watch
+        }
+        const std::int64_t revision = put(*other, std::string(kRoot) + "e", "1");
+        follow(*watch, revision);
+        if (random() % 3 != 0) {
+            const std::string whole = words(other->list(kRoot));
+            servers.stop(0);
+            ASSERT_EQ(words(store->list_at_least(kRoot, revision)), whole);
+            servers.resume(0);
+        }
+    }
+}
+
+TEST_F(Etcd, WhatNoWatchHasBroughtIsAskedFor) {
+    const EtcdServers servers(directory_ / "", 1);
+    const auto store = open(servers.options("n1"));
+    const auto other = open(servers.options("n2"));
+    expect_whole(*store, servers);
+    const std::int64_t missed = put(*other, std::string(kRoot) + "a", "before the watch");
+    const auto watch = store->watch(kRoot, missed + 1);
+    for (const char* name : {"b", "c"}) {
+        const std::int64_t heard = put(*other, std::string(kRoot) + name, "heard");
+        follow(*watch, heard);
+        EXPECT_EQ(words(store->list_at_least(kRoot, heard)), words(other->list(kRoot)));
+    }
+    const std::int64_t unheard = put(*other, std::string(kRoot) + "d", "not heard yet");
+    EXPECT_EQ(words(store->list_at_least(kRoot, unheard)), words(other->list(kRoot)));
 }
 
 /// As somebody does it who puts back a copy of its directory; afterwards it catches up.
@@ -283,6 +332,7 @@ TEST_F(Etcd, ListKeepsNothingOfAStoreThatWasPutBack) {
     for (int i = 0; i < 10; ++i) {
         put(*open(servers.options("n2")), std::string(kRoot) + "b", "1");
     }
+    EXPECT_THAT(words(store->list_at_least(kRoot, 1)), HasSubstr("a=old"));
     expect_whole(*store, servers);
     EXPECT_EQ(value_of(*store, key), "old");
 }
