@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "model/names.h"
 #include "plan/references.h"
@@ -78,18 +79,47 @@ class Touching {
     Touched touched_;
 };
 
+/// What a step does to something that it touches.
+enum class Use { alone, builds_on, steps_off };
+
+Use use_of(const std::string& uuid, const Action& action) {
+    if (const auto* create = std::get_if<CreateDm>(&action))
+        return create->device.uuid == uuid ? Use::alone : Use::builds_on;
+    if (const auto* remove = std::get_if<RemoveDm>(&action))
+        return remove->uuid == uuid ? Use::alone : Use::steps_off;
+    return Use::alone;
+}
+
+/// Of the steps that touch one device. Those that build on it share a turn, as do those that step
+/// off.
+class Turns {
+  public:
+    /// Returns the steps of the turn before.
+    const std::vector<std::size_t>& take(std::size_t step, Use use) {
+        if (use == Use::alone || use != use_)
+            before_ = std::exchange(now_, {});
+        use_ = use;
+        now_.push_back(step);
+        return before_;
+    }
+
+  private:
+    std::vector<std::size_t> before_;
+    std::vector<std::size_t> now_;
+    Use use_ = Use::alone;
+};
+
 }  // namespace
 
 Batches::Batches(const std::vector<Action>& plan, const KernelState& actual) {
     Touching touching(actual);
-    std::map<std::string, std::size_t> last;  // who touched it
+    std::map<std::string, Turns> turns;
     for (const Action& action : plan) {
         const auto touched = touching(action);
         std::set<std::size_t> before;
         for (const std::string& uuid : touched.value_or(Touched())) {
-            const auto [there, is_first] = last.try_emplace(uuid, after_.size());
-            if (!is_first)
-                before.insert(std::exchange(there->second, after_.size()));
+            const auto& steps = turns[uuid].take(after_.size(), use_of(uuid, action));
+            before.insert(steps.begin(), steps.end());
         }
         after_.push_back(touched ? std::optional(std::vector(before.begin(), before.end()))
                                  : std::nullopt);

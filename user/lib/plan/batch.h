@@ -18,9 +18,9 @@ using Batch = std::vector<std::vector<std::size_t>>;
 /// nothing to do with each other. Pure; refers to nothing.
 ///
 /// Two steps stay in order if they touch the same device, or one that stands on what the other
-/// touches. What is more than making, changing and removing device-mapper devices, removing
-/// namespaces above them and connecting below those of a new volume, stays where it is between all
-/// others.
+/// touches; but devices that only stand on the same one are made side by side, and removed so. What
+/// is more than making, changing and removing device-mapper devices, removing namespaces above them
+/// and connecting below those of a new volume, stays where it is between all others.
 class Batches {
   public:
     /// @p actual: what @p plan was made for.

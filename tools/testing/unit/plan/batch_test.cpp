@@ -42,7 +42,23 @@ TEST(BatchTest, SlicesOfOneDiskHaveNothingToDoWithEachOther) {
 TEST(BatchTest, ADeviceComesAfterWhatItStandsOn) {
     EXPECT_THAT(batch({create("a", disk_reference("d")), create("b", disk_reference("d")),
                        create("on a", dm_reference("a")), create("on that", dm_reference("on a"))}),
-                ElementsAre(IsEmpty(), IsEmpty(), ElementsAre(0), ElementsAre(2)));
+                ElementsAre(IsEmpty(), IsEmpty(), ElementsAre(0), ElementsAre(0, 2)));
+}
+
+TEST(BatchTest, DevicesOnTheSameOneAreMadeSideBySide) {
+    EXPECT_THAT(batch({create("base", disk_reference("d")), create("a", dm_reference("base")),
+                       create("b", dm_reference("base")), WipeDm{.uuid = "a"}}),
+                ElementsAre(IsEmpty(), ElementsAre(0), ElementsAre(0), ElementsAre(1, 2)));
+}
+
+TEST(BatchTest, DevicesOnTheSameOneGoSideBySideAndBeforeAnotherComes) {
+    const KernelState actual =
+        with({device("base", disk_reference("d")), device("a", dm_reference("base")),
+              device("b", dm_reference("base"))});
+    EXPECT_THAT(batch({RemoveDm{.uuid = "a", .name = "a"}, RemoveDm{.uuid = "b", .name = "b"},
+                       create("c", dm_reference("base"))},
+                      actual),
+                ElementsAre(IsEmpty(), IsEmpty(), ElementsAre(0, 1)));
 }
 
 TEST(BatchTest, WhatIsFarBelowCountsToo) {
