@@ -10,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/preferred_site.h"
 #include "model/redundancy.h"
 #include "node_status.h"
 #include "planned_move.h"
@@ -62,8 +63,7 @@ class Look {
   private:
     [[nodiscard]] Reached reached(const v1::Volume& volume) const;
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
-    [[nodiscard]] bool is_cut_off_from_preferred(const v1::Volume& volume) const;
-    [[nodiscard]] bool has_all_in_preferred(const v1::Volume& volume) const;
+    [[nodiscard]] bool wins_in_preferred(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> prefer_site(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
@@ -111,42 +111,23 @@ bool Look::is_home_fit(const v1::Volume& volume) const {
             std::ranges::includes(all.at(volume.home()), all.at(volume.owner())));
 }
 
-/// As its owner says, who is elsewhere.
-bool Look::is_cut_off_from_preferred(const v1::Volume& volume) const {
+/// By what the nodes say.
+bool Look::wins_in_preferred(const v1::Volume& volume) const {
     const auto owner = statuses_.online.find(places_.node_of(volume));
-    if (volume.placement().preferred_site().empty() || owner == statuses_.online.end() ||
-        places_.is_preferred(volume, owner->first)) {
-        return false;
-    }
-    const v1::VolumeStatus* told = find_volume(owner->second, volume.uuid());
-    const auto is_cut_off = [&](const v1::Leg& leg) {
-        int there = 0;
-        int unreached = 0;
-        for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.sync() == v1::LogicalDisk::IN_SYNC &&
-                places_.is_preferred(volume, places_.node_of(member))) {
-                ++there;
-                unreached += std::ranges::count(told->unreached(), member.uuid()) != 0 ? 1 : 0;
-            }
-        }
-        return there != 0 && unreached == there;
+    const auto is_reached = [&](const v1::LogicalDisk& member) {
+        const v1::VolumeStatus* told = find_volume(owner->second, volume.uuid());
+        return told == nullptr || std::ranges::count(told->unreached(), member.uuid()) == 0;
     };
-    return told != nullptr && std::ranges::any_of(volume.legs(), is_cut_off);
-}
-
-bool Look::has_all_in_preferred(const v1::Volume& volume) const {
-    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
-        std::vector<bool> there;
-        for (const v1::LogicalDisk& member : leg.members()) {
-            there.push_back(places_.is_preferred(volume, places_.node_of(member)) &&
-                            !is_missed(statuses_, places_.disk(member.disk_uuid())));
-        }
-        return model::is_enough(volume, leg, there);
-    });
+    const auto is_there = [&](const v1::LogicalDisk& member) {
+        return !is_missed(statuses_, places_.disk(member.disk_uuid()));
+    };
+    return owner != statuses_.online.end() &&
+           model::is_cut_off_from_preferred(places_, volume, is_reached) &&
+           model::has_all_in_preferred(places_, volume, is_there);
 }
 
 std::optional<Aim> Look::prefer_site(const v1::Volume& volume) const {
-    if (!is_cut_off_from_preferred(volume) || !has_all_in_preferred(volume)) {
+    if (!wins_in_preferred(volume)) {
         return std::nullopt;
     }
     const Reached all = reached(volume);

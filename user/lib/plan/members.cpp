@@ -10,6 +10,7 @@
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/parity.h"
+#include "model/preferred_site.h"
 #include "model/redundancy.h"
 
 namespace dnvme::plan {
@@ -151,18 +152,18 @@ void LegJudge::judge_in_sync(int index) {
         ask_once_more(member);
 }
 
-/// It has missed nothing yet, and its site, of which the leg reaches nothing, could go on instead.
+/// It has missed nothing yet, and its site, from which the owner is cut off, could go on instead.
 bool LegJudge::has_head_start(int index) const {
     const LogicalDisk& member = leg_.members(index);
     const model::Places& places = reach_.places();
-    const std::string node = places.node_of(member);
-    const auto is_reached_there = [&](const LogicalDisk& other) {
-        return places.is_preferred(volume_, places.node_of(other)) && reach_.is_there(other);
+    const auto is_reached = [&](const LogicalDisk& other) { return reach_.is_there(other); };
+    const auto is_online = [&](const LogicalDisk& other) {
+        return history_.online.contains(places.node_of(other));
     };
-    return places.is_preferred(volume_, node) &&
-           !places.is_preferred(volume_, places.node_of(volume_)) && model::are_apart(volume_) &&
-           model::may_start_degraded(volume_) && history_.online.contains(node) && holds(member) &&
-           !is_failed(index) && std::ranges::none_of(leg_.members(), is_reached_there);
+    return places.is_preferred(volume_, places.node_of(member)) && model::are_apart(volume_) &&
+           is_online(member) && holds(member) && !is_failed(index) &&
+           model::is_cut_off_from_preferred(places, volume_, is_reached) &&
+           model::has_all_in_preferred(places, volume_, is_online);
 }
 
 /// It may only have been away, and be back by the time that anybody looks.

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/preferred_site.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "model/handover.h"
+
+namespace dnvme::model {
+
+bool is_cut_off_from_preferred(const Places& places, const v1::Volume& volume,
+                               const MemberTest& is_reached) {
+    const auto counts = [&](const v1::LogicalDisk& member) {
+        return member.sync() == v1::LogicalDisk::IN_SYNC &&
+               places.is_preferred(volume, places.node_of(member));
+    };
+    const auto is_cut_off = [&](const v1::Leg& leg) {
+        return std::ranges::any_of(leg.members(), counts) &&
+               std::ranges::none_of(leg.members(), [&](const v1::LogicalDisk& member) {
+                   return counts(member) && is_reached(member);
+               });
+    };
+    return !volume.placement().preferred_site().empty() &&
+           !places.is_preferred(volume, places.node_of(volume)) &&
+           std::ranges::any_of(volume.legs(), is_cut_off);
+}
+
+bool has_all_in_preferred(const Places& places, const v1::Volume& volume,
+                          const MemberTest& is_there) {
+    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+        std::vector<bool> there;
+        for (const v1::LogicalDisk& member : leg.members())
+            there.push_back(places.is_preferred(volume, places.node_of(member)) &&
+                            is_there(member));
+        return is_enough(volume, leg, there);
+    });
+}
+
+}  // namespace dnvme::model
