@@ -64,8 +64,10 @@ Status delete_controllers(const Path& sys, const plan::Disconnect& a) {
         if (connection.nqn != a.nqn || connection.host_nqn != a.host_nqn)
             continue;
         // The kernel notices no break once it deletes a controller, and would wait for the
-        // time-out of each I/O in flight. So it still does where this fails.
-        if (a.is_below_gate)
+        // time-out of each I/O in flight, and of its own shutdown command: the other node may be
+        // ending its export just now. So it still does where this fails. The port of a connection
+        // that is down may be another member's by now.
+        if (a.is_below_gate || text_of(dir / "state") == "live")
             (void)abort_connections({.address = model::canonical_address(connection.address),
                                      .service = connection.service});
         if (Status deleted = ConfigFs().write(dir / "delete_controller", "1"); !deleted)

@@ -167,6 +167,18 @@ class ExportOnKernel : public HostOnKernel {
         write_ = run_aside([] { return zero_device(kDevice, 0, kBlock); });
         EXPECT_TRUE(eventually([&] { return status_of_front().in_flight > 0; }));
     }
+    /// No time-out comes to its help.
+    void leave_unanswered(bool is_below_gate) {
+        for (const char* disk : {"/sys/block/nvme0c0n1", "/sys/block/nvme0n1"})
+            (void)fs_.write(Path(disk) / "queue/io_timeout", "3600000");
+        have_a_write_held();
+        // It goes on by itself if it takes long.
+        (void)node_.kernel().run(plan::Disconnect{.nqn = nqn_,
+                                                  .host_nqn = node_.cluster().hosts.at("h0").nqn(),
+                                                  .is_below_gate = is_below_gate});
+        EXPECT_TRUE(eventually(is_gone));
+        tell_member("release");
+    }
     void cut_with_a_write_held() {
         have_a_write_held();
         EXPECT_TRUE(node_.kernel().run(plan::UnlinkSubsystem{.port = port_.id, .nqn = nqn_}));
@@ -204,12 +216,12 @@ TEST_F(ExportOnKernel, WaitsForTheWriteIfItIsEndedAtOnce) {
 
 /// As to the owner that a leg had.
 TEST_F(ExportOnKernel, IsLeftByItsHostWithoutWaitingForAWrite) {
-    have_a_write_held();
-    // It goes on by itself if it takes long.
-    (void)node_.kernel().run(plan::Disconnect{
-        .nqn = nqn_, .host_nqn = node_.cluster().hosts.at("h0").nqn(), .is_below_gate = true});
-    EXPECT_TRUE(eventually(is_gone));
-    tell_member("release");
+    leave_unanswered(true);
+}
+
+/// As a member is, whose node may cut the connection and answer nothing any more.
+TEST_F(ExportOnKernel, IsLeftWithoutWaitingAlsoWhereNoGateIsAbove) {
+    leave_unanswered(false);
 }
 
 /// The negative run.
