@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the store wants of this node's kernel.
 #include <algorithm>
+#include <iterator>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -173,8 +174,12 @@ std::vector<DmDevice> DesiredBuilder::offered(const v1::Leg& leg,
 /// has let go the members are its.
 void DesiredBuilder::build_part(const v1::Volume& volume) {
     const bool free = model::has_let_go(volume);
-    build_exports(volume, free ? places().node_of(volume)
-                               : places().node_of(volume, volume.handover().from()));
+    const std::string client =
+        free ? places().node_of(volume) : places().node_of(volume, volume.handover().from());
+    if (!free && client == settings_.node && !volume.deleting() && !model::is_spread(volume))
+        std::ranges::move(close_members(volume), std::back_inserter(desired_.own_receipts));
+    else
+        build_exports(volume, client);
     if (volume.deleting())
         return;
     add_fences(volume);
@@ -187,6 +192,13 @@ void DesiredBuilder::build_part(const v1::Volume& volume) {
 void DesiredBuilder::add_fences(const v1::Volume& volume) {
     if (!model::has_let_go(volume))
         return;
+    for (const RecordReceipt& receipt : close_members(volume))
+        desired_.fence[model::dm_uuid(model::DmKind::gate, receipt.member_uuid)] = receipt;
+}
+
+/// Of those here that have no receipt yet, nothing is wanted but the slice.
+std::vector<RecordReceipt> DesiredBuilder::close_members(const v1::Volume& volume) {
+    std::vector<RecordReceipt> receipts;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             if (places().node_of(member) != settings_.node ||
@@ -194,13 +206,13 @@ void DesiredBuilder::add_fences(const v1::Volume& volume) {
                 continue;
             if (!model::is_spread(volume))
                 add(ld_device(member));
-            desired_.fence[model::dm_uuid(model::DmKind::gate, member.uuid())] = {
-                .volume_uuid = volume.uuid(),
-                .epoch = volume.epoch(),
-                .member_uuid = member.uuid(),
-                .where = reach_.where(member)};
+            receipts.push_back({.volume_uuid = volume.uuid(),
+                                .epoch = volume.epoch(),
+                                .member_uuid = member.uuid(),
+                                .where = reach_.where(member)});
         }
     }
+    return receipts;
 }
 
 void DesiredBuilder::let_go(const v1::Volume& volume) {

@@ -75,6 +75,7 @@ class DesiredBuilder {
     void build_part(const v1::Volume& volume);
     void build_exports(const v1::Volume& volume, const std::string& node);
     void add_fences(const v1::Volume& volume);
+    std::vector<RecordReceipt> close_members(const v1::Volume& volume);
     void let_go(const v1::Volume& volume);
     void add_controllers(const v1::Volume& volume);
     void tell_absent(const v1::Volume& volume);

@@ -286,6 +286,8 @@ void Orderer::hand_over() {
         add(receipt);
     for (const RecordLetGo& record : desired_.let_go)
         add(record);
+    for (const RecordReceipt& receipt : desired_.own_receipts)
+        add(receipt);
 }
 
 void Orderer::take_export_down() {

@@ -56,6 +56,9 @@ struct Desired {
     /// Volumes whose owner was a controller of this node: when nothing of their legs is left here,
     /// that is recorded.
     std::vector<RecordLetGo> let_go;
+    /// Members of those on this node's disks. Nobody else has used their gates, which go with the
+    /// legs and need no fence.
+    std::vector<RecordReceipt> own_receipts;
     /// Volumes that this node serves since the owner changed, which is yet to be recorded.
     std::vector<RecordServed> served;
     /// How far volumes that are being resized have come on this node, which is yet to be recorded.

@@ -75,12 +75,13 @@ TEST(Apart, TheOwnerChangesStepByStep) {
     world.run("n1");
     EXPECT_TRUE(world.volume().handover().released());
     EXPECT_FALSE(world.has_legs("n1", 0));
-    EXPECT_THAT(world.down("n4"), HasSubstr("waits for the receipt of disk d0 on node n1"));
+    EXPECT_THAT(world.down("n4"), HasSubstr("the receipt of disk d1 on node n2"))
+        << "that of its own member came with it";
 
     EXPECT_THAT(world.sentences_of("n2").front(), StartsWith("fence dm device dnvme-gate-"));
     world.run("n2");
     EXPECT_EQ(world.down("n4"),
-              "waits for a connection to disk d1 on node n2, the receipt of disk d0 on node n1");
+              "waits for a connection to disk d0 on node n1, a connection to disk d1 on node n2");
     world.settle();
     EXPECT_TRUE(model::is_handed_over(world.volume()));
     EXPECT_EQ(world.down("n4"), "");
