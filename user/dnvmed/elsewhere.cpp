@@ -67,8 +67,46 @@ std::string address_words(const v1::NodeStatus& status) {
                ? std::string()
                : fmt::format(
                      "no interface of it that is up has the address {} of its portals: "
-                     "others do not reach it there, see ip-address(8)",
+                     "others do not reach it there; was one renamed? See ip-address(8)",
                      fmt::join(status.lost_addresses(), ", "));
+}
+
+/// Whether the owner of @p volume waits for a member on @p node, or has given it up, though the
+/// disk is there. While one is rebuilt, the others of its leg only wait for their turn.
+bool is_out_of_reach(const Observation& seen, const model::Places& places, const v1::Volume& volume,
+                     const std::string& node) {
+    const v1::NodeStatus* owner = find_status(seen, places.node_of(volume));
+    const v1::VolumeStatus* told = owner == nullptr ? nullptr : find_volume(*owner, volume.uuid());
+    if (told == nullptr || owner->node() == node) {
+        return false;
+    }
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        const bool rebuilds = std::ranges::count(leg.members(), v1::LogicalDisk::REBUILDING,
+                                                 &v1::LogicalDisk::sync) != 0;
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            const bool is_given_up = member.sync() == v1::LogicalDisk::STALE &&
+                                     member.trouble() == v1::LogicalDisk::ABSENT && !rebuilds;
+            const v1::Disk* disk = places.disk(member.disk_uuid());
+            return disk != nullptr && disk->node() == node && !is_missed(seen.statuses, disk) &&
+                   (is_given_up || std::ranges::count(told->unreached(), member.uuid()) != 0);
+        });
+    });
+}
+
+/// Who tells of trouble with the data path to a node that is online.
+std::string reach_words(const Observation& seen, const std::string& node) {
+    const model::Places places(seen.cluster);
+    std::set<std::string> witnesses;
+    for (const auto& [name, volume] : seen.cluster.volumes) {
+        if (is_out_of_reach(seen, places, volume, node)) {
+            witnesses.insert(places.node_of(volume));
+        }
+    }
+    return witnesses.empty() ? std::string()
+                             : fmt::format(
+                                   "node {} does not reach its disks over NVMe/TCP: look at the "
+                                   "network between them",
+                                   fmt::join(witnesses, ", "));
 }
 
 /// Who can tell that the data path of a node that is offline is silent, too.
@@ -324,7 +362,7 @@ void view_presence(const Observation& seen, const std::string& node, v1::NodeVie
     }
     view.set_since_unix_s(status->started_unix_s());
     for (const std::string& words : {copy_words(seen.statuses, *status), address_words(*status),
-                                     clock_words(seen.statuses, node)}) {
+                                     reach_words(seen, node), clock_words(seen.statuses, node)}) {
         if (view.problem().empty()) {
             view.set_problem(words);
         }

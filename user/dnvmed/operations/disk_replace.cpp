@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "base/unix_time.h"
+#include "model/handover.h"
 #include "model/moves.h"
 #include "model/places.h"
 #include "model/redundancy.h"
@@ -55,6 +56,7 @@ class Replacement {
 
     std::vector<v1::Volume> volumes;
     std::vector<std::string> notes;
+    int under_way = 0;  ///< legs that are copied there already, as by a request that broke off
 
   private:
     [[nodiscard]] bool is_on(const v1::LogicalDisk& member, const v1::Disk& disk) const {
@@ -68,6 +70,11 @@ class Replacement {
             leg.mutable_members()->RemoveLast();
             notes.push_back(fmt::format("member {}.0 of volume {} stays on disk {} of node {}",
                                         number, volume.name(), to_.name(), to_.node()));
+            return {};
+        }
+        if (model::is_moving(volume, leg) && is_on(leg.members(0), from_) &&
+            is_on(leg.members(model::kSuccessor), to_)) {
+            ++under_way;
             return {};
         }
         for (int i = 0; i < leg.members_size(); ++i) {
@@ -155,7 +162,8 @@ class Replacement {
 
 }  // namespace
 
-/// Never taken back: what was given up has missed writes by then.
+/// Never taken back: what was given up has missed writes by then. Of the nodes it takes the owners,
+/// and that of the new disk, which is there.
 Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest& request) {
     const auto from = find(context.cluster.disks, "disk", request.name());
     if (!from) {
@@ -185,6 +193,12 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
     if (auto replaced = replacement.replace_all(); !replaced) {
         return pass(replaced.error());
     }
+    if (replacement.volumes.empty() && replacement.under_way != 0) {
+        return fail(Code::conflict,
+                    fmt::format("all that disk '{}' holds is being copied to '{}': see 'dnvmectl "
+                                "job list'",
+                                from->name(), to->name()));
+    }
     if (replacement.volumes.empty()) {
         return fail(Code::precondition,
                     fmt::format("disk '{}' holds no part of a volume: nothing is to be replaced",
@@ -193,7 +207,14 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
     Intent intent;
     intent.what = fmt::format("replace disk '{}' by '{}'", from->name(), to->name());
     intent.notes = std::move(replacement.notes);
+    intent.is_divisible = true;
+    intent.without = offline_nodes(context);
+    const model::Places places(context.cluster);
     for (v1::Volume& volume : replacement.volumes) {
+        intent.without.erase(places.node_of(volume));
+        if (!model::has_let_go(volume)) {
+            intent.without.erase(places.node_of(volume, volume.handover().from()));
+        }
         intent.owners.push_back(volume.uuid());
         intent.edits.emplace_back(std::move(volume));
     }

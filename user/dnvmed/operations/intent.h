@@ -33,6 +33,9 @@ struct Intent {
     std::vector<std::string> notes;
     std::vector<Errand> errands;
     std::vector<Edit> edits;
+    /// Each of them is a volume, and right without the others: there may be more than one
+    /// transaction takes.
+    bool is_divisible = false;
     /// Owners (see owners.h) whose part of the plan this request needs done.
     std::vector<std::string> owners;
     /// Takes the edits back when the plan fails, or says why they have to stay. Empty: the agent

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 
 #include "model/spread.h"
 #include "operations/others.h"
+#include "store/batches.h"
 
 namespace dnvme::daemon {
 
@@ -29,7 +31,7 @@ store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
 
 /// Returns the revision of the store.
 Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
-                            const std::vector<Edit>& edits) {
+                            std::span<const Edit> edits) {
     store::Change change(loaded);
     for (const Edit& edit : edits) {
         apply(change, edit);
@@ -38,6 +40,31 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
         return pass(written.error());
     }
     return change.revision();
+}
+
+/// How many of the first of these volumes one transaction takes.
+std::size_t fitting(std::span<const Edit> volumes) {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+    while (count < std::min(volumes.size(), store::kEtcdLimits.writes) &&
+           bytes < store::kEtcdLimits.bytes) {
+        bytes += std::get<v1::Volume>(volumes[count++]).ByteSizeLong();
+    }
+    return count;
+}
+
+/// What was written before an error stays. Where that is a conflict, the rest is worked out anew.
+Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
+                                      std::span<const Edit> volumes) {
+    while (true) {
+        const std::size_t count = fitting(volumes);
+        auto written = commit(store, loaded, volumes.first(count));
+        volumes = volumes.subspan(count);
+        if (!written || volumes.empty()) {
+            return written;
+        }
+        loaded.places = *written;
+    }
 }
 
 Status check_there(const Intent& intent, const std::map<std::string, std::string>& missing) {
@@ -236,7 +263,8 @@ Status Operations::run_errands(const Intent& intent, std::size_t total, EventSin
 }
 
 Result<std::int64_t> Operations::write(const Intent& intent, const store::Loaded& loaded) {
-    auto written = commit(store_, loaded, intent.edits);
+    auto written = intent.is_divisible ? commit_in_pieces(store_, loaded, intent.edits)
+                                       : commit(store_, loaded, intent.edits);
     if (written) {
         return written;
     }

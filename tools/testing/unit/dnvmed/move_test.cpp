@@ -245,6 +245,7 @@ TEST_F(MoveTest, WhatCannotBeCopiedIsRefused) {
     begin_copy();
     EXPECT_REFUSED(replace("sim0", "sim2"), Code::conflict,
                    "leg 0 is being copied to another disk");
+    EXPECT_REFUSED(replace("sim0", "sim1"), Code::conflict, "is being copied to 'sim1'");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "machine.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 #include "node_status.h"
 #include "three_nodes.h"
 
@@ -14,6 +15,7 @@ namespace {
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Not;
 
 class OfflineTest : public ThreeNodes {
   protected:
@@ -116,6 +118,50 @@ TEST_F(OfflineTest, ReplacementSaysThatCopiesComeToShareANode) {
     ASSERT_DONE(wires_.during([&] { return node("n2").run(replace_disk, request); }));
     EXPECT_THAT(node("n2").events.front().plan().notes(0),
                 HasSubstr("shares that node with another member"));
+}
+
+TEST_F(OfflineTest, NodeThatIsOnlineIsToldWhoDoesNotReachIt) {
+    Observation seen = node("n3").observe();
+    const auto problem = [&] { return view_node(seen, seen.cluster.nodes.at("n2")).problem(); };
+    const std::string disk = seen.cluster.disks.at("d2").uuid();
+    auto& members = *seen.cluster.volumes.at("v1").mutable_legs(0)->mutable_members();
+    v1::LogicalDisk& far = *std::ranges::find(members, disk, &v1::LogicalDisk::disk_uuid);
+    EXPECT_THAT(problem(), Not(HasSubstr("does not reach")));
+    v1::VolumeStatus& told = *seen.statuses.online.at("n1").mutable_volumes(0);
+    told.add_unreached(far.uuid());
+    EXPECT_THAT(problem(), HasSubstr("node n1 does not reach its disks"));
+    told.clear_unreached();
+    far.set_sync(v1::LogicalDisk::STALE);
+    far.set_trouble(v1::LogicalDisk::ABSENT);
+    EXPECT_THAT(problem(), HasSubstr("node n1 does not reach its disks"));
+    seen.statuses.online.at("n2").mutable_disks(0)->clear_path();
+    EXPECT_THAT(problem(), Not(HasSubstr("does not reach"))) << "it is the disk that is gone";
+}
+
+v1::ReplaceDiskRequest by_d3(const std::string& disk) {
+    v1::ReplaceDiskRequest request;
+    request.set_name(disk);
+    request.set_with("d3");
+    return request;
+}
+
+TEST_F(OfflineTest, DiskIsReplacedWhoseNodeIsGoneWithAStandby) {
+    stop("n2");
+    ASSERT_TRUE(nodes_of("v1").contains("n2"));
+    ASSERT_DONE(wires_.during([&] { return node("n3").run(replace_disk, by_d3("d2")); }));
+    EXPECT_THAT(nodes_of("v1"), ElementsAre("n1", "n2", "n3"));
+    EXPECT_TRUE(wires_.eventually([&] { return model::is_in_sync(volume()); }));
+}
+
+TEST_F(OfflineTest, DiskIsNotReplacedWithoutTheOwner) {
+    v1::CreateVolumeRequest request;
+    request.set_node("n1");
+    request.add_pins()->set_disk("d2");
+    ASSERT_DONE(remove(delete_volume, "v1"));
+    ASSERT_DONE(create(request));
+    stop("n1");
+    EXPECT_REFUSED(node("n3").run(replace_disk, by_d3("d2")), Code::precondition,
+                   "node 'n1' is offline");
 }
 
 TEST_F(OfflineTest, StandbyGoesToNoNodeThatIsExcluded) {
