@@ -108,7 +108,9 @@ struct mp_head *mp_head_create(const char *name)
 	if (!head)
 		return NULL;
 	head->last = alloc_percpu(u8);
-	if (!head->last) {
+	if (!head->last ||
+	    bioset_init(&head->clones, BIO_POOL_SIZE, offsetof(struct mp_io, clone), 0)) {
+		free_percpu(head->last);
 		kfree(head);
 		return NULL;
 	}
@@ -126,6 +128,7 @@ static void free_head(struct kref *ref)
 
 	/* A probe asks for it until its path is closed, also of a head without a disk. */
 	cancel_work_sync(&head->follow_work);
+	bioset_exit(&head->clones);
 	free_percpu(head->last);
 	kfree(head);
 }

@@ -93,6 +93,8 @@ struct mp_head {
 	 * grace period has gone by. Written under lock and mutex.
 	 */
 	struct mp_path __rcu *slot[MP_MAX_PATHS];
+	/* Its own: one that queues keeps its reserve for as long as it does. */
+	struct bio_set clones;
 
 	struct kref ref;
 	char name[MP_NAME_LEN];

@@ -9,18 +9,6 @@
 #include "path.h"
 #include "queue.h"
 
-static struct bio_set clones;
-
-int mp_io_init(void)
-{
-	return bioset_init(&clones, BIO_POOL_SIZE, offsetof(struct mp_io, clone), 0);
-}
-
-void mp_io_exit(void)
-{
-	bioset_exit(&clones);
-}
-
 /* The first completion after an acknowledgment closes its timeline. */
 static noinline void stamp(struct mp_path *path)
 {
@@ -115,9 +103,9 @@ void mp_io_send(struct mp_io *io, struct mp_path *path)
 	submit_bio_noacct(clone);
 }
 
-static struct mp_io *io_alloc(struct bio *bio, gfp_t gfp)
+static struct mp_io *io_alloc(struct mp_head *head, struct bio *bio, gfp_t gfp)
 {
-	struct bio *clone = bio_alloc_clone(NULL, bio, gfp, &clones);
+	struct bio *clone = bio_alloc_clone(NULL, bio, gfp, &head->clones);
 	struct mp_io *io;
 
 	if (unlikely(!clone))
@@ -141,7 +129,7 @@ void mp_io_send_again(struct mp_io *io, struct mp_path *path)
 	struct bio *bio = io->bio;
 
 	bio_put(&io->clone);
-	io = io_alloc(bio, GFP_NOIO);
+	io = io_alloc(path->head, bio, GFP_NOIO);
 	io->history = history;
 	io->clone.bi_opf &= ~REQ_NOWAIT;
 	bio_clear_polled(&io->clone);
@@ -187,7 +175,7 @@ void mp_io_submit(struct bio *bio)
 {
 	struct mp_head *head = bio->bi_bdev->bd_disk->private_data;
 	gfp_t gfp = (bio->bi_opf & REQ_NOWAIT) ? GFP_NOWAIT : GFP_NOIO;
-	struct mp_io *io = io_alloc(bio, gfp);
+	struct mp_io *io = io_alloc(head, bio, gfp);
 	struct mp_path *path;
 
 	if (unlikely(!io)) {

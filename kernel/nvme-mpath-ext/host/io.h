@@ -12,9 +12,6 @@
 
 #include "head.h"
 
-int mp_io_init(void);
-void mp_io_exit(void);
-
 /* struct block_device_operations */
 void mp_io_submit(struct bio *bio);
 

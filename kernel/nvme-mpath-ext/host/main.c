@@ -13,7 +13,7 @@
 #include "activate_reservation.h"
 #include "break.h"
 #include "config.h"
-#include "io.h"
+#include "head.h"
 
 struct workqueue_struct *mp_wq;
 
@@ -21,13 +21,9 @@ static int __init nvme_mpath_ext_init(void)
 {
 	int r;
 
-	r = mp_io_init();
-	if (r)
-		return r;
-	r = -ENOMEM;
 	mp_wq = alloc_workqueue("nvme-mpath-ext", WQ_MEM_RECLAIM | WQ_UNBOUND, WQ_MAX_ACTIVE);
 	if (!mp_wq)
-		goto exit_io;
+		return -ENOMEM;
 	r = activate_nvme_init();
 	if (r)
 		goto destroy_wq;
@@ -48,8 +44,6 @@ exit_nvme:
 	activate_nvme_exit();
 destroy_wq:
 	destroy_workqueue(mp_wq);
-exit_io:
-	mp_io_exit();
 	return r;
 }
 
@@ -63,7 +57,6 @@ static void __exit nvme_mpath_ext_exit(void)
 	destroy_workqueue(mp_wq);
 	activate_reservation_exit();
 	activate_nvme_exit();
-	mp_io_exit();
 }
 
 module_init(nvme_mpath_ext_init);

@@ -56,9 +56,11 @@ static void lose(struct mp_path *path, enum mp_reason reason)
 	strscpy(head->lost, path->name, MP_NAME_LEN);
 }
 
-static void note_health(struct mp_path *path, enum mp_state old)
+/* One that has refused waits as long for a failback as one that was broken. */
+static void note_health(struct mp_path *path, enum mp_event event, enum mp_state old)
 {
-	if (path->state == MP_READY && (old == MP_OFF || old == MP_FAILED))
+	if (path->state == MP_READY &&
+	    (old == MP_OFF || old == MP_FAILED || event == MP_EV_UNWILLING))
 		path->well_since_ns = ktime_get_ns();
 }
 
@@ -72,7 +74,7 @@ bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason rea
 	if (rule->refused)
 		return false;
 	WRITE_ONCE(path->state, rule->next);
-	note_health(path, old);
+	note_health(path, event, old);
 	if (rule->next != old)
 		trace_mp_path_state(path, event, old);
 	if (rule->does & MP_DOES_CLOSE)

@@ -14,7 +14,7 @@ failed=0
 {
 	selftests_for_6_1="05 07 11 14 16 30 37 40"
 	# On neither: they take long, and no negative run stands on them.
-	selftests_for_soak="01-table-errors 23-races 31-log-ext4 31-answers 33-two-heads 36-mend"
+	selftests_for_soak="01-table-errors 23-races 31-log-ext4 31-answers 33-two-heads 36-mend 39-failback"
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
 	cluster_cases_for_mixed=(KernelsTest)
 	# Steps of their own, beside the others'.

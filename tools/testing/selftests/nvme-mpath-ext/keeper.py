@@ -7,7 +7,7 @@ keeper.py [FIELD=VALUE]...             linger (ms between fence and answer, 0), 
                                        holds (a folder: an activation of a side waits while there is
                                        a file hold-<side>, and "held <side><nsid>" is printed);
                                        or what each activation is answered instead: status, state,
-                                       retry, epoch
+                                       retry, epoch; with only (a side), those of that side
 
 Of the gates of a namespace, a<nsid> and b<nsid>, one at most is open, and its port alone takes I/O.
 An activation of the other side fences it, cuts its target's link to the port, so that nobody hears
@@ -179,6 +179,7 @@ class Office:
     def __init__(self, words: dict[str, str]) -> None:
         self.delay = float(words.pop("delay", "0"))
         self.holds = words.pop("holds", "")
+        self.sides = words.pop("only", "ab")
         self.keeper = Keeper(int(words.pop("linger", "0")) / 1000, words.pop("trace", ""))
         self.instead = {key: int(value, 0) for key, value in words.items()}
         self.agent = Agent()
@@ -204,7 +205,7 @@ class Office:
 
     def respond(self, command: Command) -> None:
         with self.lock:
-            if self.instead and command.action == ACTIVATE:
+            if self.instead and command.action == ACTIVATE and side_of(command.nqn) in self.sides:
                 words = ("epoch", "status", "state", "retry")
                 self.agent.answer(command, *(self.instead.get(word, 0) for word in words))
             else:
