@@ -31,6 +31,7 @@ WRITES = 200
 STARTS = 10
 START = f"for i in $(seq {STARTS}); do build/user/bin/dnvmectl --version >&2; done"
 IDLE_S = 10
+OUTAGE_S = 60
 
 
 def took(action: Callable[[], object]) -> float:
@@ -58,9 +59,9 @@ class Cluster:
         self.machines = [*machines, guest]
         self.nodes = [StorageNode(machine) for machine in machines]
         self.host = Host(guest)
-        etcd = Etcd([guest], patient=False)
+        self.etcd = Etcd([guest], patient=False)
         for i, node in enumerate(self.nodes, 1):
-            join(node, etcd.endpoints, f"disk{i}", timeouts=timeouts)
+            join(node, self.etcd.endpoints, f"disk{i}", timeouts=timeouts)
         self.nodes[0].ctl(f"host create host1 --nqn {self.host.nqn}")
 
     def pause(self) -> None:
@@ -81,6 +82,20 @@ class Cluster:
             self.nodes[0].ctl("volume delete wide --yes")
             wait_until("the other nodes have removed their parts, too",
                        lambda: self._devices() == before)
+        return times
+
+    def own_share(self, rounds: int) -> list[float]:
+        """Seconds that the daemon which builds such a volume computes outside the kernel."""
+        def computed() -> float:
+            stat = self.nodes[0].machine.run("cat /proc/$(pidof dnvmed)/stat").stdout
+            return int(stat.split()[13]) / 100
+
+        times = []
+        for _ in range(rounds):
+            before = computed()
+            self.nodes[0].ctl(f"volume create wide {WIDE}")
+            times.append(computed() - before)
+            self.nodes[0].ctl("volume delete wide --yes")
         return times
 
     def fill(self, count: int) -> None:
@@ -125,6 +140,16 @@ class Cluster:
     def idle(self, device: str, rounds: int) -> list[float]:
         """Seconds that the slowest write takes while nothing changes."""
         return [self.slowest(device, partial(time.sleep, IDLE_S)) for _ in range(rounds)]
+
+    def without_store(self, device: str) -> float:
+        """The same while etcd stands still for a minute, and when it is back."""
+        def outage() -> None:
+            self.etcd.stop()
+            time.sleep(OUTAGE_S)
+            self.etcd.resume()
+            time.sleep(IDLE_S)
+
+        return self.slowest(device, outage)
 
     def switch(self, device: str, rounds: int) -> list[float]:
         """Seconds that the slowest write takes while the owner changes as planned, there and back

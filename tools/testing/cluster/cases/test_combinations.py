@@ -10,14 +10,14 @@ from itertools import product
 
 from cases.test_handover import Apart
 from stage import wait_until
+from stage.case import soak_only
+from stage.cluster import LONG_LEASE
 from stage.growth import MIB, size_of
 from stage.host import FIO, argument_of
+from stage.load import Load
 
 REDUNDANCIES = ("none", "raid1", "raid5", "raid6", "raid10")
 LEGS = (1, 2, 4)
-SIZE_MIB = 16
-# At the end of a volume: every leg has some of it.
-WRITTEN_MIB = 2
 
 
 @dataclass(frozen=True)
@@ -46,28 +46,32 @@ def batches() -> list[list[Kind]]:
             for batch, choice in enumerate(controllers)]
 
 
-class CombinationsTest(Apart):
-    """Two nodes with two disks each."""
+class Lives(Apart):
+    """Each node has two disks."""
 
-    def test_every_kind_of_volume(self) -> None:
-        for kinds in batches():
-            volumes = {kind.name: self.make(kind) for kind in kinds}
-            devices = [device for device, _ in volumes.values()]
-            self.write_and_verify(devices, SIZE_MIB)
-            for name in volumes:
-                self.nodes[1].ctl(f"volume resize {name} --size +{SIZE_MIB}M")
-            wait_until("the host sees the new sizes", partial(self.have_grown, devices))
-            self.write_and_verify(devices, 2 * SIZE_MIB)
-            for name, (_, nqn) in volumes.items():
-                self.host.disconnect(nqn)
-                self.nodes[0].ctl(f"volume detach {name} host1")
-                self.nodes[1].ctl(f"volume delete {name} --yes")
-            for node in self.nodes:
-                self.wait_empty(node)
+    size_mib = 16
+    # At the end of a volume: every leg has some of it.
+    written_mib = 2
+
+    def go_through(self, kinds: list[Kind]) -> None:
+        """A volume of each kind, side by side."""
+        volumes = {kind.name: self.make(kind) for kind in kinds}
+        devices = [device for device, _ in volumes.values()]
+        self.write_and_verify(devices, self.size_mib)
+        for name in volumes:
+            self.nodes[1].ctl(f"volume resize {name} --size +{self.size_mib}M")
+        wait_until("the host sees the new sizes", partial(self.have_grown, devices))
+        self.write_and_verify(devices, 2 * self.size_mib)
+        for name, (_, nqn) in volumes.items():
+            self.host.disconnect(nqn)
+            self.nodes[0].ctl(f"volume detach {name} host1")
+            self.nodes[1].ctl(f"volume delete {name} --yes")
+        for node in self.nodes:
+            self.wait_empty(node)
 
     def make(self, kind: Kind) -> tuple[str, str]:
         """Its device on the host, and the NQN of its subsystem."""
-        self.nodes[0].ctl(f"volume create {kind.name} --size {SIZE_MIB}M "
+        self.nodes[0].ctl(f"volume create {kind.name} --size {self.size_mib}M "
                           f"--redundancy {kind.redundancy} --legs {kind.legs} "
                           f"--actives {kind.actives} --standbys {kind.standbys}")
         lines = self.nodes[1].ctl(f"volume attach {kind.name} host1").stdout.splitlines()
@@ -78,13 +82,48 @@ class CombinationsTest(Apart):
         return device, argument_of(lines[0], "-n")
 
     def have_grown(self, devices: list[str]) -> bool:
-        return {size_of(self.host, device) for device in devices} == {2 * SIZE_MIB * MIB}
+        return {size_of(self.host, device) for device in devices} == {2 * self.size_mib * MIB}
 
     def write_and_verify(self, devices: list[str], end_mib: int) -> None:
         """All at once, up to where the volumes end."""
-        job = FIO | {"offset": (end_mib - WRITTEN_MIB) * MIB, "size": WRITTEN_MIB * MIB,
+        job = FIO | {"offset": (end_mib - self.written_mib) * MIB, "size": self.written_mib * MIB,
                      "bs": 64 << 10, "rw": "write"}
         jobs = [self.host.start_fio(filename=device, **job) for device in devices]
         for started in jobs:
             result = started.wait(timeout=600)
             self.assertEqual(result.status, 0, result.stdout + result.stderr)
+
+
+class CombinationsTest(Lives):
+    """Two nodes."""
+
+    def test_every_kind_of_volume(self) -> None:
+        for kinds in batches():
+            self.go_through(kinds)
+
+
+@soak_only
+class LimitsTest(Lives):
+    """The most legs and the most standbys that a volume can have."""
+
+    storage_nodes = 5
+    size_mib = 320
+    written_mib = 4
+    # Such a volume keeps the one processor of its owner busy for long.
+    timeouts = LONG_LEASE
+
+    def test_64_legs(self) -> None:
+        self.go_through([Kind("raid1", legs=64, actives=1, standbys=0)])
+
+    def test_five_actives_with_four_standbys_each(self) -> None:
+        self.go_through([Kind("raid1", legs=5, actives=5, standbys=4)])
+
+    def test_each_of_four_standbys_serves(self) -> None:
+        self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1:3 --standbys 4")
+        device, nqn = self.attached("v1", controllers=5)
+        load = Load(self.host, device)
+        for controller in (1, 2, 3, 4, 0):
+            self.activate(self.nodes[0], controller)
+            load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

@@ -80,6 +80,25 @@ class PortalsTest(NodeCase):
         self.node.ctl("host delete other --yes")
         self.delete_v1()
 
+    @soak_only
+    def test_interface_is_renamed(self) -> None:
+        """That is told for as long as it is down; under its new name it serves as before."""
+        store = self.node.machine
+        load = Load(self.host[0], self.device)
+        for old, new in (("eth0", "lan0"), ("lan0", "eth0")):
+            store.run(f"ip link set {old} down && ip link set {old} name {new}")
+            wait_until("it is told", lambda: "renamed" in self.problem())
+            self.assertIn(ADDRESSES[1], self.problem())
+            store.run(f"ip link set {new} up")
+            wait_until("nothing is wrong", lambda: not self.problem())
+            load.wait_writes()
+        self.heal()
+        load.assert_verified()
+        self.delete_v1()
+
+    def problem(self) -> str:
+        return str(self.node.ctl_json("node show store1").get("problem", ""))
+
     def test_write_is_sent_again(self) -> None:
         """The link is lost while the disk has it: its first copy must not land after the next
         write."""

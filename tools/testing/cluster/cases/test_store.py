@@ -9,7 +9,7 @@ from typing import Any
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import wait_until
 from stage.case import soak_only
-from stage.cluster import ClusterCase
+from stage.cluster import CONNECTIONS, ClusterCase
 from stage.load import Load
 
 SILENCE = "has not answered since"
@@ -89,17 +89,38 @@ class StoreTest(ClusterCase):
 class StoreReturnsTest(Apart):
     """A mirror with a standby. When the store is back the leases of all daemons have run out."""
 
+    leaves_guests = False
+    etcd_members = 3
+
     def test_nothing_moves_and_nobody_is_stale(self) -> None:
         load, nqn = self.loaded_mirror()
-        before = self.nodes[1].ctl_json("volume show v1")["volume"]
-        self.etcd.stop()
-        until = time.monotonic() + OUTAGE_S
-        while time.monotonic() < until:
-            load.wait_writes()
-        self.etcd.resume()
-        for node in self.nodes:
-            wait_until("it is online", lambda: self.presence(node.machine.name) == "online")
-        time.sleep(UNDISTURBED_S)
-        self.assertEqual(self.nodes[1].ctl_json("volume show v1")["volume"], before)
+        before = self.data_path()
+        for hurt, mend in ((self.etcd.stop, self.etcd.resume), (self.etcd.part, self.etcd.join)):
+            hurt()
+            self.write_for(load, OUTAGE_S)
+            mend()
+            self.assert_undisturbed(load, before)
+        self.etcd.kill(self.etcd.leader())
+        self.assert_undisturbed(load, before)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
+
+    def data_path(self) -> list[Any]:
+        """All that a host's I/O could have had to wait for: another owner or member, a table, a
+        connection that was made anew."""
+        return [self.nodes[1].ctl_json("volume show v1")["volume"],
+                self.host.machine.run(CONNECTIONS).stdout,
+                *(node.kernel_objects(events=False) + self.connections(node)
+                  for node in self.nodes)]
+
+    def assert_undisturbed(self, load: Load, before: list[Any]) -> None:
+        for node in self.nodes:
+            wait_until("it is online", lambda: self.presence(node.machine.name) == "online")
+        self.write_for(load, UNDISTURBED_S)
+        self.assertEqual(self.data_path(), before)
+
+    @staticmethod
+    def write_for(load: Load, seconds: int) -> None:
+        until = time.monotonic() + seconds
+        while time.monotonic() < until:
+            load.wait_writes()

@@ -57,7 +57,7 @@ class Installed(Apart):
         return cls.__name__
 
     @classmethod
-    def make_guests(cls) -> None:
+    def boot_guests(cls) -> None:
         first, second = (
             cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True,
                             disks=[Disk(f"disk{i}", "1G")],
@@ -67,7 +67,11 @@ class Installed(Apart):
         cls.rig.boot()
         cls.nodes = [InstalledNode(first), StorageNode(second)]
         cls.host = Host(guest)
-        cls.etcd = Etcd([guest])
+
+    @classmethod
+    def make_guests(cls) -> None:
+        cls.boot_guests()
+        cls.etcd = Etcd([cls.host.machine])
         for i, node in enumerate(cls.nodes, 1):
             join(node, cls.etcd.endpoints, f"disk{i}")
         cls.nodes[0].ctl(f"host create host1 --nqn {cls.host.nqn}")
