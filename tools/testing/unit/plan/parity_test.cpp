@@ -86,33 +86,34 @@ TEST_P(WithParity, ItStartsWithoutAMemberOnlyWhenTold) {
 /// The first leg has grown, and the second one loses a member before it has.
 TEST(Raid6, ItDoesNotGrowWithoutAMember) {
     World world(nodes_with_disks(1));
-    v1::Volume& volume = add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID6);
+    add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID6);
     world.settle();
-    const auto sectors = [&](int leg) {
-        const std::string uuid = model::dm_uuid(model::DmKind::raid, volume.legs(leg).uuid());
+    const auto leg = [&](int number) { return world.store.volumes.at("v0").mutable_legs(number); };
+    const auto first_of = [&](int number) { return leg(number)->mutable_members(0); };
+    const auto sectors = [&](int number) {
+        const std::string uuid = model::dm_uuid(model::DmKind::raid, leg(number)->uuid());
         return world.kernels["n1"].dm.at(uuid).sectors();
     };
     const std::uint64_t before = sectors(1);
     grow(world.store, "v0", model::kGiB);
     world.run("n1", world.plan("n1").size() / 2);
     ASSERT_GT(sectors(0), before);
-    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
+    first_of(1)->set_sync(v1::LogicalDisk::STALE);
     world.settle();
     EXPECT_GT(sectors(0), before);
     EXPECT_EQ(sectors(1), before);
-    v1::LogicalDisk& of_first = *volume.mutable_legs(0)->mutable_members(0);
     for (const auto sync : {v1::LogicalDisk::STALE, v1::LogicalDisk::REBUILDING}) {
-        of_first.set_sync(sync);
+        first_of(0)->set_sync(sync);
         world.settle();
     }
     EXPECT_EQ(
-        world.kernels["n1"].dm.at(model::dm_uuid(model::DmKind::ld, of_first.uuid())).sectors(),
-        of_first.size_bytes() / model::kSector);
-    of_first.set_sync(v1::LogicalDisk::IN_SYNC);
-    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::REBUILDING);
+        world.kernels["n1"].dm.at(model::dm_uuid(model::DmKind::ld, first_of(0)->uuid())).sectors(),
+        first_of(0)->size_bytes() / model::kSector);
+    first_of(0)->set_sync(v1::LogicalDisk::IN_SYNC);
+    first_of(1)->set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();
     EXPECT_EQ(sectors(1), before);
-    volume.mutable_legs(1)->mutable_members(0)->set_sync(v1::LogicalDisk::IN_SYNC);
+    first_of(1)->set_sync(v1::LogicalDisk::IN_SYNC);
     world.settle();
     EXPECT_EQ(sectors(1), sectors(0));
 }

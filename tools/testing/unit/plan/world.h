@@ -44,7 +44,7 @@ class World {
     /// land. There must never be one (L1).
     [[nodiscard]] std::set<std::string> exposed() const;
 
-    model::Cluster store;
+    model::Cluster store;  ///< each run replaces it: no reference into it outlives one
     std::map<std::string, KernelState> kernels;  ///< by node
     bool confirm_reads = false;                  ///< as in Settings
     bool tells_boots = true;  ///< whether agents know that their node has restarted
