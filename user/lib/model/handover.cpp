@@ -254,6 +254,8 @@ void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t 
 }
 
 void force_handover(v1::Volume& volume) {
+    if (!volume.has_handover())
+        return;
     if (!has_let_go(volume))
         raise_epochs(volume);
     volume.mutable_handover()->set_forced(true);

@@ -93,7 +93,7 @@ void record_decision(v1::Volume& volume, std::int64_t now_unix_ms, std::int64_t 
 void record_let_go(v1::Volume& volume, std::int64_t now_unix_ms = 0);
 /// The same of any @p node for which has_to_let_go().
 void record_let_go_of(v1::Volume& volume, const std::string& node, std::int64_t now_unix_ms = 0);
-/// The owner before is not waited for. Precondition: as record_let_go().
+/// The owner before is not waited for. Nothing changes if there is none: the change was taken back.
 void force_handover(v1::Volume& volume);
 /// @p said: by the gate, when it was fenced. Nothing changes where there is no handover any more:
 /// its record goes with a standby, under the same epoch.

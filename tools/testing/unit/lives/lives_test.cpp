@@ -46,7 +46,7 @@ TEST(Lives, KeepTheLawsAndEndWell) {
 
 /// In these a daemon waited for ever, as long as nothing is drawn otherwise than then.
 TEST(Lives, ThatWentWrongOnceEndWell) {
-    for (const unsigned seed : {1040U, 1239U, 1691U})
+    for (const unsigned seed : {1040U, 1239U, 1665U, 1691U})
         EXPECT_THAT(live(seed).violations, testing::IsEmpty()) << seed;
 }
 

@@ -458,6 +458,17 @@ TEST(Lost, AChangeThatIsTakenBackForgetsNoReceiptThatIsMissing) {
     expect_one_client(world);
 }
 
+/// The node that was to get it is offline, so it takes force to leave it where it is.
+TEST(TakenBack, ByForceLeavesNobodyWhoHasToLetGo) {
+    Apart world;
+    model::change_owner(world.volume(), 2);
+    model::change_owner(world.volume(), 0);
+    model::force_handover(world.volume());
+    EXPECT_TRUE(model::is_over(world.volume()));
+    world.settle();
+    EXPECT_THAT(world.clients_of(world.member(1)), testing::ElementsAre("n1"));
+}
+
 TEST(Lost, AWaitOfAnEarlierEpochCountsForNothing) {
     Lost world;
     world.run_the_others();
