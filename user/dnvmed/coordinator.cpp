@@ -41,11 +41,8 @@ const v1::Volume& record_in(const Found& found) {
 /// Leaves as many as one transaction takes. Returns whether there are more.
 template <class Found>
 bool cut_to_fit(std::vector<Found>& found) {
-    std::size_t bytes = 0;
-    std::size_t fitting = 0;
-    while (fitting < std::min(found.size(), kMostWrites) && bytes < store::kEtcdLimits.bytes) {
-        bytes += record_in(found[fitting++]).ByteSizeLong();
-    }
+    const std::size_t fitting = store::count_fitting(
+        found, [](const Found& one) -> const v1::Volume& { return record_in(one); });
     const bool are_more = fitting < found.size();
     found.resize(fitting);
     return are_more;

@@ -42,22 +42,13 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
     return change.revision();
 }
 
-/// How many of the first of these volumes one transaction takes.
-std::size_t fitting(std::span<const Edit> volumes) {
-    std::size_t count = 0;
-    std::size_t bytes = 0;
-    while (count < std::min(volumes.size(), store::kEtcdLimits.writes) &&
-           bytes < store::kEtcdLimits.bytes) {
-        bytes += std::get<v1::Volume>(volumes[count++]).ByteSizeLong();
-    }
-    return count;
-}
-
 /// What was written before an error stays. Where that is a conflict, the rest is worked out anew.
 Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
                                       std::span<const Edit> volumes) {
     while (true) {
-        const std::size_t count = fitting(volumes);
+        const std::size_t count = store::count_fitting(
+            volumes,
+            [](const Edit& edit) -> const v1::Volume& { return std::get<v1::Volume>(edit); });
         auto written = commit(store, loaded, volumes.first(count));
         volumes = volumes.subspan(count);
         if (!written || volumes.empty()) {

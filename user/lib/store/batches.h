@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <limits>
 #include <vector>
@@ -29,6 +30,17 @@ struct Step {
 
 /// Whether one transaction takes them all.
 bool fit_together(const std::vector<Step>& steps, Limits limits);
+
+/// How many of the first of @p items one transaction of etcd takes. @p record_in: that of an item.
+template <class Items, class RecordIn>
+std::size_t count_fitting(const Items& items, const RecordIn& record_in) {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+    while (count < std::min(items.size(), kEtcdLimits.writes) && bytes < kEtcdLimits.bytes) {
+        bytes += record_in(items[count++]).ByteSizeLong();
+    }
+    return count;
+}
 
 /// In this order, up to the first transaction that fails. Errors: those of Store.
 Status write_steps(Store& store, const std::vector<Step>& steps, Limits limits);

@@ -169,8 +169,11 @@ class ExportOnKernel : public HostOnKernel {
     }
     /// No time-out comes to its help.
     void leave_unanswered(bool is_below_gate) {
-        for (const char* disk : {"/sys/block/nvme0c0n1", "/sys/block/nvme0n1"})
-            (void)fs_.write(Path(disk) / "queue/io_timeout", "3600000");
+        const auto never_times_out = [&](const char* disk) {
+            return fs_.write(Path(disk) / "queue/io_timeout", "3600000").has_value();
+        };
+        ASSERT_TRUE(never_times_out("/sys/block/nvme0c0n1") ||
+                    never_times_out("/sys/block/nvme0n1"));
         have_a_write_held();
         // It goes on by itself if it takes long.
         (void)node_.kernel().run(plan::Disconnect{.nqn = nqn_,
