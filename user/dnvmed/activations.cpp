@@ -307,6 +307,8 @@ void Activations::answer(const Received& received, const plan::ActivationAnswer&
 
 plan::Readiness Activations::readiness(const std::set<std::string>& busy) const {
     plan::Readiness readiness{.down = {}, .failed = {}, .busy = busy, .node = agent_.node()};
+    readiness.kernel = &agent_.kernel();
+    readiness.now_unix_ms = unix_now_ms();
     readiness.blind = agent_.last().broken.has_value();
     for (const auto& [volume, why] : agent_.last().down) {
         readiness.down.insert(volume);

@@ -9,6 +9,7 @@
 
 #include "agent_round.h"
 #include "base/unix_time.h"
+#include "model/names.h"
 #include "plan/portals.h"
 
 namespace dnvme::daemon {
@@ -58,6 +59,25 @@ bool has_lost_a_path(const plan::KernelState& before, sys::Heads& kernel) {
         }
     }
     return false;
+}
+
+std::set<std::string> offline_in(const store::Loaded& records) {
+    std::set<std::string> offline;
+    for (const auto& [name, node] : records.cluster.nodes) {
+        if (!records.statuses.online.contains(name)) {
+            offline.insert(name);
+        }
+    }
+    return offline;
+}
+
+/// Its module is missing, or does not know this kernel. The next run does without.
+bool has_failed_a_head(const Outcome& outcome) {
+    return std::ranges::any_of(outcome.failed, [](const auto& entry) {
+        const std::string& owner = entry.first;
+        return owner == model::head_module ||
+               model::member_of_head(owner.substr(0, owner.find('/')));
+    });
 }
 
 void warn_ambiguous(const FoundDisks& found) {
@@ -308,12 +328,14 @@ Status Agent::probe(Round& round) {
         return pass(actual.error());
     }
     round.actual = std::move(*actual);
+    round.actual.takes_heads &= !has_failed_a_head(last_);
     return {};
 }
 
 Status Agent::decide(Round& round) {
     const std::set<std::string> disks = round.disks.uuids();
-    const plan::Reach reach(round.cluster, disks, settings_.node, round.actual);
+    const plan::Reach reach(round.cluster, disks, settings_.node, round.actual,
+                            offline_in(round.records));
     round.decided_at = clock_();
     plan::MemberHistory history = members_.history();
     for (const auto& [node, status] : round.records.statuses.online) {
@@ -328,8 +350,10 @@ Status Agent::decide(Round& round) {
 }
 
 Status Agent::desire(Round& round) {
-    round.desired = plan::build_desired(round.decided(), round.disks.uuids(), settings_,
-                                        round.paths, round.actual, round.decisions.leased);
+    round.desired =
+        plan::build_desired(round.decided(), round.disks.uuids(), settings_, round.paths,
+                            round.actual, round.decisions.leased, offline_in(round.records));
+    round.outcome.awaited = round.desired.awaited;
     round.outcome.down = round.desired.down;
     for (const auto& [uuid, why] : round.desired.connecting) {
         round.connecting.insert(uuid);
@@ -384,6 +408,7 @@ std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) co
 
 Status Agent::record(Round& round) {
     round.outcome.again = next_look(round);
+    round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {
             round.outcome.down.erase(uuid);

@@ -42,6 +42,8 @@ struct Outcome {
     std::map<std::string, std::string> lacking;
     /// As in plan::MemberDecisions.
     std::set<std::string> leased;
+    /// As in plan::Desired.
+    std::set<std::string> awaited;
     std::size_t done = 0;
     /// When to look again at the latest, though nothing has happened: at members of legs.
     std::optional<std::chrono::milliseconds> again;

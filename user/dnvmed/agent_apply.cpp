@@ -34,6 +34,9 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
     if (const auto* disconnect = std::get_if<plan::Disconnect>(&action)) {
         return disconnect->is_below_gate;
     }
+    if (const auto* path = std::get_if<plan::EnablePath>(&action)) {
+        return model::member_of_head(path->head).has_value();
+    }
     return std::holds_alternative<plan::RecordReceipt>(action) ||
            std::holds_alternative<plan::RecordLetGo>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||

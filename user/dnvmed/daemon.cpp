@@ -235,7 +235,11 @@ void Daemon::look_at_statuses() {
         tell_in(OwnerChoice::kApart / 2);
     }
     // What this node waits for may be there.
-    if (!agent_.last().settled() && has_gone_further(before, records->statuses, node())) {
+    const auto is_back = [&](const std::string& name) {
+        return records->statuses.online.contains(name);
+    };
+    if ((!agent_.last().settled() && has_gone_further(before, records->statuses, node())) ||
+        std::ranges::any_of(agent_.last().awaited, is_back)) {
         agent_.reconcile({}, {.records = records});
     }
 }

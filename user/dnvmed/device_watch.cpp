@@ -14,6 +14,12 @@ namespace {
 /// A namespace comes with several events, and its node a little later.
 constexpr std::chrono::milliseconds kSettle{300};
 
+/// A head does by itself, a moment after its paths.
+bool has_grown(std::string_view name, udev_device& event) {
+    return name.starts_with("nvmemp") &&
+           udev_device_get_property_value(&event, "RESIZE") != nullptr;
+}
+
 }  // namespace
 
 bool may_be_a_path(std::string_view name) {
@@ -56,7 +62,7 @@ void DeviceWatch::drain(const Source& source) {
     while (const std::unique_ptr<udev_device, Unref> device{
         udev_monitor_receive_device(source.monitor.get())}) {
         const char* name = udev_device_get_sysname(device.get());
-        matters = matters || (name != nullptr && may_be_a_path(name));
+        matters = matters || (name != nullptr && (may_be_a_path(name) || has_grown(name, *device)));
     }
     if (!matters || settle_.is_set()) {
         return;

@@ -234,7 +234,7 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
     if (view.apart && now_ - *view.apart >= OwnerChoice::kApart) {
         return prefer_site(volume);
     }
-    if (!may_move_again(volume, now_unix_ms_)) {
+    if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;
     }
     const auto to_hosts = follow_hosts(volume, view);
@@ -253,7 +253,7 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
             model::force_handover(*moved);
         }
         if (!model::lacks_served(volume)) {  // from where it goes back to, it goes back no more
-            note_own_move(*moved, now_unix_ms_);
+            model::note_own_move(*moved, now_unix_ms_);
         }
         model::record_decision(*moved, now_unix_ms_);
     }

@@ -8,6 +8,8 @@
 
 #include "model/controllers.h"
 #include "model/names.h"
+#include "model/places.h"
+#include "model/spread.h"
 
 namespace dnvme::daemon {
 
@@ -57,6 +59,7 @@ Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
     for (const auto& [name, volume] : cluster.volumes) {
         add(volume);
     }
+    add_paths(cluster);
     for (const plan::KernelState* state : {&actual, &desired}) {
         add_exports(*state);
         add_ports(*state);
@@ -94,6 +97,23 @@ void Owners::add(const v1::Volume& volume) {
     }
 }
 
+void Owners::add_paths(const model::Cluster& cluster) {
+    const model::Places places(cluster);
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const v1::Leg& above : volume.legs()) {
+            const v1::Volume* leg =
+                above.members().empty() ? nullptr : places.leg(above.members(0));
+            if (leg == nullptr) {
+                continue;
+            }
+            for (const std::string& node : places.controller_nodes(*leg)) {
+                const std::string uuid = model::path_uuid(above, node);
+                volumes_[uuid] = volumes_[model::logical_disk_nqn(uuid)] = volume.uuid();
+            }
+        }
+    }
+}
+
 void Owners::add_ports(const plan::KernelState& state) {
     for (const auto& [id, port] : state.ports) {
         if (!port.subsystems.empty()) {
@@ -115,6 +135,12 @@ std::string Owners::device(const std::string& dm_uuid) const {
 std::string Owners::port(std::uint16_t id) const {
     const auto volume = ports_.find(id);
     return volume == ports_.end() ? fmt::format("port {}", id) : volume->second;
+}
+
+/// One over a leg is not touched unless its gate has stepped off it.
+std::string Owners::head(const std::string& dir) const {
+    const auto member = model::member_of_head(dir);
+    return member ? volume_of(*member) : dir;
 }
 
 std::string Owners::of_path(const std::string& head_dir, const std::string& path) {
@@ -155,9 +181,12 @@ std::string Owners::of(const plan::Action& action) const {
             } else if constexpr (std::same_as<A, plan::ForgetHead>) {
                 return model::head_dir(a.uuid);
             } else if constexpr (OnPath<A>) {
-                return of_path(a.head, a.path);
+                // One that is refused holds up no other.
+                const bool is_alone =
+                    std::same_as<A, plan::EnablePath> || !model::member_of_head(a.head);
+                return is_alone ? of_path(a.head, a.path) : head(a.head);
             } else if constexpr (OnHead<A>) {
-                return a.head;
+                return head(a.head);
             } else {
                 static_assert(std::same_as<A, plan::LoadModule>);
                 // Volumes serve without these, each through its owner.

@@ -29,9 +29,11 @@ class Owners {
   private:
     void add(const v1::Volume& volume);
     void add_exports(const plan::KernelState& state);
+    void add_paths(const model::Cluster& cluster);
     void add_ports(const plan::KernelState& state);
     [[nodiscard]] std::string volume_of(const std::string& identity) const;
     [[nodiscard]] std::string device(const std::string& dm_uuid) const;
+    [[nodiscard]] std::string head(const std::string& dir) const;
     [[nodiscard]] std::string port(std::uint16_t id) const;
 
     std::map<std::string, std::string> volumes_;  ///< uuid of a part, or NQN -> uuid of the volume

@@ -26,11 +26,4 @@ std::optional<v1::Volume> move_planned(const model::Places& places, const store:
                                        const v1::Volume& volume, std::uint32_t owner,
                                        const std::string& reason);
 
-/// Whether the leader may move the volume only to serve it better, so long after it last did. It
-/// waits two minutes after the first time, and twice as long after each that follows within a day:
-/// what comes and goes does not send a volume back and forth for ever.
-bool may_move_again(const v1::Volume& volume, std::int64_t now_unix_ms);
-/// That it does so now.
-void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms);
-
 }  // namespace dnvme::daemon

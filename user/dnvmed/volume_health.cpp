@@ -14,6 +14,7 @@
 #include "model/names.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "plan/leg_paths.h"
 #include "plan/references.h"
 #include "sys/dm_text.h"
 
@@ -45,6 +46,12 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     const auto remote = seen.kernel.connections.find(model::logical_disk_nqn(member.uuid()));
     if (remote != seen.kernel.connections.end()) {
         return remote->second.live;
+    }
+    const auto above = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, member.uuid()));
+    if (above != seen.kernel.dm.end()) {
+        if (const auto* path = plan::connection_below(above->second, seen.kernel)) {
+            return path->live;
+        }
     }
     const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::gate, member.uuid()));
     if (gate != seen.kernel.dm.end() && stands_on_front(gate->second)) {

@@ -14,14 +14,26 @@ bool is_lower_hex(char letter) {
     return (letter >= '0' && letter <= '9') || (letter >= 'a' && letter <= 'f');
 }
 
+std::string text_of(const uuid_t bytes) {
+    std::array<char, UUID_STR_LEN> text{};
+    uuid_unparse_lower(bytes, text.data());
+    return text.data();
+}
+
 }  // namespace
 
 std::string make_uuid() {
     uuid_t bytes;
-    std::array<char, UUID_STR_LEN> text{};
     uuid_generate_random(bytes);
-    uuid_unparse_lower(bytes, text.data());
-    return text.data();
+    return text_of(bytes);
+}
+
+std::string derive_uuid(const std::string& space, std::string_view name) {
+    uuid_t parent = {};
+    uuid_t bytes;
+    uuid_parse(space.c_str(), parent);
+    uuid_generate_sha1(bytes, parent, name.data(), name.size());
+    return text_of(bytes);
 }
 
 bool is_uuid(std::string_view text) {

@@ -2,6 +2,7 @@
 #include "model/controllers.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "model/handover.h"
 #include "model/names.h"
@@ -15,6 +16,16 @@ static_assert((kMaxStandbys + 1) * kIdsEach <= ControllerIds().last);
 /// For each front of an active-active volume.
 constexpr std::uint32_t kIdsOfFront = 4000;
 static_assert(kMaxActives * kIdsOfFront <= ControllerIds().last);
+
+constexpr std::int64_t kMinuteMs = 60'000;
+constexpr std::int64_t kDayMs = 24 * 60 * kMinuteMs;
+/// 17 hours between the last of those that count as one series.
+constexpr std::uint32_t kMostDoublings = 10;
+
+/// Either way: a clock that was wrong then must not hold up anything for longer.
+std::int64_t since_last(const v1::Volume& volume, std::int64_t now_unix_ms) {
+    return std::abs(now_unix_ms - volume.own_moves().last_unix_ms());
+}
 
 v1::Controller first_controller(const v1::Volume& volume) {
     v1::Controller first;
@@ -72,6 +83,19 @@ void take_elsewhere(v1::Volume& volume, std::uint32_t owner) {
     change_owner(volume, owner);
     if (owner != home)
         volume.set_home(home);
+}
+
+bool may_move_again(const v1::Volume& volume, std::int64_t now_unix_ms) {
+    const std::uint32_t count = volume.own_moves().count();
+    return count == 0 ||
+           since_last(volume, now_unix_ms) >= (kMinuteMs << std::min(count, kMostDoublings));
+}
+
+void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms) {
+    const bool follows = since_last(volume, now_unix_ms) < kDayMs;
+    v1::OwnMoves& moves = *volume.mutable_own_moves();
+    moves.set_count(follows ? moves.count() + 1 : 1);
+    moves.set_last_unix_ms(now_unix_ms);
 }
 
 ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number) {

@@ -54,6 +54,13 @@ void change_owner(v1::Volume& volume, std::uint32_t owner);
 /// The same if nobody has asked for it: the volume remembers where it belongs.
 void take_elsewhere(v1::Volume& volume, std::uint32_t owner);
 
+/// Whether dnvme may move the volume only to serve it better, so long after it last did. It waits
+/// two minutes after the first time, and twice as long after each that follows within a day: what
+/// comes and goes does not send a volume back and forth for ever.
+bool may_move_again(const v1::Volume& volume, std::int64_t now_unix_ms);
+/// That it does so now.
+void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms);
+
 /// Identifiers that an NVMe subsystem gives to its connections.
 struct ControllerIds {
     std::uint16_t first = 1;

@@ -23,6 +23,7 @@ constexpr std::array kDmKinds = {"ld"sv,    "gate"sv,  "rmeta"sv, "rdata"sv, "ze
 constexpr std::string_view kUuidPrefix = "DNVME-";
 constexpr std::string_view kNqnUuidPrefix = "nqn.2014-08.org.nvmexpress:uuid:";
 constexpr std::string_view kHeadPrefix = "dnvme-";
+constexpr std::string_view kLegHeadPrefix = "dnvme-leg-";
 constexpr std::size_t kSerialLength = 20;
 constexpr std::size_t kMaxName = 63;
 constexpr std::size_t kMaxNqn = 223;
@@ -108,6 +109,12 @@ std::optional<std::pair<DmKind, std::string_view>> split_dm_uuid(std::string_vie
     return std::pair(static_cast<DmKind>(kind - kDmKinds.begin()), uuid);
 }
 
+std::optional<std::string> uuid_behind(std::string_view prefix, std::string_view name) {
+    if (!name.starts_with(prefix) || !is_uuid(name.substr(prefix.size())))
+        return std::nullopt;
+    return std::string(name.substr(prefix.size()));
+}
+
 }  // namespace
 
 std::optional<DmIdentity> parse_dm_uuid(std::string_view dm_uuid) {
@@ -135,9 +142,7 @@ std::string node_nqn(std::string_view node_uuid) {
 }
 
 std::optional<std::string> uuid_in_nqn(std::string_view nqn) {
-    if (!nqn.starts_with(kNqnUuidPrefix) || !is_uuid(nqn.substr(kNqnUuidPrefix.size())))
-        return std::nullopt;
-    return std::string(nqn.substr(kNqnUuidPrefix.size()));
+    return uuid_behind(kNqnUuidPrefix, nqn);
 }
 
 std::string subsystem_serial(std::string_view uuid) {
@@ -154,8 +159,16 @@ std::string head_dir(std::string_view head_uuid) {
     return fmt::format("{}{}", kHeadPrefix, head_uuid);
 }
 
+std::string leg_head_dir(std::string_view member_uuid) {
+    return fmt::format("{}{}", kLegHeadPrefix, member_uuid);
+}
+
+std::optional<std::string> member_of_head(std::string_view name) {
+    return uuid_behind(kLegHeadPrefix, name);
+}
+
 bool is_head_dir(std::string_view name) {
-    return name.starts_with(kHeadPrefix) && is_uuid(name.substr(kHeadPrefix.size()));
+    return uuid_behind(kHeadPrefix, name) || member_of_head(name);
 }
 
 Status check_identity(std::string_view identity) {

@@ -63,6 +63,12 @@ inline constexpr const char* initiator_module = "nvme_tcp";
 /// "dnvme-<head uuid>".
 inline constexpr const char* head_module = "nvme_mpath_ext";
 std::string head_dir(std::string_view head_uuid);
+/// "dnvme-leg-<member uuid>": that of a head over the paths to a leg. By it udev knows a device
+/// that is not to be looked into (dist/udev).
+std::string leg_head_dir(std::string_view member_uuid);
+/// Back from that; nothing if it is no such head.
+std::optional<std::string> member_of_head(std::string_view name);
+/// Of either kind.
 bool is_head_dir(std::string_view name);
 /// A UUID in lower case, or 16 hex digits: what a head states as the identity of its paths.
 Status check_identity(std::string_view identity);

@@ -81,6 +81,13 @@ std::string Places::node_of(const v1::Volume& volume, std::uint32_t controller) 
     return volume.standbys(static_cast<int>(controller) - 1).node();
 }
 
+std::set<std::string> Places::controller_nodes(const v1::Volume& volume) const {
+    std::set<std::string> nodes;
+    for (std::uint32_t number = 0; has_controller(volume, number); number++)
+        nodes.insert(node_of(volume, number));
+    return nodes;
+}
+
 bool Places::has_controller_on(const v1::Volume& volume, const std::string& node) const {
     for (std::uint32_t number = 0; has_controller(volume, number); number++) {
         if (node_of(volume, number) == node)
@@ -100,9 +107,7 @@ bool Places::has_legs_on(const v1::Volume& volume, const std::string& node) cons
 }
 
 std::set<std::string> Places::nodes_of(const v1::Volume& volume) const {
-    std::set<std::string> nodes;
-    for (std::uint32_t number = 0; has_controller(volume, number); number++)
-        nodes.insert(node_of(volume, number));
+    std::set<std::string> nodes = controller_nodes(volume);
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members())
             nodes.insert(node_of(member));

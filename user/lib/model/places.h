@@ -37,6 +37,8 @@ class Places {
     }
     /// The node of one of its controllers; empty if there is none of this number.
     [[nodiscard]] std::string node_of(const v1::Volume& volume, std::uint32_t controller) const;
+    /// Those of all its controllers.
+    [[nodiscard]] std::set<std::string> controller_nodes(const v1::Volume& volume) const;
     /// Whether @p node has one of its controllers.
     [[nodiscard]] bool has_controller_on(const v1::Volume& volume, const std::string& node) const;
     /// Whether @p node has its owner; any may, if the store does not know which does.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "model/spread.h"
 
+#include <algorithm>
 #include <set>
 
 #include <fmt/format.h>
@@ -9,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/fronts.h"
 #include "model/growth.h"
+#include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
@@ -95,6 +97,15 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
         leg.set_size_bytes(grown.legs(i).size_bytes());
     }
     return all;
+}
+
+std::string path_uuid(const v1::Leg& above, const std::string& node) {
+    return derive_uuid(above.members(0).uuid(), fmt::format("{} {}", above.epoch(), node));
+}
+
+bool is_served(const v1::Volume& leg) {
+    return std::ranges::all_of(leg.legs(), &v1::Leg::formatted) && is_handed_over(leg) &&
+           !lacks_served(leg);
 }
 
 void end_parts(Cluster& cluster) {

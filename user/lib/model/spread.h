@@ -32,6 +32,13 @@ v1::Volume gathered(const Cluster& cluster, const v1::Volume& volume);
 std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volume,
                                   const v1::Volume& grown);
 
+/// Each controller of such a leg has a path to it for the owner of the volume on top, whose leg is
+/// @p above. This uuid names subsystem and namespace of the one on @p node. It changes with that
+/// owner, so that nothing of the one before finds it, also where no receipt was asked for (L1).
+std::string path_uuid(const v1::Leg& above, const std::string& node);
+/// Whether the records say that the owner of @p leg has begun to serve it.
+bool is_served(const v1::Volume& leg);
+
 /// Further fronts go with their volume, and legs when the last front is gone that stood on them:
 /// they are being deleted from then on.
 void end_parts(Cluster& cluster);

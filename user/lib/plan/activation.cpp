@@ -13,6 +13,7 @@
 #include "model/names.h"
 #include "model/parity.h"
 #include "model/places.h"
+#include "plan/leg_activation.h"
 #include "plan/parts.h"
 
 namespace dnvme::plan {
@@ -23,10 +24,6 @@ constexpr std::uint16_t kInvalidField = 0x002;
 constexpr std::uint16_t kInvalidNamespace = 0x00b;
 /// What the agent needs for another attempt: its first pause.
 constexpr std::uint8_t kRetry = 10;
-
-std::uint16_t final(std::uint16_t status) {
-    return status | NVMET_MPATH_EXT_DNR;
-}
 
 /// The module has looked at this too; it is cheap, and a wrong action must never become a right
 /// one.
@@ -206,6 +203,13 @@ class JointDecision {
     const Readiness& readiness_;
 };
 
+std::optional<Verdict> for_leg(const ActivationCommand& command, const model::Cluster& cluster,
+                               const Readiness& readiness) {
+    if (!is_well_formed(command) || command.nsid != model::exported_nsid)
+        return std::nullopt;
+    return decide_for_leg(command, cluster, readiness);
+}
+
 /// What has nothing to do with the state of any volume; nothing of that is told either.
 std::optional<ActivationAnswer> refuse(const ActivationCommand& command,
                                        const std::optional<Place>& place,
@@ -221,8 +225,14 @@ std::optional<ActivationAnswer> refuse(const ActivationCommand& command,
 
 }  // namespace
 
+std::uint16_t final(std::uint16_t status) {
+    return status | NVMET_MPATH_EXT_DNR;
+}
+
 Verdict decide(const ActivationCommand& command, const model::Cluster& cluster,
                const Readiness& readiness) {
+    if (auto verdict = for_leg(command, cluster, readiness))
+        return *std::move(verdict);
     const auto place = find_place(cluster, command.subsystem_nqn, readiness.node);
     if (const auto refused = refuse(command, place, cluster))
         return {*refused};
@@ -233,6 +243,8 @@ Verdict decide(const ActivationCommand& command, const model::Cluster& cluster,
 
 ActivationAnswer conclude(const ActivationCommand& command, const model::Cluster& cluster,
                           const Readiness& readiness) {
+    if (const auto verdict = for_leg(command, cluster, readiness))
+        return verdict->answer;
     const auto place = find_place(cluster, command.subsystem_nqn, readiness.node);
     if (const auto refused = refuse(command, place, cluster))
         return *refused;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "model/cluster.h"
+#include "plan/kernel_state.h"
 
 /// What is answered to the admin command Set Namespace Active, and what is done for it. Specified
 /// in Documentation/design/set-namespace-active.rst; numbers in linux/nvme-mpath-ext.h. Pure.
@@ -34,12 +35,14 @@ struct ActivationAnswer {
 /// What the last run of the agent came to, by volume uuid. A volume in none of these serves through
 /// its owner.
 struct Readiness {
-    std::set<std::string> down;      ///< waits for something
-    std::set<std::string> failed;    ///< was not brought to what its record says, or not yet
-    std::set<std::string> busy;      ///< its record was changed since
-    bool blind = false;              ///< the run came to nothing: no volume is known to serve
-    std::string node;                ///< whose agent that is, and where the command came
-    std::set<std::string> online{};  ///< names of nodes
+    std::set<std::string> down;           ///< waits for something
+    std::set<std::string> failed;         ///< was not brought to what its record says, or not yet
+    std::set<std::string> busy;           ///< its record was changed since
+    bool blind = false;                   ///< the run came to nothing: no volume is known to serve
+    std::string node;                     ///< whose agent that is, and where the command came
+    std::set<std::string> online{};       ///< names of nodes
+    const KernelState* kernel = nullptr;  ///< as the run has left it; null: not known
+    std::int64_t now_unix_ms = 0;
 };
 
 /// One or the other.
@@ -50,6 +53,9 @@ struct Verdict {
     /// is, and the others, which are shut.
     std::vector<v1::Volume> changes{};
 };
+
+/// That status, and that it is of no use to ask again.
+std::uint16_t final(std::uint16_t status);
 
 /// A command that has just come.
 Verdict decide(const ActivationCommand& command, const model::Cluster& cluster,

@@ -154,10 +154,10 @@ std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const
                                                  const RemoteMembers& remote) const {
     if (!model::is_spread(volume))
         return member_devices(volume, leg, member, remote, settings_.drain_ms);
-    std::vector<DmDevice> devices{only_member_gate(leg, member, remote)};
-    if (!remote.contains(member.uuid()))
-        devices.push_back(offered(leg, member).back());
-    return devices;
+    if (const auto paths = reach_.paths_to(member))
+        return {only_member_gate(leg, member, paths->reference())};
+    return {only_member_gate(leg, member, member_reference(member, remote)),
+            offered(leg, member).back()};
 }
 
 /// What the owner of its volume gets of a member, through its gate.
@@ -401,10 +401,10 @@ void forget_heads(const model::Cluster& cluster, const std::string& node, Desire
 
 Desired build_desired(const model::Cluster& cluster, const std::set<std::string>& disks,
                       const Settings& settings, const PathDevices& paths, const KernelState& actual,
-                      const std::set<std::string>& leased) {
-    Desired desired = DesiredBuilder(cluster, disks, settings, actual, leased).build();
+                      const std::set<std::string>& leased, const std::set<std::string>& offline) {
+    Desired desired = DesiredBuilder(cluster, disks, settings, actual, leased, offline).build();
     forget_heads(cluster, settings.node, desired);
-    desired.kernel.heads = wanted_heads(cluster, settings.node, paths);
+    desired.kernel.heads.merge(wanted_heads(cluster, settings.node, paths));
     if (!desired.kernel.heads.empty())
         desired.kernel.modules.insert(model::head_module);
     return desired;

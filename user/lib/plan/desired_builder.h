@@ -38,9 +38,9 @@ class DesiredBuilder {
   public:
     DesiredBuilder(const model::Cluster& cluster, const std::set<std::string>& disks,
                    const Settings& settings, const KernelState& actual,
-                   const std::set<std::string>& leased)
+                   const std::set<std::string>& leased, const std::set<std::string>& offline)
         : cluster_(cluster),
-          reach_(cluster, disks, settings.node, actual),
+          reach_(cluster, disks, settings.node, actual, offline),
           settings_(settings),
           leased_(leased) {
         if (const auto node = cluster.nodes.find(settings.node); node != cluster.nodes.end())
@@ -126,7 +126,12 @@ class DesiredBuilder {
     void keep_ports(const v1::Volume& volume);
     void keep_port(std::uint32_t port_offset);
     void add_connections(const v1::Volume& volume);
-    void add_connection(const v1::LogicalDisk& member);
+    void add_connection(const v1::LogicalDisk& member, const std::string& name,
+                        const std::string& nqn);
+    [[nodiscard]] bool has_path_here(const v1::LogicalDisk& member) const;
+    [[nodiscard]] std::uint64_t bytes_to_show(const v1::LogicalDisk& member) const;
+    void export_path(const v1::Leg& above, const v1::Node& client);
+    void add_paths(const v1::LogicalDisk& member, const LegPaths& paths);
     void need_for_legs(const v1::Volume& volume);
     void need(std::initializer_list<const char*> modules) {
         desired_.kernel.modules.insert(modules.begin(), modules.end());

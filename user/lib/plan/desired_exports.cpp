@@ -40,13 +40,20 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
     std::set<std::string> missing;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (places().node_of(member) != settings_.node)
+            const bool is_path = node != settings_.node && has_path_here(member);
+            if (!is_path && places().node_of(member) != settings_.node)
                 continue;
             if (model::are_apart(volume))
                 need({model::witness_module});
-            if (std::string why = why_not_exported(member); !why.empty())
+            std::string why =
+                is_path ? why_not_served(member.port_offset()) : why_not_exported(member);
+            if (!why.empty())
                 missing.insert(std::move(why));
-            else if (client != cluster_.nodes.end())
+            else if (client == cluster_.nodes.end())
+                continue;
+            else if (is_path)
+                export_path(leg, client->second);
+            else
                 add_member(leg, member, client->second);
         }
     }
@@ -193,7 +200,8 @@ void DesiredBuilder::keep_ports(const v1::Volume& volume) {
         return;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.has_port_offset() && places().node_of(member) == settings_.node)
+            if (member.has_port_offset() &&
+                (places().node_of(member) == settings_.node || has_path_here(member)))
                 keep_port(member.port_offset());
         }
     }
@@ -220,15 +228,21 @@ void DesiredBuilder::keep_port(std::uint32_t port_offset) {
 void DesiredBuilder::add_connections(const v1::Volume& volume) {
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (places().node_of(member) != settings_.node && model::is_fenced_off(volume, member))
-                add_connection(member);
+            const std::string node = places().node_of(member);
+            if (node == settings_.node || !model::is_fenced_off(volume, member))
+                continue;
+            if (const auto paths = reach_.paths_to(member))
+                add_paths(member, *paths);
+            else
+                add_connection(member, node, model::logical_disk_nqn(member.uuid()));
         }
     }
 }
 
 /// Through the first portal of the other node.
-void DesiredBuilder::add_connection(const v1::LogicalDisk& member) {
-    const auto node = cluster_.nodes.find(places().node_of(member));
+void DesiredBuilder::add_connection(const v1::LogicalDisk& member, const std::string& name,
+                                    const std::string& nqn) {
+    const auto node = cluster_.nodes.find(name);
     if (desired_.node_nqn.empty() || node == cluster_.nodes.end() || node->second.portals().empty())
         return;
     const v1::Portal& portal = node->second.portals(0);
@@ -236,14 +250,12 @@ void DesiredBuilder::add_connection(const v1::LogicalDisk& member) {
     if (!member.has_port_offset() || service > model::kMaxTcpPort)
         return;
     need({model::initiator_module});
-    const std::string nqn = model::logical_disk_nqn(member.uuid());
     desired_.kernel.connections[nqn] = {.nqn = nqn,
                                         .address = portal.address(),
                                         .service = static_cast<std::uint16_t>(service),
                                         .host_nqn = desired_.node_nqn,
                                         .live = false,
-                                        .device = "",
-                                        .follows = places().leg(member) != nullptr};
+                                        .device = ""};
 }
 
 }  // namespace dnvme::plan

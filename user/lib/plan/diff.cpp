@@ -43,6 +43,12 @@ class Keeper {
             keep_device(below);
         if (model::is_kind(uuid, {model::DmKind::rdata}))
             keep_member(model::logical_disk_nqn(model::parse_dm_uuid(uuid)->uuid));
+        for (const std::string& member : heads_below(kept->second))
+            keep_head(model::leg_head_dir(member));
+    }
+    void keep_head(const std::string& name) {
+        if (const auto there = actual_.heads.find(name); there != actual_.heads.end())
+            wanted_.heads.insert(*there);
     }
     /// Its export here, or the connection to it: what is wanted of these is wanted also while the
     /// volume is down.

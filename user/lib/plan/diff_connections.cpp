@@ -7,8 +7,7 @@ namespace {
 /// One that is live is left where it is: its leg may be serving through it.
 bool must_go(const KernelState& wanted, const Connection& connection) {
     const auto same = wanted.connections.find(connection.nqn);
-    return same == wanted.connections.end() ||
-           (same->second != connection && (!connection.live || same->second.follows));
+    return same == wanted.connections.end() || (same->second != connection && !connection.live);
 }
 
 }  // namespace

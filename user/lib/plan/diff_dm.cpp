@@ -40,11 +40,18 @@ std::set<std::string> half_built(const model::Cluster& cluster, const Desired& d
     return parts;
 }
 
+/// The leg of a path has gone elsewhere. What is left in a connection must not reach it when it is
+/// back (L6).
+bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
+    return actual.table != wanted.table && model::is_kind(actual.uuid, {model::DmKind::gate}) &&
+           dm_devices_below(wanted).empty() && !dm_devices_below(actual).empty();
+}
+
 /// A device whose name is not ours any more cannot be renamed: it is made anew.
 bool must_go(const Diff& diff, const std::set<std::string>& half_built, const DmDevice& device) {
     const auto wanted = diff.wanted.dm.find(device.uuid);
     return wanted == diff.wanted.dm.end() || wanted->second.name != device.name ||
-           half_built.contains(device.uuid);
+           half_built.contains(device.uuid) || becomes_standby_gate(device, wanted->second);
 }
 
 using Holders = std::map<std::string, std::set<std::string>>;

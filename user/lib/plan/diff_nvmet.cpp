@@ -67,11 +67,16 @@ bool NvmetDiff::must_go(const NvmetSubsystem& subsystem) const {
            wanted->second.ids != subsystem.ids || changes_hands(subsystem);
 }
 
-/// Whether it is a member's that is fenced off, for another owner to get a new one. What is left
-/// in a connection that was cut must not find its namespace (L1).
+/// Whether it is a member's that is fenced off, or that of a path whose gate is made anew. What is
+/// left in a connection that was cut must not find its namespace (L1). Precondition: it is wanted.
 bool NvmetDiff::changes_hands(const NvmetSubsystem& subsystem) const {
-    const std::string uuid = model::uuid_in_nqn(subsystem.nqn).value_or("");
-    return desired_.fence.contains(model::dm_uuid(model::DmKind::gate, uuid));
+    return std::ranges::any_of(wanted_.subsystems.at(subsystem.nqn).namespaces,
+                               [&](const auto& ns) {
+                                   const std::string& device = ns.second.device_uuid;
+                                   return desired_.fence.contains(device) ||
+                                          (diff_.remove_dm.contains(device) &&
+                                           model::is_kind(device, {model::DmKind::gate}));
+                               });
 }
 
 bool NvmetDiff::must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) const {

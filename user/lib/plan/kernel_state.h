@@ -17,7 +17,8 @@ namespace dnvme::plan {
 ///
 /// In `params` a device stands as a reference, not as a number, so that a table can be written
 /// down before its devices exist: `{dm:<dm uuid>}` is a device-mapper device, `{disk:<disk uuid>}`
-/// a disk found by its label, `{nvme:<logical disk uuid>}` a logical disk of another node. The
+/// a disk found by its label, `{nvme:<logical disk uuid>}` a logical disk of another node or a
+/// path to a leg there, `{head:<member uuid>}` the head over all such paths. The
 /// doors (sys) translate references to major:minor and back; a device that is none of these stays
 /// "major:minor".
 struct DmTarget {
@@ -110,13 +111,16 @@ struct HeadPath {
     bool operator==(const HeadPath&) const = default;
 };
 
-/// A head of nvme-mpath-ext of ours, by the name of its directory, model::head_dir().
+/// A head of nvme-mpath-ext of ours, by the name of its directory: see model::is_head_dir().
 struct Head {
     std::map<std::string, std::string> attributes;  ///< of configfs, as they are read
     std::map<std::string, HeadPath> paths;          ///< by name
     bool enabled = false;
+    std::uint64_t size_bytes = 0;  ///< actual state only, not compared: of its disk
 
-    bool operator==(const Head&) const = default;
+    bool operator==(const Head& other) const {
+        return attributes == other.attributes && paths == other.paths && enabled == other.enabled;
+    }
 };
 
 /// The NVMe/TCP connection of this node, as a host, to a logical disk of another one.
@@ -128,9 +132,6 @@ struct Connection {
     bool live = false;             ///< actual state only; one that broke is mended by the kernel
     std::string device;            ///< actual state only: its path; empty: not there (yet)
     std::uint64_t size_bytes = 0;  ///< actual state only: of its device
-    /// Desired only: it is to a leg that another node may serve by now. One to where it was is of
-    /// no use any more.
-    bool follows = false;
 
     bool operator==(const Connection& other) const {
         return nqn == other.nqn && address == other.address && service == other.service &&
@@ -163,6 +164,8 @@ struct KernelState {
     std::optional<Peers> peers{};
     /// Actual state only: IP addresses of all interfaces that are up; nothing: not known.
     std::optional<std::set<std::string>> addresses{};
+    /// Actual state only: a head that asks its targets can be made here.
+    bool takes_heads = false;
 
     bool operator==(const KernelState&) const = default;
 };

@@ -7,6 +7,9 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "model/places.h"
+#include "model/redundancy.h"
+#include "model/spread.h"
 #include "plan/orderer.h"
 #include "plan/parts.h"
 #include "plan/references.h"
@@ -62,17 +65,36 @@ void Orderer::resume() {
     }
 }
 
-/// A connection to where something was, below a gate that holds what fails and goes on.
+/// Whether a gate stands on this path to a leg, which is not served there. Linux's own multipath
+/// keeps what it is sent until that changes, and whatever drains above would wait as long.
+bool Orderer::leads_to_a_standby(const std::string& uuid) const {
+    const model::Places places(cluster_);
+    for (const auto& [name, volume] : cluster_.volumes) {
+        for (const v1::Leg& above : volume.legs()) {
+            const v1::Volume* leg =
+                model::is_spread(volume) ? places.leg(above.members(0)) : nullptr;
+            if (leg == nullptr)
+                continue;
+            const auto gate =
+                actual_.dm.find(model::dm_uuid(DmKind::rdata, above.members(0).uuid()));
+            if (gate != actual_.dm.end() && logical_disks_below(gate->second).contains(uuid))
+                return !model::is_served(*leg) ||
+                       uuid != model::path_uuid(above, places.node_of(*leg));
+        }
+    }
+    return false;
+}
+
+/// A connection to where something was, below a gate that holds what fails.
 bool Orderer::is_left_below(const std::string& nqn) const {
     const std::string uuid = model::uuid_in_nqn(nqn).value_or("");
-    const std::string reference = nvme_reference(uuid);
+    const auto goes_on = [&](const auto& entry) {
+        const auto& [name, device] = entry;
+        return !logical_disks_below(device).contains(uuid) ||
+               (diff_.wanted.dm.contains(name) && !diff_.remove_dm.contains(name));
+    };
     return is_held(actual_, uuid) && !is_exposed(actual_, uuid) &&
-           std::all_of(actual_.dm.begin(), actual_.dm.end(), [&](const auto& entry) {
-               const auto& [name, device] = entry;
-               return device.table.empty() ||
-                      device.table[0].params.find(reference) == std::string::npos ||
-                      (diff_.wanted.dm.contains(name) && !diff_.remove_dm.contains(name));
-           });
+           (std::ranges::all_of(actual_.dm, goes_on) || leads_to_a_standby(uuid));
 }
 
 /// Something goes that this device stands on now.
@@ -125,7 +147,8 @@ void Orderer::fence() {
     for (const auto& [front, epoch] : diff_.fence)
         add(Fence{.uuid = front, .epoch = epoch, .drain_ms = desired_.drain_ms});
     for (const auto& [gate, receipt] : desired_.fence) {
-        if (actual_.dm.contains(gate))
+        const auto there = actual_.dm.find(gate);
+        if (there != actual_.dm.end() && !dm_devices_below(there->second).empty())
             add(Fence{.uuid = gate, .epoch = receipt.epoch, .drain_ms = desired_.drain_ms});
     }
 }
@@ -246,6 +269,20 @@ void Orderer::fail_what_goes() {
     }
     for (const std::string& gate : holding)
         fail_member(gate);
+}
+
+/// A head over a leg goes only when its gate has stepped off it, or has gone. That would wait for
+/// what it has queued, and may need one of its paths.
+void Orderer::hurry_heads() {
+    for (const auto& [name, head] : actual_.heads) {
+        if (!model::member_of_head(name) || diff_.wanted.heads.contains(name))
+            continue;
+        add(SetHead{.head = name, .attribute = "queue_timeout_ms", .value = "1"});
+        for (const auto& [path, state] : head.paths) {
+            if (state.enabled)
+                add(DisablePath{.head = name, .path = path});
+        }
+    }
 }
 
 /// What they stood on goes, and they stay.

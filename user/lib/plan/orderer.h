@@ -37,6 +37,7 @@ class Orderer {
         fence();
         cut();
         fail_what_goes();
+        hurry_heads();
         fail_held();
         bare_fronts();
         take_export_down();
@@ -66,6 +67,7 @@ class Orderer {
     void cut();
     void fail_held();
     void fail_what_goes();
+    void hurry_heads();
     void bare_fronts();
     void take_export_down();
     void take_devices_down();
@@ -96,6 +98,7 @@ class Orderer {
     [[nodiscard]] bool loses_base(const std::string& uuid) const;
     void stop_probing(const v1::Volume& volume, const v1::Leg& leg);
     void release(const v1::LogicalDisk& member);
+    [[nodiscard]] bool leads_to_a_standby(const std::string& uuid) const;
     [[nodiscard]] bool is_left_below(const std::string& nqn) const;
     void fail_late();
     void shut_above(const std::string& front);

@@ -71,6 +71,8 @@ struct Desired {
     /// Uuids of volumes and heads being deleted whose records go once this node has nothing of them
     /// any more: those of its own controllers. Logical disks stay exported until then.
     std::set<std::string> forget;
+    /// Names of nodes that are offline, and to which there would be connections if they were not.
+    std::set<std::string> awaited;
     std::string node_nqn;        ///< as whom this node connects; empty: the store does not know it
     std::uint32_t drain_ms = 0;  ///< as in Settings
     bool confirm_reads = false;  ///< the same
@@ -81,10 +83,11 @@ struct Desired {
 /// to the owner's node, and the standbys that it has.
 /// @p disks: uuids of the disks whose label was found on this node. @p paths: devices of the paths
 /// of heads. @p actual: as it is; whose members are to be used depends on what can be reached and
-/// on which legs run. @p leased: as in MemberDecisions.
+/// on which legs run. @p leased: as in MemberDecisions. @p offline: names of nodes.
 Desired build_desired(const model::Cluster& cluster, const std::set<std::string>& disks,
                       const Settings& settings, const PathDevices& paths = {},
-                      const KernelState& actual = {}, const std::set<std::string>& leased = {});
+                      const KernelState& actual = {}, const std::set<std::string>& leased = {},
+                      const std::set<std::string>& offline = {});
 
 /// Pure: the whole pipeline diff -> order. The actions in an order in which each finds what it
 /// needs: cut before remove, holders before what they hold, wipe before assembly, export last.

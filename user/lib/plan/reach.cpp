@@ -19,9 +19,6 @@ namespace dnvme::plan {
 using model::dm_uuid;
 using model::DmKind;
 
-namespace {
-
-/// With its legs, under the epoch that the record has; null if there is none.
 const DmDevice* live_front(const v1::Volume& volume, const KernelState& actual) {
     if (!model::has_controller(volume, volume.owner()))
         return nullptr;
@@ -33,21 +30,23 @@ const DmDevice* live_front(const v1::Volume& volume, const KernelState& actual) 
     return live ? &front->second : nullptr;
 }
 
-}  // namespace
-
 Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::string node,
-             const KernelState& actual)
+             const KernelState& actual, std::set<std::string> offline)
     : places_(cluster),
       found_(std::move(disks)),
-      cluster_(cluster),
       node_(std::move(node)),
-      actual_(actual) {
+      actual_(actual),
+      offline_(std::move(offline)) {
     if (const auto self = cluster.nodes.find(node_); self != cluster.nodes.end())
         node_nqn_ = model::node_nqn(self->second.uuid());
     for (const auto& [name, volume] : cluster.volumes) {
         const bool own = !volume.leg_of().empty() && places_.is_served_by(volume, node_);
         if (const DmDevice* front = own ? live_front(volume, actual_) : nullptr)
             serve(volume, front->sectors() * model::kSector);
+        for (const v1::Leg& leg : volume.legs()) {
+            if (!leg.members().empty() && places_.leg(leg.members(0)) != nullptr)
+                above_[leg.members(0).uuid()] = &leg;
+        }
         if (!model::has_let_go(volume) && places_.has_legs_on(volume, node_))
             continue;
         for (const v1::Leg& leg : volume.legs()) {
@@ -59,18 +58,26 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
     }
 }
 
-bool Reach::is_connected(const v1::LogicalDisk& member) const {
-    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
-    return there != actual_.connections.end() && there->second.host_nqn == node_nqn_ &&
-           there->second.live && !there->second.device.empty() && !is_old(there->second, member);
+std::optional<LegPaths> Reach::paths_to(const v1::LogicalDisk& member) const {
+    const auto above = above_.find(member.uuid());
+    if (above == above_.end() || places_.node_of(member) == node_)
+        return std::nullopt;
+    return LegPaths(places_, *above->second, node_, actual_, offline_);
 }
 
-/// A leg that is a volume is served elsewhere by now.
-bool Reach::is_old(const Connection& connection, const v1::LogicalDisk& member) const {
-    const auto node = cluster_.nodes.find(places_.node_of(member));
-    return places_.leg(member) != nullptr && node != cluster_.nodes.end() &&
-           !node->second.portals().empty() &&
-           node->second.portals(0).address() != connection.address;
+bool Reach::is_connected(const v1::LogicalDisk& member) const {
+    if (const auto paths = paths_to(member))
+        return paths->lead_there();
+    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
+    return there != actual_.connections.end() && there->second.host_nqn == node_nqn_ &&
+           there->second.live && !there->second.device.empty();
+}
+
+std::uint64_t Reach::size_seen(const v1::LogicalDisk& member) const {
+    if (const auto paths = paths_to(member))
+        return paths->size_bytes();
+    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
+    return there == actual_.connections.end() ? 0 : there->second.size_bytes;
 }
 
 /// Nothing that stands on a member which is away can grow.
@@ -85,9 +92,8 @@ std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
     }
     if (const auto leg = served_.find(member.disk_uuid()); leg != served_.end())
         return std::min(leg->second, member.size_bytes());
-    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
-    const bool seen = there != actual_.connections.end() && there->second.size_bytes != 0;
-    return seen ? there->second.size_bytes : member.size_bytes();
+    const std::uint64_t seen = size_seen(member);
+    return seen != 0 ? seen : member.size_bytes();
 }
 
 std::string Reach::why_absent(const v1::LogicalDisk& member) const {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -10,16 +11,20 @@
 #include "model/names.h"
 #include "model/places.h"
 #include "plan/kernel_state.h"
+#include "plan/leg_paths.h"
 
 namespace dnvme::plan {
+
+/// That of its owner, with its legs, under the epoch that the record has; null if there is none.
+const DmDevice* live_front(const v1::Volume& volume, const KernelState& actual);
 
 /// What a node reaches of the members of its volumes, and how they are built there. Pure. Refers to
 /// what it is made of.
 class Reach {
   public:
-    /// @p disks: uuids of the disks whose label was found on @p node.
+    /// @p disks: uuids of the disks whose label was found on @p node. @p offline: names of nodes.
     Reach(const model::Cluster& cluster, std::set<std::string> disks, std::string node,
-          const KernelState& actual);
+          const KernelState& actual, std::set<std::string> offline = {});
     /// @p volume, which is a leg of another one, is served here from now on: see v1::Volume.leg_of.
     /// @p bytes of it.
     void serve(const v1::Volume& volume, std::uint64_t bytes) { served_[volume.uuid()] = bytes; }
@@ -30,8 +35,12 @@ class Reach {
 
     [[nodiscard]] const model::Places& places() const { return places_; }
     [[nodiscard]] const KernelState& actual() const { return actual_; }
+    [[nodiscard]] bool is_offline(const std::string& node) const { return offline_.contains(node); }
     /// NQN as which the node connects; empty: the store does not know it.
     [[nodiscard]] const std::string& node_nqn() const { return node_nqn_; }
+
+    /// Nothing unless the member is a leg whose owner is on another node.
+    [[nodiscard]] std::optional<LegPaths> paths_to(const v1::LogicalDisk& member) const;
 
     /// What is missing before the member can be used, such as "disk d2 on node n1", "a connection
     /// to disk d2 on node n1" or "the receipt of disk d2 on node n1"; empty if it is there. The
@@ -79,7 +88,8 @@ class Reach {
 
   private:
     [[nodiscard]] bool is_connected(const v1::LogicalDisk& member) const;
-    [[nodiscard]] bool is_old(const Connection& connection, const v1::LogicalDisk& member) const;
+    /// Of what leads to it on another node; 0: not known.
+    [[nodiscard]] std::uint64_t size_seen(const v1::LogicalDisk& member) const;
     /// Whether the table of this device of the leg names the member.
     [[nodiscard]] bool is_below(model::DmKind kind, const v1::Leg& leg,
                                 const v1::LogicalDisk& member) const;
@@ -88,9 +98,10 @@ class Reach {
     std::set<std::string> unfenced_;  ///< members that another owner before may still write to
     std::set<std::string> found_;     ///< uuids of disks
     std::map<std::string, std::uint64_t> served_;  ///< by uuid of a leg that is a volume: its bytes
-    const model::Cluster& cluster_;
+    std::map<std::string, const v1::Leg*> above_;  ///< by uuid of a member that is such a leg
     const std::string node_;
     const KernelState& actual_;
+    const std::set<std::string> offline_;
     std::string node_nqn_;
 };
 

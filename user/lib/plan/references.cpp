@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kDmPrefix = "{dm:";
 constexpr std::string_view kNvmePrefix = "{nvme:";
+constexpr std::string_view kHeadPrefix = "{head:";
 
 /// Calls @p take for each uuid that stands behind @p prefix in the table of @p device. Tables are
 /// read again and again, of all devices: so nothing is copied.
@@ -68,12 +69,20 @@ std::string nvme_reference(std::string_view logical_disk_uuid) {
     return concat({kNvmePrefix, logical_disk_uuid, "}"});
 }
 
+std::string head_reference(std::string_view member_uuid) {
+    return concat({kHeadPrefix, member_uuid, "}"});
+}
+
 std::set<std::string> dm_devices_below(const DmDevice& device) {
     return all_below(device, kDmPrefix);
 }
 
 std::set<std::string> logical_disks_below(const DmDevice& device) {
     return all_below(device, kNvmePrefix);
+}
+
+std::set<std::string> heads_below(const DmDevice& device) {
+    return all_below(device, kHeadPrefix);
 }
 
 bool is_array(const DmDevice& device) {

@@ -20,11 +20,15 @@ std::string dm_reference(std::string_view dm_uuid);
 std::string disk_reference(std::string_view disk_uuid);
 /// "{nvme:<logical disk uuid>}"
 std::string nvme_reference(std::string_view logical_disk_uuid);
+/// "{head:<member uuid>}"
+std::string head_reference(std::string_view member_uuid);
 
 /// Uuids of the dm devices that @p device holds open.
 std::set<std::string> dm_devices_below(const DmDevice& device);
 /// The same for logical disks of other nodes.
 std::set<std::string> logical_disks_below(const DmDevice& device);
+/// The same for the members whose heads it stands on.
+std::set<std::string> heads_below(const DmDevice& device);
 
 /// Whether its table is one of dm-raid.
 bool is_array(const DmDevice& device);

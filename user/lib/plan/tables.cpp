@@ -137,10 +137,11 @@ std::string with_block_size(std::string options, std::uint32_t sector_bytes) {
 /// FUA and flushes, also when its leg has moved.
 DmDevice client_gate(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below,
                      std::uint32_t drain_ms) {
+    const std::string legs = below.empty() ? "0" : fmt::format("1 {} 0", below);
     const std::string options =
         fmt::format("{} drain_ms {} {}", DNVME_OPT_WRITE_THROUGH, drain_ms, DNVME_OPT_IDLE_TIME);
     return device(DmKind::gate, member.uuid(), member.size_bytes(), "dnvme",
-                  fmt::format("{} {} 1 {} 0 {}", leg.epoch(), kGateChunkSectors, below,
+                  fmt::format("{} {} {} {}", leg.epoch(), kGateChunkSectors, legs,
                               with_block_size(options, model::sector_of(leg))));
 }
 
@@ -223,11 +224,15 @@ DmDevice gate_over_front(const v1::Leg& leg, const v1::LogicalDisk& member,
     return client_gate(leg, member, dm_reference(front), drain_ms);
 }
 
+DmDevice standby_gate(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms) {
+    return client_gate(leg, member, "", drain_ms);
+}
+
 DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
-                          const RemoteMembers& remote) {
-    return device(DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
-                  member_gate(leg, member_reference(member, remote), 0,
-                              {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
+                          const std::string& below) {
+    return device(
+        DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
+        member_gate(leg, below, 0, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
 }
 
 DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member,
@@ -365,7 +370,7 @@ std::vector<DmDevice> member_devices(const v1::Volume& volume, const v1::Leg& le
     if (model::is_copying(volume, leg))
         devices.push_back(gate_for_copy(leg, member, remote));
     else if (has_only_member_gate(volume, leg, member, remote))
-        devices.push_back(only_member_gate(leg, member, remote));
+        devices.push_back(only_member_gate(leg, member, member_reference(member, remote)));
     if (model::has_raid(volume.redundancy())) {
         devices.push_back(rmeta_device(leg, member, remote));
         devices.push_back(rdata_device(leg, member, remote));

@@ -25,11 +25,13 @@ DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uin
 /// The same where the leg is a volume of its own: over its front, with the dm uuid @p front.
 DmDevice gate_over_front(const v1::Leg& leg, const v1::LogicalDisk& member,
                          const std::string& front, std::uint32_t drain_ms);
+/// The same where that is not served: over nothing.
+DmDevice standby_gate(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
 /// The member gate of a leg that has no other member: one without redundancy, or one that is a
 /// volume of its own. It holds what came back with an error until the member answers again, but for
-/// the error of a sector that is lost.
+/// the error of a sector that is lost. @p below: a reference.
 DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
-                          const RemoteMembers& remote);
+                          const std::string& below);
 /// The member gates of a raid member: one leg of a dnvme target each, over its superblock and
 /// bitmap, and over the rest. They hold what came back with an error. What dm-raid has written to
 /// the rest is on stable media, so that no region that its bitmap calls clean differs from the

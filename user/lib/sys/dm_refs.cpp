@@ -9,8 +9,8 @@ namespace dnvme::sys {
 namespace {
 
 bool is_reference(std::string_view word) {
-    const bool known =
-        word.starts_with("{dm:") || word.starts_with("{disk:") || word.starts_with("{nvme:");
+    const bool known = word.starts_with("{dm:") || word.starts_with("{disk:") ||
+                       word.starts_with("{nvme:") || word.starts_with("{head:");
     return known && word.ends_with('}');
 }
 

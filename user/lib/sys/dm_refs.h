@@ -15,7 +15,7 @@ namespace dnvme::sys {
 /// The references in @p params, in order; repeated ones are repeated.
 std::vector<std::string> references_in(std::string_view params);
 
-/// Uuids of what @p params refer to, of one kind: "dm", "disk" or "nvme".
+/// Uuids of what @p params refer to, of one kind: "dm", "disk", "nvme" or "head".
 std::vector<std::string> uuids_in(std::string_view params, std::string_view kind);
 
 /// Which device has which number at one moment.

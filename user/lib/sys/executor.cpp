@@ -221,6 +221,10 @@ void LinuxKernel::remember(const std::vector<BlockDevice>& labelled) {
         disk_paths_.emplace(disk.label_uuid, disk.path);
 }
 
+Result<std::string> LinuxKernel::number_of_head(const std::string& member_uuid) const {
+    return heads_.device_of(model::leg_head_dir(member_uuid)).and_then(device_number);
+}
+
 /// What its table names, and nothing else: each step of a plan asks, and a large volume has
 /// hundreds of devices.
 Result<DeviceMap> LinuxKernel::devices_below(const plan::DmDevice& device) {
@@ -234,6 +238,8 @@ Result<DeviceMap> LinuxKernel::devices_below(const plan::DmDevice& device) {
             add(plan::dm_reference(uuid), dm_.info(uuid).map(&DmInfo::number));
         for (const std::string& uuid : uuids_in(target.params, "nvme"))
             add(plan::nvme_reference(uuid), initiator_.device_of(uuid).and_then(device_number));
+        for (const std::string& uuid : uuids_in(target.params, "head"))
+            add(plan::head_reference(uuid), number_of_head(uuid));
         for (const std::string& uuid : uuids_in(target.params, "disk")) {
             const auto path = path_of_disk(uuid);
             if (!path)

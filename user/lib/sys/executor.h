@@ -69,7 +69,7 @@ class LinuxKernel final : public Kernel {
         std::uint64_t ios_done = 0;  ///< of the gate, then as now
     };
 
-    /// Needs the connections.
+    /// Needs connections and heads.
     Status probe_dm(plan::KernelState& state);
     Status probe_nvmet(plan::KernelState& state);
     static Status probe_modules(plan::KernelState& state);
@@ -81,6 +81,7 @@ class LinuxKernel final : public Kernel {
     Status check_raid(const std::string& uuid);
     [[nodiscard]] DeviceMap map_devices(const std::vector<ListedDm>& dm,
                                         const plan::KernelState& state) const;
+    [[nodiscard]] Result<std::string> number_of_head(const std::string& member_uuid) const;
     Status wipe_remote(const plan::WipeRemote& a);
     /// What has to be written to superblocks before an array gets this table; for any other device
     /// nothing.

@@ -71,6 +71,13 @@ DeviceMap LinuxKernel::map_devices(const std::vector<ListedDm>& dm,
         if (const auto number = device_number(connection.device))
             devices.add(plan::nvme_reference(*model::uuid_in_nqn(nqn)), *number);
     }
+    for (const auto& [name, head] : state.heads) {
+        const auto member = model::member_of_head(name);
+        if (!member)
+            continue;
+        if (const auto number = number_of_head(*member))
+            devices.add(plan::head_reference(*member), *number);
+    }
     for (const ListedDm& device : dm)
         devices.add(plan::dm_reference(device.info.uuid), device.info.number);
     const MutexLock lock(mutex_);
@@ -192,14 +199,15 @@ Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& lab
     if (!connections)
         return pass(connections.error());
     state.connections = *std::move(connections);
-    if (Status read = probe_dm(state); !read)
-        return pass(read.error());
-    if (Status read = probe_nvmet(state); !read)
-        return pass(read.error());
     auto heads = heads_.probe();
     if (!heads)
         return pass(heads.error());
     state.heads = *std::move(heads);
+    state.takes_heads = heads_.shows_controllers();
+    if (Status read = probe_dm(state); !read)
+        return pass(read.error());
+    if (Status read = probe_nvmet(state); !read)
+        return pass(read.error());
     if (Status read = probe_modules(state); !read)
         return pass(read.error());
     probe_peers(state);

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "model/layout.h"
 #include "model/names.h"
 #include "sys/kernel_log.h"
 #include "sys/number.h"
@@ -106,8 +107,9 @@ Status check_leads_to(const Path& block, const std::string& identity) {
         return {};
     if (text_of(block / "device/model") == model::subsystem_model) {
         const std::string serial = text_of(block / "device/serial");
-        return serial == model::subsystem_serial(identity) ? Status()
-                                                           : refuse("serial number", serial);
+        const bool fits = serial == model::subsystem_serial(identity) ||
+                          serial == model::logical_disk_serial(identity);
+        return fits ? Status() : refuse("serial number", serial);
     }
     const std::string nguid = text_of(block / "nguid");
     const std::string told = nguid.empty() ? text_of(block / "eui") : nguid;
@@ -133,9 +135,25 @@ Result<std::map<std::string, plan::Head>> HeadConfigfs::probe() const {
         auto head = read_head(root_ / name);
         if (!head)
             return pass(head.error(), "probe heads");
+        if (const auto device = device_of(name))
+            head->size_bytes =
+                number_in(sys_ / "block" / Path(*device).filename() / "size") * model::kSector;
         heads[name] = *std::move(head);
     }
     return heads;
+}
+
+Result<std::string> HeadConfigfs::device_of(const std::string& head) const {
+    const std::string disk = text_of(root_ / head / "disk");
+    if (disk.empty() || disk == "none")
+        return fail(Code::not_found, fmt::format("head {} has no disk", head));
+    return "/dev/" + disk;
+}
+
+/// A kernel that was built without that multipath has no such parameter.
+bool HeadConfigfs::shows_controllers() const {
+    const Path module = sys_ / "module/nvme_core";
+    return ConfigFs::exists(module) && text_of(module / "parameters/multipath") != "Y";
 }
 
 Result<std::map<std::string, HeadStatus>> HeadConfigfs::status() {

@@ -14,7 +14,7 @@
 namespace dnvme::sys {
 
 /// The one door to nvme-mpath-ext: its directory in configfs, and what sysfs says of its disks and
-/// of NVMe namespaces. What is ours: heads whose directory is called model::head_dir(). Errors
+/// of NVMe namespaces. What is ours: heads whose directory passes model::is_head_dir(). Errors
 /// carry the words of the kernel's log. What fails half-way is undone.
 class HeadConfigfs final : public Heads {
   public:
@@ -28,6 +28,11 @@ class HeadConfigfs final : public Heads {
 
     /// By directory; empty if the module is not loaded.
     Result<std::map<std::string, plan::Head>> probe() const;
+    /// Such as "/dev/nvmemp0". For any thread. Error: not_found.
+    [[nodiscard]] Result<std::string> device_of(const std::string& head) const;
+    /// Whether the NVMe host does without its own multipath, behind which a head finds no
+    /// controller.
+    [[nodiscard]] bool shows_controllers() const;
     Status create(const plan::CreateHead& a);
     Status set(const plan::SetHead& a);
     Status enable(const plan::EnableHead& a);

@@ -43,6 +43,8 @@ plan::KernelState Simulator::state() const {
         const auto shut = gates_shut_.find(uuid);
         device.leg = shut == gates_shut_.end() ? DNVME_STATE_LIVE : shut->second;
     }
+    for (auto& [name, head] : state.heads)
+        head.size_bytes = heads_.size_of(name);
     return state;
 }
 

@@ -46,6 +46,8 @@ class Simulator final : public Kernel {
     /// A namespace goes: paths let go of it by themselves.
     void unplug_namespace(const std::string& device);
     void plug_namespace(const std::string& device) { heads_.plug(device); }
+    /// As with nvme_core.multipath=N, until it reboots.
+    void take_heads() { kernel_.takes_heads = true; }
     /// The logical disks of other machines.
     SimRemotes& remotes() { return remotes_; }
     /// The @p n-th run() from now, 1 being the next, fails once and does nothing; 0 takes it back.

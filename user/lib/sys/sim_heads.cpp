@@ -2,6 +2,7 @@
 #include "sys/sim_heads.h"
 
 #include <cerrno>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -25,6 +26,26 @@ SimHeads::SimHeads(const plan::KernelState& kernel)
 std::string SimHeads::identity_of(const std::string& path) const {
     const auto found = namespaces_.find(path);
     return found != namespaces_.end() && found->second.there ? found->second.identity : "";
+}
+
+const plan::Connection* SimHeads::connection_at(const std::string& path) const {
+    for (const auto& [nqn, connection] : kernel_.connections) {
+        if (connection.device == path)
+            return &connection;
+    }
+    return nullptr;
+}
+
+std::uint64_t SimHeads::size_of(const std::string& head) const {
+    const auto found = kernel_.heads.find(head);
+    if (found == kernel_.heads.end() || !found->second.enabled)
+        return 0;
+    std::set<std::uint64_t> sizes;
+    for (const auto& [name, path] : found->second.paths) {
+        if (const plan::Connection* way = path.enabled ? connection_at(path.device) : nullptr)
+            sizes.insert(way->size_bytes);
+    }
+    return sizes.empty() ? 0 : *sizes.begin();
 }
 
 std::vector<std::string> SimHeads::find(const std::vector<v1::Path>& paths) {

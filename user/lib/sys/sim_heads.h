@@ -23,6 +23,10 @@ class SimHeads final : public Heads {
 
     /// What the device at @p path is; empty if there is none.
     [[nodiscard]] std::string identity_of(const std::string& path) const;
+    /// That of its smallest path which is a connection; 0 if it has none.
+    [[nodiscard]] std::uint64_t size_of(const std::string& head) const;
+    /// Null unless the device at @p path is that of a connection.
+    [[nodiscard]] const plan::Connection* connection_at(const std::string& path) const;
     void unplug(const std::string& path) { namespaces_.at(path).there = false; }
     void plug(const std::string& path) { namespaces_.at(path).there = true; }
 

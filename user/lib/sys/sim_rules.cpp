@@ -135,6 +135,8 @@ std::uint64_t Rules::size_of(const std::string& reference) const {
         if (const auto device = kernel_.dm.find(uuid); device != kernel_.dm.end())
             return sectors_of(device->second) * model::kSector;
     }
+    if (const auto members = uuids_in(reference, "head"); !members.empty())
+        return view_.heads.size_of(model::leg_head_dir(members[0]));
     return view_.disks.size_of(reference) + view_.remotes.size_of(reference);
 }
 
@@ -492,6 +494,10 @@ Status Rules::operator()(const plan::RemoveHead& a) const {
 Status Rules::operator()(const plan::EnablePath& a) const {
     if (Status exists = path_exists(a.head, a.path); !exists)
         return exists;
+    if (const plan::Connection* way = view_.heads.connection_at(a.device)) {
+        const bool is_held = plan::is_held(kernel_, model::uuid_in_nqn(way->nqn).value_or(""));
+        return is_held ? refused(EBUSY, a.device) : Status();
+    }
     const std::string identity = view_.heads.identity_of(a.device);
     if (identity.empty())
         return refused(ENOENT, a.device);

@@ -11,6 +11,7 @@ from cases.test_faults import Fault, Faults, asked
 from rig.guest import Command
 from stage import StorageNode, wait_until
 from stage.case import soak_only
+from stage.cluster import TAKES_HEADS
 
 VOLUMES = {
     "copies": "--size 64M --redundancy raid1:3 --node store1 --standbys 2",
@@ -107,3 +108,10 @@ class FaultsOfManyTest(Faults):
             return "leave" not in node.ctl_json(f"node show {name}")["node"]
 
         wait_until(f"the maintenance of {name} has ended", has_ended)
+
+
+@soak_only
+class FaultsWithHeadsTest(FaultsOfManyTest):
+    """The same with heads over the legs of the spread volume."""
+
+    kernel_arguments = TAKES_HEADS

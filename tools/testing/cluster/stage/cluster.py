@@ -24,6 +24,8 @@ endpoints = {endpoints}
 automatic = {automatic}
 roll_call_ms = {roll_call_ms}
 """
+# For the kernel of a node.
+TAKES_HEADS = ["nvme_core.multipath=N"]
 # Connections of the machine as a host: controller, to what, as whom, in which state.
 CONNECTIONS = """
 cd /sys/class/nvme && for c in *; do [ "$(cat $c/transport)" = tcp ] &&

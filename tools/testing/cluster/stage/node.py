@@ -20,10 +20,11 @@ GOES_ON = 4
 # Guests are slow.
 PATIENCE_S = "600"
 
-# What must be gone after the last volume: device-mapper devices and nvmet entries, one a line.
+# What must be gone after the last volume: dm devices, nvmet entries and heads, one a line.
 LEFTOVERS = f"""
 dmsetup ls | grep -v '^No devices found'
 find {NVMET}/subsystems {NVMET}/ports {NVMET}/hosts -mindepth 1 -maxdepth 1 2>/dev/null
+ls /sys/kernel/config/nvme_mpath_ext 2>/dev/null | grep ^dnvme-leg-
 true
 """
 

@@ -91,7 +91,7 @@ struct SitesApartTest : OwnerChoiceTest {
 };
 
 TEST_F(SitesApartTest, ThePreferredOneWins) {
-    note_own_move(volume(), std::chrono::milliseconds(time).count());
+    model::note_own_move(volume(), std::chrono::milliseconds(time).count());
     EXPECT_FALSE(moves_within(OwnerChoice::kApart)) << "it may have died";
     ASSERT_TRUE(moves_within(seconds(1)));
     EXPECT_EQ(moved.owner(), 1U);

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Volumes with several active controllers, each of which owns some of the legs.
+#include "model/spread.h"
+
 #include <gmock/gmock.h>
 
 #include "machine.h"
 #include "model/controllers.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "plan/references.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -78,16 +81,24 @@ TEST_F(SpreadTest, ALegIsActivatedElsewhere) {
 /// The end of the export would wait for what is in flight, and the daemon with it.
 TEST_F(SpreadTest, ALegIsExportedUntilItsFrontHasDrained) {
     TestNode& before = node(owner(1));
-    const std::string nqn = model::logical_disk_nqn(record("big").legs(1).members(0).uuid());
-    ASSERT_TRUE(before.kernel().subsystems.contains(nqn));
+    const std::string nqn =
+        model::logical_disk_nqn(model::path_uuid(record("big").legs(1), owner(1)));
+    const std::string gate =
+        model::dm_uuid(model::DmKind::gate, record("big").legs(1).members(0).uuid());
+    const auto is_exported = [&] {
+        const plan::KernelState kernel = before.kernel();
+        return kernel.subsystems.contains(nqn) && kernel.dm.contains(gate) &&
+               !plan::dm_devices_below(kernel.dm.at(gate)).empty();
+    };
+    ASSERT_TRUE(is_exported());
     before.hurt([](sys::Simulator& machine) { machine.fail_matching("fence dm device", EBUSY); });
     v1::Volume moved = record("big/1");
     model::change_owner(moved, 1);
     ASSERT_TRUE(store::Change(loaded()).put(moved).commit(*store_));
     before.look_around();
-    EXPECT_TRUE(before.kernel().subsystems.contains(nqn));
+    EXPECT_TRUE(is_exported());
     before.hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
-    ASSERT_TRUE(wires_.eventually([&] { return !before.kernel().subsystems.contains(nqn); }));
+    ASSERT_TRUE(wires_.eventually([&] { return !is_exported(); }));
     ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
 }
 
@@ -149,6 +160,83 @@ TEST_F(SpreadTest, ANodeIsDrained) {
     ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
     ASSERT_TRUE(wires_.eventually([&] { return node(leaves).kernel().dm.empty(); }));
     EXPECT_NE(owner(0), leaves);
+}
+
+/// Each leg has a controller on each node, and all of them take heads.
+class HeadsOverLegsTest : public SpreadTest {
+  protected:
+    void SetUp() override {
+        ThreeNodes::SetUp();
+        hurt_all([](sys::Simulator& machine) { machine.take_heads(); });
+    }
+    void hurt_all(const std::function<void(sys::Simulator&)>& how) {
+        for (const auto& [name, one] : nodes_) {
+            one->hurt(how);
+        }
+    }
+    void create_with_paths() {
+        v1::CreateVolumeRequest wanted = request();
+        wanted.set_standbys(2);
+        ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+        ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
+    }
+    static std::size_t paths_of(TestNode& one) {
+        std::size_t count = 0;
+        for (const auto& [name, head] : one.kernel().heads) {
+            count += head.paths.size();
+        }
+        return count;
+    }
+    /// At the owner of the volume.
+    std::size_t paths() { return paths_of(node(record("big").node())); }
+};
+
+TEST_F(HeadsOverLegsTest, TheyComeGrowAndGoWithTheirVolume) {
+    create_with_paths();
+    ASSERT_TRUE(wires_.eventually([&] { return paths() == 2; }));
+    ASSERT_TRUE(grow_soon("big", 1ULL << 29));
+    ASSERT_TRUE(wires_.eventually([&] { return is_whole() && !record("big").has_growth(); }));
+    TestNode& top = node(record("big").node());
+    ASSERT_DONE(wires_.during([&] { return node("n1").delete_volume("big"); }));
+    ASSERT_TRUE(wires_.eventually([&] { return top.kernel().heads.empty(); }));
+}
+
+/// The most there can be, and all of them serve hosts: each has a head over each leg of the others.
+TEST_F(HeadsOverLegsTest, SixteenActivesAreAFullMesh) {
+    constexpr std::uint32_t kLegs = 2;
+    for (std::uint32_t i = 4; i <= model::kMaxActives; ++i) {
+        const std::string name = "n" + std::to_string(i);
+        start(name);
+        ASSERT_DONE(node("n1").create_node(name));
+    }
+    hurt_all([](sys::Simulator& machine) { machine.take_heads(); });
+    v1::CreateVolumeRequest wanted = request(model::kMaxActives);
+    wanted.set_legs(kLegs);
+    wanted.set_mode(v1::MODE_ACTIVE_ACTIVE);
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    const auto all_paths = [this] {
+        std::size_t count = 0;
+        for (const auto& [name, one] : nodes_) {
+            count += paths_of(*one);
+        }
+        return count;
+    };
+    // To owner and standby, from all but these two.
+    ASSERT_TRUE(wires_.eventually(
+        [&] { return all_paths() == std::size_t{2} * kLegs * (model::kMaxActives - 2); }));
+    ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
+}
+
+TEST_F(HeadsOverLegsTest, ANodeWithoutTheirModuleDoesWithout) {
+    hurt_all([](sys::Simulator& machine) { machine.fail_matching(model::head_module, ENOENT); });
+    create_with_paths();
+    EXPECT_EQ(paths(), 0U);
+}
+
+TEST_F(HeadsOverLegsTest, SoDoesOneThatRefusesTheirPaths) {
+    hurt_all([](sys::Simulator& machine) { machine.fail_matching("/dev/simld-", EINVAL); });
+    create_with_paths();
+    ASSERT_TRUE(wires_.eventually([&] { return paths() == 0; }));
 }
 
 TEST_F(SpreadTest, WhatCannotBeIsRefused) {

@@ -36,6 +36,7 @@ class Nobody final : public daemon::EventSink {
 Node::Node(std::string name, Machine& machine, store::Store& store, daemon::Clock clock)
     : ForwardingStore(store), name(std::move(name)), machine(machine), clock_(std::move(clock)) {
     machine.before_step = [this] { return step(); };
+    machine.answer = [this](const auto& command) { return answer(command); };
     start();
 }
 
@@ -68,6 +69,23 @@ Status Node::step() {
     if (between_steps)
         between_steps();
     return {};
+}
+
+/// As daemon::Activations, but that its agent runs when its turn has come.
+std::optional<plan::ActivationAnswer> Node::answer(const plan::ActivationCommand& command) {
+    if (!is_free() || is_paused)
+        return std::nullopt;
+    const store::Loaded loaded = store::load(*this).value();
+    plan::Readiness readiness{.down = {}, .failed = {}, .busy = {}, .node = name};
+    readiness.kernel = &agent_->kernel();
+    for (const auto& [node, said] : loaded.statuses.online)
+        readiness.online.insert(node);
+    const plan::Verdict verdict = plan::decide(command, loaded.cluster, readiness);
+    for (const v1::Volume& leg : verdict.changes) {
+        spdlog::info("* {} takes {}: {}", name, leg.name(), leg.handover().reason());
+        (void)store::Change(loaded).put(leg).commit(*this);
+    }
+    return verdict.answer;
 }
 
 Result<std::int64_t> Node::transact(const std::vector<store::Compare>& compares,
@@ -120,7 +138,9 @@ void Node::look_at_requests(bool late) {
     });
 }
 
-Cluster::Cluster(Protections protections) : store_(store::open_sqlite(":memory:").value()) {
+Cluster::Cluster(Protections protections, bool takes_heads)
+    : store_(store::open_sqlite(":memory:").value()) {
+    network.takes_heads = takes_heads;
     network.protections = protections;
     for (int number = 1; number <= kNodes; number++)
         add_node(number);

@@ -50,6 +50,7 @@ class Node final : private store::ForwardingStore {
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
     Status step();
+    std::optional<plan::ActivationAnswer> answer(const plan::ActivationCommand& command);
     void work(const std::function<void()>& what);
 
     const daemon::Clock clock_;
@@ -63,7 +64,7 @@ class Node final : private store::ForwardingStore {
 /// happens can happen again. Agents, operations and what the leader decides are those of dnvmed.
 class Cluster {
   public:
-    explicit Cluster(Protections protections);
+    Cluster(Protections protections, bool takes_heads);
 
     [[nodiscard]] model::Cluster records() const;
     /// The store hears who is online, and what they say.

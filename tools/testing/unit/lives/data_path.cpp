@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <linux/dm-dnvme.h>
+#include <linux/nvme-mpath-ext.h>
 
 #include "base/words.h"
 #include "model/names.h"
@@ -47,7 +48,9 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
                        ? Fate::waits
                        : send_below(machine, device);
         case DmKind::gate:
-            return machine.is_fenced(uuid) ? Fate::fails : send_below(machine, device);
+            return machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos
+                       ? Fate::fails
+                       : send_below(machine, device);
         case DmKind::ld:
             return to_disk(machine, device);
         case DmKind::rmeta:
@@ -70,6 +73,8 @@ DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& devi
         fate = std::max(fate, send(machine, below));
     for (const std::string& member : plan::logical_disks_below(device))
         fate = std::max(fate, to_remote(machine, member));
+    for (const std::string& member : plan::heads_below(device))
+        fate = std::max(fate, through_head(machine, member));
     return fate;
 }
 
@@ -86,6 +91,41 @@ DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) 
         return Fate::fails;
     const auto [other, exported] = machine.other_end(connection->second);
     return other == nullptr ? Fate::fails : enter(*other, exported->device_uuid);
+}
+
+bool DataPath::is_acknowledged(Machine& machine, const plan::Connection& path,
+                               Machine::Choice& choice) {
+    Machine* other = machine.other_end(path).first;
+    const auto answer = other == nullptr ? std::nullopt
+                                         : other->answer({.action = NVME_MPATH_EXT_ACTIVATE,
+                                                          .flags = 0,
+                                                          .epoch = choice.epoch,
+                                                          .nsid = model::exported_nsid,
+                                                          .subsystem_nqn = path.nqn,
+                                                          .host_nqn = path.host_nqn});
+    if (answer)
+        choice.epoch = std::max(choice.epoch, answer->epoch);
+    return answer && answer->status == 0;
+}
+
+/// Its active path first, then all are asked, whatever their priorities. It fails what none takes.
+DataPath::Fate DataPath::through_head(Machine& machine, const std::string& member) {
+    const std::string name = model::leg_head_dir(member);
+    Machine::Choice& choice = machine.choices[name];
+    for (const bool asks : {false, true}) {
+        for (const auto& [node, path] : machine.kernel.heads.at(name).paths) {
+            const plan::Connection* way = sys::SimHeads(machine.kernel).connection_at(path.device);
+            if (!path.enabled || way == nullptr ||
+                !(asks ? is_acknowledged(machine, *way, choice) : path.device == choice.active))
+                continue;
+            choice.active = path.device;
+            if (const Fate fate = to_remote(machine, *model::uuid_in_nqn(way->nqn));
+                fate != Fate::fails)
+                return fate;
+        }
+        choice.active.clear();
+    }
+    return Fate::fails;
 }
 
 DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {

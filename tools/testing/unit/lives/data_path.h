@@ -38,6 +38,9 @@ class DataPath {
     Fate send_below(Machine& machine, const plan::DmDevice& device);
     Fate to_disk(Machine& machine, const plan::DmDevice& slice);
     Fate to_remote(Machine& machine, const std::string& member);
+    Fate through_head(Machine& machine, const std::string& member);
+    static bool is_acknowledged(Machine& machine, const plan::Connection& path,
+                                Machine::Choice& choice);
     Fate through_member_gate(Machine& machine, plan::DmDevice& gate);
     Fate through_array(Machine& machine, plan::DmDevice& array);
     Fate through_lease(Machine& machine, plan::DmDevice& gate);

@@ -69,7 +69,7 @@ bool outlives(const model::Cluster& cluster, const v1::Volume& volume, const std
 
 class Life {
   public:
-    explicit Life(Protections protections) : cluster_(protections) {}
+    Life(Protections protections, bool takes_heads) : cluster_(protections, takes_heads) {}
 
     Verdict live();
 
@@ -342,8 +342,10 @@ void Life::recover() {
 
 void Life::expect_well(const v1::Volume& volume) {
     const auto expect = [&](bool holds, const std::string& otherwise) {
-        if (!holds && goes_on())
-            ledger().note(fmt::format("in the end {} {}", volume.name(), otherwise));
+        if (holds || !goes_on())
+            return;
+        spdlog::info("* its record: {}", volume.ShortDebugString());
+        ledger().note(fmt::format("in the end {} {}", volume.name(), otherwise));
     };
     const model::Cluster records = cluster_.records();
     Node& owner = cluster_.nodes.at(model::Places(records).node_of(volume));
@@ -371,7 +373,7 @@ void Life::delete_all() {
     for (const auto& [name, node] : cluster_.nodes) {
         const plan::KernelState& left = node.machine.kernel;
         if (!left.dm.empty() || !left.subsystems.empty() || !left.ports.empty() ||
-            !left.connections.empty() || !cluster_.records().volumes.empty())
+            !left.connections.empty() || !left.heads.empty() || !cluster_.records().volumes.empty())
             return ledger().note("something is left on " + name + ", or in the store");
     }
 }
@@ -414,7 +416,7 @@ Verdict live(unsigned seed, Protections protections) {
         "story", std::make_shared<spdlog::sinks::ostream_sink_st>(story)));
     spdlog::set_pattern("%L %v");
     begin_with(seed);
-    Verdict verdict = Life(protections).live();
+    Verdict verdict = Life(protections, /*takes_heads=*/seed % 3 == 1).live();
     spdlog::set_default_logger(before);
     verdict.story = story.str();
     return verdict;

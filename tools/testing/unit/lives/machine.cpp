@@ -78,9 +78,17 @@ void Machine::look_at_connections() {
         if (const auto [other, exported] = other_end(connection); other != nullptr)
             remotes_.offer(model::uuid_in_nqn(nqn).value(), exported->size_bytes);
     }
+    for (auto& [name, head] : kernel.heads) {
+        for (auto& [node, path] : head.paths)
+            path.enabled = path.enabled && heads_.connection_at(path.device) != nullptr;
+        head.size_bytes = heads_.size_of(name);
+    }
+    std::erase_if(choices,
+                  [this](const auto& entry) { return !kernel.heads.contains(entry.first); });
 }
 
 Result<plan::KernelState> Machine::probe(const std::vector<sys::BlockDevice>& /*labelled*/) {
+    kernel.takes_heads = network_.takes_heads;
     look_at_connections();
     DataPath(network_).renew_leases(*this);
     return kernel;
@@ -238,6 +246,7 @@ bool Machine::is_fenced(const std::string& uuid) {
 
 void Machine::lose_power() {
     kernel = {};
+    choices.clear();
     waited_for.clear();
     gates_.forget_all();
 }

@@ -4,11 +4,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "ledger.h"
+#include "plan/activation.h"
 #include "sys/sim.h"
 
 namespace dnvme::lives {
@@ -29,6 +31,7 @@ struct Network {
     sys::Simulator::Thins thins;
     Ledger ledger;
     Protections protections;
+    bool takes_heads = false;  ///< as plan::KernelState::takes_heads
 };
 
 /// What dm-raid says of a member.
@@ -71,6 +74,14 @@ class Machine final : public sys::Kernel {
     bool is_cut_off = false;           ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;
+    /// What its daemon says to a head; nothing if it is not at hand.
+    std::function<std::optional<plan::ActivationAnswer>(const plan::ActivationCommand&)> answer;
+    /// What a head over a leg remembers.
+    struct Choice {
+        std::string active;  ///< device of the path; empty: none
+        std::uint64_t epoch = 0;
+    };
+    std::map<std::string, Choice> choices;  ///< by directory
 
   private:
     void look_at_connections();

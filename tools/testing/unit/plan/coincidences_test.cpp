@@ -102,7 +102,7 @@ TEST(WhileTheOwnerLetsGo, ALegThatIsAVolumeGoesToAnotherNode) {
         << "it may hold by then, and the daemon would wait for that";
     world.settle();
     world.expect_one_client();
-    EXPECT_THAT(world.way("n2", 1), HasSubstr(world.remote(1)));
+    EXPECT_EQ(world.address("n2", 1), "192.0.2.3");
 }
 
 /// Hosts would get errors from then on.

@@ -212,7 +212,14 @@ struct Rules {
                    ? ""
                    : "is not linked";
     }
-    /// Heads have no part in volumes: see heads_test.cpp.
+    std::string operator()(const DisableHead& a) const {
+        const std::string member = model::member_of_head(a.head).value_or("");
+        const bool is_held = std::ranges::any_of(kernel.dm, [&](const auto& entry) {
+            return heads_below(entry.second).contains(member);
+        });
+        return is_held ? "waits for what its gate has in flight" : "";
+    }
+    /// For all else of heads see heads_test.cpp.
     template <class A>
     requires requires(const A& a) {
         a.head;
@@ -539,7 +546,7 @@ std::string Rules::reached(const std::string& front) const {
 /// What holds refuses I/O at its port, what serves does not.
 std::string Rules::access_is_right(const std::string& nqn, bool inaccessible) const {
     for (const auto& [nsid, ns] : kernel.subsystems.at(nqn).namespaces) {
-        if (ns.device_uuid.starts_with("DNVME-front-") && has_legs(ns.device_uuid) == inaccessible)
+        if (has_legs(ns.device_uuid) == inaccessible)
             return inaccessible ? "refuses what it serves" : "holds what a host sends";
     }
     return "";

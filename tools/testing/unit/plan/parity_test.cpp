@@ -7,6 +7,7 @@
 
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "model/layout.h"
 #include "model/names.h"
 #include "model/places.h"
 #include "plan/members.h"

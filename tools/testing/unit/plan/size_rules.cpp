@@ -45,6 +45,10 @@ std::uint64_t sectors_in(const KernelState& kernel, const std::string& reference
         const auto device = kernel.dm.find(uuid);
         return device == kernel.dm.end() ? 0 : length_of(device->second);
     }
+    if (reference.starts_with("{head:")) {
+        const auto head = kernel.heads.find("dnvme-leg-" + uuid);
+        return head == kernel.heads.end() ? 0 : head->second.size_bytes / kSector;
+    }
     if (!reference.starts_with("{nvme:"))
         return UINT64_MAX;
     const auto connection = kernel.connections.find("nqn.2014-08.org.nvmexpress:uuid:" + uuid);

@@ -21,12 +21,15 @@ using model::DmKind;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-TEST(Spread, TheFrontHasEachLegFromItsOwner) {
-    SpreadWorld world;
+/// Whether nodes take heads.
+class Spread : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(Heads, Spread, testing::Bool());
+
+TEST_P(Spread, TheFrontHasEachLegFromItsOwner) {
+    SpreadWorld world(GetParam());
     EXPECT_THAT(world.way("n1", 0),
                 HasSubstr(world.local(0) + " 0 2 hold_on_error pass_medium_errors"));
-    EXPECT_THAT(world.way("n1", 1),
-                HasSubstr(world.remote(1) + " 0 2 hold_on_error pass_medium_errors"));
+    EXPECT_THAT(world.way("n1", 1), HasSubstr("} 0 2 hold_on_error pass_medium_errors"));
     EXPECT_EQ(world.address("n1", 1), "192.0.2.2");
     EXPECT_EQ(world.way("n2", 1), "") << "it is not the volume's owner";
     EXPECT_FALSE(world.kernels["n2"].subsystems.contains(model::subsystem_nqn(world.leg(1).uuid())))
@@ -34,27 +37,26 @@ TEST(Spread, TheFrontHasEachLegFromItsOwner) {
     world.expect_one_client();
 }
 
-TEST(Spread, ALegMovesFromOneNodeToAnother) {
-    SpreadWorld world;
+TEST_P(Spread, ALegMovesFromOneNodeToAnother) {
+    SpreadWorld world(GetParam());
     model::change_owner(world.leg(1), 1);
     world.settle_without_a_break();
-    EXPECT_THAT(world.way("n1", 1), HasSubstr(world.remote(1)));
     EXPECT_EQ(world.address("n1", 1), "192.0.2.3");
     EXPECT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
 }
 
-TEST(Spread, ALegLeavesTheNodeOfTheVolumeAndReturns) {
-    SpreadWorld world;
+TEST_P(Spread, ALegLeavesTheNodeOfTheVolumeAndReturns) {
+    SpreadWorld world(GetParam());
     model::change_owner(world.leg(0), 1);
     world.settle_without_a_break();
-    EXPECT_THAT(world.way("n1", 0), HasSubstr(world.remote(0)));
+    EXPECT_EQ(world.address("n1", 0), "192.0.2.3");
     EXPECT_FALSE(world.kernels["n1"].dm.contains(model::dm_uuid(DmKind::gate, world.member(0))));
 
     model::change_owner(world.leg(0), 0);
     world.settle_without_a_break();
     EXPECT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
-    EXPECT_FALSE(
-        world.kernels["n1"].connections.contains(model::logical_disk_nqn(world.member(0))));
+    EXPECT_FALSE(world.kernels["n1"].connections.contains(
+        model::logical_disk_nqn(model::path_uuid(world.top().legs(0), "n3"))));
 }
 
 /// Leg 0 comes back to n1, which cannot assemble it, and does all the rest of its plan.
@@ -110,20 +112,20 @@ TEST_F(LegThatFailsToStart, HoldsUpNothingWhenItsNodeLosesAll) {
     world.expect_one_client();
 }
 
-TEST(Spread, TheVolumeMovesAndItsLegsStay) {
-    SpreadWorld world;
+TEST_P(Spread, TheVolumeMovesAndItsLegsStay) {
+    SpreadWorld world(GetParam());
     model::change_owner(world.top(), 1);
     world.settle();
     world.expect_one_client();
     EXPECT_EQ(world.way("n1", 0), "");
-    EXPECT_THAT(world.way("n2", 0), HasSubstr(world.remote(0)));
+    EXPECT_EQ(world.address("n2", 0), "192.0.2.1");
     EXPECT_THAT(world.way("n2", 1), HasSubstr(world.local(1)));
     EXPECT_EQ(world.leg(0).epoch(), 1U);
 }
 
 /// With it one copy of each leg, and the owner of the volume and of a leg.
-TEST(Spread, ANodeIsLost) {
-    SpreadWorld world;
+TEST_P(Spread, ANodeIsLost) {
+    SpreadWorld world(GetParam());
     for (v1::Volume* volume : {&world.top(), &world.leg(0)}) {
         model::change_owner(*volume, volume == &world.top() ? 2 : 1);
         model::force_handover(*volume);
@@ -140,14 +142,14 @@ TEST(Spread, ANodeIsLost) {
             world.run(node);
     }
     EXPECT_THAT(world.way("n3", 0), HasSubstr(world.local(0)));
-    EXPECT_THAT(world.way("n3", 1), HasSubstr(world.remote(1)));
+    EXPECT_EQ(world.address("n3", 1), "192.0.2.2");
     world.settle();
     world.expect_one_client();
     EXPECT_EQ(world.way("n1", 0), "");
 }
 
-TEST(Spread, AllOfItGrows) {
-    SpreadWorld world;
+TEST_P(Spread, AllOfItGrows) {
+    SpreadWorld world(GetParam());
     const std::uint64_t wanted = world.top().size_bytes() + model::kGiB;
     v1::Volume whole = model::gathered(world.store, world.top());
     model::begin_growth(whole);
@@ -163,8 +165,8 @@ TEST(Spread, AllOfItGrows) {
     EXPECT_FALSE(world.leg(1).has_growth());
 }
 
-TEST(Spread, LegsGoWithTheirVolume) {
-    SpreadWorld world;
+TEST_P(Spread, LegsGoWithTheirVolume) {
+    SpreadWorld world(GetParam());
     world.top().clear_hosts();
     world.top().set_deleting(true);
     world.settle();
@@ -175,6 +177,7 @@ TEST(Spread, LegsGoWithTheirVolume) {
     for (const auto& [name, kernel] : world.kernels) {
         EXPECT_THAT(kernel.dm, IsEmpty()) << name;
         EXPECT_THAT(kernel.connections, IsEmpty()) << name;
+        EXPECT_THAT(kernel.heads, IsEmpty()) << name;
         EXPECT_THAT(kernel.subsystems, IsEmpty()) << name;
     }
 }

@@ -8,7 +8,7 @@
 #include "model/names.h"
 #include "model/places.h"
 #include "model/spread.h"
-#include "plan/references.h"
+#include "plan/leg_paths.h"
 #include "sample.h"
 
 namespace dnvme::plan {
@@ -19,7 +19,8 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 
-LegsWorld::LegsWorld() : World(nodes_with_disks(3)) {
+LegsWorld::LegsWorld(bool heads) : World(nodes_with_disks(3)) {
+    takes_heads = heads;
     for (int i = 0; i < 2; i++) {
         v1::Volume& leg = add_volume(store, model::leg_name("v0", i), 1, v1::REDUNDANCY_RAID1);
         add_standby(leg, "n3");
@@ -54,12 +55,11 @@ std::string LegsWorld::local(int number) {
     return "{dm:" + model::dm_uuid(DmKind::gate, member(number)) + "}";
 }
 
-std::string LegsWorld::remote(int number) {
-    return nvme_reference(member(number));
-}
-
 std::string LegsWorld::address(const std::string& node, int number) {
-    return kernels[node].connections.at(model::logical_disk_nqn(member(number))).address;
+    const KernelState kernel = probe(node);
+    const DmDevice& gate = kernel.dm.at(model::dm_uuid(DmKind::rdata, member(number)));
+    const Connection* way = connection_below(gate, kernel);
+    return way != nullptr && way->live ? way->address : "";
 }
 
 std::string LegsWorld::front(const v1::Volume& volume) {
@@ -89,14 +89,14 @@ void LegsWorld::expect_one_client() const {
     }
 }
 
-SpreadWorld::SpreadWorld() {
+SpreadWorld::SpreadWorld(bool heads) : LegsWorld(heads) {
     add_standby(top(), "n2");
     add_standby(top(), "n3");
     EXPECT_TRUE(model::settle(store, top(), "n1"));
     settle();
 }
 
-FrontsWorld::FrontsWorld() {
+FrontsWorld::FrontsWorld(bool heads) : LegsWorld(heads) {
     top().set_mode(v1::MODE_ACTIVE_ACTIVE);
     EXPECT_TRUE(model::settle(store, top(), "n1"));
     v1::Volume front = model::make_front(top(), 1, legs_);

@@ -12,7 +12,7 @@ namespace dnvme::plan {
 /// Volume v0, attached to h0, whose legs are mirrors with owners of their own: n1 has leg 0 and n2
 /// leg 1, and n3 stands by for both.
 struct LegsWorld : World {
-    LegsWorld();
+    explicit LegsWorld(bool heads);
 
     v1::Volume& top() { return store.volumes.at("v0"); }
     v1::Volume& leg(int number);
@@ -21,7 +21,7 @@ struct LegsWorld : World {
     std::string way(const std::string& node, const v1::Volume& volume, int number);
     std::string way(const std::string& node, int number) { return way(node, top(), number); }
     std::string local(int number);
-    std::string remote(int number);
+    /// Of the node to which that leads; empty if it is no other one.
     std::string address(const std::string& node, int number);
     /// Name of the device.
     static std::string front(const v1::Volume& volume);
@@ -38,12 +38,12 @@ struct LegsWorld : World {
 
 /// It is on n1, with standbys on n2 and n3.
 struct SpreadWorld : LegsWorld {
-    SpreadWorld();
+    explicit SpreadWorld(bool heads = false);
 };
 
 /// Both n1 and n2 serve it: front 0 is on n1, and front 1 on n2.
 struct FrontsWorld : LegsWorld {
-    FrontsWorld();
+    explicit FrontsWorld(bool heads = false);
     v1::Volume& second() { return store.volumes.at("v0/front1"); }
 };
 

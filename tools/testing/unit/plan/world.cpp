@@ -6,6 +6,7 @@
 
 #include "kernel_rules.h"
 #include "model/names.h"
+#include "plan/references.h"
 #include "sample.h"
 
 namespace dnvme::plan {
@@ -33,6 +34,20 @@ bool lets_in(const KernelState& kernel, const Connection& connection) {
         return port.address == connection.address && port.service == connection.service &&
                port.subsystems.contains(connection.nqn);
     });
+}
+
+/// It lets go of those whose device has gone, and grows with the smallest of the others.
+void follow_paths(Head& head, const KernelState& kernel) {
+    std::set<std::uint64_t> sizes;
+    for (auto& [name, path] : head.paths) {
+        const auto way = std::ranges::find(kernel.connections, path.device,
+                                           [](const auto& entry) { return entry.second.device; });
+        path.enabled = path.enabled && way != kernel.connections.end();
+        if (path.enabled)
+            sizes.insert(way->second.size_bytes);
+    }
+    if (head.enabled && !sizes.empty())
+        head.size_bytes = std::max(head.size_bytes, *sizes.begin());
 }
 
 }  // namespace
@@ -65,38 +80,57 @@ std::set<std::string> World::clients_of(const v1::LogicalDisk& member) const {
             if (device.table.at(0).params.find(gate) != std::string::npos)
                 clients.insert(name);
         }
-        const auto connection = kernel.connections.find(model::logical_disk_nqn(member.uuid()));
-        if (connection != kernel.connections.end() && is_exported(connection->second))
-            clients.insert(name);
+        for (const auto& [nqn, connection] : kernel.connections) {
+            if (dm_reference(gate_behind(connection)) == gate)
+                clients.insert(name);
+        }
     }
     return clients;
 }
 
-/// What the other node has announced of it.
-std::uint64_t World::exported_bytes(const std::string& nqn) const {
+std::string World::gate_behind(const Connection& connection) const {
+    for (const auto& [name, kernel] : kernels) {
+        if (!lets_in(kernel, connection))
+            continue;
+        const std::string& gate = exported(connection.nqn)->device_uuid;
+        return dm_devices_below(kernel.dm.at(gate)).empty() ? "" : gate;
+    }
+    return "";
+}
+
+const NvmetNamespace* World::exported(const std::string& nqn) const {
     for (const auto& [name, kernel] : kernels) {
         const auto subsystem = kernel.subsystems.find(nqn);
         if (subsystem != kernel.subsystems.end() && !subsystem->second.namespaces.empty())
-            return subsystem->second.namespaces.begin()->second.size_bytes;
+            return &subsystem->second.namespaces.begin()->second;
     }
-    return 0;
+    return nullptr;
+}
+
+/// What the other node has announced of it.
+std::uint64_t World::exported_bytes(const std::string& nqn) const {
+    const NvmetNamespace* there = exported(nqn);
+    return there == nullptr ? 0 : there->size_bytes;
 }
 
 KernelState World::probe(const std::string& node) const {
     const auto found = kernels.find(node);
     KernelState kernel = found == kernels.end() ? KernelState() : found->second;
+    kernel.takes_heads = takes_heads;
     for (auto& [nqn, connection] : kernel.connections) {
         connection.live = is_exported(connection);
-        connection.device = "/dev/some";
+        connection.device = "/dev/" + nqn;
         connection.size_bytes = exported_bytes(nqn);
     }
+    for (auto& [name, head] : kernel.heads)
+        follow_paths(head, kernel);
     return kernel;
 }
 
 void World::lose_power(const std::string& node) {
     for (const auto& [nqn, connection] : kernels[node].connections) {
-        if (is_exported(connection))
-            late_.insert(model::dm_uuid(model::DmKind::gate, nqn.substr(nqn.size() - kUuidSize)));
+        if (std::string gate = gate_behind(connection); !gate.empty())
+            late_.insert(std::move(gate));
     }
     for (const auto& [uuid, device] : kernels[node].dm)
         late_.erase(uuid);
@@ -107,12 +141,12 @@ void World::lose_power(const std::string& node) {
 std::set<std::string> World::exposed() const {
     std::set<std::string> gates;
     for (const std::string& gate : late_) {
-        const std::string remote = "{nvme:" + gate.substr(gate.size() - kUuidSize) + "}";
+        const std::string member = gate.substr(gate.size() - kUuidSize);
         for (const auto& [name, kernel] : kernels) {
             for (const auto& [uuid, device] : kernel.dm) {
-                const std::string& params = device.table.at(0).params;
-                if (params.find(remote) != std::string::npos ||
-                    params.find("{dm:" + gate + "}") != std::string::npos)
+                if (uuid == model::dm_uuid(model::DmKind::rdata, member) ||
+                    logical_disks_below(device).contains(member) ||
+                    dm_devices_below(device).contains(gate))
                     gates.insert(gate);
             }
         }

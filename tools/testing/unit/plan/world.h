@@ -47,10 +47,15 @@ class World {
     model::Cluster store;  ///< each run replaces it: no reference into it outlives one
     std::map<std::string, KernelState> kernels;  ///< by node
     bool confirm_reads = false;                  ///< as in Settings
+    bool takes_heads = false;                    ///< as KernelState::takes_heads
     bool tells_boots = true;  ///< whether agents know that their node has restarted
 
   private:
+    /// Null if nobody has that subsystem.
+    [[nodiscard]] const NvmetNamespace* exported(const std::string& nqn) const;
     [[nodiscard]] std::uint64_t exported_bytes(const std::string& nqn) const;
+    /// Dm uuid of the gate that lets it in, if there is anything behind that; else empty.
+    [[nodiscard]] std::string gate_behind(const Connection& connection) const;
     [[nodiscard]] std::string boot_of(const std::string& node) const;
 
     std::map<std::string, int> restarts_;  ///< by node
