@@ -160,7 +160,7 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
     }
     last_ = run_pipeline(progress, recent);
     for (int run = 1; run < kRuns && last_.goes_on; ++run) {
-        const Outcome before = std::move(last_);
+        const Outcome before = last_;  // the next run looks at it
         last_ = run_pipeline(progress, {.follows = true});
         last_.done += before.done;
         last_.concern = std::max(last_.concern, before.concern);

@@ -237,6 +237,13 @@ Result<std::vector<std::string>> accept_risks(const Context& context, v1::Volume
 
 Result<Intent> give_to_another(const Context& context, v1::Volume volume,
                                const v1::ActivateVolumeRequest& request) {
+    if (request.force_stale() && !model::has_let_go(volume) &&
+        volume.handover().from() == request.controller()) {
+        return fail(Code::precondition,
+                    fmt::format("controller {1} has not let go of volume '{0}' yet: leave it there "
+                                "first, by 'dnvmectl volume activate {0} --controller {1} --force'",
+                                volume.name(), request.controller()));
+    }
     Intent intent;
     const bool loses = request.force_stale() && means_loss(context, volume);
     if (request.force_stale()) {

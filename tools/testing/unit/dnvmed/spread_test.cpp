@@ -233,6 +233,20 @@ TEST_F(HeadsOverLegsTest, ANodeWithoutTheirModuleDoesWithout) {
     EXPECT_EQ(paths(), 0U);
 }
 
+/// Hosts wait meanwhile.
+TEST_F(HeadsOverLegsTest, ItDoesSoAtOnce) {
+    create_with_paths();
+    TestNode& top = node(record("big").node());
+    ASSERT_TRUE(wires_.eventually([&] { return paths() == 2; }));
+    const std::string head = top.kernel().heads.begin()->first;
+    top.hurt([&](sys::Simulator& machine) {
+        ASSERT_TRUE(machine.run(plan::DisableHead{.head = head}));
+        machine.fail_matching("/dev/simld-", EINVAL);
+    });
+    top.plug("/dev/sim1");
+    EXPECT_THAT(top.kernel().heads, IsEmpty());
+}
+
 TEST_F(HeadsOverLegsTest, SoDoesOneThatRefusesTheirPaths) {
     hurt_all([](sys::Simulator& machine) { machine.fail_matching("/dev/simld-", EINVAL); });
     create_with_paths();
