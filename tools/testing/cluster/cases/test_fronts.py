@@ -34,7 +34,7 @@ TO_ELSEWHERE = """
 for name in $(grep -l ^dnvme-front /sys/block/dm-*/dm/name); do
     for leg in ${name%/dm/name}/slaves/dm-*; do
         ls $leg/slaves | grep -q ^nvme || continue
-        controller=$(grep -l $(sed s/dnvme-rdata-// $leg/dm/name) /sys/class/nvme/*/subsysnqn)
+        controller=$(grep -l $(cat $leg/slaves/*/device/subsysnqn) /sys/class/nvme/*/subsysnqn)
         sed 's/.*trsvcid=//; s/,.*//' ${controller%/subsysnqn}/address
         awk '{ print $2 }' $leg/inflight
     done

@@ -22,10 +22,10 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 
 /// Whether nodes take heads.
-class Spread : public testing::TestWithParam<bool> {};
-INSTANTIATE_TEST_SUITE_P(Heads, Spread, testing::Bool());
+class SpreadLegs : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(Heads, SpreadLegs, testing::Bool());
 
-TEST_P(Spread, TheFrontHasEachLegFromItsOwner) {
+TEST_P(SpreadLegs, TheFrontHasEachLegFromItsOwner) {
     SpreadWorld world(GetParam());
     EXPECT_THAT(world.way("n1", 0),
                 HasSubstr(world.local(0) + " 0 2 hold_on_error pass_medium_errors"));
@@ -37,7 +37,7 @@ TEST_P(Spread, TheFrontHasEachLegFromItsOwner) {
     world.expect_one_client();
 }
 
-TEST_P(Spread, ALegMovesFromOneNodeToAnother) {
+TEST_P(SpreadLegs, ALegMovesFromOneNodeToAnother) {
     SpreadWorld world(GetParam());
     model::change_owner(world.leg(1), 1);
     world.settle_without_a_break();
@@ -45,7 +45,7 @@ TEST_P(Spread, ALegMovesFromOneNodeToAnother) {
     EXPECT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
 }
 
-TEST_P(Spread, ALegLeavesTheNodeOfTheVolumeAndReturns) {
+TEST_P(SpreadLegs, ALegLeavesTheNodeOfTheVolumeAndReturns) {
     SpreadWorld world(GetParam());
     model::change_owner(world.leg(0), 1);
     world.settle_without_a_break();
@@ -112,7 +112,7 @@ TEST_F(LegThatFailsToStart, HoldsUpNothingWhenItsNodeLosesAll) {
     world.expect_one_client();
 }
 
-TEST_P(Spread, TheVolumeMovesAndItsLegsStay) {
+TEST_P(SpreadLegs, TheVolumeMovesAndItsLegsStay) {
     SpreadWorld world(GetParam());
     model::change_owner(world.top(), 1);
     world.settle();
@@ -124,7 +124,7 @@ TEST_P(Spread, TheVolumeMovesAndItsLegsStay) {
 }
 
 /// With it one copy of each leg, and the owner of the volume and of a leg.
-TEST_P(Spread, ANodeIsLost) {
+TEST_P(SpreadLegs, ANodeIsLost) {
     SpreadWorld world(GetParam());
     for (v1::Volume* volume : {&world.top(), &world.leg(0)}) {
         model::change_owner(*volume, volume == &world.top() ? 2 : 1);
@@ -148,7 +148,7 @@ TEST_P(Spread, ANodeIsLost) {
     EXPECT_EQ(world.way("n1", 0), "");
 }
 
-TEST_P(Spread, AllOfItGrows) {
+TEST_P(SpreadLegs, AllOfItGrows) {
     SpreadWorld world(GetParam());
     const std::uint64_t wanted = world.top().size_bytes() + model::kGiB;
     v1::Volume whole = model::gathered(world.store, world.top());
@@ -165,7 +165,7 @@ TEST_P(Spread, AllOfItGrows) {
     EXPECT_FALSE(world.leg(1).has_growth());
 }
 
-TEST_P(Spread, LegsGoWithTheirVolume) {
+TEST_P(SpreadLegs, LegsGoWithTheirVolume) {
     SpreadWorld world(GetParam());
     world.top().clear_hosts();
     world.top().set_deleting(true);
