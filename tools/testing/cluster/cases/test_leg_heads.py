@@ -44,6 +44,7 @@ class LegHeads(Apart):
                           "--standbys 2 --node store1 --place 0.0=disk1 --place 0.1=disk2 "
                           "--place 1.0=disk2 --place 1.1=disk3")
         device, nqn = self.attached("v1", controllers=3)
+        self.move_leg("store2")
         self.wait_head_uses("store2", "store3")
         return Load(self.host, device), device, nqn
 
@@ -52,11 +53,13 @@ class LegHeads(Apart):
                    lambda: paths_of(self.nodes[0]) == {owner: "active", standby: "ready"})
 
     def move_leg(self, to: str) -> None:
-        """The second one."""
+        """The second one. It may be there: a head asks for it when its owner is slow."""
         asked = self.nodes[1]
         controllers = asked.ctl_json("volume show v1/1")["controllers"]
-        (number,) = [one.get("number", 0) for one in controllers if one["node"] == to]
-        done = asked.ctl(f"leg failover v1/1 --controller {number}", check=False)
+        (there,) = [one for one in controllers if one["node"] == to]
+        if there["role"] == "active":
+            return
+        done = asked.ctl(f"leg failover v1/1 --controller {there.get('number', 0)}", check=False)
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
 
     def wait_whole(self) -> None:
