@@ -69,12 +69,10 @@ KernelLog& log_from_here() {
     return log;
 }
 
-tl::unexpected<Error> task_failed(int sys_errno, KernelLog* kernel_log) {
-    const std::string reason = kernel_log == nullptr ? "" : kernel_log->words();
-    std::string message = library_words().empty() ? "device-mapper" : library_words();
-    if (!reason.empty())
-        message += fmt::format(" (the kernel says: {})", reason);
-    return refused(sys_errno == 0 ? EIO : sys_errno, std::move(message));
+Status task_failed(int sys_errno, KernelLog* kernel_log) {
+    const Status failed = refused(sys_errno == 0 ? EIO : sys_errno,
+                                  library_words().empty() ? "device-mapper" : library_words());
+    return kernel_log == nullptr ? failed : kernel_log->explain(failed);
 }
 
 }  // namespace

@@ -33,17 +33,6 @@ constexpr std::array kAttributes = {"activation",
                                     "silence_timeout_ms",
                                     "uuid"};
 
-Status with_words(Status done, KernelLog& log) {
-    if (done)
-        return done;
-    const std::string words = log.words();
-    if (words.empty())
-        return done;
-    const Error& error = done.error();
-    return tl::unexpected<Error>(
-        Error(error.code(), fmt::format("{} ({})", error.message(), words), error.sys_errno()));
-}
-
 /// @p address: of a controller in sysfs.
 bool leads_to(const std::string& address, const v1::Portal& portal) {
     return value_in(address, "traddr") == portal.address() &&
@@ -163,9 +152,8 @@ Result<std::map<std::string, HeadStatus>> HeadConfigfs::status() {
     std::map<std::string, HeadStatus> all;
     for (const auto& [name, head] : *heads) {
         HeadStatus& status = all[name];
-        const std::string disk = text_of(root_ / name / "disk");
-        const Path shown = sys_ / "block" / disk / "head";
-        status.disk = disk == "none" ? "" : disk;
+        status.disk = Path(device_of(name).value_or("")).filename();
+        const Path shown = sys_ / "block" / status.disk / "head";
         status.active_path = text_of(root_ / name / "active_path");
         status.epoch = number_in(root_ / name / "epoch");
         if (!status.disk.empty()) {
@@ -229,7 +217,7 @@ std::string HeadConfigfs::find_namespace(const std::vector<Path>& controllers,
 Status HeadConfigfs::write(const Path& attribute, const std::string& value) {
     KernelLog log(mpath_ext_words);
     // An empty text is no write at all to the kernel.
-    return with_words(fs_.write(attribute, value + "\n"), log);
+    return log.explain(fs_.write(attribute, value + "\n"));
 }
 
 Status HeadConfigfs::make(const Path& dir, const std::map<std::string, std::string>& attributes) {
@@ -238,7 +226,7 @@ Status HeadConfigfs::make(const Path& dir, const std::map<std::string, std::stri
         return fail(Code::unavailable,
                     root_.string() + " does not exist: module nvme-mpath-ext is missing");
     if (Status made = fs_.make_dir(dir); !made)
-        return with_words(made, log);
+        return log.explain(made);
     for (const auto& [attribute, value] : attributes) {
         if (Status written = write(dir / attribute, value); !written) {
             (void)fs_.remove_dir(dir);

@@ -14,6 +14,7 @@
 #include "base/fd.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "sys/kernel_log.h"
 #include "sys/knock.h"
 #include "sys/number.h"
 #include "sys/peers.h"
@@ -97,8 +98,9 @@ Status connect_by_fabrics(const plan::Connection& connection, bool has_answered)
     if (!fabrics.valid())
         return fail(Code::unavailable,
                     fmt::format("{} cannot be opened: module nvme-tcp is missing", kFabrics));
+    KernelLog log(initiator_words);
     if (::write(fabrics.get(), options.data(), options.size()) < 0)
-        return refused(errno, kFabrics);
+        return log.explain(refused(errno, kFabrics));
     return {};
 }
 

@@ -5,6 +5,8 @@
 #include <cerrno>
 
 #include <fcntl.h>
+#include <fmt/format.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #include "sys/number.h"
@@ -25,7 +27,27 @@ std::string_view text_in(std::string_view record) {
     return trim_end(text.substr(0, text.find('\n')));
 }
 
+/// What follows the first colon, if it is a warning or worse and begins with @p speaker.
+std::optional<std::string> complaint_in(std::string_view record, std::string_view speaker) {
+    const auto priority = to_number<int>(record.substr(0, record.find(',')));
+    const std::string_view text = text_in(record);
+    const std::size_t colon = text.find(": ");
+    if (!priority || *priority > LOG_WARNING || !text.starts_with(speaker) ||
+        colon == std::string_view::npos)
+        return std::nullopt;
+    return std::string(text.substr(colon + 2));
+}
+
 }  // namespace
+
+std::optional<std::string> nvmet_words(std::string_view record) {
+    return complaint_in(record, "nvmet");
+}
+
+/// Not nvme_fabrics, which warns of the options of every connection.
+std::optional<std::string> initiator_words(std::string_view record) {
+    return complaint_in(record, "nvme nvme");
+}
 
 std::optional<std::string> mpath_ext_words(std::string_view record) {
     constexpr std::string_view kPrefix = "nvme_mpath_ext: ";
@@ -55,6 +77,16 @@ KernelLog::KernelLog(KernelWords filter)
 void KernelLog::begin() {
     if (fd_.valid())
         ::lseek(fd_.get(), 0, SEEK_END);
+}
+
+Status KernelLog::explain(Status done) {
+    const std::string said = done ? "" : words();
+    if (said.empty())
+        return done;
+    const Error& error = done.error();
+    return tl::unexpected<Error>(
+        Error(error.code(), fmt::format("{} (the kernel says: {})", error.message(), said),
+              error.sys_errno()));
 }
 
 std::string KernelLog::words() {

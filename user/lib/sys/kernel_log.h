@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/fd.h"
+#include "base/result.h"
 
 namespace dnvme::sys {
 
@@ -16,19 +17,25 @@ using KernelWords = std::optional<std::string> (*)(std::string_view record);
 std::optional<std::string> device_mapper_words(std::string_view record);
 /// What nvme-mpath-ext says.
 std::optional<std::string> mpath_ext_words(std::string_view record);
+/// What the NVMe target complains of.
+std::optional<std::string> nvmet_words(std::string_view record);
+/// What the NVMe host complains of, without the name of the controller: each attempt has another.
+std::optional<std::string> initiator_words(std::string_view record);
 
 /// What @p filter finds in the kernel log from the construction or the last begin() on. The reason
-/// why a table or a path was refused goes there and nowhere else.
+/// why a table, an export or a path was refused goes there and nowhere else.
 class KernelLog {
   public:
     /// Where the log cannot be opened there will be no words.
     explicit KernelLog(KernelWords filter = device_mapper_words);
     /// Forgets what was logged so far: cheaper than another one of these.
     void begin();
-    /// Sentences logged so far, joined by "; ", at most a few. Empty if there were none.
-    std::string words();
+    /// @p done; if it has failed, with the first few sentences that were logged so far.
+    Status explain(Status done);
 
   private:
+    std::string words();
+
     KernelWords filter_;
     Fd fd_;
 };

@@ -10,6 +10,7 @@
 
 #include "model/names.h"
 #include "sys/dm_client.h"
+#include "sys/kernel_log.h"
 #include "sys/number.h"
 #include "sys/nvmet_names.h"
 #include "sys/peers.h"
@@ -66,9 +67,10 @@ Status NvmetConfigfs::need_nvmet() const {
 }
 
 Status NvmetConfigfs::write_all(const Path& dir, const std::vector<Attribute>& attributes) {
+    KernelLog log(nvmet_words);
     for (const Attribute& attribute : attributes) {
         if (Status written = fs_.write(dir / attribute.name, attribute.value); !written)
-            return written;
+            return log.explain(written);
     }
     return {};
 }
@@ -264,7 +266,8 @@ Status NvmetConfigfs::remove_port(std::uint16_t id) {
 }
 
 Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
-    return fs_.link(subsystem(nqn), change_port(port) / "subsystems" / nqn);
+    KernelLog log(nvmet_words);
+    return log.explain(fs_.link(subsystem(nqn), change_port(port) / "subsystems" / nqn));
 }
 
 void NvmetConfigfs::let_hosts_settle(std::uint16_t port) const {

@@ -41,6 +41,18 @@ TEST(KernelLog, ReasonsAreKeptAndNoiseIsNot) {
     EXPECT_FALSE(device_mapper_words("garbage"));
 }
 
+TEST(KernelLog, OfNvmeOnlyComplaintsAreKept) {
+    const char* of_target = "3,1,1,-;nvmet_tcp: failed to bind port socket -99";
+    const char* of_host = "4,1,1,-;nvme nvme7: Connect Invalid Data Parameter\n SUBSYSTEM=nvme";
+    EXPECT_EQ(nvmet_words(of_target), "failed to bind port socket -99");
+    EXPECT_EQ(initiator_words(of_host), "Connect Invalid Data Parameter");
+    EXPECT_FALSE(nvmet_words(of_host));
+    EXPECT_FALSE(initiator_words(of_target));
+    EXPECT_FALSE(nvmet_words("6,1,1,-;nvmet: adding nsid 1 to subsystem nqn.x"));
+    EXPECT_FALSE(initiator_words("4,1,1,-;nvme_fabrics: ctrl_loss_tmo < 0 will reconnect forever"));
+    EXPECT_FALSE(nvmet_words("garbage;nvmet"));
+}
+
 TEST(Modules, NamesAreThoseOfTheKernel) {
     EXPECT_EQ(module_name("dm-thin-pool"), "dm_thin_pool");
     EXPECT_EQ(parse_builtin("kernel/drivers/md/dm-mod.ko\nkernel/fs/configfs/configfs.ko\n"

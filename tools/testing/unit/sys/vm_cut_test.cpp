@@ -9,11 +9,12 @@
 #include <thread>
 
 #include <fcntl.h>
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 #include <linux/dm-dnvme.h>
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/uuid.h"
 #include "eventually.h"
 #include "model/names.h"
 #include "sys/aside.h"
@@ -98,6 +99,33 @@ class HostOnKernel : public ::testing::Test {
     std::string nqn_;
     std::future<Status> write_;  ///< of the host, which may end only with its controller
 };
+
+class RefusalOnKernel : public HostOnKernel {
+  protected:
+    void SetUp() override { ASSERT_NO_FATAL_FAILURE(connect(v1::REDUNDANCY_NONE)); }
+    static std::string words_of(const Status& done) { return done ? "" : done.error().message(); }
+};
+
+TEST_F(RefusalOnKernel, OfAConnectionHasItsReason) {
+    plan::Connection stranger;
+    stranger.nqn = nqn_;
+    stranger.address = port_.address;
+    stranger.service = port_.service;
+    stranger.host_nqn = model::node_nqn(make_uuid());
+    EXPECT_THAT(words_of(connect_by_fabrics(stranger, true)),
+                ::testing::ContainsRegex("the kernel says: Connect for subsystem .* not allowed"));
+}
+
+TEST_F(RefusalOnKernel, OfAPortHasItsReason) {
+    NvmetConfigfs nvmet(fs_, kNvmet);
+    plan::NvmetPort elsewhere = port_;
+    elsewhere.id++;
+    elsewhere.address = "192.0.2.99";
+    ASSERT_TRUE(nvmet.create_port(elsewhere));
+    EXPECT_THAT(words_of(nvmet.link(elsewhere.id, nqn_)),
+                ::testing::HasSubstr("the kernel says: failed to bind port socket"));
+    EXPECT_TRUE(nvmet.remove_port(elsewhere.id));
+}
 
 class CutOnKernel : public HostOnKernel {
   protected:
