@@ -12,12 +12,20 @@
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
 constexpr std::uint64_t kPercent = 100;
+
+/// Of a member, or of a leg; null: nothing is done for it just now.
+const v1::MemberProgress* progress_of(const VolumeState& state, const std::string& uuid) {
+    const auto found =
+        std::ranges::find(state.rebuilds, uuid, [](const auto& one) { return one.uuid(); });
+    return found == state.rebuilds.end() ? nullptr : &*found;
+}
 
 class JobFinder {
   public:
@@ -56,6 +64,7 @@ class JobFinder {
     void add_leave(const v1::Node& node);
     void add_fill(const v1::Node& node);
     void add(const v1::Volume& volume);
+    void add_resyncs(const v1::Volume& volume, const VolumeState& state);
     void add_rebuilds(const v1::Volume& volume, const VolumeState& state);
     void add_resize(const v1::Volume& volume, const VolumeState& state);
 
@@ -111,8 +120,21 @@ void JobFinder::add(const v1::Volume& volume) {
         job.set_node(owner);
         job.set_since_unix_s(volume.handover().decided_unix_ms() / 1000);
     }
+    add_resyncs(volume, state);
     add_rebuilds(volume, state);
     add_resize(volume, state);
+}
+
+void JobFinder::add_resyncs(const v1::Volume& volume, const VolumeState& state) {
+    const char* what = model::has_parity(volume.redundancy()) ? "parity" : "copies";
+    for (int leg = 0; leg < volume.legs_size(); ++leg) {
+        if (const auto* progress = progress_of(state, volume.legs(leg).uuid())) {
+            v1::Job& job = add(v1::Job::RESYNC, "volume", volume.name(),
+                               fmt::format("the {} of leg {}", what, leg));
+            job.set_node(places_.node_of(volume));
+            job.set_percent(progress->percent());
+        }
+    }
 }
 
 void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state) {
@@ -123,15 +145,14 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
                 continue;
             }
             const v1::Disk* disk = places_.disk(members[i].disk_uuid());
-            const auto progress = std::ranges::find(state.rebuilds, members[i].uuid(),
-                                                    [](const auto& one) { return one.uuid(); });
+            const auto* progress = progress_of(state, members[i].uuid());
             v1::Job& job = add(v1::Job::REBUILD, "volume", volume.name(),
                                fmt::format("member {}.{} on disk {}{}", leg, i,
                                            disk == nullptr ? members[i].disk_uuid() : disk->name(),
-                                           progress == state.rebuilds.end() ? "; waits" : ""));
+                                           progress == nullptr ? "; waits" : ""));
             job.set_node(places_.node_of(members[i]));
             job.set_since_unix_s(members[i].sync_since_unix_s());
-            if (progress != state.rebuilds.end()) {
+            if (progress != nullptr) {
                 job.set_percent(progress->percent());
             }
         }

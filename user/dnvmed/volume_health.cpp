@@ -239,15 +239,22 @@ std::vector<v1::MemberProgress> rebuilds_of(const Observation& seen, const v1::V
     std::vector<v1::MemberProgress> rebuilds;
     for (const auto& leg : volume.legs()) {
         const plan::RaidHealth* raid = raid_of(seen, leg);
-        for (const auto& member : leg.members()) {
-            if (member.sync() != v1::LogicalDisk::REBUILDING || raid == nullptr || raid->idle ||
-                raid->total_sectors == 0) {
-                continue;
-            }
+        if (raid == nullptr || raid->idle || raid->total_sectors == 0) {
+            continue;
+        }
+        const auto add = [&](const std::string& uuid) {
             v1::MemberProgress& added = rebuilds.emplace_back();
-            added.set_uuid(member.uuid());
+            added.set_uuid(uuid);
             added.set_percent(
                 static_cast<std::uint32_t>(raid->synced_sectors * 100 / raid->total_sectors));
+        };
+        if (raid->resyncs) {
+            add(leg.uuid());
+        }
+        for (const auto& member : leg.members()) {
+            if (member.sync() == v1::LogicalDisk::REBUILDING) {
+                add(member.uuid());
+            }
         }
     }
     return rebuilds;

@@ -18,7 +18,7 @@ struct VolumeHealth {
     std::string problem;  ///< empty when it is OK
 };
 
-/// How far each member is that dm-raid brings up to date just now. Pure.
+/// How far each member is that dm-raid brings up to date just now, and each leg that resyncs. Pure.
 std::vector<v1::MemberProgress> rebuilds_of(const Observation& seen, const v1::Volume& volume);
 
 /// Pure. DOWN before DEGRADED; within each the first leg and member decide.

@@ -39,9 +39,12 @@ class InterruptedGrowthTest(NodeCase):
         machine.run(CRAWL)
         self.node.ctl("volume resize v1 --size +64M")
         self.assertFalse(raid_is_idle(self.node))
+        self.assertRegex(self.node.ctl("job list").stdout,
+                         r"resync +volume v1 +store1 +\d+% .* the parity of leg 0")
         machine.power_cut()
         self.node.boot()
         self.assertEqual(parity_misfits(self.node), 0)
+        wait_until("the job is done", lambda: not self.node.ctl_json("job list")["jobs"])
         self.delete("v1")
 
 
