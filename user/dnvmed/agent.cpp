@@ -24,8 +24,8 @@ constexpr std::chrono::milliseconds kLookLater{60000};
 /// For so long nothing is expected to have changed that no event tells of.
 constexpr std::chrono::seconds kStillTrue{1};
 
-/// What was connected lets the next run build on it, and so does a step of a handover, or space for
-/// a volume that runs full. There are never more such steps one after the other.
+/// What was connected lets the next run build on it, and so does a step of a handover or of growth,
+/// or space for a volume that runs full. There are never more such steps one after the other.
 constexpr int kRuns = 8;
 
 plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) {
@@ -59,16 +59,6 @@ bool has_lost_a_path(const plan::KernelState& before, sys::Heads& kernel) {
         }
     }
     return false;
-}
-
-std::set<std::string> offline_in(const store::Loaded& records) {
-    std::set<std::string> offline;
-    for (const auto& [name, node] : records.cluster.nodes) {
-        if (!records.statuses.online.contains(name)) {
-            offline.insert(name);
-        }
-    }
-    return offline;
 }
 
 /// Its module is missing, or does not know this kernel. The next run does without.
@@ -335,7 +325,7 @@ Status Agent::probe(Round& round) {
 Status Agent::decide(Round& round) {
     const std::set<std::string> disks = round.disks.uuids();
     const plan::Reach reach(round.cluster, disks, settings_.node, round.actual,
-                            offline_in(round.records));
+                            store::offline_nodes(round.records.cluster, round.records.statuses));
     round.decided_at = clock_();
     plan::MemberHistory history = members_.history();
     for (const auto& [node, status] : round.records.statuses.online) {
@@ -352,7 +342,8 @@ Status Agent::decide(Round& round) {
 Status Agent::desire(Round& round) {
     round.desired =
         plan::build_desired(round.decided(), round.disks.uuids(), settings_, round.paths,
-                            round.actual, round.decisions.leased, offline_in(round.records));
+                            round.actual, round.decisions.leased,
+                            store::offline_nodes(round.records.cluster, round.records.statuses));
     round.outcome.awaited = round.desired.awaited;
     round.outcome.down = round.desired.down;
     for (const auto& [uuid, why] : round.desired.connecting) {

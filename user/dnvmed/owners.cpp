@@ -101,8 +101,7 @@ void Owners::add_paths(const model::Cluster& cluster) {
     const model::Places places(cluster);
     for (const auto& [name, volume] : cluster.volumes) {
         for (const v1::Leg& above : volume.legs()) {
-            const v1::Volume* leg =
-                above.members().empty() ? nullptr : places.leg(above.members(0));
+            const v1::Volume* leg = places.below(above);
             if (leg == nullptr) {
                 continue;
             }

@@ -83,12 +83,8 @@ Status check_online(const std::set<std::string>& nodes, const store::Statuses& s
 }
 
 std::set<std::string> offline_nodes(const Context& context) {
-    std::set<std::string> nodes;
-    for (const auto& [name, node] : context.cluster.nodes) {
-        if (name != context.node && !context.statuses.online.contains(name)) {
-            nodes.insert(name);
-        }
-    }
+    std::set<std::string> nodes = store::offline_nodes(context.cluster, context.statuses);
+    nodes.erase(context.node);
     return nodes;
 }
 

@@ -27,6 +27,10 @@ class Places {
     [[nodiscard]] const v1::Disk* disk(const std::string& uuid) const;
     /// The volume that a member is; null if it is part of a disk.
     [[nodiscard]] const v1::Volume* leg(const v1::LogicalDisk& member) const;
+    /// The volume that the only member of @p above is; null if it stands on disks, or on nothing.
+    [[nodiscard]] const v1::Volume* below(const v1::Leg& above) const {
+        return above.members().empty() ? nullptr : leg(above.members(0));
+    }
     /// The node of its disk; empty if the store does not know the disk.
     [[nodiscard]] std::string node_of(const v1::LogicalDisk& member) const;
     /// "disk d2 on node n1", or "leg v1/0 on node n1".

@@ -54,7 +54,7 @@ std::vector<const v1::Volume*> legs_of(const Cluster& cluster, const v1::Volume&
         return legs;
     const Places places(cluster);
     for (const v1::Leg& leg : volume.legs()) {
-        if (const v1::Volume* found = leg.members().empty() ? nullptr : places.leg(leg.members(0)))
+        if (const v1::Volume* found = places.below(leg))
             legs.push_back(found);
     }
     return legs;

@@ -43,7 +43,7 @@ std::set<std::string> half_built(const model::Cluster& cluster, const Desired& d
 /// The leg of a path has gone elsewhere. What is left in a connection must not reach it when it is
 /// back (L6).
 bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
-    return actual.table != wanted.table && model::is_kind(actual.uuid, {model::DmKind::gate}) &&
+    return model::is_kind(actual.uuid, {model::DmKind::gate}) && actual.table != wanted.table &&
            dm_devices_below(wanted).empty() && !dm_devices_below(actual).empty();
 }
 

@@ -128,11 +128,8 @@ std::optional<Verdict> decide_for_leg(const ActivationCommand& command,
     const model::Places places(cluster);
     const std::string uuid = model::uuid_in_nqn(command.subsystem_nqn).value_or("");
     for (const auto& [name, top] : cluster.volumes) {
-        if (!model::is_spread(top))
-            continue;
         for (const v1::Leg& above : top.legs()) {
-            if (!above.members().empty() && places.leg(above.members(0)) != nullptr &&
-                model::path_uuid(above, readiness.node) == uuid)
+            if (places.below(above) != nullptr && model::path_uuid(above, readiness.node) == uuid)
                 return LegDecision(command, places, top, above.members(0), readiness)
                     .decide(node_with(cluster, command.host_nqn));
         }

@@ -52,7 +52,7 @@ const Connection* preferred_by(const Head& head, const KernelState& actual) {
 LegPaths::LegPaths(const model::Places& places, const v1::Leg& above, const std::string& node,
                    const KernelState& actual, const std::set<std::string>& offline)
     : above_(above),
-      leg_(*places.leg(above.members(0))),
+      leg_(*places.below(above)),
       actual_(actual),
       owner_(places.node_of(leg_)),
       nodes_(places.controller_nodes(leg_)),

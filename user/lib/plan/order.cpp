@@ -71,8 +71,7 @@ bool Orderer::leads_to_a_standby(const std::string& uuid) const {
     const model::Places places(cluster_);
     for (const auto& [name, volume] : cluster_.volumes) {
         for (const v1::Leg& above : volume.legs()) {
-            const v1::Volume* leg =
-                model::is_spread(volume) ? places.leg(above.members(0)) : nullptr;
+            const v1::Volume* leg = places.below(above);
             if (leg == nullptr)
                 continue;
             const auto gate =

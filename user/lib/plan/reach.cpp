@@ -44,7 +44,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
         if (const DmDevice* front = own ? live_front(volume, actual_) : nullptr)
             serve(volume, front->sectors() * model::kSector);
         for (const v1::Leg& leg : volume.legs()) {
-            if (!leg.members().empty() && places_.leg(leg.members(0)) != nullptr)
+            if (places_.below(leg) != nullptr)
                 above_[leg.members(0).uuid()] = &leg;
         }
         if (!model::has_let_go(volume) && places_.has_legs_on(volume, node_))
@@ -111,7 +111,7 @@ bool Reach::runs(const v1::Leg& leg) const {
     const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
     if (has_array(leg) || leg.members().empty())
         return has_thin;
-    return (has_thin || places_.leg(leg.members(0)) != nullptr) &&
+    return (has_thin || places_.below(leg) != nullptr) &&
            actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
 }
 

@@ -69,6 +69,16 @@ bool takes_more(const model::Cluster& cluster, const v1::Volume& volume) {
 
 }  // namespace
 
+std::set<std::string> offline_nodes(const model::Cluster& cluster, const Statuses& statuses) {
+    std::set<std::string> offline;
+    for (const auto& [name, node] : cluster.nodes) {
+        if (!statuses.online.contains(name)) {
+            offline.insert(name);
+        }
+    }
+    return offline;
+}
+
 void put(model::Cluster& cluster, v1::Record record) {
     const auto take_into = [](auto& records, auto& body) {
         const std::string name = body.name();

@@ -35,6 +35,8 @@ Result<Loaded> load(Store& store, std::int64_t revision = kNewest);
 Result<Loaded> decode_all(const Snapshot& snapshot);
 /// The keys of records that were written, or went, between two looks. Pure.
 std::set<std::string> written_between(const Loaded& before, const Loaded& now);
+/// Names of the nodes whose daemons do not run. Pure.
+std::set<std::string> offline_nodes(const model::Cluster& cluster, const Statuses& statuses);
 /// A record in its place in the model. Pure.
 void put(model::Cluster& cluster, v1::Record record);
 

@@ -132,6 +132,25 @@ TEST_F(HeadOverLeg, OfAKernelThatIsGoneFindsNothingAtTheStandby) {
     world.expect_one_client();
 }
 
+/// L1: the standby has heard of neither change before it gets the leg.
+TEST_F(HeadOverLeg, OfTheOwnerBeforeLosesItsPathBeforeThatLeadsToTheLeg) {
+    const std::string old = path_to("n3");
+    model::change_owner(world.top(), 1);
+    model::change_owner(world.leg(1), 1);
+    for (int i = 0; i < 4; i++) {
+        world.run("n1");
+        world.run("n2");
+    }
+    ASSERT_NE(path_to("n3"), old);
+    const auto steps = steps_of("n3");
+    const auto opens = std::ranges::find_if(
+        steps, testing::Matches(AllOf(HasSubstr("dm device dnvme-gate-" + world.member(1)),
+                                      HasSubstr("DNVME-front-"))));
+    ASSERT_NE(opens, steps.end());
+    EXPECT_THAT(std::vector(steps.begin(), opens),
+                Contains(HasSubstr("remove nvmet subsystem " + old)));
+}
+
 TEST_F(HeadOverLeg, WaitsForNoStandbyThatIsOffline) {
     KernelState kernel = world.probe("n1");
     kernel.connections.erase(path_to("n3"));
