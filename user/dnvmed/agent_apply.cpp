@@ -39,6 +39,7 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
     }
     return std::holds_alternative<plan::RecordReceipt>(action) ||
            std::holds_alternative<plan::RecordLetGo>(action) ||
+           std::holds_alternative<plan::RecordGrowth>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||
            std::holds_alternative<plan::RecordBoot>(action);
 }

@@ -1,27 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 // As death_test.cpp, with three daemons: one of them dies after any number of its writes to the
 // store and actions in the kernel, while the others go on.
+#include <cstdlib>
 #include <future>
+#include <ostream>
 
 #include <gmock/gmock.h>
 
 #include "jobs.h"
 #include "machine.h"
+#include "model/controllers.h"
+#include "model/fronts.h"
 #include "model/handover.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "model/places.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
 namespace {
 
-/// n1 is asked, and owns v1; n2 has the standby and a member. The parameter is who dies.
-class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<std::string> {
+/// Who dies, and what kind of volume it is. With several actives it consists of several records.
+struct Victim {
+    std::string node;
+    std::uint32_t actives = 1;
+    v1::Mode mode = v1::MODE_UNSPECIFIED;
+
+    [[nodiscard]] bool has_fronts() const { return mode == v1::MODE_ACTIVE_ACTIVE; }
+    [[nodiscard]] std::string name() const {
+        return node + (actives == 1 ? "" : has_fronts() ? "_fronts" : "_legs");
+    }
+    friend std::ostream& operator<<(std::ostream& out, const Victim& victim) {
+        return out << victim.name();
+    }
+};
+
+/// n1 is asked, and owns v1; n2 has the other controller and a member.
+class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<Victim> {
   protected:
+    void SetUp() override {
+        ThreeNodes::SetUp();
+        if (GetParam().actives > 1) {
+            carry_out([this] { return remove(); });
+            carry_out([this] { return create(); });
+        }
+    }
+    /// Of those with several records `make check` has a sample.
+    static int stride() {
+        return GetParam().actives == 1 || std::getenv("DNVME_TEST_SOAK") != nullptr ? 1 : 5;
+    }
     /// Calls @p round for 0, 1, 2 ... steps to live, until the daemon outlives it.
     void walk(const std::function<bool(int)>& round) {
         int steps = 0;
-        for (; !HasFailure(); ++steps) {
+        for (; !HasFailure(); steps += stride()) {
             SCOPED_TRACE(steps);
             if (!round(steps)) {
                 break;
@@ -34,29 +65,30 @@ class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<std::s
     /// another. Says whether it died.
     bool dies(int steps, const std::function<Status()>& request,
               const std::function<bool()>& is_done) {
-        node(GetParam()).die_after(steps);
+        const std::string& victim = GetParam().node;
+        node(victim).die_after(steps);
         auto asked = std::async(std::launch::async, request);
         bool died = false;
         EXPECT_TRUE(wires_.eventually([&] {
             const bool answered =
                 asked.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-            const bool is_other = GetParam() != "n1";
-            if (node(GetParam()).is_dead() && (is_other || answered || node("n1").is_asked())) {
+            const bool is_other = victim != "n1";
+            if (node(victim).is_dead() && (is_other || answered || node("n1").is_asked())) {
                 died = true;
-                node(GetParam()).end();
+                node(victim).end();
                 if (!is_other) {
                     asked.wait();
                 }
-                start(GetParam());
+                start(victim);
             }
             return answered && is_done();
         })) << problem();
-        if (node(GetParam()).is_dead()) {
+        if (node(victim).is_dead()) {
             died = true;
-            node(GetParam()).end();
-            start(GetParam());
+            node(victim).end();
+            start(victim);
         }
-        node(GetParam()).die_after(kForever);
+        node(victim).die_after(kForever);
         EXPECT_TRUE(wires_.eventually(is_done)) << problem();
         return died;
     }
@@ -66,28 +98,39 @@ class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<std::s
     /// It is there and well, or nothing of it is.
     bool is_whole_or_gone() {
         const Observation seen = node("n3").observe();
-        const auto found = seen.cluster.volumes.find("v1");
-        if (found == seen.cluster.volumes.end()) {
-            return is_empty("n1") && is_empty("n2");
+        if (seen.cluster.volumes.empty()) {
+            return is_empty("n1") && is_empty("n2") && is_empty("n3");
         }
-        const v1::Volume& there = found->second;
-        return !there.deleting() && !there.has_growth() && there.legs(0).formatted() &&
-               view_volume(seen, there).health() == v1::HEALTH_OK && shows("n1", there) &&
-               shows("n2", there);
+        return seen.cluster.volumes.contains("v1") &&
+               std::ranges::all_of(seen.cluster.volumes, [&](const auto& entry) {
+                   const v1::Volume& there = entry.second;
+                   return !there.deleting() && !there.has_growth() && there.legs(0).formatted() &&
+                          view_volume(seen, there).health() == v1::HEALTH_OK &&
+                          is_shown(seen.cluster, there);
+               });
     }
     bool is_empty(const std::string& name) {
         const plan::KernelState kernel = node(name).kernel();
         return kernel.dm.empty() && kernel.subsystems.empty() && kernel.connections.empty();
     }
-    /// Its controller there has the size and the hosts of the record.
-    bool shows(const std::string& name, const v1::Volume& wanted) {
-        const plan::KernelState kernel = node(name).kernel();
-        const auto front = kernel.dm.find(model::dm_uuid(
-            model::DmKind::front, name == "n1" ? wanted.uuid() : wanted.standbys(0).uuid()));
-        const auto exported = kernel.subsystems.find(model::subsystem_nqn(wanted.uuid()));
-        return front != kernel.dm.end() && exported != kernel.subsystems.end() &&
-               front->second.sectors() * model::kSector == wanted.size_bytes() &&
-               std::ssize(exported->second.allowed_hosts) == wanted.hosts_size();
+    /// Each of its controllers has the size and the hosts of the record.
+    bool is_shown(const model::Cluster& cluster, const v1::Volume& wanted) {
+        const auto controllers = model::controllers_of(wanted);
+        for (std::uint32_t number = 0; number < controllers.size(); ++number) {
+            const auto kernel = node(model::Places(cluster).node_of(wanted, number)).kernel();
+            const auto front =
+                kernel.dm.find(model::dm_uuid(model::DmKind::front, controllers[number].uuid()));
+            const auto exported =
+                kernel.subsystems.find(model::exported_nqn(wanted, controllers[number]));
+            const bool has_hosts = exported != kernel.subsystems.end() &&
+                                   std::ssize(exported->second.allowed_hosts) ==
+                                       model::first_front(cluster, wanted).hosts_size();
+            if (front == kernel.dm.end() || has_hosts != wanted.leg_of().empty() ||
+                front->second.sectors() * model::kSector != wanted.size_bytes()) {
+                return false;
+            }
+        }
+        return true;
     }
     bool is_whole_or_gone_after(int steps, const std::function<Status()>& request) {
         return dies(steps, request, [this] { return is_whole_or_gone(); });
@@ -99,7 +142,10 @@ class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<std::s
         request.set_size_bytes(1ULL << 30);
         request.set_redundancy(v1::REDUNDANCY_RAID1);
         request.set_node("n1");
-        request.add_standby_nodes("n2");
+        request.set_legs(GetParam().actives);
+        request.set_actives(GetParam().actives);
+        request.set_mode(GetParam().mode);
+        request.set_standbys(1);
         request.mutable_placement()->add_rules("node!=n3");
         return node("n1").run(daemon::create_volume, request);
     }
@@ -133,11 +179,16 @@ TEST_P(DeathsOfOne, Delete) {
 
 TEST_P(DeathsOfOne, Attach) {
     ASSERT_DONE(node("n1").create_host("h1"));
-    walk([this](int steps) {
+    v1::AttachRequest request;
+    request.set_volume("v1");
+    request.set_host("h1");
+    request.set_retries(GetParam().has_fronts() ? v1::RETRIES_ASK : v1::RETRIES_UNSPECIFIED);
+    walk([&](int steps) {
         if (!volume().hosts().empty()) {
             carry_out([this] { return node("n1").detach("v1", "h1"); });
         }
-        return is_whole_or_gone_after(steps, [this] { return node("n1").attach("v1", "h1"); });
+        return is_whole_or_gone_after(steps,
+                                      [&] { return node("n1").run(attach_volume, request); });
     });
     EXPECT_THAT(volume().hosts(), testing::ElementsAre("h1"));
 }
@@ -155,17 +206,18 @@ TEST_P(DeathsOfOne, Resize) {
     EXPECT_EQ(volume().size_bytes(), before + request.add_bytes());
 }
 
+using DeathsOfOneOfTwo = DeathsOfOne;
+
 /// It loses its only one, and gets one again.
-TEST_P(DeathsOfOne, Standbys) {
+TEST_P(DeathsOfOneOfTwo, Standbys) {
     v1::SetVolumeRequest request;
     request.set_name("v1");
     const auto has_them = [this] {
         const v1::Volume wanted = volume();
         const bool exported =
             node("n2").kernel().subsystems.contains(model::subsystem_nqn(wanted.uuid()));
-        return view().health() == v1::HEALTH_OK && shows("n1", wanted) &&
-               !model::lacks_lease(wanted) &&
-               (wanted.standbys().empty() ? !exported : shows("n2", wanted));
+        return view().health() == v1::HEALTH_OK && is_shown(loaded().cluster, wanted) &&
+               !model::lacks_lease(wanted) && exported != wanted.standbys().empty();
     };
     walk([&](int steps) {
         bool died = false;
@@ -179,7 +231,7 @@ TEST_P(DeathsOfOne, Standbys) {
 }
 
 /// There and back in turn, so that it is the old owner and the new one.
-TEST_P(DeathsOfOne, ChangeOfOwner) {
+TEST_P(DeathsOfOneOfTwo, ChangeOfOwner) {
     walk([this](int steps) {
         bool died = false;
         for (int turn = 0; turn < 2; ++turn) {
@@ -236,8 +288,13 @@ TEST_P(DeathsInFailover, OnceAtThisStep) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Daemon, DeathsInFailover, testing::Range(0, DeathsInFailover::kSteps));
-INSTANTIATE_TEST_SUITE_P(Daemon, DeathsOfOne, testing::Values("n1", "n2"),
-                         [](const auto& tested) { return tested.param; });
+INSTANTIATE_TEST_SUITE_P(Daemon, DeathsOfOne,
+                         testing::Values(Victim{"n1"}, Victim{"n2"}, Victim{"n1", 2},
+                                         Victim{"n2", 2}, Victim{"n1", 2, v1::MODE_ACTIVE_ACTIVE},
+                                         Victim{"n2", 2, v1::MODE_ACTIVE_ACTIVE}),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Daemon, DeathsOfOneOfTwo, testing::Values(Victim{"n1"}, Victim{"n2"}),
+                         testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace dnvme::daemon

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One of three nodes takes its leave.
 #include <cstdlib>
+#include <iostream>
 
 #include <gmock/gmock.h>
 
@@ -114,12 +115,16 @@ TEST_F(LeaveTest, DrainSurvivesDaemonsThatDieAgainAndAgain) {
 struct DeathsInDrain : LeaveTest, testing::WithParamInterface<int> {
     /// More than a drain takes.
     static constexpr int kSteps = 100;
+    /// Of the daemon that has most to do.
+    static constexpr int kFewestSteps = 20;
     /// `make check` has a sample.
     static int stride() { return std::getenv("DNVME_TEST_SOAK") != nullptr ? 1 : 12; }
 };
 
 TEST_P(DeathsInDrain, OnceAtThisStep) {
-    RecordProperty("deaths", drain_among_deaths(GetParam(), kForever / 2));
+    const int deaths = drain_among_deaths(GetParam(), kForever / 2);
+    std::cout << "after " << GetParam() << " steps: " << deaths << " deaths\n";
+    EXPECT_TRUE(deaths > 0 || GetParam() >= kFewestSteps) << "nobody died";
 }
 
 INSTANTIATE_TEST_SUITE_P(Daemon, DeathsInDrain,
@@ -138,6 +143,21 @@ TEST_F(LeaveTest, SoDoesThatOfAnOnlyCopy) {
     ASSERT_EQ(view_of("n1").volume_count(), 1U);
     EXPECT_GT(drain_among_deaths(), 17) << "they hardly died";
     EXPECT_THAT(planned_.notes(), Contains(HasSubstr("goes to disk")));
+}
+
+TEST_F(LeaveTest, SoDoesThatOfLegsWithOwnersOfTheirOwn) {
+    ASSERT_DONE(wires_.during([&] { return node("n1").delete_volume("v1"); }));
+    v1::CreateVolumeRequest request;
+    request.set_name("v1");
+    request.set_size_bytes(1ULL << 30);
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    request.set_legs(2);
+    request.set_actives(2);
+    request.set_node("n1");
+    request.set_standbys(1);
+    ASSERT_DONE(wires_.during([&] { return node("n1").run(daemon::create_volume, request); }));
+    ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n1"); })) << view().problem();
+    EXPECT_GT(drain_among_deaths(), 17) << "they hardly died";
 }
 
 TEST_F(LeaveTest, DrainIsRefusedAsAWholeAndCanBeCancelled) {
