@@ -58,10 +58,12 @@ class Lives(Apart):
         volumes = {kind.name: self.make(kind) for kind in kinds}
         devices = [device for device, _ in volumes.values()]
         self.write_and_verify(devices, self.size_mib)
+        before = self.sums(devices, self.size_mib)
         for name in volumes:
             self.nodes[1].ctl(f"volume resize {name} --size +{self.size_mib}M")
         wait_until("the host sees the new sizes", partial(self.have_grown, devices))
         self.write_and_verify(devices, 2 * self.size_mib)
+        self.assertEqual(self.sums(devices, self.size_mib), before)
         for name, (_, nqn) in volumes.items():
             self.host.disconnect(nqn)
             self.nodes[0].ctl(f"volume detach {name} host1")
@@ -83,6 +85,12 @@ class Lives(Apart):
 
     def have_grown(self, devices: list[str]) -> bool:
         return {size_of(self.host, device) for device in devices} == {2 * self.size_mib * MIB}
+
+    def sums(self, devices: list[str], end_mib: int) -> str:
+        """Of what write_and_verify() has written there."""
+        read = f"bs=1M skip={end_mib - self.written_mib} count={self.written_mib} iflag=direct"
+        return self.host.machine.run("set -eo pipefail\n" + "\n".join(
+            f"dd if={device} {read} status=none | cksum" for device in devices)).stdout
 
     def write_and_verify(self, devices: list[str], end_mib: int) -> None:
         """All at once, up to where the volumes end."""

@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+import re
+
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
+from stage.node import NVMET
 
 CREATE = ("volume create v1 --size 64M --redundancy raid1 --node store1 --place 0.0=disk1 "
           "--place 0.1=disk2")
@@ -23,6 +26,10 @@ mount {device} /mnt/v1
 diff -r /usr/include/linux /mnt/v1/linux
 umount /mnt/v1
 """
+NUMBERS = "dmsetup info -c --noheadings --separator ' ' -o devno,name"
+TABLES_AND_EXPORTS = f"dmsetup table; grep -rs . {NVMET}; find {NVMET} -type l"
+# In a table: the epoch, and how an array is told to begin.
+OF_ONE_START = r"(?<= dnvme) \d+ |(?<= raid1) .* (?=region_size)"
 
 
 @soak_only
@@ -54,7 +61,7 @@ class NodesTest(ClusterCase):
         """One after the other: all that it had is built again from the store."""
         device, nqn = self.connected_volume()
         load = Load(self.host, device)
-        before = [self.names(node) for node in self.nodes]
+        before = [self.shape(node) for node in self.nodes]
         for node in self.nodes:
             node.stop_daemon("KILL")
             node.forget()
@@ -63,15 +70,18 @@ class NodesTest(ClusterCase):
             node.boot()
             load.wait_writes()
             wait_until("the volume is whole", lambda: self.nodes[0].health("v1") == "ok")
-            wait_until("all is as before", lambda: list(map(self.names, self.nodes)) == before)
+            wait_until("all is as before", lambda: list(map(self.shape, self.nodes)) == before)
         load.assert_verified()
         self.host.disconnect(nqn)
         self.delete_leaves_nothing()
 
     @staticmethod
-    def names(node: StorageNode) -> set[str]:
-        """Of its devices and exports."""
-        return {line.split()[0] for line in node.leftovers().splitlines()}
+    def shape(node: StorageNode) -> set[str]:
+        """Its devices with their tables, and its exports with their settings."""
+        names = dict(line.split() for line in node.machine.run(NUMBERS).stdout.splitlines())
+        text = re.sub(r"(?<= )\d+:\d+\b", lambda number: names.get(number[0], "disk"),
+                      node.machine.run(TABLES_AND_EXPORTS).stdout)
+        return set(re.sub(OF_ONE_START, " ", text).splitlines())
 
     def connected_volume(self) -> tuple[str, str]:
         """Volume v1 on the host: its device there and the subsystem's NQN."""

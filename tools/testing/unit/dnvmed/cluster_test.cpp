@@ -115,6 +115,20 @@ class ClusterTest : public testing::TestWithParam<std::string> {
     std::unique_ptr<TestNode>& n2_ = nodes_["n2"];
 };
 
+/// Nobody asks, nothing is written, and the kernel has no event.
+TEST_P(ClusterTest, WhatHasFailedIsTriedAgain) {
+    ASSERT_DONE(n1_->create_volume("v1"));
+    n2_->hurt([](sys::Simulator& machine) {
+        machine.reboot();
+        machine.fail_matching("create dm device dnvme-front", EIO);
+    });
+    n2_->plug("/dev/sim0");
+    ASSERT_TRUE(eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_DOWN; }));
+    EXPECT_FALSE(has_front(*n2_));
+    n2_->hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
+    EXPECT_TRUE(eventually([&] { return has_front(*n2_); }));
+}
+
 INSTANTIATE_TEST_SUITE_P(Stores, ClusterTest, testing::Values("memory", "etcd"),
                          [](const auto& kind) { return kind.param; });
 

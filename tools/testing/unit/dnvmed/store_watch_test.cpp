@@ -37,5 +37,33 @@ TEST(StoreWatchTest, TellsEachRevisionOfWhatComesTogether) {
     EXPECT_EQ(told, written);
 }
 
+TEST(StoreWatchTest, BeginsAnewBehindACompaction) {
+    const auto store = std::move(store::open_sqlite(":memory:").value());
+    const auto write = [&](const char* name) {
+        const std::string key = store::kVolumePrefix + std::string(name);
+        return store->transact({}, {{.key = key, .value = ""}}).value();
+    };
+    std::int64_t after = 0;
+    std::vector<std::int64_t> told;
+    std::promise<void> last;
+    const auto on_records = [&](std::int64_t revision) {
+        told.push_back(revision);
+        if (told.size() == 1) {
+            write("a");
+            EXPECT_TRUE(store->compact(write("b")));
+        } else if (told.size() == 2) {
+            after = write("c");
+        } else if (told.size() == 3) {
+            last.set_value();
+        }
+    };
+    {
+        StoreWatch watch(*store, {.records = on_records, .statuses = [](std::int64_t, bool) {}});
+        watch.start();
+        ASSERT_EQ(last.get_future().wait_for(kTestPatience), std::future_status::ready);
+    }
+    EXPECT_THAT(told, testing::ElementsAre(store::kNewest, store::kNewest, after));
+}
+
 }  // namespace
 }  // namespace dnvme::daemon
