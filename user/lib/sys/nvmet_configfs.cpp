@@ -273,7 +273,7 @@ Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
 void NvmetConfigfs::let_hosts_settle(std::uint16_t port) const {
     constexpr std::chrono::milliseconds kNextLook(20);
     const auto service = to_number<std::uint16_t>(text_of(port_dir(port) / "addr_trsvcid"));
-    const auto end = std::chrono::steady_clock::now() + 2 * settling_;
+    const auto end = std::chrono::steady_clock::now() + kConnectAnswer + 2 * settling_;
     while (service && std::chrono::steady_clock::now() < end &&
            is_host_connecting(*service, settling_).value_or(false))
         std::this_thread::sleep_for(kNextLook);

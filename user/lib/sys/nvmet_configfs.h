@@ -78,8 +78,9 @@ class NvmetConfigfs {
     Status set_access(std::uint16_t port, bool inaccessible);
     Status link(std::uint16_t port, const std::string& nqn);
     /// Ends every connection through the port. Linux overlooks that while it sets up a controller,
-    /// which is then "live" for ever and fails what it gets: so a host that is just connecting is
-    /// given its settling time first, and all hosts together twice that.
+    /// which then waits a minute for its answer, or is "live" for ever and fails what it gets: so a
+    /// host that is just connecting is given its answer and its settling time first, and all hosts
+    /// together one more of the latter.
     Status unlink(std::uint16_t port, const std::string& nqn);
 
   private:

@@ -29,11 +29,14 @@ constexpr unsigned kEstablished = 1;
 /// What a host sends to open a queue: ICReq, then Connect with its data and both digests (NVMe/TCP
 /// transport specification, "Protocol Data Units").
 constexpr std::uint64_t kOpeningBytes = 128 + 72 + 1024 + 2 * 4;
+/// Of ICReq, and of ICResp.
+constexpr std::uint64_t kGreetingBytes = 128;
 
 struct Search {
     const std::set<std::uint16_t>& ports;
     plan::Peers found{};
-    /// The least silence of those over which no more has come than opens a queue.
+    /// The least silence of those over which no more has come than opens a queue; that of one whose
+    /// Connect has no answer yet begins when the answer is due.
     std::chrono::milliseconds since_opening = std::chrono::milliseconds::max();
 };
 
@@ -72,8 +75,11 @@ int note_peer(const nlmsghdr* header, void* data) {
         return MNL_CB_OK;
     const tcp_info info = info_of(header);
     const std::chrono::milliseconds silence(info.tcpi_last_data_recv);
+    const bool is_unanswered = info.tcpi_bytes_received > kGreetingBytes &&
+                               info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
     if (info.tcpi_bytes_received <= kOpeningBytes)
-        search.since_opening = std::min(search.since_opening, silence);
+        search.since_opening =
+            std::min(search.since_opening, is_unanswered ? silence - kConnectAnswer : silence);
     auto& least = search.found[{here, port}].try_emplace(there, silence).first->second;
     least = std::min(least, silence);
     return MNL_CB_OK;

@@ -44,6 +44,12 @@ class Connection {
         EXPECT_EQ(::send(client_.get(), data.data(), bytes, 0), std::ssize(data));
         EXPECT_EQ(recv(accepted_.get(), data.data(), bytes, MSG_WAITALL), std::ssize(data));
     }
+    /// After send().
+    void answer(std::size_t bytes) {
+        std::string data(bytes, 'x');
+        EXPECT_EQ(::send(accepted_.get(), data.data(), bytes, 0), std::ssize(data));
+        EXPECT_EQ(recv(client_.get(), data.data(), bytes, MSG_WAITALL), std::ssize(data));
+    }
 
   private:
     const Fd server_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
@@ -86,10 +92,28 @@ TEST(Peers, HostIsConnectingUntilAQueueHasItsFirstCommand) {
     }
     EXPECT_TRUE(*at_first);
     connection.send(128 + 72 + 1024);
+    connection.answer(128 + 24);
     EXPECT_TRUE(is_host_connecting(connection.port(), kLong).value());
     EXPECT_FALSE(is_host_connecting(connection.port(), {}).value()) << "silent for long enough";
     connection.send(72);
     EXPECT_FALSE(is_host_connecting(connection.port(), kLong).value());
+}
+
+TEST(Peers, HostIsConnectingLongerWhileItHasNoAnswer) {
+    Connection connection;
+    if (const auto known = is_host_connecting(connection.port(), {}); !known) {
+        GTEST_SKIP() << known.error().message();
+    }
+    connection.send(128);
+    connection.answer(128);
+    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value()) << "it has asked nothing";
+    const auto due = std::chrono::steady_clock::now() + kConnectAnswer / 2;
+    connection.send(72 + 1024);
+    EXPECT_TRUE(is_host_connecting(connection.port(), {}).value() ||
+                std::chrono::steady_clock::now() > due);
+    EXPECT_FALSE(is_host_connecting(connection.port(), -kConnectAnswer).value()) << "not for ever";
+    connection.answer(24);
+    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value());
 }
 
 TEST(Addresses, AreThoseOfThisMachine) {
