@@ -25,7 +25,8 @@ constexpr std::chrono::milliseconds kLookLater{60000};
 constexpr std::chrono::seconds kStillTrue{1};
 
 /// What was connected lets the next run build on it, and so does a step of a handover or of growth,
-/// or space for a volume that runs full. There are never more such steps one after the other.
+/// or space for a volume that runs full. No volume has more such steps one after the other; several
+/// may, and go on when requests have had their turn.
 constexpr int kRuns = 8;
 
 plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) {
@@ -154,6 +155,9 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
         last_ = run_pipeline(progress, {.follows = true});
         last_.done += before.done;
         last_.concern = std::max(last_.concern, before.concern);
+    }
+    if (last_.goes_on) {
+        last_.again = std::min(last_.again.value_or(kLookSoon), kLookSoon);
     }
     if (listener_) {
         listener_(last_);

@@ -47,7 +47,7 @@ struct Outcome {
     std::size_t done = 0;
     /// When to look again at the latest, though nothing has happened: at members of legs.
     std::optional<std::chrono::milliseconds> again;
-    /// Something was connected, or a step of a handover was recorded: another run can build on it.
+    /// Another run can build on what was done: a connection, say, or a step of a handover.
     bool goes_on = false;
     /// Of the store: what it held then is what this came of.
     std::int64_t revision = 0;

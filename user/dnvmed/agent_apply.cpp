@@ -7,6 +7,7 @@
 #include <variant>
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 #include <spdlog/spdlog.h>
 
 #include "agent_round.h"
@@ -23,8 +24,14 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// Another run can build on it. Legs that are volumes end when what stood on them is forgotten.
-bool opens_the_way(const plan::Action& action, const model::Cluster& cluster) {
+/// Another run can build on it. Legs that are volumes end when what stood on them is forgotten, and
+/// ports when no gate holds any more.
+bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
+                   const plan::KernelState& actual) {
+    if (const auto* removal = std::get_if<plan::RemoveDm>(&action)) {
+        const auto device = actual.dm.find(removal->uuid);
+        return device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD;
+    }
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
         return model::is_spread(cluster.volumes.at(forgotten->name));
     }
@@ -120,7 +127,7 @@ void Agent::Round::finish(std::size_t number) {
     spdlog::info("{}", sentence);
     ++outcome.done;
     done.push_back(number);
-    outcome.goes_on |= opens_the_way(plan[number], cluster);
+    outcome.goes_on |= opens_the_way(plan[number], cluster, actual);
     has_let_go |= std::holds_alternative<plan::RecordLetGo>(plan[number]);
     has_given_receipt |= std::holds_alternative<plan::RecordReceipt>(plan[number]);
     if (progress != nullptr && *progress) {

@@ -144,6 +144,19 @@ TEST_F(MemberLoss, TheLastMemberIsWaitedFor) {
     EXPECT_TRUE(agent_->reconcile().settled());
 }
 
+/// No port is removed while a gate holds.
+TEST_F(MemberLoss, NoPortIsLeftOfAVolumeThatWaitedForIt) {
+    furnish_mirror();
+    ASSERT_DONE(attach("v1", "h1"));
+    lose(1);
+    agent_->reconcile();
+    lose(0);
+    (void)detach("v1", "h1");
+    ASSERT_EQ(sim_.state().ports.size(), 1U);
+    ASSERT_DONE(delete_volume("v1"));
+    EXPECT_TRUE(sim_.state().ports.empty());
+}
+
 TEST_F(MemberLoss, AMemberThatIsThereGetsOneMoreChance) {
     furnish_mirror();
     sim_.err_member(member(1).uuid());
