@@ -22,7 +22,7 @@ dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} lib/base lib/model lib/plan lib/pl
                   lib/store lib/sys dnvmed dnvmectl)
 if(BUILD_TESTING)
     add_subdirectory(../tools/testing/cluster/torture torture)
-    add_subdirectory(../tools/testing/cluster/unfenced unfenced)
+    add_subdirectory(../tools/testing/cluster/daemons test-daemons)
     add_subdirectory(../tools/testing/unit unit)
     add_subdirectory(../tools/testing/bench/activation bench-activation)
     add_subdirectory(../tools/testing/bench/fence bench)

@@ -2,5 +2,5 @@
 #include "start.h"
 
 int main(int argc, char** argv) {
-    return dnvme::daemon::start(argc, argv, dnvme::sys::open_kernel);
+    return dnvme::daemon::start(argc, argv);
 }

@@ -96,7 +96,7 @@ Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread
     return ended;
 }
 
-Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
+Status run(const Config& config, bool simulate, const Surroundings& surroundings) {
     const auto files = lock_files(config, simulate);
     if (auto made = make_directories(config, files); !made) {
         return made;
@@ -116,7 +116,7 @@ Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
     if (auto watched = (*thread)->stop_on_signals(); !watched) {
         return watched;
     }
-    auto kernel = simulate ? sys::make_simulator() : open_kernel();
+    auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
     if (!kernel) {
         return pass(kernel.error());
     }
@@ -129,8 +129,8 @@ Status run(const Config& config, bool simulate, const OpenKernel& open_kernel) {
         return pass(identity.error());
     }
     Archive archive(**store, config);
-    Daemon daemon(config, simulate, std::move(*identity), std::move(*store), std::move(*kernel),
-                  **thread);
+    Daemon daemon(config, simulate, std::move(*identity),
+                  surroundings.wrap_store(std::move(*store)), std::move(*kernel), **thread);
     return serve_until_stopped(daemon, archive, **thread, config.socket);
 }
 
@@ -153,7 +153,7 @@ int report(const Error& error) {
 
 }  // namespace
 
-int start(int argc, char** argv, const OpenKernel& open_kernel) {
+int start(int argc, char** argv, const Surroundings& surroundings) {
     Options options;
     if (const auto status = parse_options(argc, argv, options)) {
         return *status;
@@ -177,7 +177,7 @@ int start(int argc, char** argv, const OpenKernel& open_kernel) {
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
     // A client that goes away while it is written to is no reason to die.
     std::signal(SIGPIPE, SIG_IGN);
-    const Status ran = run(*config, options.simulate, open_kernel);
+    const Status ran = run(*config, options.simulate, surroundings);
     end_log();
     return ran ? 0 : report(ran.error());
 }

@@ -46,31 +46,31 @@ struct UnfencedKernel::Runner {
                 return {};
             }
         }
-        return kernel.machine_->run(a);
+        return kernel.machine().run(a);
     }
     Status operator()(const plan::FailHeld& a) const {
-        return kernel.left_.contains(a.uuid) ? Status() : kernel.machine_->run(a);
+        return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);
     }
     /// What a gate that was left stands on stays, too.
     Status operator()(const plan::RemoveDm& a) const {
         if (kernel.left_.contains(gate_on(a.uuid))) {
             kernel.left_.insert(a.uuid);
         }
-        return kernel.left_.contains(a.uuid) ? Status() : kernel.machine_->run(a);
+        return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);
     }
     /// For the next owner, beside the one before.
     Status operator()(const plan::CreateDm& a) const {
         return kernel.left_.erase(a.device.uuid) == 0
-                   ? kernel.machine_->run(a)
-                   : kernel.machine_->run(plan::ReloadDm{.device = a.device});
+                   ? kernel.machine().run(a)
+                   : kernel.machine().run(plan::ReloadDm{.device = a.device});
     }
     /// The one before has it again.
     Status operator()(const plan::LinkSubsystem& a) const {
-        return kernel.exports_.erase(a.nqn) == 0 ? kernel.machine_->run(a) : Status();
+        return kernel.exports_.erase(a.nqn) == 0 ? kernel.machine().run(a) : Status();
     }
     /// Who is still let in.
     Status operator()(const plan::RemoveNvmetHost& a) const {
-        const Status removed = kernel.machine_->run(a);
+        const Status removed = kernel.machine().run(a);
         return kernel.exports_.empty() ? removed : Status();
     }
 };
@@ -85,7 +85,7 @@ std::vector<sys::FenceResult> UnfencedKernel::fence_all(const std::vector<plan::
     for (const plan::Fence& fence : fences) {
         const auto identity = model::parse_dm_uuid(fence.uuid);
         if (!identity || identity->kind != model::DmKind::gate) {
-            return machine_->fence_all(fences);
+            return machine().fence_all(fences);
         }
         left_.insert(fence.uuid);
         exports_.insert(model::logical_disk_nqn(identity->uuid));
@@ -95,7 +95,7 @@ std::vector<sys::FenceResult> UnfencedKernel::fence_all(const std::vector<plan::
 }
 
 void UnfencedKernel::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
-    machine_->count_opens(state, uuids);
+    machine().count_opens(state, uuids);
     for (const std::string& uuid : uuids) {
         const bool is_held = left_.contains(gate_on(uuid)) || exports_.contains(export_of(uuid));
         if (is_held && state.dm.contains(uuid)) {
@@ -105,7 +105,7 @@ void UnfencedKernel::count_opens(plan::KernelState& state, const std::set<std::s
 }
 
 Result<plan::KernelState> UnfencedKernel::probe(const std::vector<sys::BlockDevice>& labelled) {
-    auto state = machine_->probe(labelled);
+    auto state = machine().probe(labelled);
     if (!state) {
         return state;
     }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "forwarding_kernel.h"
+
+namespace dnvme::test {
+
+/// This machine, but for one thing: whoever had a member on one of its disks may go on writing
+/// there. The gate is not shut, and its export stays, while the daemon believes that both are gone.
+class UnfencedKernel final : public ForwardingKernel {
+  public:
+    using ForwardingKernel::ForwardingKernel;
+
+    Result<plan::KernelState> probe(const std::vector<sys::BlockDevice>& labelled) override;
+    void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
+    Status run(const plan::Action& action) override;
+    std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
+
+  private:
+    struct Runner;
+
+    std::set<std::string> left_;     ///< dm uuids of devices that were to be removed
+    std::set<std::string> exports_;  ///< the same by NQN
+};
+
+}  // namespace dnvme::test

@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-# dnvmed-unfenced: for the tests that must fail without fencing.
-dnvme_add_program(dnvmed-unfenced SOURCES main.cpp unfenced_kernel.cpp DEPS dnvme_daemon)
-target_include_directories(dnvmed-unfenced PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
