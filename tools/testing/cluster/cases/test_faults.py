@@ -22,6 +22,7 @@ COUNT = int(os.environ.get("DNVME_TEST_FAULTS", "4"))
 SEED = int(os.environ.get("DNVME_TEST_SEED", "1"))
 # How long they last at least: shorter and longer than leases and time-outs.
 SECONDS = (0.2, 1, 3, 8, 20)
+BEYOND_KEEP_ALIVE_S = 12
 # How much later a daemon can wake than its machine: a kernel connects again every two seconds.
 WAKES_S = 6
 # How much later than one the next may come. After the longest somebody else has the volume.
@@ -253,6 +254,28 @@ class FaultsTest(Faults):
     def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
         device, nqn = self.connected_mirror()
         self.endure(device)
+        self.delete_leaves_nothing(nqn)
+
+
+class OneOfEachTest(Faults):
+    """Those for which `make check` has no case of their own, and is not to rely on chance."""
+
+    def test_owner_has_one_after_the_other(self) -> None:
+        first = self.nodes[0]
+        load, nqn = self.loaded_mirror()
+        with self.states_if_it_fails():
+            with self.has_a_daemon_that_hangs(first):
+                wait_until("it is offline", lambda: self.presence("store1") == "offline")
+                load.wait_writes(share=2)
+            with self.loses_time(first):
+                self.wait_served_by(1, "degraded")
+                load.wait_writes()
+            wait_until("all is well again", self.is_well)
+            for fault in (self.is_not_heard_by_the_other, self.has_a_bad_network):
+                UnderWay(fault(self.nodes[1]), BEYOND_KEEP_ALIVE_S).end()
+                load.wait_writes()
+            wait_until("all is well again", self.is_well, WELL_S)
+        load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
 

@@ -7,13 +7,12 @@ import os
 
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import RATE, Load
 
-COUNT = int(os.environ.get("DNVME_TEST_VOLUMES", "100"))
+# A hundred in `make soak`.
+COUNT = int(os.environ.get("DNVME_TEST_VOLUMES", "6"))
 
 
-@soak_only
 class ManyVolumesTest(Apart):
     """store1 owns all of them, and each has a copy on store2, which takes over."""
 

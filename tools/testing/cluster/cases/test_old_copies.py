@@ -16,7 +16,6 @@ FORCE = "volume activate v1 --controller 0 --force-stale"
 BEYOND_PATIENCE_S = 45
 
 
-@soak_only
 class OldCopiesTest(NodeCase):
     """One node with a mirror of four copies."""
 
@@ -32,7 +31,7 @@ class OldCopiesTest(NodeCase):
         self.boot_without("disk2", "disk3")
         done = host.writes_done(load.device)
         time.sleep(BEYOND_PATIENCE_S)
-        self.assertEqual(self.node.health("v1"), "down")
+        self.assert_waits_for_new_copies()
         self.assertEqual(host.writes_done(load.device), done)
 
         self.boot_without()
@@ -42,6 +41,7 @@ class OldCopiesTest(NodeCase):
         host.disconnect(argument_of(line, "-n"))
         self.delete("v1", 1)
 
+    @soak_only
     def test_pair_of_a_raid10_starts_from_its_old_copy(self) -> None:
         """The other pair has written down that this one has failed."""
         places = " ".join(f"--place 0.{i}=d{i}" for i in range(4))
@@ -61,6 +61,7 @@ class OldCopiesTest(NodeCase):
         self.assertEqual(self.read(), "O")
         self.delete("v1")
 
+    @soak_only
     def test_lost_copies_are_not_taken_for_new(self) -> None:
         """Two of four are lost, writing goes on, and then only those two are there."""
         self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")
@@ -70,9 +71,7 @@ class OldCopiesTest(NodeCase):
         self.write("N")
 
         self.boot_without("disk2", "disk3")
-        view = self.node.ctl_json("volume show v1")
-        self.assertEqual(view["health"], "down")
-        self.assertRegex(view["problem"], "waits for .*disk d[23] on node store1")
+        self.assert_waits_for_new_copies()
         wait_until("the node has told so", lambda: "try again" not in
                    self.node.ctl(FORCE, check=False).stderr)
         refused = self.node.ctl(FORCE, check=False)
@@ -81,12 +80,19 @@ class OldCopiesTest(NodeCase):
         self.assertEqual(self.node.health("v1"), "down")
         self.node.ctl(f"{FORCE} -yy", check=False)
         wait_until("it has started", lambda: self.node.health("v1") == "degraded")
+        self.node.log(up_to="start volume 'v1' from old copies")
+        self.assertIn("started from old copies", self.node.ctl("failover show v1").stdout)
         self.assertEqual(self.read(), "O")
 
         self.boot_without()
         wait_until("all copies are the same", lambda: self.node.health("v1") == "ok")
         self.assertEqual(self.read(), "O")
         self.delete("v1")
+
+    def assert_waits_for_new_copies(self) -> None:
+        view = self.node.ctl_json("volume show v1")
+        self.assertEqual(view["health"], "down")
+        self.assertRegex(view["problem"], "waits for .*disk d[23] on node store1")
 
     def write(self, letter: str) -> None:
         self.node.machine.run(f"head -c 4096 /dev/zero | tr '\\0' {letter} | dd of=$(ls {FRONT}) "
