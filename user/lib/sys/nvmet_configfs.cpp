@@ -270,13 +270,16 @@ Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
     return log.explain(fs_.link(subsystem(nqn), change_port(port) / "subsystems" / nqn));
 }
 
-void NvmetConfigfs::let_hosts_settle(std::uint16_t port) const {
+void NvmetConfigfs::let_hosts_settle(std::uint16_t port) {
     constexpr std::chrono::milliseconds kNextLook(20);
     const auto service = to_number<std::uint16_t>(text_of(port_dir(port) / "addr_trsvcid"));
-    const auto end = std::chrono::steady_clock::now() + kConnectAnswer + 2 * settling_;
-    while (service && std::chrono::steady_clock::now() < end &&
-           is_host_connecting(*service, settling_).value_or(false))
+    settling_.begin(std::chrono::steady_clock::now());
+    while (service) {
+        const Connecting hosts = hosts_connecting(*service).value_or(Connecting());
+        if (!settling_.waits_for(hosts, std::chrono::steady_clock::now()))
+            return;
         std::this_thread::sleep_for(kNextLook);
+    }
 }
 
 Status NvmetConfigfs::unlink(std::uint16_t port, const std::string& nqn) {

@@ -15,6 +15,7 @@
 #include "plan/kernel_state.h"
 #include "sys/config_fs.h"
 #include "sys/memory.h"
+#include "sys/settling.h"
 #include "sys/slow_steps.h"
 
 namespace dnvme::sys {
@@ -40,7 +41,7 @@ struct NvmetState {
 class NvmetConfigfs {
   public:
     /// @p root: /sys/kernel/config/nvmet but in tests. @p memory: how long they are remembered.
-    /// @p settling: how long a host may take from its last Connect command to a live controller.
+    /// @p settling: as for Settling.
     NvmetConfigfs(ConfigFs& fs, Path root,
                   std::chrono::milliseconds memory = std::chrono::minutes(1),
                   std::chrono::milliseconds settling = std::chrono::seconds(1))
@@ -77,10 +78,7 @@ class NvmetConfigfs {
     Status remove_port(std::uint16_t id);
     Status set_access(std::uint16_t port, bool inaccessible);
     Status link(std::uint16_t port, const std::string& nqn);
-    /// Ends every connection through the port. Linux overlooks that while it sets up a controller,
-    /// which then waits a minute for its answer, or is "live" for ever and fails what it gets: so a
-    /// host that is just connecting is given its answer and its settling time first, and all hosts
-    /// together one more of the latter.
+    /// Ends every connection through the port, when hosts have settled: see sys/settling.h.
     Status unlink(std::uint16_t port, const std::string& nqn);
 
   private:
@@ -113,7 +111,7 @@ class NvmetConfigfs {
     Status fill_port(const Path& dir, const plan::NvmetPort& port);
     Status can_change_ports();
     /// Not at all if the kernel does not tell who is connected.
-    void let_hosts_settle(std::uint16_t port) const;
+    void let_hosts_settle(std::uint16_t port);
     /// Names of their directories. The kernel lets nobody list them while one is being removed.
     Result<std::vector<std::string>> list_ports();
 
@@ -132,7 +130,7 @@ class NvmetConfigfs {
 
     ConfigFs& fs_;
     Path root_;
-    std::chrono::milliseconds settling_;
+    Settling settling_;
     Mutex removing_;  ///< namespaces, from what is remembered
     Memory<std::string, std::optional<plan::NvmetSubsystem>> known_subsystems_;
     Memory<std::uint16_t, KnownPort> known_ports_;

@@ -35,9 +35,7 @@ constexpr std::uint64_t kGreetingBytes = 128;
 struct Search {
     const std::set<std::uint16_t>& ports;
     plan::Peers found{};
-    /// The least silence of those over which no more has come than opens a queue; that of one whose
-    /// Connect has no answer yet begins when the answer is due.
-    std::chrono::milliseconds since_opening = std::chrono::milliseconds::max();
+    Connecting connecting{};
 };
 
 /// @p data: a tcp_info, left as it is by other attributes.
@@ -75,11 +73,13 @@ int note_peer(const nlmsghdr* header, void* data) {
         return MNL_CB_OK;
     const tcp_info info = info_of(header);
     const std::chrono::milliseconds silence(info.tcpi_last_data_recv);
-    const bool is_unanswered = info.tcpi_bytes_received > kGreetingBytes &&
-                               info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
-    if (info.tcpi_bytes_received <= kOpeningBytes)
-        search.since_opening =
-            std::min(search.since_opening, is_unanswered ? silence - kConnectAnswer : silence);
+    if (info.tcpi_bytes_received <= kOpeningBytes) {
+        Connecting& connecting = search.connecting;
+        connecting.silence = std::min(connecting.silence, silence);
+        connecting.is_unanswered |=
+            info.tcpi_bytes_received > kGreetingBytes &&
+            info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
+    }
     auto& least = search.found[{here, port}].try_emplace(there, silence).first->second;
     least = std::min(least, silence);
     return MNL_CB_OK;
@@ -175,12 +175,12 @@ Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
     return std::move(search.found);
 }
 
-Result<bool> is_host_connecting(std::uint16_t port, std::chrono::milliseconds silence) {
+Result<Connecting> hosts_connecting(std::uint16_t port) {
     const std::set ports{port};
     Search search{.ports = ports};
     if (Status done = run_search(search); !done)
         return pass(done.error());
-    return search.since_opening < silence;
+    return search.connecting;
 }
 
 /// One may take the others with it.

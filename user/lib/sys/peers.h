@@ -20,14 +20,15 @@ namespace dnvme::sys {
 /// not_found (the kernel has no tcp_diag), and whatever the kernel says.
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports);
 
-/// How long nvmet-mpath-ext lets a Connect command wait for the end of the host's connection before
-/// (WAIT_MS in its reconnect.c).
-inline constexpr std::chrono::milliseconds kConnectAnswer{3000};
-
-/// Whether a host is setting up an NVMe/TCP controller through the local @p port: a queue has had
-/// nothing after its Connect command, and has not been silent for @p silence yet, or for
-/// kConnectAnswer more while that has no answer. Errors: as above.
-Result<bool> is_host_connecting(std::uint16_t port, std::chrono::milliseconds silence);
+/// Of the NVMe/TCP queues over which nothing has come after their Connect command.
+struct Connecting {
+    /// The least; the most there is if there are none.
+    std::chrono::milliseconds silence = std::chrono::milliseconds::max();
+    /// Whether one of them waits for the answer to it.
+    bool is_unanswered = false;
+};
+/// Through the local @p port. Errors: as above.
+Result<Connecting> hosts_connecting(std::uint16_t port);
 
 /// Ends the TCP connections of this machine to @p there at once, as a reset from there would; also
 /// those of kernel modules. The same errors.

@@ -83,37 +83,24 @@ TEST(Peers, AreGoneWithTheirConnections) {
 }
 
 TEST(Peers, HostIsConnectingUntilAQueueHasItsFirstCommand) {
-    constexpr std::chrono::hours kLong(1);
+    constexpr std::chrono::milliseconds kLong = std::chrono::hours(1);
     Connection connection;
     const Connection to_another_port;
-    const auto at_first = is_host_connecting(connection.port(), kLong);
-    if (!at_first) {
-        GTEST_SKIP() << at_first.error().message();
+    const auto seen = [&] { return hosts_connecting(connection.port()); };
+    if (!seen()) {
+        GTEST_SKIP() << seen().error().message();
     }
-    EXPECT_TRUE(*at_first);
-    connection.send(128 + 72 + 1024);
-    connection.answer(128 + 24);
-    EXPECT_TRUE(is_host_connecting(connection.port(), kLong).value());
-    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value()) << "silent for long enough";
-    connection.send(72);
-    EXPECT_FALSE(is_host_connecting(connection.port(), kLong).value());
-}
-
-TEST(Peers, HostIsConnectingLongerWhileItHasNoAnswer) {
-    Connection connection;
-    if (const auto known = is_host_connecting(connection.port(), {}); !known) {
-        GTEST_SKIP() << known.error().message();
-    }
+    EXPECT_LT(seen()->silence, kLong);
     connection.send(128);
     connection.answer(128);
-    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value()) << "it has asked nothing";
-    const auto due = std::chrono::steady_clock::now() + kConnectAnswer / 2;
+    EXPECT_FALSE(seen()->is_unanswered) << "it has asked nothing";
     connection.send(72 + 1024);
-    EXPECT_TRUE(is_host_connecting(connection.port(), {}).value() ||
-                std::chrono::steady_clock::now() > due);
-    EXPECT_FALSE(is_host_connecting(connection.port(), -kConnectAnswer).value()) << "not for ever";
+    EXPECT_TRUE(seen()->is_unanswered);
     connection.answer(24);
-    EXPECT_FALSE(is_host_connecting(connection.port(), {}).value());
+    EXPECT_FALSE(seen()->is_unanswered);
+    EXPECT_LT(seen()->silence, kLong);
+    connection.send(72);
+    EXPECT_GT(seen()->silence, kLong);
 }
 
 TEST(Addresses, AreThoseOfThisMachine) {

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sys/settling.h"
+
+#include <algorithm>
+
+namespace dnvme::sys {
+
+void Settling::begin(Time now) {
+    if (now >= last_look_ + kAnswer)
+        answers_due_ = now + kAnswer + time_;
+    quiet_at_ = now;
+    end_ = now + 2 * time_;
+}
+
+bool Settling::waits_for(const Connecting& hosts, Time now) {
+    last_look_ = now;
+    const bool is_due = hosts.is_unanswered && now < answers_due_;
+    if (is_due)
+        end_ = now + 2 * time_;
+    if (is_due || hosts.silence < time_)
+        quiet_at_ = now + kBetweenQueues;
+    return now < std::min(quiet_at_, end_);
+}
+
+}  // namespace dnvme::sys
