@@ -11,7 +11,7 @@ from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import Timeouts
 
-# See daemons/mortal.cpp.
+# See daemons/mortal/main.cpp.
 STEPS_TO_LIVE = "/run/dnvme-steps-to-live"
 # A failover has more: what is recorded, and a device after the other.
 FEWEST_STEPS = 25
@@ -47,8 +47,8 @@ class DeathsTest(Apart):
     def dies_after(self, steps: int) -> bool:
         """Or has the failover done before. It runs afterwards."""
         second = self.nodes[1]
+        assert second.daemon
         daemon = second.daemon
-        assert daemon
         second.machine.run(f"echo {steps} > {STEPS_TO_LIVE}")
         wait_until("it has died, or serves", lambda: daemon.ended() or self.is_served_by_second())
         # It takes the file away when it dies.
