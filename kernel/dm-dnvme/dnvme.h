@@ -142,6 +142,7 @@ struct dnvme_io {
 	unsigned long arrived;		/* jiffies; only if repeatable, or held */
 	bool repeatable;		/* this and below: only if dnvme->repeats */
 	unsigned short flags;
+	blk_opf_t opf;
 	struct bvec_iter iter;
 };
 

@@ -161,6 +161,8 @@ static void rewind(struct dnvme_leg *leg, struct bio *bio)
 
 	bio->bi_bdev = leg->dev->bdev;
 	bio->bi_flags = io->flags;
+	/* Dropped if the leg had no cache just then. */
+	bio->bi_opf |= io->opf & REQ_FUA;
 	bio->bi_iter = io->iter;
 	bio->bi_status = BLK_STS_OK;
 	/* Used up by a layer below that split it. */

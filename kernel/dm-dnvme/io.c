@@ -86,6 +86,7 @@ static void record(struct dnvme_io *io, struct bio *bio, bool plain)
 	io->repeatable = plain || (!bio_has_crypt_ctx(bio) && !bio_integrity(bio));
 	io->arrived = jiffies;
 	io->flags = bio->bi_flags;
+	io->opf = bio->bi_opf;
 	io->iter = bio->bi_iter;
 }
 

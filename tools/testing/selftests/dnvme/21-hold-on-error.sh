@@ -14,11 +14,12 @@ exchange_below() {
 
 leg_fails() { exchange_below "0 $SECTORS error"; }
 leg_works() { exchange_below "0 $SECTORS linear /dev/nullb0 0"; }
+cache_below() { echo "$1" >"/sys/dev/block/$(major_minor /dev/mapper/below)/queue/write_cache"; }
 
 errors() { status "$1" 10; }
 
 begin
-leg 0 64
+leg 0 64 cache_size=1
 leg 1 64
 create below "0 $SECTORS linear /dev/nullb0 0"
 create s "0 $((SECTORS * 2)) dnvme 1 8 2 /dev/mapper/below 0 /dev/nullb1 0 1 hold_on_error"
@@ -79,6 +80,18 @@ held_writes l "1"
 check "the leg works again" leg_works
 check "leg 0 release" msg l leg 0 release
 check "the write ends well" writes_end_well
+check "the first leg fails" leg_fails
+
+# The block layer takes FUA off what goes to a device without a cache.
+create f "0 1024 dnvme 1 8 1 /dev/mapper/below 49152 2 hold_on_error write_through"
+check "the leg that fails has no cache" cache_below "write through"
+held_writes f "1"
+check "the leg works again" leg_works
+check "and has a cache" cache_below "write back"
+trace_start /dev/nullb0
+check "leg 0 release" msg f leg 0 release
+check "the write ends well" writes_end_well
+like "with FUA" " WF" "$(trace_stop)"
 check "the first leg fails" leg_fails
 
 # What failed before a fence is held by the fence, and only fails.
