@@ -134,7 +134,7 @@ static void tell(const struct activation_path *path, const struct sna_reply *rep
 
 static enum activation_verdict not_sent(int error)
 {
-	return error == -EBUSY ? ACTIVATION_NOT_NOW : ACTIVATION_NO_ANSWER;
+	return error == -EBUSY || error == -ECANCELED ? ACTIVATION_NOT_NOW : ACTIVATION_NO_ANSWER;
 }
 
 static enum activation_verdict nvme_activate(struct activation_path *path,

@@ -12,7 +12,7 @@
  *	  watch*	while it is active, to notice a silent death
  *	detach		before its device is closed; none of the above runs then
  *
- * All of them run in process context and may sleep. Those of one path never run
+ * All but cancel run in process context and may sleep. Those of one path never run
  * at the same time, but watch and cancel, which may be called at any time between
  * attach and detach. Those of several paths, also of one head, do.
  */
@@ -94,7 +94,7 @@ struct activation_method {
 	 */
 	void (*watch)(struct activation_path *path, unsigned int interval_ms,
 		      unsigned int silence_ms);
-	/* A running activate or probe returns as soon as it can. May be NULL. */
+	/* A running activate or probe returns as soon as it can. In any context. May be NULL. */
 	void (*cancel)(struct activation_path *path);
 };
 

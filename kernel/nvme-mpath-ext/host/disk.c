@@ -9,12 +9,17 @@
 #include "io.h"
 #include "path.h"
 
-/* Not through a disk that the head had before, and somebody still has open. */
+/* Nothing goes through a disk that the head had before, and somebody still has open. */
+static bool is_current(const struct gendisk *disk)
+{
+	const struct mp_head *head = disk->private_data;
+
+	return READ_ONCE(head->disk) == disk;
+}
+
 static struct mp_path *acquire(struct gendisk *disk)
 {
-	struct mp_head *head = disk->private_data;
-
-	return READ_ONCE(head->disk) == disk ? mp_path_acquire_active(head) : NULL;
+	return is_current(disk) ? mp_path_acquire_active(disk->private_data) : NULL;
 }
 
 /*
@@ -126,7 +131,7 @@ static int disk_pr_register(struct block_device *bdev, u64 old_key, u64 new_key,
 
 	if (has_own(bdev))
 		return -EOPNOTSUPP;
-	for (i = 0; i < MP_MAX_PATHS; i++) {
+	for (i = 0; i < MP_MAX_PATHS && is_current(bdev->bd_disk); i++) {
 		path = acquire_well(head, i);
 		if (!path)
 			continue;

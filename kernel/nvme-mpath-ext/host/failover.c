@@ -52,6 +52,7 @@ static void begin(struct mp_path *path)
 	path->tried_ns = ktime_get_ns();
 	path->sent_ns = path->tried_ns;
 	path->losses = path->head->losses;
+	path->stands_back = false;
 	path->head->pinned = path->head->wanted == path->slot;
 	if (path->head->pinned)
 		path->head->wanted = MP_NO_PATH;
@@ -100,7 +101,10 @@ int mp_failover_want(struct mp_path *path)
 	if (path->state == MP_READY) {
 		head->wanted = path->slot;
 		mod_delayed_work(mp_wq, &head->failover_work, 0);
-	} else if (path->state != MP_ACTIVE && path->state != MP_ASKED) {
+	} else if (path->state == MP_ACTIVE || path->state == MP_ASKED) {
+		head->wanted = MP_NO_PATH;
+		head->pinned = true;
+	} else {
 		r = -EHOSTDOWN;
 	}
 	spin_unlock_irq(&head->lock);
@@ -118,15 +122,15 @@ static bool is_planned(const struct mp_head *head)
 {
 	if (!head->owed || head->reason == MP_START)
 		return true;
-	return !head->round_robin && head->epoch && head->reason != MP_ERROR &&
-	       head->reason != MP_DEVICE_GONE && head->reason != MP_UNWILLING;
+	return !head->round_robin && head->epoch && head->planned;
 }
 
 static bool is_still_wanted(const struct mp_path *path)
 {
 	enum mp_state state = READ_ONCE(path->state);
 
-	return READ_ONCE(path->head->live) && (state == MP_ASKED || state == MP_ACTIVE);
+	return READ_ONCE(path->head->live) && !READ_ONCE(path->stands_back) &&
+	       (state == MP_ASKED || state == MP_ACTIVE);
 }
 
 static struct activation_request make_request(struct mp_head *head, unsigned long deadline)
@@ -148,14 +152,15 @@ static enum activation_verdict ask_once(struct mp_path *path, unsigned long dead
 {
 	const struct activation_method *method = path->head->settings.activation;
 	struct activation_request request = make_request(path->head, deadline);
-	enum activation_verdict verdict;
+	enum activation_verdict verdict = ACTIVATION_NOT_NOW;
 
 	if (!mutex_trylock(&path->asking)) {
 		if (method->cancel)
 			method->cancel(&path->activation);
 		mutex_lock(&path->asking);
 	}
-	verdict = method->activate(&path->activation, &request, answer);
+	if (is_still_wanted(path))
+		verdict = method->activate(&path->activation, &request, answer);
 	mutex_unlock(&path->asking);
 	trace_mp_activation(path, &request, verdict, answer);
 	return verdict;

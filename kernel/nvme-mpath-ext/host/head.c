@@ -168,13 +168,23 @@ static void go_live(struct mp_head *head)
 	head->reason = MP_START;
 	head->lost[0] = '\0';
 	head->lost_ns = ktime_get_ns();
-	head->scanned = false;
+	head->scanned = true;
 	head->failovers = 0;
 	head->failed = 0;
 	head->queue.ever = 0;
 	head->last_failover = (struct mp_failover){ };
 	memset(head->left, 0, sizeof(head->left));
 	mod_delayed_work(mp_wq, &head->failover_work, 0);
+	spin_unlock_irq(&head->lock);
+}
+
+/* Only when the disk was added: device_add_disk() would scan, too, and wait with our mutex. */
+static void allow_scan(struct mp_head *head)
+{
+	spin_lock_irq(&head->lock);
+	head->scanned = !head->owed;
+	if (head->scanned)
+		queue_work(mp_wq, &head->scan_work);
 	spin_unlock_irq(&head->lock);
 }
 
@@ -265,13 +275,13 @@ int mp_head_enable(struct mp_head *head)
 	r = device_add_disk(NULL, disk, mp_disk_groups);
 	if (r)
 		goto stop;
+	allow_scan(head);
 	pr_info("%s: is %s\n", head->name, disk->disk_name);
 	return 0;
 
 stop:
 	go_down(head);
 	cancel_delayed_work_sync(&head->failover_work);
-	cancel_work_sync(&head->scan_work);
 	cancel_work_sync(&head->event_work);
 	head->disk = NULL;
 	put_disk(disk);

@@ -113,10 +113,11 @@ struct mp_head {
 	unsigned int wanted;	/* the user's, or MP_NO_PATH */
 	bool pinned;		/* the user has chosen: no failback until it is lost */
 	enum mp_reason reason;	/* of the loss that is owed */
+	bool planned;		/* that was a wish, and whoever may be the owner is well */
 	char lost[MP_NAME_LEN];
 	u64 lost_ns;
 	u64 epoch;
-	bool scanned;		/* for partitions */
+	bool scanned;		/* for partitions; or is not to be yet */
 	struct mp_queue queue;
 	unsigned int failovers;
 	unsigned long failed;
@@ -155,6 +156,7 @@ struct mp_path {
 	u64 tried_ns;
 	u64 sent_ns;		/* of the command under way */
 	unsigned int losses;	/* that its acknowledgment covers */
+	bool stands_back;	/* of that command: a survivor has to be asked first */
 	unsigned long errors;
 	bool doubted;		/* its next probe asks for a sign of life at once */
 	unsigned long tells;	/* a bit for each uevent that is due */

@@ -88,7 +88,8 @@ static void end_clone(struct bio *clone)
 }
 
 /*
- * A path error must come back at once instead of being tried again below; the
+ * A path error must come back at once instead of being tried again below, and no
+ * other error must look like one: a device that is well may fail a read-ahead. The
  * bio carries the cgroup of the user's, whoever sends it.
  */
 void mp_io_send(struct mp_io *io, struct mp_path *path)
@@ -99,7 +100,7 @@ void mp_io_send(struct mp_io *io, struct mp_path *path)
 	io->history.tries++;
 	clone->bi_bdev = path->dev.bdev;
 	bio_clone_blkg_association(clone, io->bio);
-	clone->bi_opf |= REQ_FAILFAST_TRANSPORT;
+	clone->bi_opf = (clone->bi_opf & ~REQ_RAHEAD) | REQ_FAILFAST_TRANSPORT;
 	submit_bio_noacct(clone);
 }
 
@@ -119,20 +120,26 @@ static struct mp_io *io_alloc(struct mp_head *head, struct bio *bio, gfp_t gfp)
 
 /*
  * The layers below have used up the clone, its integrity data and its encryption
- * context. It is freed before the next is taken, so that the reserve of the
- * bio_set suffices. The user may have asked not to be kept waiting; nobody waits
- * here.
+ * context. It is made anew in its place: if it were freed, a submitter could take
+ * it, and with the whole reserve of the bio_set in the queue nobody would empty
+ * that. The user may have asked not to be kept waiting; nobody waits here.
  */
 void mp_io_send_again(struct mp_io *io, struct mp_path *path)
 {
-	struct mp_history history = io->history;
-	struct bio *bio = io->bio;
+	struct bio *clone = &io->clone;
+	int r;
 
-	bio_put(&io->clone);
-	io = io_alloc(path->head, bio, GFP_NOIO);
-	io->history = history;
-	io->clone.bi_opf &= ~REQ_NOWAIT;
-	bio_clear_polled(&io->clone);
+	bio_uninit(clone);
+	r = bio_init_clone(NULL, clone, io->bio, GFP_NOIO);
+	clone->bi_pool = &path->head->clones;
+	clone->bi_end_io = end_clone;
+	clone->bi_opf &= ~(REQ_NOWAIT | REQ_ALLOC_CACHE);
+	bio_clear_polled(clone);
+	if (unlikely(r)) {
+		mp_io_end(io, BLK_STS_RESOURCE);
+		mp_path_release(path);
+		return;
+	}
 	mp_io_send(io, path);
 }
 

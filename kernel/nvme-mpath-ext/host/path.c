@@ -41,6 +41,27 @@ void mp_path_admit_all(struct mp_head *head)
 	WRITE_ONCE(head->admitting, active_slots(head));
 }
 
+/* Somebody wanted the path left, which was well. */
+static bool is_wish(enum mp_reason reason)
+{
+	return reason == MP_USER || reason == MP_FAILBACK || reason == MP_DISABLED;
+}
+
+/* For a survivor: no answer of one that was asked before a loss would cover that. */
+static void make_way(struct mp_head *head)
+{
+	const struct activation_method *method = head->settings.activation;
+	struct mp_path *path;
+
+	for (path = mp_path_first(head); path; path = mp_path_after(path)) {
+		if (path->state != MP_ASKED)
+			continue;
+		WRITE_ONCE(path->stands_back, true);
+		if (method->cancel)
+			method->cancel(&path->activation);
+	}
+}
+
 /* What is in flight there may come back: it is owed an acknowledgment. */
 static void lose(struct mp_path *path, enum mp_reason reason)
 {
@@ -48,12 +69,29 @@ static void lose(struct mp_path *path, enum mp_reason reason)
 
 	WRITE_ONCE(head->admitting, head->admitting & ~BIT(path->slot));
 	head->losses++;
+	if (active_slots(head))
+		make_way(head);
 	if (head->owed)
 		return;
 	head->owed = true;
 	head->reason = reason;
+	head->planned = is_wish(reason);
 	head->lost_ns = ktime_get_ns();
 	strscpy(head->lost, path->name, MP_NAME_LEN);
+}
+
+/*
+ * The user's wish ends with the path. And a change is planned only while the owner is well,
+ * which may be the one that has yielded or one that was asked since.
+ */
+static void note_break(struct mp_path *path, enum mp_state old, enum mp_reason reason)
+{
+	struct mp_head *head = path->head;
+
+	if (head->wanted == path->slot)
+		head->wanted = MP_NO_PATH;
+	if (!is_wish(reason) && (old == MP_ASKED || !strcmp(path->name, head->lost)))
+		head->planned = false;
 }
 
 /* One that has refused waits as long for a failback as one that was broken. */
@@ -75,6 +113,8 @@ bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason rea
 		return false;
 	WRITE_ONCE(path->state, rule->next);
 	note_health(path, event, old);
+	if (event == MP_EV_ERROR || event == MP_EV_LEAVE)
+		note_break(path, old, reason);
 	if (rule->next != old)
 		trace_mp_path_state(path, event, old);
 	if (rule->does & MP_DOES_CLOSE)
@@ -332,13 +372,11 @@ struct mp_path *mp_path_find(struct mp_head *head, const char *name)
 	struct mp_path *path, *found = NULL;
 
 	spin_lock_irq(&head->lock);
-	for (path = mp_path_first(head); path; path = mp_path_after(path)) {
-		if (!strcmp(path->name, name)) {
-			mp_path_get(path);
+	for (path = mp_path_first(head); path; path = mp_path_after(path))
+		if (!strcmp(path->name, name) && (!found || found->state == MP_GONE))
 			found = path;
-			break;
-		}
-	}
+	if (found)
+		mp_path_get(found);
 	spin_unlock_irq(&head->lock);
 	return found;
 }

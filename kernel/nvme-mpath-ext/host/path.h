@@ -46,7 +46,7 @@ static inline struct mp_path *mp_path_in(struct mp_head *head, unsigned int slot
 	return rcu_dereference_protected(head->slot[slot], lockdep_is_held(&head->lock));
 }
 
-/* By name, with a reference; NULL: there is none. */
+/* By name, with a reference; one that is gone only if it has no namesake. NULL: none. */
 struct mp_path *mp_path_find(struct mp_head *head, const char *name);
 
 /* One that takes I/O, kept open until mp_path_release(); NULL: none does. */

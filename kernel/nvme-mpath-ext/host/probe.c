@@ -83,7 +83,7 @@ static void probe(struct mp_path *path)
 		watch(path, true);
 	else if (is_idle(path))
 		settle(path, by_method ? ask_method(path) : read_a_block(path));
-	else if (READ_ONCE(path->state) == MP_ACTIVE)
+	else if (READ_ONCE(path->state) != MP_GONE)
 		watch(path, false);
 }
 

@@ -5,7 +5,7 @@
 reservation.py DEV register OLD-KEY NEW-KEY | reserve KEY TYPE | release KEY TYPE |
     preempt KEY ITS-KEY TYPE | clear KEY
 
-Prints ok or the name of the error.
+DEV is a path, or the number of a descriptor. Prints ok or the name of the error.
 """
 import errno
 import fcntl
@@ -28,7 +28,8 @@ def call(path: str, verb: str, values: list[int]) -> str:
     argument = bytearray(struct.pack(layout, *values, *[0] * (fields - len(values))))
     request = 1 << 30 | len(argument) << 16 | ord("p") << 8 | number
     try:
-        status = fcntl.ioctl(os.open(path, os.O_RDWR), request, argument)
+        status = fcntl.ioctl(int(path) if path.isdigit() else os.open(path, os.O_RDWR), request,
+                             argument)
     except OSError as error:
         return errno.errorcode[error.errno or 0]
     # A positive status is that of the SCSI command.

@@ -11,6 +11,7 @@ lower() { cat "/sys/block/nullb0/queue/$1"; }
 stat_of() { read -ra words <"/sys/block/$(basename "$DISK")/stat" && echo "${words[$1]}"; }
 # kinds DEVICE: the flags of what has been sent there since trace_start.
 kinds() { trace_stop | awk '{ print $2 }' | paste -sd ' '; }
+reservation() { "$HERE/../dnvme/reservation.py" "$@"; }
 
 # partition_table DEVICE: an MBR with two partitions of 16 MiB.
 partition_table() {
@@ -63,11 +64,19 @@ same "nothing is in flight" 0 "$(stat_of 8)"
 same "a read that must not wait" ok "$(nowait_on "$DISK" read)"
 same "a write that must not wait" ok "$(nowait_on "$DISK" write)"
 
+check "both paths are suspended, and fail what is only read ahead" eval "dmsetup suspend a && dmsetup suspend b"
+in_background dd if="$DISK" of=/dev/null bs=4096 skip=9000 count=1 status=none
+check "a read through the cache waits" wait_for at_least stat_of 8 1
+check "they are resumed" eval "dmsetup resume a && dmsetup resume b"
+check "it ends well" wait "${PIDS[@]}"
+same "and no path was lost" 0 "$(of h failovers)"
+
 check "a partition table is written" partition_table "$DISK"
 check "and read" blockdev --rereadpt "$DISK"
 check "and appear" wait_for test -b "${DISK}p2"
 check "a write to one" write_block "${DISK}p2" 0 z
 same "lands in it" z "$(read_letter "$DISK" $(($(cat "/sys/class/block/$(basename "$DISK")p2/start") / 8)))"
+exec 3<>"$DISK"
 check "the head is disabled" put h enable=0
 add_again() { put h/paths/a enable=1 && put h/paths/b enable=1; }
 check "its paths are added again" add_again
@@ -76,12 +85,7 @@ check "the partitions are still there" wait_for test -b "${DISK}p2"
 check "and readable" test "$(read_letter "${DISK}p2" 0)" = z
 
 refused "an ioctl that the path does not know" blkdiscard --secure "$DISK"
-same "reservations are what the path can do" "Operation not supported" \
-	"$(/usr/bin/python3 -c '
-import fcntl, os, struct, sys
-fd = os.open(sys.argv[1], os.O_RDWR)
-try:
-    fcntl.ioctl(fd, 0x401870c8, struct.pack("=QQII", 0, 1, 0, 0))
-except OSError as error:
-    print(error.strerror)' "$DISK")"
+same "reservations are what the path can do" ENOTSUP "$(reservation "$DISK" register 0 1)"
+same "none goes through the disk that the head had before" EAGAIN "$(reservation 3 register 0 1)"
+exec 3>&-
 end

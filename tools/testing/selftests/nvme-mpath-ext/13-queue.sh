@@ -85,4 +85,10 @@ writer=$!
 check "the head is removed while I/O waits" put h enable=0
 refused "which fails" wait "$writer"
 check "the disk is gone" not test -e "/sys/block/$(basename "$DISK")"
+
+mend_lane a
+check "it gets one path again" put h/paths/a enable=1
+break_lane a
+check "which breaks just before it is enabled: that waits for no scan" \
+	timeout "$DNVME_PATIENCE" sh -c "echo 1 >$HEADS/h/enable"
 end

@@ -40,6 +40,12 @@ writer=$!
 check "a write is in flight, and the load" wait_for at_least held b 3
 check "its path is removed altogether" rmdir "$HEADS/h/paths/b"
 check "the other one takes over" wait_for is_active h a
+lane c
+check "another one gets its name" add_path h b /dev/mapper/c
+check "and is the one that the user wants" put h active_path=b
+check "for a moment" wait_for is_active h b
+check "it is removed, too" rmdir "$HEADS/h/paths/b"
+check "the other one takes over again" wait_for is_active h a
 check "what comes back goes there" msg b fail_held
 check "and is held there" wait_for at_least held a 3
 check "until it is released" msg a release

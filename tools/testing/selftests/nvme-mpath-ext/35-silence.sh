@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # A target that dies without a word: the head notices long before the host's own time-outs, which are
-# out of the way here, and though a command of another head waits there for its answer.
+# out of the way here, and though a command of another head waits there for its answer. So it does while
+# the path is being activated.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
@@ -49,6 +50,14 @@ check "b is active" wait_for is_active h b
 same "because of an error" error "$(failover h 2)"
 check "a speaks again" "$HERE/silence" end
 check "a is well again" wait_for path_is h a ready
+
+put h activation_timeout_ms=3600000
+hold a
+check "the user wants a, whose activation waits" wait_for ask_for a
+check "a falls silent again" "$HERE/silence" "${PORT[a]}"
+let_go a
+check "b is active again" wait_for is_active h b
+check "a speaks again" "$HERE/silence" end
 check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 same "the head failed nothing" 0 "$(of h failed)"
 end

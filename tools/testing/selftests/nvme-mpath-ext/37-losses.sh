@@ -9,8 +9,6 @@
 
 is_connected() { grep -qx "$(nqn "$1")" /sys/class/nvme/nvme*/subsysnqn; }
 take_a() { put h/paths/a device="$(namespace a)" enable=1 && wait_for path_is h a ready; }
-# ask_for SIDE: a path that seems well may not know yet that its connection was cut.
-ask_for() { is_held "$1" || { put h active_path="$1"; false; }; }
 activations() { echo $(($(commands "$ACTIVATE" a) + $(commands "$ACTIVATE" b))); }
 
 begin

@@ -129,6 +129,8 @@ hold() { : >"$TMP/hold-$1"; }
 let_go() { rm "$TMP/hold-$1"; }
 # is_held SIDE [NUMBER]: one has come since, for that namespace.
 is_held() { grep -q "held $1${2:-1}" "$TMP/agent"; }
+# ask_for SIDE: until one has, for head h. A path that seems well may not know yet that its connection was cut.
+ask_for() { is_held "$1" || { put h active_path="$1"; false; }; }
 
 # asked ACTION SIDE [COUNT]: so many commands of this kind have come for that side.
 asked() {

@@ -1,0 +1,54 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# What becomes of a change that the user wants when a path breaks meanwhile: it is planned no more, and
+# a wish for that path is forgotten.
+
+# shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
+. "$(dirname "$(readlink -f "$0")")/targets.sh"
+
+PLANNED=1
+
+# is_left_alone SIDE: it was well at a probe, and is at the next one.
+is_left_alone() {
+	path_is h "$1" ready && wait_for asked "$QUERY" "$1" $(($(commands "$QUERY" "$1") + 1)) &&
+		path_is h "$1" ready
+}
+
+begin
+check "two targets and their host" two_targets
+echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+echo 600000 >/sys/module/nvme_mpath_ext/parameters/command_timeout_ms
+check "the gates have a keeper, who refuses b" keeper only=b status=0x4781 state=1
+command_head h 1 failover_interval_ms=0 activation_timeout_ms=600000
+check "the head is up" start_head h
+check "b is well" wait_for path_is h b ready
+
+hold a
+check "the user wants b" put h active_path=b
+check "which refuses, and a is asked again" wait_for is_held a
+same "that was planned" "$PLANNED" "$(last "$ACTIVATE" b 3)"
+hold b
+check "a is lost" cut_target a
+check "b is asked again" wait_for is_held b
+same "and that is not" 0 "$(last "$ACTIVATE" b 3)"
+end_agent KILL
+let_go a
+let_go b
+link_target a
+check "the keeper is willing" keeper
+check "the head is up again" wait_for is_up h
+
+first=$(of h active_path)
+other=$(tr ab ba <<<"$first")
+hold "$other"
+check "the user wants the other path, whose activation waits" wait_for ask_for "$other"
+check "then the first one again" put h active_path="$first"
+check "which is lost" cut_target "$first"
+check "as the head notices" wait_for path_is h "$first" failed
+hold "$first"
+let_go "$other"
+check "the other one serves" wait_for is_active h "$other"
+check "the first one is well again, and left alone" wait_for is_left_alone "$first"
+same "so the other one still serves" "$other" "$(of h active_path)"
+let_go "$first"
+end
