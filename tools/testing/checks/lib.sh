@@ -5,6 +5,7 @@
 # or 4 (nothing to look at, with the reason).
 
 root=$(readlink -f "$(dirname "${BASH_SOURCE[0]}")/../../..")
+check_script=$(readlink -f "$0")
 cd "$root" || exit 1
 
 # Git, even where somebody else owns the clone.
@@ -36,4 +37,16 @@ need_files() {
 		echo "nothing to check: $1"
 		exit 4
 	fi
+}
+
+# clean_once WORD...: for checks that take long. Ends the check if it has found the same `files` clean
+# before, as the same script and with the same words, which name whatever else it depends on.
+clean_once() {
+	local cache key
+	cache=$(. tools/setup/lib.sh && echo "$cache/lint")
+	key=$({ echo "$@" && cat "$check_script" && sha256sum "${files[@]}"; } | sha256sum)
+	was_clean=$cache/${key%% *}
+	[ ! -e "$was_clean" ] || exit 0
+	mkdir -p "$cache"
+	trap '[ $? -ne 0 ] || : >"$was_clean"' EXIT
 }
