@@ -95,7 +95,8 @@ constexpr const char* kUnknownBoot = "unknown";
 v1::Volume made_safe(v1::Volume volume, const Witness& seen) {
     const auto above = [&](const std::string& uuid, std::uint64_t epoch) {
         const auto told = seen.epochs.find(uuid);
-        return model::next_epoch(told == seen.epochs.end() ? epoch : std::max(epoch, told->second));
+        return model::next_epoch(
+            std::max(epoch, told == seen.epochs.end() ? seen.forgotten_epoch : told->second));
     };
     volume.set_epoch(above(volume.uuid(), volume.epoch()));
     for (v1::Leg& leg : *volume.mutable_legs()) {

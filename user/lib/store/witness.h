@@ -18,6 +18,7 @@ struct Witness {
     std::map<std::string, std::uint64_t> epochs;  ///< by uuid, of volumes' fronts and of legs
     /// By key, see RevisionBase::written(). A member that goes stale raises no epoch.
     std::map<std::string, std::int64_t> written{};
+    std::uint64_t forgotten_epoch = 0;  ///< the highest of all that were deleted since
 
     bool operator==(const Witness&) const = default;
 };

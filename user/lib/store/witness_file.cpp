@@ -17,7 +17,8 @@ std::string to_text(const Witness& witness) {
     const json object = {{"cluster_uuid", witness.cluster_uuid},
                          {"revision", witness.revision},
                          {"epochs", witness.epochs},
-                         {"written", witness.written}};
+                         {"written", witness.written},
+                         {"forgotten_epoch", witness.forgotten_epoch}};
     return object.dump(2) + "\n";
 }
 
@@ -26,7 +27,8 @@ std::optional<Witness> from_text(const std::string& text) try {
     return Witness{.cluster_uuid = object.at("cluster_uuid"),
                    .revision = object.at("revision"),
                    .epochs = object.at("epochs"),
-                   .written = object.value("written", json::object())};
+                   .written = object.value("written", json::object()),
+                   .forgotten_epoch = object.value("forgotten_epoch", std::uint64_t{0})};
 } catch (const json::exception&) {
     return std::nullopt;
 }

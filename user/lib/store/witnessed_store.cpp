@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/witnessed_store.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "store/codec.h"
@@ -83,14 +84,22 @@ Status WitnessedStore::testify(const Snapshot& snapshot) {
     return {};
 }
 
-Status WitnessedStore::remember(const Witness& now) {
+Status WitnessedStore::remember(Witness now) {
     if (path_.empty()) {
         return {};
+    }
+    if (seen_) {
+        now.forgotten_epoch = seen_->forgotten_epoch;
+        for (const auto& [uuid, epoch] : seen_->epochs) {
+            if (!now.epochs.contains(uuid)) {
+                now.forgotten_epoch = std::max(now.forgotten_epoch, epoch);
+            }
+        }
     }
     if (auto written = write_witness(path_, now); !written) {
         return written;
     }
-    seen_ = now;
+    seen_ = std::move(now);
     return {};
 }
 

@@ -33,7 +33,7 @@ class WitnessedStore : public ForwardingStore {
   private:
     Status recall() DNVME_REQUIRES(mutex_);
     Status testify(const Snapshot& snapshot) DNVME_REQUIRES(mutex_);
-    Status remember(const Witness& now) DNVME_REQUIRES(mutex_);
+    Status remember(Witness now) DNVME_REQUIRES(mutex_);
 
     const std::unique_ptr<Store> store_;
     const std::string path_;

@@ -200,6 +200,18 @@ TEST_F(RestoreTest, OlderBackupNeverBringsBackAnEpoch) {
 }
 
 // L1: another kernel may have had its members on other nodes since.
+/// A node that was away when it was deleted would refuse the store.
+TEST_F(RestoreTest, NorOneOfAVolumeThatWasDeleted) {
+    const Backup backup = take();
+    put(volume("v1", 9));
+    erase("/dnvme/volumes/v1");
+    put(host("h2", "nqn.2"));
+    lose_store();
+    restore(backup, true);
+    EXPECT_GT(cluster().volumes.at("v1").epoch(), 9U);
+    EXPECT_GT(cluster().volumes.at("v1").legs(0).epoch(), 9U);
+}
+
 TEST_F(RestoreTest, OlderBackupDoesNotKnowWhoseWritesAreOnTheirWay) {
     v1::Volume wide = volume("v1", 4);
     wide.set_node("n1");
