@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstdarg>
 #include <cstdio>
+#include <optional>
 
 #include <fmt/format.h>
 #include <sys/sysmacros.h>
@@ -62,17 +63,10 @@ class Cookie {
     std::uint32_t value_ = 0;
 };
 
-/// One for each thread: to open it costs more than most ioctls.
-KernelLog& log_from_here() {
-    thread_local KernelLog log;
-    log.begin();
-    return log;
-}
-
-Status task_failed(int sys_errno, KernelLog* kernel_log) {
+Status task_failed(int sys_errno, std::optional<KernelLog>& kernel_log) {
     const Status failed = refused(sys_errno == 0 ? EIO : sys_errno,
                                   library_words().empty() ? "device-mapper" : library_words());
-    return kernel_log == nullptr ? failed : kernel_log->explain(failed);
+    return kernel_log ? kernel_log->explain(failed) : failed;
 }
 
 }  // namespace
@@ -141,7 +135,9 @@ bool DmTask::is_question() const {
 
 Status DmTask::run() {
     // Only to what shall change something the kernel's log has a reason.
-    KernelLog* kernel_log = is_question() ? nullptr : &log_from_here();
+    std::optional<KernelLog> kernel_log;
+    if (!is_question())
+        kernel_log.emplace();
     Cookie cookie;
     if (ready_ && has_node())
         ready_ = cookie.attach(get());

@@ -38,6 +38,12 @@ std::optional<std::string> complaint_in(std::string_view record, std::string_vie
     return std::string(text.substr(colon + 2));
 }
 
+/// One for each thread: to open it costs more than most ioctls.
+const Fd& kmsg() {
+    thread_local const Fd fd(::open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    return fd;
+}
+
 }  // namespace
 
 std::optional<std::string> nvmet_words(std::string_view record) {
@@ -69,12 +75,7 @@ std::optional<std::string> device_mapper_words(std::string_view record) {
     return std::string(text);
 }
 
-KernelLog::KernelLog(KernelWords filter)
-    : filter_(filter), fd_(::open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC)) {
-    begin();
-}
-
-void KernelLog::begin() {
+KernelLog::KernelLog(KernelWords filter) : filter_(filter), fd_(kmsg()) {
     if (fd_.valid())
         ::lseek(fd_.get(), 0, SEEK_END);
 }

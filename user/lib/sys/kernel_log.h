@@ -22,14 +22,13 @@ std::optional<std::string> nvmet_words(std::string_view record);
 /// What the NVMe host complains of, without the name of the controller: each attempt has another.
 std::optional<std::string> initiator_words(std::string_view record);
 
-/// What @p filter finds in the kernel log from the construction or the last begin() on. The reason
-/// why a table, an export or a path was refused goes there and nowhere else.
+/// What @p filter finds in the kernel log from the construction on, or from that of a later one in
+/// the same thread. The reason why a table, an export or a path was refused goes there and nowhere
+/// else. For the thread that made it.
 class KernelLog {
   public:
     /// Where the log cannot be opened there will be no words.
     explicit KernelLog(KernelWords filter = device_mapper_words);
-    /// Forgets what was logged so far: cheaper than another one of these.
-    void begin();
     /// @p done; if it has failed, with the first few sentences that were logged so far.
     Status explain(Status done);
 
@@ -37,7 +36,7 @@ class KernelLog {
     std::string words();
 
     KernelWords filter_;
-    Fd fd_;
+    const Fd& fd_;
 };
 
 }  // namespace dnvme::sys

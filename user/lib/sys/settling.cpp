@@ -7,13 +7,15 @@ namespace dnvme::sys {
 
 void Settling::begin(Time now) {
     if (now >= last_look_ + kAnswer)
-        answers_due_ = now + kAnswer + time_;
+        answers_due_.reset();
     quiet_at_ = now;
     end_ = now + 2 * time_;
 }
 
 bool Settling::waits_for(const Connecting& hosts, Time now) {
     last_look_ = now;
+    if (hosts.is_unanswered && !answers_due_)
+        answers_due_ = now + kAnswer + time_;
     const bool is_due = hosts.is_unanswered && now < answers_due_;
     if (is_due)
         end_ = now + 2 * time_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 
 #include "sys/peers.h"
 
@@ -32,9 +33,9 @@ class Settling {
   private:
     const std::chrono::milliseconds time_;
     Time last_look_{};
-    Time answers_due_{};  ///< of these cuts
-    Time quiet_at_{};     ///< of this one, if nothing more is seen
-    Time end_{};          ///< at the latest
+    std::optional<Time> answers_due_;  ///< of these cuts, from the first that waits for one
+    Time quiet_at_{};                  ///< of this one, if nothing more is seen
+    Time end_{};                       ///< at the latest
 };
 
 }  // namespace dnvme::sys

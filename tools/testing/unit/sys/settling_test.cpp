@@ -55,5 +55,13 @@ TEST_F(SettlingTest, CutsThatFollowEachOtherWaitForAnswersOnce) {
     EXPECT_GT(wait(never_answered), 4000);
 }
 
+TEST_F(SettlingTest, CutsThatWaitForNobodyUseUpNoTime) {
+    for (int cut = 0; cut < 10; ++cut) {
+        wait([](milliseconds) { return Connecting(); });
+        now_ += 1s;
+    }
+    EXPECT_GT(wait(never_answered), 4000);
+}
+
 }  // namespace
 }  // namespace dnvme::sys
