@@ -217,8 +217,8 @@ int resizes_to_show(const v1::Volume& volume, std::uint32_t controller) {
     if (controller != volume.owner() || volume.standbys().empty())
         return legs;
     int most = 0;
-    for (std::uint32_t other = 0; has_controller(volume, other); other++)
-        most = other == controller ? most : std::max(most, resizes_shown(volume, other));
+    for (std::uint32_t number = 0; has_controller(volume, number); number++)
+        most = std::max(most, resizes_shown(volume, number));
     return std::min(legs, most);
 }
 

@@ -42,7 +42,7 @@ void begin_growth(v1::Volume& volume);
 /// How many resizes the front of a controller shows, as far as that is on record.
 int resizes_shown(const v1::Volume& volume, std::uint32_t controller);
 /// How many of the resizes that its legs have taken the front of a controller is to show: the
-/// owner's no more than some other does.
+/// owner's no more than some controller does already.
 int resizes_to_show(const v1::Volume& volume, std::uint32_t controller);
 /// Whether hosts have ever seen it smaller. Precondition: it has legs.
 bool was_resized(const v1::Volume& volume);

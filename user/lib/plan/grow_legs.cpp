@@ -115,7 +115,6 @@ Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume, 
     const auto layout = spare ? model::layout_with_spare(volume) : model::layout_filled(volume);
     if (!layout)
         return pass(layout.error());
-    model::begin_growth(volume);
     auto grown = grow_legs(cluster, std::move(volume), *layout);
     if (!grown)
         return pass(grown.error());

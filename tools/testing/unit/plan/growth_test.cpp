@@ -304,5 +304,23 @@ TEST(Growth, GoesOnWithAnotherOwner) {
     EXPECT_FALSE(world.volume().has_growth());
 }
 
+/// Hosts have used the new part, and no other controller has it.
+TEST(Growth, OfAStandbyThatTookOverOutlastsItsReboot) {
+    OnThreeNodes world;
+    for (const char* node : {"n2", "n1", "n2"})
+        world.run(node);
+    model::change_owner(world.volume(), 1);
+    EXPECT_EQ(model::resizes_to_show(world.volume(), 1), 1);
+}
+
+/// One of them may be gone for good.
+TEST(Growth, OfPoolsIsNothingThatControllersHaveToShow) {
+    OnThreeNodes world;
+    world.settle();
+    const auto grown = grow_pools(world.store, world.volume(), true);
+    ASSERT_TRUE(grown) << grown.error().message();
+    EXPECT_FALSE(grown->has_growth());
+}
+
 }  // namespace
 }  // namespace dnvme::plan
