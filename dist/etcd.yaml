@@ -18,3 +18,5 @@ data-dir: /var/lib/dnvme-etcd
 # dnvme does not compact. What it keeps is small.
 auto-compaction-mode: periodic
 auto-compaction-retention: 1h
+# The widest volumes are renamed with more operations than the usual 128.
+max-txn-ops: 256

@@ -258,13 +258,16 @@ void Agent::keep(Round& round) {
     round.outcome.concern =
         daemon::concern_of(settings_.node, records_, round.records, own_writes_);
     openings_.keep(round.cluster);
+    // Which devices its connections got, no plan says. What became of others is still to be seen.
+    const auto now = round.connecting.empty()
+                         ? plan::KernelState()
+                         : kernel_.probe_connections().value_or(plan::KernelState());
     for (const std::size_t number : round.done) {
         plan::apply_to(round.actual, round.plan[number]);
-    }
-    // Which devices the connections got, no plan says.
-    if (!round.connecting.empty()) {
-        if (auto made = kernel_.probe_connections()) {
-            round.actual.connections = std::move(made->connections);
+        const auto* connect = std::get_if<plan::Connect>(&round.plan[number]);
+        if (connect != nullptr && now.connections.contains(connect->connection.nqn)) {
+            round.actual.connections[connect->connection.nqn] =
+                now.connections.at(connect->connection.nqn);
         }
     }
     seen_ = {.disks = std::move(round.disks),

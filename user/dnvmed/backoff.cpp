@@ -2,6 +2,7 @@
 #include "backoff.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dnvme::daemon {
 
@@ -10,6 +11,14 @@ std::chrono::milliseconds Backoff::next() {
     delay_ = std::min(delay_ * 2, kMost);
     std::uniform_int_distribution<std::int64_t> shorten(0, longest.count() / 4);
     return longest - std::chrono::milliseconds(shorten(random_));
+}
+
+std::chrono::milliseconds Backoff::next(std::set<std::string> failed) {
+    if (!std::ranges::includes(failed_, failed)) {
+        reset();
+    }
+    failed_ = std::move(failed);
+    return next();
 }
 
 }  // namespace dnvme::daemon

@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <random>
+#include <set>
+#include <string>
 
 namespace dnvme::daemon {
 
@@ -13,6 +15,9 @@ class Backoff {
     explicit Backoff(std::uint32_t seed) : random_(seed) {}
 
     std::chrono::milliseconds next();
+    /// From the beginning if one of @p failed was not among those of the call before: what fails
+    /// for the first time does not wait because something else has for long.
+    std::chrono::milliseconds next(std::set<std::string> failed);
     void reset() { delay_ = kFirst; }
 
     static constexpr std::chrono::milliseconds kFirst{1000};
@@ -20,6 +25,7 @@ class Backoff {
 
   private:
     std::chrono::milliseconds delay_ = kFirst;
+    std::set<std::string> failed_;
     std::minstd_rand random_;
 };
 

@@ -497,7 +497,11 @@ void Daemon::schedule(const Outcome& outcome) {
     if (outcome.settled() && !outcome.again) {
         return;
     }
-    auto delay = outcome.settled() ? *outcome.again : backoff_.next();
+    std::set<std::string> failed;
+    for (const auto& [owner, why] : outcome.failed) {
+        failed.insert(owner);
+    }
+    auto delay = outcome.settled() ? *outcome.again : backoff_.next(std::move(failed));
     if (outcome.again) {
         delay = std::min(delay, *outcome.again);
     }

@@ -246,10 +246,6 @@ Status check_hosts_have_another(const model::Cluster& cluster, const store::Stat
     return reached;
 }
 
-bool may_change_owner(const v1::Volume& volume) {
-    return model::is_handed_over(volume) && !model::lacks_served(volume);
-}
-
 Status check_hosts_follow(const model::Places& places, const store::Statuses& statuses,
                           const v1::Volume& volume, std::uint32_t next) {
     const std::string node = places.node_of(volume, next);

@@ -37,9 +37,6 @@ bool is_served_without(const model::Cluster& cluster, const store::Statuses& sta
 Status check_hosts_have_another(const model::Cluster& cluster, const store::Statuses& statuses,
                                 const v1::Volume& front);
 
-/// Whether its owner may change now: one change after the other.
-bool may_change_owner(const v1::Volume& volume);
-
 /// Whether as many hosts are connected to controller @p next as to the owner, as far as their nodes
 /// tell. Errors: conflict (those that are not would wait without an end if it got the volume).
 Status check_hosts_follow(const model::Places& places, const store::Statuses& statuses,

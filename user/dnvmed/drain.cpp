@@ -85,7 +85,7 @@ Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     if (model::is_active_active(volume)) {
         return std::nullopt;
     }
-    if (!may_change_owner(volume)) {
+    if (!model::has_served(volume)) {
         return fail(Code::conflict, "its last change of owner is not done yet");
     }
     if (for_good && has_only_copy_here(volume)) {
@@ -328,17 +328,38 @@ store::Statuses with_hosts_everywhere(store::Statuses statuses) {
     return statuses;
 }
 
+/// A node that was deleted, and whose daemon is gone, will never say that it has let go. An owner
+/// that serves has waited for its lease.
+std::vector<Step> forget_deleted_nodes(const model::Cluster& cluster,
+                                       const store::Statuses& statuses) {
+    std::vector<Step> steps;
+    for (const auto& [name, volume] : cluster.volumes) {
+        const auto gone = std::ranges::find_if(volume.unreleased(), [&](const auto& node) {
+            return !cluster.nodes.contains(node) && !statuses.online.contains(node);
+        });
+        if (gone != volume.unreleased().end() && model::has_served(volume)) {
+            Step step{.volume = volume,
+                      .words = {fmt::format("volume {} forgets node {}, which was deleted", name,
+                                            *gone)}};
+            model::record_let_go_of(step.volume, *gone);
+            steps.push_back(std::move(step));
+        }
+    }
+    return steps;
+}
+
 }  // namespace
 
 std::vector<Step> next_steps(const model::Cluster& recorded, const store::Statuses& statuses) {
-    std::vector<Step> steps;
-    if (std::ranges::none_of(recorded.nodes,
-                             [](const auto& one) { return one.second.has_leave(); })) {
+    std::vector<Step> steps = forget_deleted_nodes(recorded, statuses);
+    if (!steps.empty() || std::ranges::none_of(recorded.nodes, [](const auto& one) {
+            return one.second.has_leave();
+        })) {
         return steps;
     }
     model::Cluster cluster = recorded;
     std::set<std::string> changed;
-    int rebuilds = count_rebuilds(cluster);
+    int rebuilds = count_rebuilds(cluster, statuses);
     for (const auto& [node, record] : cluster.nodes) {
         if (!record.has_leave()) {
             continue;

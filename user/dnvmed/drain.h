@@ -24,7 +24,7 @@ struct Step {
 };
 
 /// One for each volume that can go on now, of all nodes that take their leave. From a node in
-/// maintenance only owners go. Pure but for uuids.
+/// maintenance only owners go; one that was deleted is forgotten. Pure but for uuids.
 std::vector<Step> next_steps(const model::Cluster& recorded, const store::Statuses& statuses);
 
 /// Why volumes on a node that takes its leave cannot go on now; a sentence each.

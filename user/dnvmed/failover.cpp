@@ -58,8 +58,10 @@ bool Judge::is_silent(const std::string& node) const {
     return witnessed;
 }
 
+/// A data path serves without its daemon, but takes no step of a handover.
 bool Judge::is_lost(const std::string& node) const {
-    return !is_online(node) && statuses_.absent.contains(node) && is_silent(node);
+    return !is_online(node) && statuses_.absent.contains(node) &&
+           (!model::has_served(volume_) || is_silent(node));
 }
 
 /// Who gave the volume up last, if that one is still there: it has the legs. Else one that is, and

@@ -14,8 +14,9 @@
 ///
 /// A daemon that is gone is not enough: the data path of its node may be in the best of health. A
 /// node is lost to a volume when, besides, no other node that is online and has a member of it that
-/// is in-sync has a connection from there. That decides when it is done, never whether it is safe:
-/// for that the receipts and the lease are there.
+/// is in-sync has a connection from there; or when a change of its owner waits for that daemon.
+/// That decides when it is done, never whether it is safe: for that the receipts and the lease are
+/// there.
 namespace dnvme::daemon {
 
 struct Takeover {

@@ -69,7 +69,7 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
     Filling filling;
     model::Cluster cluster = recorded;
     for (const auto& [name, node] : recorded.nodes) {
-        const int rebuilds = count_rebuilds(cluster);
+        const int rebuilds = count_rebuilds(cluster, statuses);
         if (node.fill_since_unix_s() == 0 || !statuses.online.contains(name) ||
             rebuilds >= kMostRebuilds) {
             continue;
@@ -80,7 +80,8 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
             continue;
         }
         // What is being rebuilt may be what has to move next.
-        if (moves->empty() && rebuilds == 0 && !waits_for_others(cluster, statuses, name)) {
+        if (moves->empty() && !is_rebuild_due(cluster) &&
+            !waits_for_others(cluster, statuses, name)) {
             v1::Node filled = node;
             filled.clear_fill_since_unix_s();
             filling.done.push_back(std::move(filled));

@@ -112,7 +112,7 @@ void JobFinder::add(const v1::Volume& volume) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
     }
-    if (!may_change_owner(volume) && !model::is_shut_off(volume)) {
+    if (!model::has_served(volume) && !model::is_shut_off(volume)) {
         v1::Job& job =
             add(v1::Job::HANDOVER, "volume", volume.name(),
                 fmt::format("from node {}{}", places_.node_of(volume, volume.handover().from()),

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "owners.h"
 
+#include <algorithm>
 #include <concepts>
 #include <variant>
 
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/names.h"
 #include "model/places.h"
 #include "model/spread.h"
+#include "plan/parts.h"
 
 namespace dnvme::daemon {
 
@@ -52,12 +55,22 @@ std::uint16_t port_id(const plan::SetAccess& action) {
     return action.port;
 }
 
+/// Stale, without its receipt, and with nothing on it here: if it does not drain, the volume has no
+/// reason to wait.
+bool is_set_aside(const v1::Volume& volume, const v1::LogicalDisk& member,
+                  const plan::KernelState& actual) {
+    return member.sync() == v1::LogicalDisk::STALE && model::has_let_go(volume) &&
+           !model::is_fenced_off(volume, member) &&
+           std::ranges::none_of(plan::member_gates(member),
+                                [&](const std::string& gate) { return actual.dm.contains(gate); });
+}
+
 }  // namespace
 
 Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
                const plan::KernelState& actual) {
     for (const auto& [name, volume] : cluster.volumes) {
-        add(volume);
+        add(volume, actual);
     }
     add_paths(cluster);
     for (const plan::KernelState* state : {&actual, &desired}) {
@@ -82,7 +95,7 @@ void Owners::add_exports(const plan::KernelState& state) {
     }
 }
 
-void Owners::add(const v1::Volume& volume) {
+void Owners::add(const v1::Volume& volume, const plan::KernelState& actual) {
     for (const auto& controller : model::controllers_of(volume)) {
         volumes_[controller.uuid()] = volume.uuid();
         // Several fronts show the same namespace: that of the volume in front of them.
@@ -91,8 +104,8 @@ void Owners::add(const v1::Volume& volume) {
     for (const auto& leg : volume.legs()) {
         volumes_[leg.uuid()] = volume.uuid();
         for (const auto& member : leg.members()) {
-            volumes_[member.uuid()] = volume.uuid();
-            volumes_[model::logical_disk_nqn(member.uuid())] = volume.uuid();
+            volumes_[member.uuid()] = volumes_[model::logical_disk_nqn(member.uuid())] =
+                is_set_aside(volume, member, actual) ? member.uuid() : volume.uuid();
         }
     }
 }
@@ -171,9 +184,11 @@ std::string Owners::of(const plan::Action& action) const {
                 return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
             } else if constexpr (std::same_as<A, plan::Disconnect>) {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
+            } else if constexpr (std::same_as<A, plan::RecordReceipt>) {
+                return volume_of(a.member_uuid);
             } else if constexpr (OneOf<A, plan::MarkFormatted, plan::RecordMember,
-                                       plan::RecordReceipt, plan::RecordLetGo, plan::RecordServed,
-                                       plan::RecordGrowth, plan::GrowPools, plan::RecordBoot>) {
+                                       plan::RecordLetGo, plan::RecordServed, plan::RecordGrowth,
+                                       plan::GrowPools, plan::RecordBoot>) {
                 return a.volume_uuid;
             } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {
                 return a.uuid;

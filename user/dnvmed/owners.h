@@ -11,9 +11,10 @@
 namespace dnvme::daemon {
 
 /// Says whose an action is, so that a volume that cannot be built or taken down holds up no other.
-/// The owner is the uuid of a volume, the directory of a head, that and the name of a path, the NQN
-/// of a host or of a connection to be made, the identity of what belongs to neither (a leftover),
-/// the name of a module that only some need, or kShared for what everything needs.
+/// The owner is the uuid of a volume, that of a stale member which is being fenced off, the
+/// directory of a head, that and the name of a path, the NQN of a host or of a connection to be
+/// made, the identity of what belongs to neither (a leftover), the name of a module that only some
+/// need, or kShared for what everything needs.
 class Owners {
   public:
     static inline const std::string kShared;
@@ -27,7 +28,7 @@ class Owners {
     [[nodiscard]] static std::string of_path(const std::string& head_dir, const std::string& path);
 
   private:
-    void add(const v1::Volume& volume);
+    void add(const v1::Volume& volume, const plan::KernelState& actual);
     void add_exports(const plan::KernelState& state);
     void add_paths(const model::Cluster& cluster);
     void add_ports(const plan::KernelState& state);

@@ -3,7 +3,19 @@
 
 #include <algorithm>
 
+#include "model/places.h"
+
 namespace dnvme::daemon {
+
+namespace {
+
+bool is_due(const v1::LogicalDisk& member) {
+    return member.sync() == v1::LogicalDisk::REBUILDING ||
+           (member.sync() == v1::LogicalDisk::STALE &&
+            member.trouble() == v1::LogicalDisk::TROUBLE_UNSPECIFIED);
+}
+
+}  // namespace
 
 std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses) {
     std::set<std::string> absent;
@@ -21,18 +33,31 @@ std::set<std::string> absent_disks(const model::Cluster& cluster, const store::S
     return absent;
 }
 
-int count_rebuilds(const model::Cluster& cluster) {
+int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuses) {
+    const model::Places places(cluster);
+    const std::set<std::string> absent = absent_disks(cluster, statuses);
+    const auto is_rebuilt = [&](const v1::LogicalDisk& member) {
+        const v1::Disk* disk = places.disk(member.disk_uuid());
+        return is_due(member) && disk != nullptr && !absent.contains(disk->name());
+    };
     int count = 0;
     for (const auto& [name, volume] : cluster.volumes) {
+        if (!statuses.online.contains(places.node_of(volume))) {
+            continue;
+        }
         for (const auto& leg : volume.legs()) {
-            count += static_cast<int>(std::ranges::count_if(leg.members(), [](const auto& member) {
-                return member.sync() == v1::LogicalDisk::REBUILDING ||
-                       (member.sync() == v1::LogicalDisk::STALE &&
-                        member.trouble() == v1::LogicalDisk::TROUBLE_UNSPECIFIED);
-            }));
+            count += static_cast<int>(std::ranges::count_if(leg.members(), is_rebuilt));
         }
     }
     return count;
+}
+
+bool is_rebuild_due(const model::Cluster& cluster) {
+    return std::ranges::any_of(cluster.volumes, [](const auto& entry) {
+        return std::ranges::any_of(entry.second.legs(), [](const v1::Leg& leg) {
+            return std::ranges::any_of(leg.members(), is_due);
+        });
+    });
 }
 
 }  // namespace dnvme::daemon

@@ -13,8 +13,12 @@ namespace dnvme::daemon {
 /// At a time, in the whole cluster: hosts want to use the disks and the network, too.
 inline constexpr int kMostRebuilds = 8;
 
-/// Members that are being brought up to date, or soon will be.
-int count_rebuilds(const model::Cluster& cluster);
+/// Members that are being brought up to date, or soon will be: not those whose disk or owner is
+/// away, which may be for ever.
+int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuses);
+
+/// Whether there is any such member, wherever.
+bool is_rebuild_due(const model::Cluster& cluster);
 
 /// Names of the disks that are not there, or that nobody has reported: no member goes to them.
 std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses);

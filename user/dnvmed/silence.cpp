@@ -92,8 +92,7 @@ std::set<std::string> Silence::hung_up(const model::Cluster& cluster,
     std::set<std::string> nodes;
     for (const auto& [name, volume] : cluster.volumes) {
         const std::string owner = places.node_of(volume);
-        const bool is_served =
-            !volume.deleting() && model::is_handed_over(volume) && !model::lacks_served(volume);
+        const bool is_served = !volume.deleting() && model::has_served(volume);
         if (is_served && model::are_apart(volume) && owner != node_ &&
             std::ranges::any_of(volume.legs(), is_used) && is_among(cluster, ended, owner)) {
             nodes.insert(owner);

@@ -127,6 +127,13 @@ class Replacement {
                                     "members have that are in sync and there can be rebuilt",
                                     number.leg, from_.name()));
         }
+        if (model::has_parity(volume.redundancy()) && !model::has_served(volume) &&
+            is_there(from_.uuid()) &&
+            leg.members(number.member).sync() == v1::LogicalDisk::IN_SYNC) {
+            return fail(Code::conflict,
+                        "its owner is changing, and with parity the next one starts only with all "
+                        "members: try again when it serves");
+        }
         return {};
     }
 

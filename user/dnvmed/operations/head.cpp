@@ -143,6 +143,10 @@ Result<Intent> delete_head(const Context& context, const v1::DeleteRequest& requ
     Intent intent;
     intent.what = fmt::format("delete head '{}'", head->name());
     intent.edits = {*head};
+    if (!context.cluster.nodes.contains(head->node()) &&
+        !context.statuses.online.contains(head->node())) {
+        intent.without = {head->node()};
+    }
     intent.owners = {model::head_dir(head->uuid())};
     intent.finish = [name = head->name()](const Observation& seen) {
         return check_gone(seen.cluster.heads, name);

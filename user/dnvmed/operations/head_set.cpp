@@ -2,6 +2,7 @@
 // Heads and paths that are there, and in use, get other settings.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <google/protobuf/util/message_differencer.h>
 
 #include "operations/afterwards.h"
 #include "operations/heads.h"
@@ -46,12 +47,6 @@ v1::Path* path_of(v1::Head& head, const std::string& name) {
     return nullptr;
 }
 
-void put_priority(v1::Head& head, const std::string& name, std::uint32_t priority) {
-    if (v1::Path* path = path_of(head, name); path != nullptr) {
-        path->set_priority(priority);
-    }
-}
-
 Status check_settable(const v1::Head& before, const v1::Head& after) {
     if (auto formed = check_settings(after.activation(), after.settings()); !formed) {
         return formed;
@@ -72,6 +67,7 @@ Status check_new_priority(const v1::Head& head, const v1::SetPathRequest& reques
 }  // namespace
 
 /// Taken back if the kernel refuses: after a reboot the head could not be made from such a record.
+/// But not what another request has written or taken back since.
 Result<Intent> set_head(const Context& context, const v1::SetHeadRequest& request) {
     const auto before = find_head(context, request.name());
     if (!before) {
@@ -89,8 +85,12 @@ Result<Intent> set_head(const Context& context, const v1::SetHeadRequest& reques
     intent.what = fmt::format("set head '{}'", head.name());
     intent.edits = {head};
     intent.owners = {model::head_dir(head.uuid())};
-    intent.undo = [uuid = head.uuid(), old = before->settings()](const model::Cluster& cluster) {
-        return edit_again(cluster.heads, uuid, [&](v1::Head& h) { *h.mutable_settings() = old; });
+    intent.undo = [head, old = before->settings()](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, head.uuid(), [&](v1::Head& h) {
+            if (google::protobuf::util::MessageDifferencer::Equals(h.settings(), head.settings())) {
+                *h.mutable_settings() = old;
+            }
+        });
     };
     intent.finish = show(head);
     return intent;
@@ -107,13 +107,18 @@ Result<Intent> set_path(const Context& context, const v1::SetPathRequest& reques
         return pass(possible.error());
     }
     const std::uint32_t old = path_of(*head, path)->priority();
-    put_priority(*head, path, request.priority());
+    path_of(*head, path)->set_priority(request.priority());
     Intent intent;
     intent.what = fmt::format("set path '{}' of head '{}'", path, name);
     intent.edits = {*head};
     intent.owners = {Owners::of_path(model::head_dir(head->uuid()), path)};
-    intent.undo = [uuid = head->uuid(), path, old](const model::Cluster& cluster) {
-        return edit_again(cluster.heads, uuid, [&](v1::Head& h) { put_priority(h, path, old); });
+    intent.undo = [uuid = head->uuid(), path, old,
+                   own = request.priority()](const model::Cluster& cluster) {
+        return edit_again(cluster.heads, uuid, [&](v1::Head& h) {
+            if (v1::Path* now = path_of(h, path); now != nullptr && now->priority() == own) {
+                now->set_priority(old);
+            }
+        });
     };
     intent.finish = show(*head);
     return intent;

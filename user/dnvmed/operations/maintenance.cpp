@@ -7,6 +7,7 @@
 #include "base/unix_time.h"
 #include "departure.h"
 #include "elsewhere.h"
+#include "model/handover.h"
 #include "model/places.h"
 #include "operations/afterwards.h"
 
@@ -51,7 +52,7 @@ Status check_cost(const std::vector<Prospect>& prospects) {
 /// Whether another node serves it, and says so.
 bool has_left(const Observation& seen, const v1::Volume& volume, const std::string& node) {
     const v1::Health health = volume_state(seen, volume).health;
-    return model::Places(seen.cluster).node_of(volume) != node && may_change_owner(volume) &&
+    return model::Places(seen.cluster).node_of(volume) != node && model::has_served(volume) &&
            (health == v1::HEALTH_OK || health == v1::HEALTH_DEGRADED);
 }
 

@@ -54,6 +54,24 @@ Status check_run(const Context& context, const std::string& name) {
     return {};
 }
 
+/// A node that was deleted may still have what it built as an owner, and would take that for its
+/// own.
+Status check_bare(const Context& context, const std::string& name) {
+    const auto status = context.statuses.online.find(name);
+    if (status == context.statuses.online.end()) {
+        return {};
+    }
+    for (const v1::Failure& failure : status->second.failures()) {
+        if (const v1::Volume* volume = model::find_uuid(context.cluster.volumes, failure.owner())) {
+            return fail(
+                Code::precondition,
+                fmt::format("node '{}' still has parts of volume '{}': mend this, or reboot it: {}",
+                            name, volume->name(), failure.message()));
+        }
+    }
+    return {};
+}
+
 v1::Node make_node(const v1::CreateNodeRequest& request) {
     v1::Node node;
     node.set_uuid(make_uuid());
@@ -93,6 +111,9 @@ Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& 
     }
     if (auto run = check_run(context, request.name()); !run) {
         return pass(run.error());
+    }
+    if (auto bare = check_bare(context, request.name()); !bare) {
+        return pass(bare.error());
     }
     if (auto portals = check_portals(request); !portals) {
         return pass(portals.error());

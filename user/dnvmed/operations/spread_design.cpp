@@ -12,6 +12,7 @@
 #include "model/fronts.h"
 #include "model/places.h"
 #include "model/spread.h"
+#include "operations/volumes.h"
 
 namespace dnvme::daemon {
 
@@ -30,7 +31,6 @@ class Spread {
   private:
     Status choose_nodes(std::uint32_t count);
     std::size_t choose_owner(const v1::Leg& leg);
-    [[nodiscard]] Status check_free(const std::string& part) const;
     Result<v1::Volume> make_leg(int number, std::uint32_t standbys);
     Result<std::vector<v1::Volume>> make_top(std::vector<v1::Volume>& legs, std::uint32_t standbys);
     Result<std::vector<v1::Volume>> make_fronts(std::vector<v1::Volume>& legs);
@@ -95,15 +95,6 @@ Status Spread::settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t st
     return {};
 }
 
-Status Spread::check_free(const std::string& part) const {
-    if (!cluster_.volumes.contains(part)) {
-        return {};
-    }
-    return fail(Code::precondition, fmt::format("{}, a part of an earlier volume of this name, is "
-                                                "still being deleted: try again",
-                                                part));
-}
-
 Result<v1::Volume> Spread::make_leg(int number, std::uint32_t standbys) {
     const v1::Leg& leg = whole_.legs(number);
     v1::Volume volume = whole_;
@@ -113,7 +104,7 @@ Result<v1::Volume> Spread::make_leg(int number, std::uint32_t standbys) {
     volume.set_size_bytes(leg.size_bytes());
     volume.mutable_legs()->Clear();
     *volume.add_legs() = leg;
-    if (auto free = check_free(volume.name()); !free) {
+    if (auto free = check_free_part(cluster_, volume.name()); !free) {
         return pass(free.error());
     }
     if (auto settled = settle_at(volume, choose_owner(leg), standbys); !settled) {
@@ -165,7 +156,7 @@ Result<std::vector<v1::Volume>> Spread::make_fronts(std::vector<v1::Volume>& leg
         fronts.push_back(model::make_front(first, number, legs));
     }
     for (v1::Volume& front : fronts) {
-        if (auto free = check_free(front.name()); !free) {
+        if (auto free = check_free_part(cluster_, front.name()); !free) {
             return pass(free.error());
         }
         if (auto settled = settle_at(front, front.front(), 0); !settled) {

@@ -44,8 +44,11 @@ bool is_served(const Context& context, const v1::Volume& volume) {
 /// owner is offline is forgotten at once; every node removes what has no record.
 Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bool force) {
     std::vector<Edit> edits;
-    auto parts = model::fronts_of(context.cluster, volume);
-    std::ranges::copy(model::legs_of(context.cluster, volume), std::back_inserter(parts));
+    std::vector<const v1::Volume*> parts{&volume};
+    if (!model::is_part(volume)) {
+        parts = model::fronts_of(context.cluster, volume);
+        std::ranges::copy(model::legs_of(context.cluster, volume), std::back_inserter(parts));
+    }
     for (const v1::Volume* part : parts) {
         if (!is_lost(context, *part)) {
             continue;
@@ -228,7 +231,8 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     if (!volume) {
         return pass(volume.error());
     }
-    if (auto own = check_own(*volume); !own) {
+    // A part is being deleted when its volume is gone, and its own owner may be, too.
+    if (auto own = check_own(*volume); !own && !volume->deleting()) {
         return pass(own.error());
     }
     const bool cannot_detach = request.force() && !is_served(context, *volume);

@@ -147,6 +147,11 @@ Result<std::vector<std::string>> take_copies(const model::Places& places,
             "leg {} goes back to what {} had at {}: all that was written since then is lost", leg,
             places.where(member), time_words(member.sync_since_unix_s())));
     }
+    if (volume.redundancy() == v1::REDUNDANCY_RAID10) {
+        notes.emplace_back(
+            "each pair of a raid10 goes back by itself, so that the parts of such a leg do not fit "
+            "together: it may not start, and any of its blocks may read back wrong, however old");
+    }
     return notes;
 }
 

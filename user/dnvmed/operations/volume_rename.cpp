@@ -42,6 +42,13 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
     for (const v1::Volume* leg : model::legs_of(context.cluster, *volume)) {
         rename(*leg, model::leg_name(request.new_name(), number++), intent);
     }
+    for (const Edit& edit : intent.edits) {
+        const auto* part = std::get_if<v1::Volume>(&edit);
+        if (auto free = part == nullptr ? Status() : check_free_part(context.cluster, part->name());
+            !free) {
+            return pass(free.error());
+        }
+    }
     intent.finish = show(*volume);
     return intent;
 }

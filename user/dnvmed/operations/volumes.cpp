@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "operations/volumes.h"
 
+#include <fmt/format.h>
+
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -19,6 +21,17 @@ std::set<std::string> bystanders(const Context& context, const v1::Volume& volum
         }
     }
     return nodes;
+}
+
+Status check_free_part(const model::Cluster& cluster, const std::string& part) {
+    if (!cluster.volumes.contains(part)) {
+        return {};
+    }
+    return fail(
+        Code::precondition,
+        fmt::format("{0}, a part of an earlier volume of this name, is still being deleted: "
+                    "try again, or see what 'dnvmectl volume delete {0}' says",
+                    part));
 }
 
 }  // namespace dnvme::daemon

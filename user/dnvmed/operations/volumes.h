@@ -13,4 +13,7 @@ namespace dnvme::daemon {
 /// data through them, and they catch up with its record before one does.
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);
 
+/// Whether a leg or a front may get the name @p part. Errors: precondition.
+Status check_free_part(const model::Cluster& cluster, const std::string& part);
+
 }  // namespace dnvme::daemon

@@ -36,13 +36,9 @@ void forget_unreleased(v1::Volume& volume, const std::string& node) {
     nodes.erase(std::remove(nodes.begin(), nodes.end(), node), nodes.end());
 }
 
-/// The owner keeps its legs. But a member that is stale may have given no receipt for those who
-/// were not waited for, and must before it is taken in.
+/// The owner keeps its legs. But a member that is stale may have given no receipt in a handover
+/// before this one, and must before it is taken in.
 void take_back(v1::Volume& volume) {
-    if (volume.unreleased().empty()) {
-        volume.clear_handover();
-        return;
-    }
     v1::Handover& handover = *volume.mutable_handover();
     handover.set_released(true);
     handover.set_reason("the change of its owner was taken back");
@@ -53,6 +49,8 @@ void take_back(v1::Volume& volume) {
                 handover.add_receipts()->set_member(member.uuid());
         }
     }
+    if (handover.receipts().empty() && volume.unreleased().empty())
+        volume.clear_handover();
 }
 
 void begin(v1::Volume& volume) {
@@ -295,6 +293,10 @@ void record_served(v1::Volume& volume, std::int64_t now_unix_ms) {
 bool lacks_served(const v1::Volume& volume) {
     return volume.has_handover() && is_handed_over(volume) &&
            volume.handover().served_unix_ms() == 0;
+}
+
+bool has_served(const v1::Volume& volume) {
+    return is_handed_over(volume) && !lacks_served(volume);
 }
 
 }  // namespace dnvme::model

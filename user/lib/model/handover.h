@@ -105,5 +105,7 @@ std::chrono::milliseconds lease_left(const v1::Volume& volume, const v1::Leg& le
 void record_served(v1::Volume& volume, std::int64_t now_unix_ms);
 /// Whether that has yet to be recorded.
 bool lacks_served(const v1::Volume& volume);
+/// Whether the owner has served since it became that: no change is under way.
+bool has_served(const v1::Volume& volume);
 
 }  // namespace dnvme::model

@@ -15,7 +15,7 @@ namespace dnvme::test {
 /// change one thing.
 class ForwardingKernel : public sys::Kernel {
   public:
-    explicit ForwardingKernel(std::unique_ptr<sys::Kernel> machine)
+    explicit ForwardingKernel(std::shared_ptr<sys::Kernel> machine)
         : machine_(std::move(machine)) {}
 
     sys::Disks& disks() override { return machine_->disks(); }
@@ -42,7 +42,7 @@ class ForwardingKernel : public sys::Kernel {
     [[nodiscard]] sys::Kernel& machine() const { return *machine_; }
 
   private:
-    const std::unique_ptr<sys::Kernel> machine_;
+    const std::shared_ptr<sys::Kernel> machine_;
 };
 
 }  // namespace dnvme::test

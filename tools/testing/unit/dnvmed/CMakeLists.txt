@@ -12,4 +12,4 @@ dnvme_add_test(dnvmed_test
             spread_test.cpp standbys_test.cpp store_actions_test.cpp store_health_test.cpp
             store_watch_test.cpp thin_test.cpp view_test.cpp ../store/etcd_server.cpp
     DEPS dnvme_daemon)
-target_include_directories(dnvmed_test PRIVATE ../store)
+target_include_directories(dnvmed_test PRIVATE ../store ../../cluster/daemons)

@@ -7,6 +7,7 @@
 #include "mirror.h"
 #include "model/controllers.h"
 #include "model/places.h"
+#include "rebuilds.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -171,6 +172,27 @@ TEST_F(DrainTest, MembersMoveOneAfterTheOther) {
     EXPECT_THAT(obstacles(cluster, statuses, "n2"), ElementsAre(HasSubstr("not all in sync")));
     member(0).set_sync(v1::LogicalDisk::IN_SYNC);
     EXPECT_THAT(go_on(), HasSubstr("member 0.1"));
+}
+
+TEST_F(DrainTest, RebuildsOnANodeThatIsGoneHoldUpNoOthers) {
+    volume().set_owner(2);
+    v1::Volume& other = cluster.volumes["w"];
+    other.set_name("w");
+    other.set_node("n3");
+    cluster.disks.at("d-n4").set_size_bytes(16 << 20);
+    for (int count = 0; count < kMostRebuilds; ++count) {
+        v1::LogicalDisk& due = *other.add_legs()->add_members();
+        due.set_disk_uuid("uuid-n4");
+        due.set_offset_bytes((count + 1ULL) << 20U);
+        due.set_size_bytes(1 << 20);
+        due.set_sync(v1::LogicalDisk::STALE);
+    }
+    drain("n1");
+    EXPECT_THAT(go_on(), HasSubstr("controller 0"));
+    EXPECT_THAT(found(), IsEmpty());
+    lose("n4", {});
+    EXPECT_THAT(obstacles(cluster, statuses, "n1"), IsEmpty());
+    EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
 }
 
 /// Several volumes want what is left of a disk.

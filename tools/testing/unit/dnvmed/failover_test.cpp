@@ -138,6 +138,28 @@ TEST_F(FailoverTest, LostOwnerBeforeIsNotWaitedForAnyMore) {
     EXPECT_TRUE(model::has_let_go(found()[0].volume));
 }
 
+/// Its connections for other volumes are well.
+TEST_F(FailoverTest, DaemonThatAHandoverWaitsForIsLostThoughItsNodeIsHeard) {
+    model::change_owner(volume(), 1);
+    lose("n1", {});
+    ASSERT_THAT(found(), SizeIs(1)) << "it would never let go";
+    EXPECT_TRUE(model::has_let_go(found()[0].volume));
+}
+
+TEST_F(FailoverTest, NewOwnerWithoutItsDaemonKeepsTheVolumeOnlyIfItServes) {
+    model::change_owner(volume(), 1);
+    model::record_let_go(volume());
+    lose("n2", {});
+    ASSERT_THAT(found(), SizeIs(1));
+    EXPECT_EQ(found()[0].owner, "n1");
+    for (const int number : {0, 1}) {
+        model::record_receipt(volume(), member(number).uuid());
+    }
+    EXPECT_THAT(found(), SizeIs(1));
+    model::record_served(volume(), 1);
+    EXPECT_THAT(found(), IsEmpty());
+}
+
 TEST_F(FailoverTest, OwnerBeforeHasItsLegsAgainWhenTheNewOneIsLost) {
     model::change_owner(volume(), 1);
     lose("n2", {"n1"});

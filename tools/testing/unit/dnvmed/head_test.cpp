@@ -258,6 +258,31 @@ TEST_F(HeadTest, SettingsThatTheKernelRefusesAreTakenBack) {
     EXPECT_EQ(view().health(), v1::HEALTH_OK) << view().problem();
 }
 
+/// The first one waited for another node when the user repeated it.
+TEST_F(HeadTest, TwoRequestsThatAreTakenBackLeaveWhatWasBeforeBoth) {
+    make_head();
+    model::Cluster records = cluster();
+    const store::Statuses statuses;
+    const std::string node = records.heads.at("m1").node();
+    const Context context{.cluster = records,
+                          .disks = sim_.disks(),
+                          .heads = sim_.heads(),
+                          .node = node,
+                          .statuses = statuses};
+    const auto write = [&](const std::vector<Edit>& edits) {
+        records.heads.at("m1") = std::get<v1::Head>(edits.at(0));
+    };
+    v1::SetHeadRequest request;
+    request.set_name("m1");
+    request.mutable_settings()->set_max_tries(6);
+    const Intent first = set_head(context, request).value();
+    write(first.edits);
+    const Intent second = set_head(context, request).value();
+    write(first.undo(records).value());
+    write(second.undo(records).value());
+    EXPECT_FALSE(records.heads.at("m1").settings().has_max_tries());
+}
+
 TEST_F(HeadTest, BadSettingsChangeNothing) {
     make_head();
     EXPECT_REFUSED(set([](auto& /*none*/) {}), Code::invalid, "nothing to set");

@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "forwarding_kernel.h"
 #include "model/names.h"
 
 namespace dnvme::daemon {
@@ -34,36 +35,25 @@ class CutWatch : public store::Watch {
 };
 
 /// Hands everything on to a simulator that somebody else keeps, while its daemon lives.
-class SharedKernel final : public sys::Kernel {
+class SharedKernel final : public test::ForwardingKernel {
   public:
     SharedKernel(Sim sim, std::shared_ptr<Life> life)
-        : sim_(std::move(sim)), life_(std::move(life)) {}
+        : ForwardingKernel(std::move(sim)), life_(std::move(life)) {}
 
-    sys::Disks& disks() override { return sim_->disks(); }
-    sys::Heads& heads() override { return sim_->heads(); }
-    Result<plan::KernelState> probe(const std::vector<sys::BlockDevice>& labelled) override {
-        return sim_->probe(labelled);
-    }
-    void ask_members(plan::KernelState& state) override { sim_->ask_members(state); }
-    Result<plan::KernelState> probe_exports() override { return sim_->probe_exports(); }
-    Result<plan::KernelState> probe_connections() override { return sim_->probe_connections(); }
     Status run(const plan::Action& action) override {
         auto alive = life_->step();
-        return alive ? sim_->run(action) : alive;
+        return alive ? machine().run(action) : alive;
     }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
         std::vector<sys::FenceResult> results;
         for (const plan::Fence& fence : fences) {
             const auto alive = life_->step();
-            results.push_back(alive ? sim_->fence_all({fence})[0] : pass(alive.error()));
+            results.push_back(alive ? machine().fence_all({fence})[0] : pass(alive.error()));
         }
         return results;
     }
-    std::uint64_t ios_done(const std::string& dm_uuid) override { return sim_->ios_done(dm_uuid); }
-    Result<sys::CommandDevice> open_commands() override { return sim_->open_commands(); }
 
   private:
-    const Sim sim_;
     const std::shared_ptr<Life> life_;
 };
 

@@ -2,6 +2,7 @@
 // What can be done while one of three nodes is away, for a while or for good.
 #include <gmock/gmock.h>
 
+#include "base/unix_time.h"
 #include "machine.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -53,6 +54,24 @@ class OfflineTest : public ThreeNodes {
         (void)wires_.during([&] { return node("n3").activate("v1", controller, force); });
         return volume().owner() == controller &&
                wires_.eventually([&] { return volume().handover().served_unix_ms() != 0; });
+    }
+    /// As after errors. Returns its uuid.
+    std::string give_up_member_on(const std::string& name) {
+        std::string uuid;
+        EXPECT_TRUE(eventually([&] {
+            const store::Loaded records = loaded();
+            v1::Volume stale = records.cluster.volumes.at("v1");
+            for (v1::LogicalDisk& member : *stale.mutable_legs(0)->mutable_members()) {
+                if (model::Places(records.cluster).node_of(member) == name) {
+                    member.set_sync(v1::LogicalDisk::STALE);
+                    member.set_trouble(v1::LogicalDisk::ERRORS);
+                    member.set_sync_since_unix_s(unix_now());
+                    uuid = member.uuid();
+                }
+            }
+            return store::Change(records).put(stale).commit(*store_).has_value();
+        }));
+        return uuid;
     }
     bool becomes_empty(const std::string& name) {
         return wires_.eventually([&] {
@@ -282,12 +301,50 @@ TEST_F(OfflineTest, OwnerThatIsGoneIsDrainedAndForgotten) {
     EXPECT_THAT(nodes_of("v1"), ElementsAre("n2", "n3"));
     EXPECT_TRUE(is_given_to(0, false));
     ASSERT_DONE(remove(delete_disk, "d1"));
-    ASSERT_DONE(remove(delete_node, "n1"));
-
     EXPECT_TRUE(model::has_to_let_go(volume(), "n1"));
+    ASSERT_DONE(remove(delete_node, "n1"));
+    EXPECT_TRUE(wires_.eventually([&] { return model::is_over(volume()); }))
+        << "or each later change would wait for its lease";
+
+    machines_.at("n1")->fail_matching("remove", EBUSY);
     start("n1");
-    EXPECT_TRUE(eventually([&] { return !model::has_to_let_go(volume(), "n1"); }));
-    EXPECT_THAT(node("n1").kernel().dm, IsEmpty());
+    ASSERT_TRUE(eventually([&] { return loaded().statuses.online["n1"].failures_size() != 0; }));
+    EXPECT_REFUSED(node("n3").create_node("n1"), Code::precondition,
+                   "still has parts of volume 'v1'");
+    node("n1").hurt([](sys::Simulator& sim) { sim.fail_matching("", 0); });
+    EXPECT_TRUE(eventually([&] { return node("n1").kernel().dm.empty(); }));
+}
+
+/// Its disk hangs. The volume needs nothing of that member.
+TEST_F(OfflineTest, StandbyServesThoughItsStaleMemberDoesNotDrain) {
+    const std::string gate = model::dm_uuid(model::DmKind::gate, give_up_member_on("n2"));
+    node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 1); });
+    EXPECT_TRUE(is_given_to(1, false)) << view().problem();
+    EXPECT_FALSE(model::is_over(volume())) << "it has no receipt";
+    node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 0); });
+    EXPECT_TRUE(wires_.eventually([&] { return model::is_over(volume()); }));
+}
+
+TEST_F(OfflineTest, StandbyWhoseDiskIsDeadLetsNewHostsIn) {
+    give_up_member_on("n2");
+    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    ASSERT_DONE(node("n3").create_host("h1"));
+    ASSERT_DONE(wires_.during([&] { return node("n3").attach("v1", "h1"); }));
+    const std::string nqn = model::subsystem_nqn(volume().uuid());
+    EXPECT_THAT(node("n2").kernel().subsystems.at(nqn).allowed_hosts, testing::SizeIs(1));
+}
+
+TEST_F(OfflineTest, HeadOfANodeThatIsNoMoreIsDeleted) {
+    start("n4");
+    ASSERT_DONE(node("n4").create_node("n4"));
+    v1::CreateHeadRequest request;
+    request.set_name("m1");
+    ASSERT_DONE(node("n4").run(create_head, request));
+    stop("n4");
+    EXPECT_REFUSED(remove(delete_head, "m1"), Code::precondition, "offline");
+    ASSERT_DONE(remove(delete_node, "n4"));
+    ASSERT_DONE(remove(delete_head, "m1"));
+    EXPECT_THAT(loaded().cluster.heads, IsEmpty());
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "base/unix_time.h"
+#include "model/controllers.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -62,6 +63,22 @@ class Parity : public ThreeNodes {
 TEST_F(Parity, WhoeverMakesItIsToldWhatItsStandbyCannotDo) {
     EXPECT_THAT(node("n1").events.front().plan().notes(),
                 Contains(HasSubstr("no standby takes over v1 by itself if node n1 is lost")));
+}
+
+TEST_F(Parity, GivesUpNoMemberBeforeItsNextOwnerServes) {
+    ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
+    ASSERT_TRUE(eventually([&] { return loaded().statuses.online["n3"].disks_size() == 2; }));
+    node("n1").hurt([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
+    ASSERT_TRUE(eventually([&] {
+        const store::Loaded now = loaded();
+        v1::Volume moved = now.cluster.volumes.at("v1");
+        model::change_owner(moved, 1);
+        return store::Change(now).put(moved).commit(*store_).has_value();
+    }));
+    v1::ReplaceDiskRequest request;
+    request.set_name("d3");
+    request.set_with("d4");
+    EXPECT_THAT(why_not(node("n3").run(replace_disk, request)), HasSubstr("its owner is changing"));
 }
 
 TEST_F(Parity, IsNotTrustedWhereNothingIsMissingOrTooMuch) {

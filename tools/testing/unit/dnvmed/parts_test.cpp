@@ -33,6 +33,16 @@ TEST(BackoffTest, DoublesUpToAMinute) {
     EXPECT_LE(backoff.next(), Backoff::kFirst);
 }
 
+TEST(BackoffTest, WhatFailsForTheFirstTimeIsTriedAgainSoon) {
+    Backoff backoff(1);
+    for (int attempt = 0; attempt < 8; ++attempt) {
+        (void)backoff.next({"old"});
+    }
+    EXPECT_GT(backoff.next({"old"}), Backoff::kMost / 2);
+    EXPECT_LE(backoff.next({"new", "old"}), Backoff::kFirst);
+    EXPECT_GT(backoff.next({"new"}), Backoff::kFirst);
+}
+
 TEST(BackoffTest, DiffersBetweenNodes) {
     Backoff one(1);
     Backoff other(2);

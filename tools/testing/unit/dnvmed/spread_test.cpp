@@ -8,6 +8,7 @@
 #include "model/controllers.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "model/places.h"
 #include "plan/references.h"
 #include "three_nodes.h"
 
@@ -55,6 +56,42 @@ TEST_F(SpreadTest, EachActiveControllerOwnsALeg) {
     const Status alone = node("n3").delete_volume("big/0");
     ASSERT_FALSE(alone);
     EXPECT_THAT(alone.error().message(), HasSubstr("is a leg of another"));
+}
+
+/// The owner of a leg was lost while its volume was being deleted.
+TEST_F(SpreadTest, ALegThatIsLeftKeepsItsNameUntilItIsDeletedByForce) {
+    v1::CreateVolumeRequest old = request();
+    old.set_name("old");
+    ASSERT_DONE(wires_.during([&] { return create(old); }));
+    const auto owner_of = [&](const std::string& name) {
+        return model::Places(loaded().cluster).node_of(record(name));
+    };
+    const std::string left = owner_of("old/0") == owner_of("old") ? "old/1" : "old/0";
+    const std::string asked = owner_of("old");
+    const std::string lost = owner_of(left);
+    node(lost).hurt([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
+    ASSERT_TRUE(eventually([&] {
+        const store::Loaded records = loaded();
+        v1::Volume top = records.cluster.volumes.at("old");
+        top.set_deleting(true);
+        return store::Change(records).put(top).commit(*store_).has_value();
+    }));
+    ASSERT_TRUE(wires_.eventually([&] { return loaded().cluster.volumes.size() == 5; }));
+    v1::RenameVolumeRequest rename;
+    rename.set_name("big");
+    rename.set_new_name("old");
+    const Status renamed = node(asked).run(rename_volume, rename);
+    ASSERT_FALSE(renamed);
+    EXPECT_THAT(renamed.error().message(), HasSubstr(left + ", a part of an earlier volume"));
+
+    nodes_.erase(lost);
+    ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(lost); }));
+    v1::DeleteRequest wanted;
+    wanted.set_name(left);
+    EXPECT_FALSE(node(asked).run(delete_volume, wanted));
+    wanted.set_force(true);
+    ASSERT_DONE(node(asked).run(delete_volume, wanted));
+    EXPECT_FALSE(loaded().cluster.volumes.contains(left));
 }
 
 TEST_F(SpreadTest, ItIsAsBadAsItsWorstLeg) {

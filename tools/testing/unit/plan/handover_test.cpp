@@ -458,6 +458,23 @@ TEST(Lost, AChangeThatIsTakenBackForgetsNoReceiptThatIsMissing) {
     expect_one_client(world);
 }
 
+/// The owner before has let go meanwhile, while the node of the member is still silent.
+TEST(TakenBack, AStaleMemberOwesItsReceiptThoughAllOwnersHaveLetGo) {
+    Lost world;
+    world.run_the_others();
+    world.do_without_the_unreceipted();
+    world.run_the_others();
+    world.lose_power("n1");
+    model::record_let_go_of(world.volume(), "n1");
+    model::change_owner(world.volume(), 1);
+    model::change_owner(world.volume(), 2);
+    EXPECT_FALSE(model::is_fenced_off(world.volume(), world.member(0)));
+    world.settle();
+    EXPECT_TRUE(world.has_legs("n4", 2));
+    EXPECT_TRUE(model::is_over(world.volume()));
+    expect_one_client(world);
+}
+
 /// The node that was to get it is offline, so it takes force to leave it where it is.
 TEST(TakenBack, ByForceLeavesNobodyWhoHasToLetGo) {
     Apart world;
