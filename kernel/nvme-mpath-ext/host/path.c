@@ -113,7 +113,7 @@ bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason rea
 		return false;
 	WRITE_ONCE(path->state, rule->next);
 	note_health(path, event, old);
-	if (event == MP_EV_ERROR || event == MP_EV_LEAVE)
+	if (rule->next != old && (rule->next == MP_FAILED || rule->next == MP_GONE))
 		note_break(path, old, reason);
 	if (rule->next != old)
 		trace_mp_path_state(path, event, old);

@@ -51,6 +51,7 @@ same "because of an error" error "$(failover h 2)"
 check "a speaks again" "$HERE/silence" end
 check "a is well again" wait_for path_is h a ready
 
+check "the other head has no command on its way any more" wait_for is_up g
 put h activation_timeout_ms=3600000
 hold a
 check "the user wants a, whose activation waits" wait_for ask_for a
