@@ -144,11 +144,21 @@ std::set<std::string> own_devices() {
     return own;
 }
 
+/// A path of a multipath map, or a member of an md array: a label on it is that one's.
+bool is_part_of_another(const fs::path& entry) {
+    std::error_code error;
+    return std::ranges::any_of(fs::directory_iterator(entry / "holders", error),
+                               [](const auto& above) {
+                                   return above.path().filename().string().starts_with("md") ||
+                                          text_of(above.path() / "dm/uuid").starts_with("mpath-");
+                               });
+}
+
 bool may_be_labelled(const fs::path& entry) {
     const std::string name = entry.filename();
     return text_of(entry / "size") != "0" && !name.starts_with("zram") &&
            !name.starts_with("ram") && text_of(entry / "dm/suspended") != "1" &&
-           !waits_for_a_path(entry);
+           !waits_for_a_path(entry) && !is_part_of_another(entry);
 }
 
 }  // namespace

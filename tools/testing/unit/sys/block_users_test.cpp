@@ -99,6 +99,11 @@ TEST_F(BlockUsersTest, DisksThatMayCarryALabel) {
     put("sys/class/block/nvme1n1/nvme1n1p1/size", "1000");
     put("sys/class/block/nvme1n1/nvme1n1p1/partition", "1");
     link("nvme1n1/nvme1n1p1", "sys/class/block/nvme1n1p1");
+    put("sys/class/block/sdc/size", "1000");
+    put("sys/class/block/sdc/holders/dm-5/dm/uuid", "mpath-3600a0b8");
+    put("sys/class/block/sdd/size", "1000");
+    put("sys/class/block/sdd/holders/md0/size", "1000");
+    put("sys/class/block/nvme0n1/holders/dm-0/dm/uuid", "DNVME-ld-1");
     EXPECT_EQ(label_candidates({}, root),
               (std::vector<std::string>{"dm-1", "nvme0n1", "sda", "sda1"}));
     EXPECT_EQ(label_candidates({"dm-1"}, root),
