@@ -59,8 +59,8 @@ std::uint16_t port_id(const plan::SetAccess& action) {
 /// reason to wait.
 bool is_set_aside(const v1::Volume& volume, const v1::LogicalDisk& member,
                   const plan::KernelState& actual) {
-    return member.sync() == v1::LogicalDisk::STALE && model::has_let_go(volume) &&
-           !model::is_fenced_off(volume, member) &&
+    return member.sync() == v1::LogicalDisk::STALE && !volume.deleting() &&
+           model::has_let_go(volume) && !model::is_fenced_off(volume, member) &&
            std::ranges::none_of(plan::member_gates(member),
                                 [&](const std::string& gate) { return actual.dm.contains(gate); });
 }

@@ -45,11 +45,6 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
                 continue;
             if (model::are_apart(volume))
                 need({model::witness_module});
-            // Nobody waits for it, and a standby here has to follow its volume.
-            if (member.sync() == v1::LogicalDisk::STALE && !reach_.has(member)) {
-                keep(member);
-                continue;
-            }
             std::string why =
                 is_path ? why_not_served(member.port_offset()) : why_not_exported(member);
             if (!why.empty())

@@ -22,8 +22,12 @@ class Keeper {
     void keep(const v1::Volume& volume, const std::set<std::string>& attached) {
         for (const std::string& uuid : all_parts(volume))
             keep_device(uuid);
-        for (const v1::Controller& controller : model::controllers_of(volume))
-            keep_export(model::exported_nqn(volume, controller), attached);
+        for (const v1::Controller& controller : model::controllers_of(volume)) {
+            // A standby follows its volume, though a member on its node cannot be exported.
+            const std::string nqn = model::exported_nqn(volume, controller);
+            if (!wanted_.subsystems.contains(nqn))
+                keep_export(nqn, attached);
+        }
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))
