@@ -146,7 +146,8 @@ bool Departure::has_all_elsewhere(const v1::Volume& volume,
 }
 
 std::optional<std::uint32_t> Departure::successor(const v1::Volume& volume) const {
-    if (volume.deleting() || !is_online(node_) || !is_whole(volume) || !has_all_elsewhere(volume)) {
+    if (volume.deleting() || !is_online(node_) || !is_whole(volume) || !has_all_elsewhere(volume) ||
+        !can_be_followed(places_, statuses_, volume)) {
         return std::nullopt;
     }
     std::vector<std::uint32_t> able;
@@ -174,6 +175,9 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
     }
     if (!is_online(node_)) {
         return "the node is offline and cannot hand it over";
+    }
+    if (!can_be_followed(places_, statuses_, volume)) {
+        return "a node that uses it is offline, and could not follow it to another";
     }
     if (volume.standbys().empty() && !model::is_spread(volume)) {
         return fmt::format("it has no standby: 'dnvmectl volume set {} --standbys 1' gives it one",

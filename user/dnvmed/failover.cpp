@@ -26,6 +26,7 @@ class Judge {
     }
     [[nodiscard]] bool is_lost(const std::string& node) const;
     [[nodiscard]] bool is_silent(const std::string& node) const;
+    [[nodiscard]] bool owes_a_receipt() const;
     [[nodiscard]] std::optional<std::uint32_t> successor() const;
     [[nodiscard]] Takeover takeover(v1::Volume volume, const std::string& lost) const {
         const std::string owner = places_.node_of(volume);
@@ -58,10 +59,19 @@ bool Judge::is_silent(const std::string& node) const {
     return witnessed;
 }
 
+/// As a leg, to a volume on top whose owner changes.
+bool Judge::owes_a_receipt() const {
+    return std::ranges::any_of(places_.above(volume_), [this](const v1::Volume* top) {
+        return std::ranges::any_of(top->legs(), [&](const v1::Leg& leg) {
+            return places_.below(leg) == &volume_ && !model::is_fenced_off(*top, leg.members(0));
+        });
+    });
+}
+
 /// A data path serves without its daemon, but takes no step of a handover.
 bool Judge::is_lost(const std::string& node) const {
     return !is_online(node) && statuses_.absent.contains(node) &&
-           (!model::has_served(volume_) || is_silent(node));
+           (!model::has_served(volume_) || owes_a_receipt() || is_silent(node));
 }
 
 /// Who gave the volume up last, if that one is still there: it has the legs. Else one that is, and

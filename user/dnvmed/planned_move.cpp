@@ -23,13 +23,21 @@ bool are_whole(const model::Places& places, const store::Statuses& statuses,
     });
 }
 
+bool can_be_followed(const model::Places& places, const store::Statuses& statuses,
+                     const v1::Volume& volume) {
+    return std::ranges::all_of(places.above(volume), [&](const v1::Volume* top) {
+        return top->shut() || statuses.online.contains(places.node_of(*top));
+    });
+}
+
 std::optional<v1::Volume> move_planned(const model::Places& places, const store::Statuses& statuses,
                                        const v1::Volume& volume, std::uint32_t owner,
                                        const std::string& reason) {
     if (volume.deleting() || !model::may_hand_over(volume, owner) ||
         !model::is_handed_over(volume) || !statuses.online.contains(places.node_of(volume)) ||
         !statuses.online.contains(places.node_of(volume, owner)) ||
-        places.takes_leave(places.node_of(volume, owner)) || !are_whole(places, statuses, volume)) {
+        places.takes_leave(places.node_of(volume, owner)) || !are_whole(places, statuses, volume) ||
+        !can_be_followed(places, statuses, volume)) {
         return std::nullopt;
     }
     v1::Volume moved = volume;

@@ -7,6 +7,7 @@
 #include "base/unix_time.h"
 #include "departure.h"
 #include "elsewhere.h"
+#include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
 #include "operations/afterwards.h"
@@ -49,8 +50,19 @@ Status check_cost(const std::vector<Prospect>& prospects) {
                                                 fmt::join(cut_off, "; ")));
 }
 
+/// Whether it is one of several fronts, which the leader is going to shut.
+bool will_be_shut(const Context& context, const Prospect& prospect, const std::string& node) {
+    const v1::Volume& volume = context.cluster.volumes.at(prospect.volume);
+    return !prospect.is_cut_off && model::is_active_active(volume) &&
+           model::Places(context.cluster).node_of(volume) == node &&
+           context.statuses.online.contains(node);
+}
+
 /// Whether another node serves it, and says so.
 bool has_left(const Observation& seen, const v1::Volume& volume, const std::string& node) {
+    if (model::is_active_active(volume)) {
+        return model::is_shut_off(volume);
+    }
     const v1::Health health = volume_state(seen, volume).health;
     return model::Places(seen.cluster).node_of(volume) != node && model::has_served(volume) &&
            (health == v1::HEALTH_OK || health == v1::HEALTH_DEGRADED);
@@ -103,7 +115,7 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
         }
         for (const Prospect& prospect : all) {
             intent.notes.push_back(prospect.words);
-            if (prospect.successor) {
+            if (prospect.successor || will_be_shut(context, prospect, node->name())) {
                 moving.push_back(prospect.volume);
             }
         }

@@ -286,6 +286,28 @@ Result<Intent> give_to_another(const Context& context, v1::Volume volume,
     return intent;
 }
 
+/// One of several fronts has no standby: the others serve. As the leader does it for a lost node.
+Result<Intent> shut_by_force(const Context& context, v1::Volume front) {
+    const std::string node = model::Places(context.cluster).node_of(front);
+    if (context.statuses.online.contains(node)) {
+        return fail(Code::precondition,
+                    fmt::format("node '{0}', where '{1}' serves, is online: 'dnvmectl node "
+                                "maintenance {0} on' shuts it there",
+                                node, front.name()));
+    }
+    if (!front.shut()) {
+        model::shut(front);
+    }
+    model::force_handover(front);
+    model::record_decision(front, unix_now_ms());
+    Intent intent;
+    intent.what = fmt::format("shut '{}' on node '{}'", front.name(), node);
+    intent.edits = {front};
+    intent.without = offline_nodes(context);
+    intent.finish = show(front);
+    return intent;
+}
+
 Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& volume) {
     const model::Places places(context.cluster);
     std::vector<std::uint32_t> able;
@@ -317,6 +339,9 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     }
     if (auto stays = check_not_deleting("volume", *volume); !stays) {
         return pass(stays.error());
+    }
+    if (request.force() && model::is_active_active(*volume)) {
+        return shut_by_force(context, *volume);
     }
     if (request.any_standby()) {
         return choose_standby(context, *volume).and_then([&](std::uint32_t controller) {

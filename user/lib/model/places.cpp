@@ -28,6 +28,8 @@ Places::Places(const Cluster& cluster) {
     for (const auto& [name, volume] : cluster.volumes) {
         if (!volume.leg_of().empty())
             legs_[volume.uuid()] = &volume;
+        if (is_spread(volume) && !volume.deleting())
+            above_[namespace_of(volume)].push_back(&volume);
     }
     for (const auto& [name, node] : cluster.nodes) {
         if (node.has_leave())
@@ -38,6 +40,11 @@ Places::Places(const Cluster& cluster) {
                 (*names)[name] = found->second;
         }
     }
+}
+
+std::vector<const v1::Volume*> Places::above(const v1::Volume& leg) const {
+    const auto found = above_.find(leg.leg_of());
+    return found == above_.end() ? std::vector<const v1::Volume*>() : found->second;
 }
 
 const v1::Disk* Places::disk(const std::string& uuid) const {

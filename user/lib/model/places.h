@@ -31,6 +31,8 @@ class Places {
     [[nodiscard]] const v1::Volume* below(const v1::Leg& above) const {
         return above.members().empty() ? nullptr : leg(above.members(0));
     }
+    /// The volumes that stand on @p leg, but for those being deleted; none if it is no leg.
+    [[nodiscard]] std::vector<const v1::Volume*> above(const v1::Volume& leg) const;
     /// The node of its disk; empty if the store does not know the disk.
     [[nodiscard]] std::string node_of(const v1::LogicalDisk& member) const;
     /// "disk d2 on node n1", or "leg v1/0 on node n1".
@@ -82,9 +84,11 @@ class Places {
 
     std::map<std::string, const v1::Disk*> disks_;   ///< by uuid
     std::map<std::string, const v1::Volume*> legs_;  ///< volumes that are legs, by uuid
-    std::set<std::string> leaving_;                  ///< names of nodes
-    std::map<std::string, std::string> sites_;       ///< by name of the node
-    std::map<std::string, std::string> racks_;       ///< the same
+    std::map<std::string, std::vector<const v1::Volume*>>
+        above_;                                 ///< by the uuid of the first front
+    std::set<std::string> leaving_;             ///< names of nodes
+    std::map<std::string, std::string> sites_;  ///< by name of the node
+    std::map<std::string, std::string> racks_;  ///< the same
 };
 
 /// Names of the nodes that take their leave in this way.

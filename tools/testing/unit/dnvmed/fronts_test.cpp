@@ -10,6 +10,7 @@
 #include "machine.h"
 #include "model/handover.h"
 #include "model/layout.h"
+#include "planned_move.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -44,6 +45,7 @@ class FrontsTest : public ThreeNodes {
         const Observation seen = node("n1").observe();
         return view_volume(seen, seen.cluster.volumes.at("joint"));
     }
+    v1::Volume second_front() { return loaded().cluster.volumes.at("joint/front1"); }
     bool is_whole_soon() {
         return wires_.eventually([&] { return view_of_joint().health() == v1::HEALTH_OK; });
     }
@@ -122,6 +124,7 @@ TEST_F(FrontsTest, OneOfThemLeavesForMaintenance) {
     ASSERT_DONE(attach(v1::RETRIES_AT_ONCE));
     const std::string leaves = served_by().at(1);
     ASSERT_DONE(set_maintenance(leaves, true));
+    EXPECT_TRUE(model::is_shut_off(second_front())) << "or the node must not be stopped yet";
     ASSERT_TRUE(wires_.eventually([&] { return served_by().size() == 1; }));
     EXPECT_NE(served_by().at(0), leaves);
     EXPECT_TRUE(wires_.eventually([&] { return view_of_joint().health() == v1::HEALTH_DEGRADED; }));
@@ -129,6 +132,30 @@ TEST_F(FrontsTest, OneOfThemLeavesForMaintenance) {
     ASSERT_DONE(set_maintenance(leaves, false));
     ASSERT_TRUE(wires_.eventually([&] { return served_by().size() == 2; }));
     EXPECT_TRUE(is_whole_soon()) << view_of_joint().problem();
+}
+
+/// Its kernel is heard, and has a leg, of which only a daemon can give the receipt.
+TEST_F(FrontsTest, OneWhoseDaemonIsDeadIsShutOffByForce) {
+    const std::string asked = served_by().at(0);
+    const std::string dead = served_by().at(1);
+    EXPECT_FALSE(node(asked).activate("joint/front1", 0, true)) << "it is online";
+    nodes_.erase(dead);
+    ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(dead); }));
+    ASSERT_DONE(wires_.during([&] { return node(asked).activate("joint/front1", 0, true); }));
+    EXPECT_TRUE(wires_.eventually([&] { return model::is_shut_off(second_front()); }));
+}
+
+TEST_F(FrontsTest, NoLegLeavesOneThatCouldNotFollow) {
+    store::Loaded now = loaded();
+    const auto may_move = [&] {
+        const v1::Volume& leg = now.cluster.volumes.at("joint/0");
+        return move_planned(model::Places(now.cluster), now.statuses, leg, 1, "").has_value();
+    };
+    EXPECT_TRUE(may_move());
+    now.cluster.volumes.at("joint/front1").set_node("offline");
+    EXPECT_FALSE(may_move());
+    model::shut(now.cluster.volumes.at("joint/front1"));
+    EXPECT_TRUE(may_move());
 }
 
 TEST_F(FrontsTest, OneOfThemIsDrainedAndServesElsewhere) {
