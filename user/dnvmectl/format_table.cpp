@@ -651,6 +651,10 @@ class TableFormatter final : public Formatter {
 
     void activated(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
+        if (volume.shut()) {
+            say("volume {} is shut from epoch {} on", volume.name(), volume.epoch());
+            return;
+        }
         say("volume {} is owned by controller {} from epoch {} on", volume.name(), volume.owner(),
             volume.epoch());
     }

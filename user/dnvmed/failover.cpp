@@ -27,6 +27,7 @@ class Judge {
     [[nodiscard]] bool is_lost(const std::string& node) const;
     [[nodiscard]] bool is_silent(const std::string& node) const;
     [[nodiscard]] bool owes_a_receipt() const;
+    [[nodiscard]] bool has_lost_a_leg(const std::string& node) const;
     [[nodiscard]] std::optional<std::uint32_t> successor() const;
     [[nodiscard]] Takeover takeover(v1::Volume volume, const std::string& lost) const {
         const std::string owner = places_.node_of(volume);
@@ -68,10 +69,19 @@ bool Judge::owes_a_receipt() const {
     });
 }
 
+/// One that it stands on was taken from @p node: what is on top cannot follow that by itself.
+bool Judge::has_lost_a_leg(const std::string& node) const {
+    return std::ranges::any_of(volume_.legs(), [&](const v1::Leg& above) {
+        const v1::Volume* leg = places_.below(above);
+        return leg != nullptr && model::has_let_go(*leg) && model::has_to_let_go(*leg, node);
+    });
+}
+
 /// A data path serves without its daemon, but takes no step of a handover.
 bool Judge::is_lost(const std::string& node) const {
     return !is_online(node) && statuses_.absent.contains(node) &&
-           (!model::has_served(volume_) || owes_a_receipt() || is_silent(node));
+           (!model::has_served(volume_) || owes_a_receipt() || has_lost_a_leg(node) ||
+            is_silent(node));
 }
 
 /// Who gave the volume up last, if that one is still there: it has the legs. Else one that is, and

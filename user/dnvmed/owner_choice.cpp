@@ -247,6 +247,10 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
     if (!next) {
         return std::nullopt;
     }
+    const bool is_well = !model::lacks_served(volume) && !next->is_forced;
+    if (is_well && !can_be_followed(places_, statuses_, volume)) {
+        return std::nullopt;
+    }
     auto moved = move_planned(places_, statuses_, volume, next->owner, next->reason);
     if (moved) {
         if (next->is_forced) {

@@ -55,6 +55,14 @@ std::uint16_t port_id(const plan::SetAccess& action) {
     return action.port;
 }
 
+const std::string& member_in(const plan::WipeRemote& action) {
+    return action.logical_disk;
+}
+
+const std::string& member_in(const plan::RecordReceipt& action) {
+    return action.member_uuid;
+}
+
 /// Stale, without its receipt, and with nothing on it here: if it does not drain, the volume has no
 /// reason to wait.
 bool is_set_aside(const v1::Volume& volume, const v1::LogicalDisk& member,
@@ -177,15 +185,13 @@ std::string Owners::of(const plan::Action& action) const {
                 return device(a.rmeta_uuid);
             } else if constexpr (OneOf<A, plan::CreatePort, plan::RemovePort, plan::SetAccess>) {
                 return port(port_id(a));
-            } else if constexpr (std::same_as<A, plan::WipeRemote>) {
-                return volume_of(a.logical_disk);
+            } else if constexpr (OneOf<A, plan::WipeRemote, plan::RecordReceipt>) {
+                return volume_of(member_in(a));
             } else if constexpr (std::same_as<A, plan::Connect>) {
                 // Refused is nothing that failed: the other node may not be ready yet.
                 return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
             } else if constexpr (std::same_as<A, plan::Disconnect>) {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
-            } else if constexpr (std::same_as<A, plan::RecordReceipt>) {
-                return volume_of(a.member_uuid);
             } else if constexpr (OneOf<A, plan::MarkFormatted, plan::RecordMember,
                                        plan::RecordLetGo, plan::RecordServed, plan::RecordGrowth,
                                        plan::GrowPools, plan::RecordBoot>) {

@@ -36,8 +36,7 @@ std::optional<v1::Volume> move_planned(const model::Places& places, const store:
     if (volume.deleting() || !model::may_hand_over(volume, owner) ||
         !model::is_handed_over(volume) || !statuses.online.contains(places.node_of(volume)) ||
         !statuses.online.contains(places.node_of(volume, owner)) ||
-        places.takes_leave(places.node_of(volume, owner)) || !are_whole(places, statuses, volume) ||
-        !can_be_followed(places, statuses, volume)) {
+        places.takes_leave(places.node_of(volume, owner)) || !are_whole(places, statuses, volume)) {
         return std::nullopt;
     }
     v1::Volume moved = volume;

@@ -23,8 +23,8 @@ bool can_be_followed(const model::Places& places, const store::Statuses& statuse
 
 /// The volume as it is to be recorded, by compare-and-swap, for controller @p owner to get it.
 /// @p reason: as v1::Handover.reason. Nothing: it cannot be done now, since the volume is being
-/// deleted, the change before is not done, the next owner could not start its legs, it could
-/// not be followed, or its node takes its leave. Precondition: its controllers are on several
+/// deleted, the change before is not done, the next owner could not start its legs,
+/// or its node takes its leave. Precondition: its controllers are on several
 /// nodes, and @p owner is another one than now.
 std::optional<v1::Volume> move_planned(const model::Places& places, const store::Statuses& statuses,
                                        const v1::Volume& volume, std::uint32_t owner,

@@ -9,7 +9,7 @@
  *	attach		when a path is enabled; the device is open by then
  *	  probe*	while the path is not active, to know its health
  *	  activate*	to make it the active one
- *	  watch*	while it is active, to notice a silent death
+ *	  watch*	while it is active or asked, to notice a silent death
  *	detach		before its device is closed; none of the above runs then
  *
  * All but cancel run in process context and may sleep. Those of one path never run

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/unix_time.h"
+#include "departure.h"
 #include "failover.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -295,6 +296,12 @@ Result<Intent> shut_by_force(const Context& context, v1::Volume front) {
                                 "maintenance {0} on' shuts it there",
                                 node, front.name()));
     }
+    if (!front.shut() && !is_served_without(context.cluster, context.statuses, front)) {
+        return fail(
+            Code::precondition,
+            fmt::format("no other controller serves the volume of '{}' on a node that stays",
+                        front.name()));
+    }
     if (!front.shut()) {
         model::shut(front);
     }
@@ -304,7 +311,17 @@ Result<Intent> shut_by_force(const Context& context, v1::Volume front) {
     intent.what = fmt::format("shut '{}' on node '{}'", front.name(), node);
     intent.edits = {front};
     intent.without = offline_nodes(context);
-    intent.finish = show(front);
+    intent.is_awaited = true;
+    intent.finish = [uuid = front.uuid(), shown = show(front)](
+                        const Observation& seen) -> Result<std::optional<v1::Event>> {
+        const v1::Volume* now = model::find_uuid(seen.cluster.volumes, uuid);
+        if (now != nullptr && now->shut() && !model::is_shut_off(*now)) {
+            return fail(Code::conflict,
+                        "not all legs have fenced it off yet: those of a node that is gone have "
+                        "to go to another, by 'dnvmectl leg failover NAME --force'");
+        }
+        return shown(seen);
+    };
     return intent;
 }
 

@@ -6,11 +6,12 @@
 
 #include "departure.h"
 #include "drain.h"
+#include "failover.h"
 #include "front_choice.h"
 #include "machine.h"
+#include "model/controllers.h"
 #include "model/handover.h"
 #include "model/layout.h"
-#include "planned_move.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -141,15 +142,39 @@ TEST_F(FrontsTest, OneWhoseDaemonIsDeadIsShutOffByForce) {
     EXPECT_FALSE(node(asked).activate("joint/front1", 0, true)) << "it is online";
     nodes_.erase(dead);
     ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(dead); }));
-    ASSERT_DONE(wires_.during([&] { return node(asked).activate("joint/front1", 0, true); }));
+    // Receipts may be waited for longer than the request does.
+    (void)wires_.during([&] { return node(asked).activate("joint/front1", 0, true); });
+    ASSERT_TRUE(second_front().shut());
     EXPECT_TRUE(wires_.eventually([&] { return model::is_shut_off(second_front()); }));
+}
+
+/// Its kernel is heard, and would hold for ever what hosts send to that leg.
+TEST_F(FrontsTest, OneWhoseNodeHasLostALegIsShut) {
+    store::Loaded now = loaded();
+    const std::string dead = model::Places(now.cluster).node_of(second_front());
+    now.statuses.online.erase(dead);
+    now.statuses.absent[dead].set_node(dead);
+    EXPECT_THAT(takeovers(now.cluster, now.statuses), IsEmpty());
+    for (const char* name : {"joint/0", "joint/1"}) {
+        v1::Volume& leg = now.cluster.volumes.at(name);
+        if (model::Places(now.cluster).node_of(leg) == dead) {
+            model::change_owner(leg, 1);
+            model::force_handover(leg);
+        }
+    }
+    const auto found = takeovers(now.cluster, now.statuses);
+    ASSERT_THAT(found, SizeIs(1));
+    EXPECT_TRUE(found[0].volume.shut());
 }
 
 TEST_F(FrontsTest, NoLegLeavesOneThatCouldNotFollow) {
     store::Loaded now = loaded();
     const auto may_move = [&] {
-        const v1::Volume& leg = now.cluster.volumes.at("joint/0");
-        return move_planned(model::Places(now.cluster), now.statuses, leg, 1, "").has_value();
+        const std::string owner =
+            model::Places(now.cluster).node_of(now.cluster.volumes.at("joint/0"));
+        return std::ranges::any_of(
+            prospects(now.cluster, now.statuses, owner),
+            [](const Prospect& one) { return one.volume == "joint/0" && one.successor; });
     };
     EXPECT_TRUE(may_move());
     now.cluster.volumes.at("joint/front1").set_node("offline");
