@@ -199,7 +199,6 @@ TEST_F(RestoreTest, OlderBackupNeverBringsBackAnEpoch) {
     EXPECT_TRUE(check_witness(other_node, witness_of(*store_->look())));
 }
 
-// L1: another kernel may have had its members on other nodes since.
 /// A node that was away when it was deleted would refuse the store.
 TEST_F(RestoreTest, NorOneOfAVolumeThatWasDeleted) {
     const Backup backup = take();
@@ -212,6 +211,7 @@ TEST_F(RestoreTest, NorOneOfAVolumeThatWasDeleted) {
     EXPECT_GT(cluster().volumes.at("v1").legs(0).epoch(), 9U);
 }
 
+// L1: another kernel may have had its members on other nodes since.
 TEST_F(RestoreTest, OlderBackupDoesNotKnowWhoseWritesAreOnTheirWay) {
     v1::Volume wide = volume("v1", 4);
     wide.set_node("n1");
