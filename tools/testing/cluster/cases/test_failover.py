@@ -19,7 +19,7 @@ PAUSE_S = 70
 FLAPS = 2
 # What a host gets from a machine whose target is no more. A guest that is killed says nothing.
 RESET = """nft -f - <<'end'
-table inet killed {{
+table ip killed {{
     chain input {{ type filter hook input priority 0; tcp dport {port} reject with tcp reset; }}
 }}
 end"""
@@ -53,14 +53,12 @@ class FailoverTest(FailoverCase):
     # ---- a target ----
 
     def test_target_is_killed_and_resets_its_connections(self) -> None:
-        if self.a.machine.kernel.release.endswith("-debug"):
-            self.skipTest("this kernel has no packet filter")
         before = self.resets()
         self.a.machine.run(RESET.format(port=self.a.port))
         self.moves_to("b")
         self.assertGreater(self.resets(), before)
         self.assertEqual(self.host.of("last_failover").split()[1:4], ["error", "a", "b"])
-        self.a.machine.run("nft delete table inet killed")
+        self.a.machine.run("nft delete table ip killed")
         self.all_well()
 
     @soak_only

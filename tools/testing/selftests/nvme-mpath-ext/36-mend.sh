@@ -23,7 +23,7 @@ slow() { tc qdisc add dev lo root netem delay 500ms; }
 # arrives, however slowly: it is dropped before it is delayed.
 hold_all_but() {
 	nft -f - <<END
-table inet dnvme {
+table ip dnvme {
 	chain output {
 		type filter hook output priority 0;
 		tcp dport ${PORT[b]} tcp flags & rst == rst drop
