@@ -1,12 +1,13 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# A head grows when all its paths have grown, tells so, and never shrinks.
+# A head grows when all its paths have grown, tells so, and never shrinks. Its limits follow theirs.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/heads.sh
 . "$(dirname "$(readlink -f "$0")")/heads.sh"
 
 table() { echo "0 $1 linear /dev/nullb0 0"; }
 size_is() { [ "$(sectors "$DISK")" = "$1" ]; }
+takes_at_most() { [ "$(cat "/sys/block/${DISK##*/}/queue/max_hw_sectors_kb")" = "$1" ]; }
 
 begin
 leg 0 "$SIZE_MIB"
@@ -29,6 +30,12 @@ same "and read" x "$(read_letter "$DISK" 10239)"
 check "the log says it" logged "h: $(basename "$DISK") grows to 81920 sectors"
 check "a path that is too small now" create c "$(table 65536)"
 refused "is refused" add_path h c /dev/mapper/c
+
+check "a disk that takes small requests only" leg 1 "$SIZE_MIB" max_sectors=16
+check "one path moves there" replace a "0 81920 linear /dev/nullb1 0"
+check "the head's limit falls with it" wait_for takes_at_most 8
+check "the path moves back" replace a "$(table 81920)"
+check "the limit grows again" wait_for takes_at_most "$(queue_limit b max_hw_sectors_kb)"
 
 check "a change of path is told too" put h active_path=b
 wait_for is_active h b
