@@ -48,6 +48,17 @@ void add_ways(const v1::VolumeView& view, std::vector<Connection>& connections) 
     }
 }
 
+std::vector<Connection> ways_to(const v1::VolumeList& volumes,
+                                const std::vector<std::string>& names) {
+    std::vector<Connection> connections;
+    for (const v1::VolumeView& view : volumes.volumes()) {
+        if (std::ranges::find(names, view.volume().name()) != names.end()) {
+            add_ways(view, connections);
+        }
+    }
+    return connections;
+}
+
 }  // namespace
 
 bool same_way(const Connection& a, const Connection& b) {
@@ -96,17 +107,39 @@ Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
     if (auto attached = check_attached(*host, names); !attached) {
         return pass(attached.error());
     }
-    std::vector<std::string> wanted = names;
-    if (wanted.empty()) {
-        wanted.assign(host->volumes().begin(), host->volumes().end());
-    }
-    std::vector<Connection> connections;
-    for (const v1::VolumeView& view : volumes.volumes()) {
-        if (std::ranges::find(wanted, view.volume().name()) != wanted.end()) {
-            add_ways(view, connections);
+    const std::vector<std::string> attached(host->volumes().begin(), host->volumes().end());
+    return ways_to(volumes, names.empty() ? attached : names);
+}
+
+Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
+                                                   const v1::HostList& hosts,
+                                                   const v1::VolumeList& volumes,
+                                                   const std::vector<std::string>& names,
+                                                   const std::vector<Connection>& present) {
+    for (const std::string& name : names) {
+        if (std::ranges::none_of(volumes.volumes(),
+                                 [&](const auto& view) { return view.volume().name() == name; })) {
+            return fail(Code::not_found,
+                        fmt::format("volume '{}' does not exist: if it was deleted, 'nvme "
+                                    "list-subsys' shows its NQN, and 'nvme disconnect -n' takes it",
+                                    name));
         }
     }
-    return connections;
+    if (!names.empty()) {
+        return ways_to(volumes, names);
+    }
+    const v1::HostView host = host_of(host_nqn, hosts).value_or(v1::HostView());
+    std::vector<std::string> all(host.volumes().begin(), host.volumes().end());
+    for (const v1::VolumeView& view : volumes.volumes()) {
+        const auto leads_there = [&](const v1::ControllerView& controller) {
+            return std::ranges::count(present, controller.subsystem_nqn(),
+                                      &Connection::subsystem_nqn) != 0;
+        };
+        if (std::ranges::any_of(view.controllers(), leads_there)) {
+            all.push_back(view.volume().name());
+        }
+    }
+    return ways_to(volumes, all);
 }
 
 }  // namespace dnvme::ctl

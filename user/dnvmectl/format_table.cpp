@@ -254,6 +254,23 @@ void add_store(Table& table, const v1::StoreView& store) {
     }
 }
 
+struct Problem {
+    std::string name;
+    std::string words;
+};
+
+/// No more than leave room for the rest on one screen. @p noun: whose list has all.
+void add_first_problems(Table& table, const std::vector<Problem>& problems, const char* noun) {
+    constexpr std::size_t kMost = 8;
+    for (std::size_t i = 0; i < std::min(problems.size(), kMost); ++i) {
+        add_problem(table, problems[i].name, problems[i].words);
+    }
+    if (problems.size() > kMost) {
+        table.note(
+            fmt::format("  ! and {} more: see 'dnvmectl {} list'", problems.size() - kMost, noun));
+    }
+}
+
 /// How many there are of each kind, and what is wrong with whom.
 void add_nodes(Table& table, const v1::ClusterStatus& status) {
     std::map<v1::Presence, int> numbers;
@@ -266,22 +283,37 @@ void add_nodes(Table& table, const v1::ClusterStatus& status) {
         texts.push_back(fmt::format("{} {}", number, word(presence)));
     }
     table.row({"nodes", or_dash(fmt::format("{}", fmt::join(texts, ", ")))});
-    for (const v1::NodeView& view : status.nodes()) {
-        add_problem(table, view.node().name(), node_problem(view));
+    std::vector<v1::NodeView> views(status.nodes().begin(), status.nodes().end());
+    std::ranges::stable_partition(
+        views, [](const v1::NodeView& view) { return view.presence() != v1::PRESENCE_ONLINE; });
+    std::vector<Problem> problems;
+    for (const v1::NodeView& view : views) {
+        if (std::string words = node_problem(view); !words.empty()) {
+            problems.push_back({view.node().name(), std::move(words)});
+        }
     }
+    add_first_problems(table, problems, "node");
 }
 
+/// The worst first.
 void add_volumes(Table& table, const v1::ClusterStatus& status) {
     const auto bad = static_cast<std::uint32_t>(status.volumes_size());
     table.row({"volumes", bad == 0
                               ? std::to_string(status.volume_count())
                               : fmt::format("{}, of which {} not as {} should be",
                                             status.volume_count(), bad, bad == 1 ? "it" : "they")});
-    for (const v1::VolumeView& view : status.volumes()) {
-        add_problem(table, view.volume().name(),
-                    fmt::format("{}{}: {}", health_cell(view).text,
-                                since_words(view.since_unix_s()), view.problem()));
+    std::vector<v1::VolumeView> views(status.volumes().begin(), status.volumes().end());
+    std::ranges::stable_sort(views, {}, [](const v1::VolumeView& view) {
+        return std::pair(view.health() != v1::HEALTH_DOWN, view.health() != v1::HEALTH_UNKNOWN);
+    });
+    std::vector<Problem> problems;
+    problems.reserve(views.size());
+    for (const v1::VolumeView& view : views) {
+        problems.push_back(
+            {view.volume().name(), fmt::format("{}{}: {}", health_cell(view).text,
+                                               since_words(view.since_unix_s()), view.problem())});
     }
+    add_first_problems(table, problems, "volume");
 }
 
 /// Those that were given; the others are the module's.

@@ -16,8 +16,14 @@ struct Ways {
     std::vector<Connection> present;
 };
 
-Result<std::vector<Connection>> ask(Session& session, const std::string& host_nqn,
-                                    const std::vector<std::string>& names) {
+enum class Aim { connect, disconnect };
+
+Result<Ways> look(Session& session, Initiator& initiator, const ConnectArguments& arguments,
+                  Aim aim) {
+    const auto nqn = initiator.host_nqn();
+    if (!nqn) {
+        return tl::unexpected(nqn.error());
+    }
     const auto hosts = session.client.ask(&Client::Stub::ListHosts, v1::ListRequest());
     if (!hosts) {
         return tl::unexpected(hosts.error());
@@ -26,21 +32,15 @@ Result<std::vector<Connection>> ask(Session& session, const std::string& host_nq
     if (!volumes) {
         return tl::unexpected(volumes.error());
     }
-    return connections_of(host_nqn, *hosts, *volumes, names);
-}
-
-Result<Ways> look(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
-    const auto nqn = initiator.host_nqn();
-    if (!nqn) {
-        return tl::unexpected(nqn.error());
-    }
-    auto wanted = ask(session, *nqn, arguments.volumes);
-    if (!wanted) {
-        return tl::unexpected(wanted.error());
-    }
     auto present = initiator.connections();
     if (!present) {
         return tl::unexpected(present.error());
+    }
+    auto wanted = aim == Aim::connect
+                      ? connections_of(*nqn, *hosts, *volumes, arguments.volumes)
+                      : connections_to_end(*nqn, *hosts, *volumes, arguments.volumes, *present);
+    if (!wanted) {
+        return tl::unexpected(wanted.error());
     }
     return Ways{.wanted = std::move(*wanted), .present = std::move(*present)};
 }
@@ -161,7 +161,7 @@ class Reconnection {
 }  // namespace
 
 Status connect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
-    auto ways = look(session, initiator, arguments);
+    auto ways = look(session, initiator, arguments, Aim::connect);
     if (!ways) {
         return tl::unexpected(ways.error());
     }
@@ -171,7 +171,7 @@ Status connect_host(Session& session, Initiator& initiator, const ConnectArgumen
 }
 
 Status disconnect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
-    const auto ways = look(session, initiator, arguments);
+    const auto ways = look(session, initiator, arguments, Aim::disconnect);
     if (!ways) {
         return tl::unexpected(ways.error());
     }

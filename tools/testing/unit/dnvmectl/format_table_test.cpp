@@ -184,6 +184,21 @@ TEST_F(FormatTableTest, StatusSaysWhatIsWrongAndSinceWhen) {
               "verdict  all data is there, that of 1 volume with less redundancy than asked for\n");
 }
 
+TEST_F(FormatTableTest, StatusFitsOnOneScreen) {
+    v1::ClusterStatus status = make_status();
+    for (int i = 0; i < 200; ++i) {
+        v1::VolumeView& volume = *status.add_volumes() = make_volume_view();
+        volume.set_health(i == 100 ? v1::HEALTH_DOWN : v1::HEALTH_DEGRADED);
+        volume.set_problem("why");
+        *status.add_nodes() = status.nodes(0);
+        status.mutable_nodes()->rbegin()->set_problem("why");
+    }
+    const std::string said = text([&](Formatter& formatter) { formatter.status(status); });
+    EXPECT_LE(std::ranges::count(said, '\n'), 24);
+    EXPECT_THAT(said, HasSubstr("should be\n  ! v1: down: why\n"));
+    EXPECT_THAT(said, HasSubstr("! and 192 more: see 'dnvmectl volume list'"));
+}
+
 TEST_F(FormatTableTest, StatusNamesTheWorst) {
     v1::ClusterStatus status = make_status();
     const auto verdict = [&] {

@@ -163,6 +163,20 @@ TEST_F(HostConnectTest, DisconnectLeavesNoWayToTheVolume) {
     EXPECT_THAT(initiator.present, IsEmpty());
 }
 
+TEST_F(HostConnectTest, WhatWasDetachedMeanwhileIsDisconnected) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    const auto connected = initiator.present;
+    daemon.hosts.mutable_hosts(0)->clear_volumes();
+    for (const ConnectArguments& arguments : {all_volumes, ConnectArguments{.volumes = {"v1"}}}) {
+        initiator.present = connected;
+        ASSERT_TRUE(run(disconnect_host, arguments));
+        EXPECT_THAT(initiator.present, IsEmpty());
+    }
+    const Status gone = run(disconnect_host, {.volumes = {"v2"}});
+    ASSERT_FALSE(gone);
+    EXPECT_THAT(gone.error().message(), HasSubstr("'nvme disconnect -n'"));
+}
+
 TEST(Libnvme, ItsOwnErrorsAreSaidInWords) {
     EXPECT_THAT(libnvme_error(ENVME_CONNECT_OPEN, "connect").value().message(),
                 HasSubstr("be root, and run 'modprobe nvme-tcp'"));
