@@ -21,6 +21,8 @@ class EtcdStream {
     /// The next response; none until @p deadline. Errors: what ended the stream, which is of no
     /// more use then.
     Result<std::optional<etcdserverpb::WatchResponse>> next(Deadline deadline);
+    /// Whether other requests have given its member up: they notice silence sooner.
+    [[nodiscard]] bool is_left_behind() const { return &member_ != &etcd_.current(); }
 
   private:
     struct Wire;

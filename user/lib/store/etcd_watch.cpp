@@ -46,7 +46,7 @@ Status EtcdWatch::read(Deadline deadline, Changes& changes) {
     if (compacted_) {
         return pass(*compacted_);
     }
-    if (!stream_) {
+    if (!stream_ || stream_->is_left_behind()) {
         request_.mutable_create_request()->set_start_revision(delivered_ + 1);
         stream_ = std::make_unique<EtcdStream>(etcd_, request_);
         trouble_ = Error(Code::unavailable, "etcd has not answered yet");

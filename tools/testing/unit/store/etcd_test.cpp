@@ -443,13 +443,18 @@ TEST_F(Etcd, MemberThatStoppedIsPassedOverAndDoesNothingLate) {
     EtcdOptions options = servers.options("n1");
     options.attempt_timeout = seconds(2);
     options.keepalive = seconds(6);
+    const auto idle = open(options);
+    const auto alone = idle->watch("a", 1);
+    options.keepalive = seconds(3600);  // its watch follows its other requests
     const auto store = open(options);
     const auto watch = store->watch("a", 1);
     put(*store, "a", "1");
     EXPECT_THAT(values(events_of(*watch, 1)), ElementsAre("1"));
+    EXPECT_THAT(values(events_of(*alone, 1)), ElementsAre("1"));
     servers.stop(0);
     put(*store, "a", "2");
     EXPECT_THAT(values(events_of(*watch, 1)), ElementsAre("2"));
+    EXPECT_THAT(values(events_of(*alone, 1)), ElementsAre("2"));
     servers.resume(0);
     servers.leader();
     put(*store, "a", "3");
