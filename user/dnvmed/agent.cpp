@@ -232,6 +232,7 @@ Result<Observation> Agent::show(Round& round) {
                        .down = std::move(round.outcome.down),
                        .growing = std::move(round.outcome.growing),
                        .openings = openings_.all(),
+                       .lapsed = members_.lapsed(),
                        .last = last_};
 }
 
@@ -285,6 +286,7 @@ bool Agent::knows(std::int64_t revision) const {
 bool Agent::sees_members_change() {
     const plan::MemberSigns before = plan::member_signs(seen_.kernel);
     kernel_.ask_members(seen_.kernel);
+    members_.note_leases(seen_.kernel);
     return plan::member_signs(seen_.kernel) != before;
 }
 
@@ -326,6 +328,7 @@ Status Agent::probe(Round& round) {
     }
     round.actual = std::move(*actual);
     round.actual.takes_heads &= !has_failed_a_head(last_);
+    members_.note_leases(round.actual);
     return {};
 }
 

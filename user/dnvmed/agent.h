@@ -95,6 +95,7 @@ struct Observation {
     std::map<std::string, std::string> down;        ///< volume uuid -> what it waits for
     std::map<std::string, std::string> growing;     ///< volume uuid -> why it is not as large yet
     std::map<std::string, v1::Opening> openings{};  ///< by volume uuid
+    std::set<std::string> lapsed{};                 ///< see MemberWatch::lapsed()
     Outcome last;                                   ///< of the last run
 };
 

@@ -101,13 +101,18 @@ void Coordinator::look() {
 
 void Coordinator::run() {
     do {
-        if (const auto lease = presence_.lease()) {
+        is_blind_ = is_blind_ && !store::load(store_);
+        const auto lease = presence_.lease();
+        if (lease && is_blind_) {
+            // Its resignation may not have got through.
+            (void)store::Election(store_, store::kLeaderKey, node_, *lease).resign();
+        } else if (lease) {
             campaign(*lease);
         }
     } while (wait(kPeriod));
 }
 
-/// As long as the lease lasts that it is bound to.
+/// As long as the lease lasts that it is bound to, and it can read what it decides about.
 void Coordinator::campaign(store::LeaseId lease) {
     store::Election election(store_, store::kLeaderKey, node_, lease);
     Clocks clocks;
@@ -130,10 +135,11 @@ void Coordinator::campaign(store::LeaseId lease) {
             clocks = Clocks();
         }
         if (auto done = led ? lead(election, clocks) : Status(); !done) {
-            spdlog::debug("as leader: {}", done.error().message());
+            spdlog::log(is_blind_ ? spdlog::level::err : spdlog::level::debug, "as leader: {}",
+                        done.error().message());
         }
         presence_.tell_clocks(clocks.wrong());
-    } while (wait(pause) && presence_.lease() == lease);
+    } while (!is_blind_ && wait(pause) && presence_.lease() == lease);
     if (auto resigned = led ? election.resign() : Status(); !resigned) {
         spdlog::debug("{}", resigned.error().message());
     }
@@ -149,6 +155,7 @@ Status Coordinator::lead(store::Election& election, Clocks& clocks) {
     if (has_changed) {
         auto loaded = store::load(store_, present->revision);
         if (!loaded) {
+            is_blind_ = loaded.error().code() != Code::unavailable;
             return pass(loaded.error());
         }
         records_ = std::move(*loaded);

@@ -70,6 +70,9 @@ class Coordinator {
     Presence& presence_;
     const std::string node_;
     const bool replaces_owners_;
+    /// Of the thread. The store answers, and this daemon cannot take its records: they are too new
+    /// for it, say, or its own disk is full. Another one has to lead.
+    bool is_blind_ = false;
     // Of the thread, while it leads.
     std::int64_t read_ = 0;  ///< revision of the store at which all records were read
     store::Loaded records_;

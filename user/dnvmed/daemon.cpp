@@ -317,6 +317,11 @@ Result<v1::ClusterStatus> Daemon::status() {
     *status.mutable_store() = view_store(config_.store, health_.outage());
     if (current) {
         add_seen(*current, true, status);
+        for (v1::NodeView& view : *status.mutable_nodes()) {
+            if (!in_place_ && view.node().name() == node()) {
+                view.set_problem(why_not_in_place());
+            }
+        }
         return status;
     }
     const auto known = agent_.observe_with(noted_.value_or(store::Loaded()));
@@ -331,12 +336,16 @@ Result<v1::ClusterStatus> Daemon::status() {
     return status;
 }
 
+std::string Daemon::why_not_in_place() {
+    const Status attempt = presence_.last_attempt();
+    return fmt::format(
+        "this daemon does not run node '{}' yet: {}", config_.node,
+        attempt ? "another one did, and its lease must end first" : attempt.error().message());
+}
+
 void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr<QueueSink>& sink) {
     if (!in_place_ && !health_.outage()) {
-        sink->finish(fail(Code::unavailable,
-                          fmt::format("this daemon does not run node '{}' yet: another one did, "
-                                      "and its lease must end first",
-                                      config_.node)));
+        sink->finish(fail(Code::unavailable, why_not_in_place()));
         return;
     }
     auto begun = operations_.begin(planner, dry_run, *sink);
@@ -414,16 +423,29 @@ void Daemon::tell() {
     const auto seen = agent_.observe({.records = noted_ ? &*noted_ : nullptr});
     look_took_ =
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
-    if (!seen) {
-        tell_in(kTellAgain);
+    if (seen) {
+        tell(*seen);
         return;
     }
-    tell(*seen);
+    tell_in(kTellAgain);
+    // Once may be chance. And what is said during an outage arrives when it is no longer true.
+    if (std::exchange(look_failed_, true) && !health_.outage()) {
+        tell(blind_status(told_, node(), seen.error(), unix_now()));
+    }
+}
+
+/// If it is news.
+void Daemon::tell(v1::NodeStatus status) {
+    if (tells_news(status, told_)) {
+        told_ = status;
+        presence_.publish(std::move(status));
+    }
 }
 
 void Daemon::tell(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, told_, unix_now());
     silence_.tell(seen.cluster, seen.statuses, seen.kernel.peers, status);
+    look_failed_ = false;
     next_tell_.clear();
     tell_in(std::clamp(kLookPart * look_took_, kTellAgain, kTellLatest));
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&
@@ -447,10 +469,7 @@ void Daemon::listen() {
     }
     v1::NodeStatus status = told_;
     const auto next = silence_.tell(noted_->cluster, noted_->statuses, exports->peers, status);
-    if (tells_news(status, told_)) {
-        told_ = status;
-        presence_.publish(std::move(status));
-    }
+    tell(std::move(status));
     auto set = next ? next_listen_.set(std::min(*next, kListen), [this] { listen(); }) : Status();
     if (!set) {
         spdlog::error("{}", set.error().message());

@@ -65,6 +65,7 @@ class Daemon {
     Presence::Listener presence_listener();
     StoreWatch::Listener watch_listener();
     void take_up_work();
+    std::string why_not_in_place();
     void refuse(const Error& why);
     void records_changed(std::int64_t revision);
     void statuses_changed(std::int64_t revision, bool of_absent);
@@ -80,6 +81,7 @@ class Daemon {
     void schedule(const Outcome& outcome);
     void tell();
     void tell(const Observation& seen);
+    void tell(v1::NodeStatus status);
     void tell_revision(std::int64_t revision);
     void listen();
     void tell_what_is_there(const std::optional<Observation>& seen);
@@ -113,6 +115,7 @@ class Daemon {
     /// What others have written since then, and may wait for this node with.
     Concern awaited_ = Concern::none;
     std::chrono::milliseconds look_took_{0};
+    bool look_failed_ = false;  ///< the last one
     Activations activations_;
     DeviceWatch devices_;
     EventLog events_;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -40,7 +41,8 @@ bool may_serve(const store::Statuses& statuses, const std::string& node, const v
         return false;
     }
     const v1::VolumeStatus* told = find_volume(status->second, front.uuid());
-    return told == nullptr || told->health() != v1::HEALTH_DOWN;
+    return told == nullptr ||
+           (told->health() != v1::HEALTH_DOWN && told->health() != v1::HEALTH_UNKNOWN);
 }
 
 /// The other controllers of a volume that several serve, as far as they do, on nodes that stay.
@@ -180,8 +182,9 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return "a node that uses it is offline, and could not follow it to another";
     }
     if (volume.standbys().empty() && !model::is_spread(volume)) {
+        const v1::Volume* top = model::find_uuid(cluster_.volumes, volume.leg_of());
         return fmt::format("it has no standby: 'dnvmectl volume set {} --standbys 1' gives it one",
-                           volume.name());
+                           (top == nullptr ? volume : *top).name());
     }
     return is_whole(volume) ? "it has no standby on another node that is online and stays"
                             : "it cannot change its owner until all its members are there";

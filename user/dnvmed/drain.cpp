@@ -16,6 +16,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "node_status.h"
 #include "plan/new_member.h"
 #include "plan/stock.h"
 #include "rebuilds.h"
@@ -190,7 +191,8 @@ bool Drain::has_only_copy_here(const v1::Volume& volume) const {
 Status Drain::check_copy(const v1::Volume& volume, int number) const {
     const v1::Leg& leg = volume.legs(number);
     const v1::Disk& disk = *places_.disk(leg.members(0).disk_uuid());
-    if (absent_.contains(disk.name())) {
+    // One that is in trouble may still give what is on it.
+    if (const auto* told = find_disk(statuses_, &disk); told == nullptr || told->path().empty()) {
         return fail(Code::precondition,
                     fmt::format("it has no redundancy, and disk {} is not there to be copied from",
                                 disk.name()));

@@ -13,6 +13,7 @@
 #include <fmt/ranges.h>
 
 #include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/parity.h"
@@ -69,6 +70,19 @@ std::string address_words(const v1::NodeStatus& status) {
                      "no interface of it that is up has the address {} of its portals: "
                      "others do not reach it there; was one renamed? See ip-address(8)",
                      fmt::join(status.lost_addresses(), ", "));
+}
+
+/// The first thing that its agent could not do.
+std::string failure_words(const model::Cluster& cluster, const v1::NodeStatus& status) {
+    if (status.failures().empty()) {
+        return "";
+    }
+    const v1::Failure& first = status.failures(0);
+    const v1::Volume* volume = model::find_uuid(cluster.volumes, first.owner());
+    const int more = status.failures_size() - 1;
+    return fmt::format("{}{}{}", volume == nullptr ? "" : "volume " + volume->name() + ": ",
+                       first.message(),
+                       more == 0 ? "" : fmt::format(" (and {} more: see its log)", more));
 }
 
 /// Whether the owner of @p volume waits for a member on @p node, or has given it up, though the
@@ -139,6 +153,15 @@ std::vector<std::pair<std::string, std::string>> nodes_with(const Observation& s
     return nodes;
 }
 
+std::optional<std::string> moved_words(const Observation& seen, const v1::Disk& disk) {
+    for (const auto& [node, path] : nodes_with(seen, disk.uuid())) {
+        if (node != disk.node()) {
+            return fmt::format("was moved to node '{}', where it is {}: move it back", node, path);
+        }
+    }
+    return std::nullopt;
+}
+
 VolumeState state_here(const Observation& seen, const v1::Volume& volume) {
     auto [health, problem] = volume_health(seen, volume);
     VolumeState state{.health = health,
@@ -190,7 +213,7 @@ VolumeState with_record(const v1::Volume& volume, VolumeState state) {
     if (state.health == v1::HEALTH_OK && !model::is_in_sync(volume)) {
         state.health = v1::HEALTH_DEGRADED;
         state.problem = "not all of its members are in sync";
-        state.since_unix_s = 0;
+        state.since_unix_s = degraded_since(volume);
     }
     return state;
 }
@@ -227,20 +250,38 @@ VolumeState with_disks(const Observation& seen, const model::Places& places,
                        const v1::Volume& volume, VolumeState state) {
     std::set<std::string> left;
     std::string missed;
+    std::int64_t since_unix_s = 0;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
+            const v1::FoundDisk* told = find_disk(seen.statuses, places.disk(member.disk_uuid()));
             if (member.sync() == v1::LogicalDisk::IN_SYNC &&
-                places.node_of(member) != places.node_of(volume) &&
-                is_missed(seen.statuses, places.disk(member.disk_uuid()))) {
-                missed = places.where(member);
+                places.node_of(member) != places.node_of(volume) && told != nullptr &&
+                !is_sound(*told)) {
+                missed = lack_words(places.where(member), told->problem());
+                since_unix_s = told->since_unix_s();
             } else {
                 left.insert(member.disk_uuid());
             }
         }
     }
     if (!missed.empty()) {
-        worsen(state, has_all_data_on(volume, left) ? v1::HEALTH_DEGRADED : v1::HEALTH_DOWN,
-               missed + " is not there", 0);
+        worsen(state, has_all_data_on(volume, left) ? v1::HEALTH_DEGRADED : v1::HEALTH_DOWN, missed,
+               since_unix_s);
+    }
+    return state;
+}
+
+/// Its owner knows nothing of a standby that could not be built, or a member that nobody uses yet.
+VolumeState with_failures(const Observation& seen, const model::Places& places,
+                          const v1::Volume& volume, VolumeState state) {
+    for (const auto& [node, status] : seen.statuses.online) {
+        const auto failure =
+            std::ranges::find(status.failures(), volume.uuid(), &v1::Failure::owner);
+        if (failure != status.failures().end() && node != places.node_of(volume) &&
+            places.nodes_of(volume).contains(node)) {
+            worsen(state, v1::HEALTH_DEGRADED,
+                   fmt::format("node '{}': {}", node, failure->message()), 0);
+        }
     }
     return state;
 }
@@ -271,6 +312,7 @@ VolumeState front_state(const Observation& seen, const v1::Volume& volume) {
                             ? state_here(seen, volume)
                             : with_record(volume, state_on(seen, places.node_of(volume), volume));
     state = with_disks(seen, places, volume, std::move(state));
+    state = with_failures(seen, places, volume, std::move(state));
     if (const std::string how = is_served(state) ? "" : way_out(seen, volume); !how.empty()) {
         state.problem += "; " + how;
     }
@@ -319,32 +361,27 @@ VolumeState volume_state(const Observation& seen, const v1::Volume& volume) {
 }
 
 std::string missing_words(const Observation& seen, const v1::Disk& disk) {
-    for (const auto& [node, path] : nodes_with(seen, disk.uuid())) {
-        if (node != disk.node()) {
-            return fmt::format("was moved to node '{}', where it is {}: move it back", node, path);
-        }
-    }
-    return fmt::format("no device of node '{}' carries its label: plug the disk in again",
-                       disk.node());
+    return moved_words(seen, disk)
+        .value_or(fmt::format("no device of node '{}' carries its label: plug the disk in again",
+                              disk.node()));
 }
 
 void view_disk_elsewhere(const Observation& seen, const v1::Disk& disk, v1::DiskView& view) {
-    const v1::NodeStatus* status = find_status(seen, disk.node());
-    if (status == nullptr) {
-        view.set_health(v1::HEALTH_UNKNOWN);
-        view.set_problem(offline_words(disk.node(), seen.statuses));
+    if (find_status(seen, disk.node()) == nullptr) {
+        const auto moved = moved_words(seen, disk);
+        view.set_health(moved ? v1::HEALTH_DOWN : v1::HEALTH_UNKNOWN);
+        view.set_problem(moved.value_or(offline_words(disk.node(), seen.statuses)));
         return;
     }
-    const auto found = std::ranges::find_if(
-        status->disks(), [&](const v1::FoundDisk& one) { return one.uuid() == disk.uuid(); });
-    if (found == status->disks().end() || (found->path().empty() && found->problem().empty())) {
+    const v1::FoundDisk* found = find_disk(seen.statuses, &disk);
+    if (found == nullptr || (found->path().empty() && found->problem().empty())) {
         view.set_health(v1::HEALTH_DOWN);
         view.set_problem(missing_words(seen, disk));
         return;
     }
     view.set_current_path(found->path());
     view.set_problem(found->problem());
-    view.set_health(found->path().empty() ? v1::HEALTH_DOWN : v1::HEALTH_OK);
+    view.set_health(is_sound(*found) ? v1::HEALTH_OK : v1::HEALTH_DOWN);
 }
 
 void view_presence(const Observation& seen, const std::string& node, v1::NodeView& view) {
@@ -361,12 +398,11 @@ void view_presence(const Observation& seen, const std::string& node, v1::NodeVie
         return;
     }
     view.set_since_unix_s(status->started_unix_s());
-    for (const std::string& words : {copy_words(seen.statuses, *status), address_words(*status),
-                                     reach_words(seen, node), clock_words(seen.statuses, node)}) {
-        if (view.problem().empty()) {
-            view.set_problem(words);
-        }
-    }
+    std::vector problems{copy_words(seen.statuses, *status), address_words(*status),
+                         reach_words(seen, node), clock_words(seen.statuses, node),
+                         failure_words(seen.cluster, *status)};
+    std::erase(problems, "");
+    view.set_problem(fmt::format("{}", fmt::join(problems, "; ")));
 }
 
 std::set<std::string> disks_elsewhere(const store::Statuses& statuses, const std::string& self) {

@@ -26,6 +26,7 @@ class Judge {
     }
     [[nodiscard]] bool is_lost(const std::string& node) const;
     [[nodiscard]] bool is_silent(const std::string& node) const;
+    [[nodiscard]] bool waits_for_daemon(const std::string& node) const;
     [[nodiscard]] bool owes_a_receipt() const;
     [[nodiscard]] bool has_lost_a_leg(const std::string& node) const;
     [[nodiscard]] std::optional<std::uint32_t> successor() const;
@@ -77,11 +78,15 @@ bool Judge::has_lost_a_leg(const std::string& node) const {
     });
 }
 
+/// For a step of a handover: of this volume, of one on top of it, or of one below.
+bool Judge::waits_for_daemon(const std::string& node) const {
+    return !model::has_served(volume_) || owes_a_receipt() || has_lost_a_leg(node);
+}
+
 /// A data path serves without its daemon, but takes no step of a handover.
 bool Judge::is_lost(const std::string& node) const {
     return !is_online(node) && statuses_.absent.contains(node) &&
-           (!model::has_served(volume_) || owes_a_receipt() || has_lost_a_leg(node) ||
-            is_silent(node));
+           (waits_for_daemon(node) || is_silent(node));
 }
 
 /// Who gave the volume up last, if that one is still there: it has the legs. Else one that is, and

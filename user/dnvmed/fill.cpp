@@ -69,10 +69,12 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
     Filling filling;
     model::Cluster cluster = recorded;
     for (const auto& [name, node] : recorded.nodes) {
-        const int rebuilds = count_rebuilds(cluster, statuses);
-        if (node.fill_since_unix_s() == 0 || !statuses.online.contains(name) ||
-            rebuilds >= kMostRebuilds) {
+        if (node.fill_since_unix_s() == 0 || !statuses.online.contains(name)) {
             continue;
+        }
+        const int rebuilds = count_rebuilds(cluster, statuses);
+        if (rebuilds >= kMostRebuilds) {
+            break;
         }
         auto moves = plan::fill_node(cluster, name, absent_disks(cluster, statuses),
                                      static_cast<std::uint32_t>(kMostRebuilds - rebuilds));

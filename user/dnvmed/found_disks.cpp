@@ -21,6 +21,11 @@ std::string FoundDisks::path_of(const std::string& uuid) const {
     return device == usable.end() ? std::string() : device->path;
 }
 
+std::string FoundDisks::trouble_of(const std::string& uuid) const {
+    const auto device = std::ranges::find(usable, uuid, &sys::BlockDevice::label_uuid);
+    return device == usable.end() ? std::string() : device->trouble;
+}
+
 FoundDisks sort_found(const std::vector<sys::BlockDevice>& labelled, const v1::Cluster& cluster) {
     std::map<std::string, std::vector<sys::BlockDevice>> by_uuid;
     for (const auto& device : labelled) {

@@ -19,6 +19,12 @@ struct FoundDisks {
     [[nodiscard]] std::set<std::string> uuids() const;
     /// Path of the device with this label; empty if there is none to use.
     [[nodiscard]] std::string path_of(const std::string& uuid) const;
+    /// Its sys::BlockDevice::trouble. It stays in use all the same: what becomes of its members
+    /// follows from their own I/O.
+    [[nodiscard]] std::string trouble_of(const std::string& uuid) const;
+    [[nodiscard]] bool is_sound(const std::string& uuid) const {
+        return !path_of(uuid).empty() && trouble_of(uuid).empty();
+    }
 
     bool operator==(const FoundDisks&) const = default;
 };

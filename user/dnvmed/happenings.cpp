@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "model/places.h"
+#include "node_status.h"
 #include "store/records.h"
 
 namespace dnvme::daemon {
@@ -75,13 +76,14 @@ const char* leave_word(v1::Leave::Kind kind) {
     }
 }
 
-/// The disks of this cluster that the nodes have found: where each is.
+/// The disks of this cluster that the nodes have found: where each is, and how.
 std::map<std::string, std::string> found_disks(const store::Statuses& statuses) {
     std::map<std::string, std::string> found;
     for (const auto& [node, status] : statuses.online) {
         for (const v1::FoundDisk& disk : status.disks()) {
             if (!disk.path().empty()) {
-                found[disk.uuid()] = fmt::format("{} on node {}", disk.path(), node);
+                found[disk.uuid()] = fmt::format("{} on node {}{}{}", disk.path(), node,
+                                                 is_sound(disk) ? "" : ", but ", disk.problem());
             }
         }
     }

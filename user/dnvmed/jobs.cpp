@@ -18,7 +18,7 @@ namespace dnvme::daemon {
 
 namespace {
 
-constexpr std::uint64_t kPercent = 100;
+constexpr int kPercent = 100;
 
 /// Of a member, or of a leg; null: nothing is done for it just now.
 const v1::MemberProgress* progress_of(const VolumeState& state, const std::string& uuid) {
@@ -111,6 +111,12 @@ void JobFinder::add(const v1::Volume& volume) {
     if (volume.deleting()) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
+    }
+    if (const auto made = std::ranges::count(volume.legs(), true, &v1::Leg::formatted);
+        made < volume.legs_size()) {
+        v1::Job& job = add(v1::Job::CREATE, "volume", volume.name(), state.problem);
+        job.set_node(owner);
+        job.set_percent(static_cast<std::uint32_t>(made * kPercent / volume.legs_size()));
     }
     if (!model::has_served(volume) && !model::is_shut_off(volume)) {
         v1::Job& job =

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <linux/dm-dnvme.h>
+
 namespace dnvme::daemon {
 
 void MemberWatch::follow(Times& since, const std::set<std::string>& now) const {
@@ -54,6 +56,16 @@ std::optional<std::chrono::milliseconds> MemberWatch::due(
     look(synced_, kSynced);
     look(unreceipted_, {});
     return first;
+}
+
+void MemberWatch::note_leases(const plan::KernelState& actual) {
+    std::set<std::string> expired;
+    for (const auto& [uuid, device] : actual.dm) {
+        if (device.leg == DNVME_STATE_EXPIRED) {
+            expired.insert(uuid);
+        }
+    }
+    follow(expired_, expired);
 }
 
 void MemberWatch::note(const plan::MemberDecisions& decisions) {

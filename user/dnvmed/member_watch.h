@@ -30,7 +30,13 @@ class MemberWatch {
     /// enough; 0 if it has meanwhile, nothing if there is nothing to come.
     [[nodiscard]] std::optional<std::chrono::milliseconds> due(
         std::chrono::steady_clock::time_point judged) const;
+    /// Whenever gates have been looked at.
+    void note_leases(const plan::KernelState& actual);
+    /// Dm uuids of the gates that have been without their lease for kLapse.
+    [[nodiscard]] std::set<std::string> lapsed() const { return older(expired_, kLapse); }
 
+    /// Each new table of a gate is without its lease for a moment, until the members have answered.
+    static constexpr std::chrono::milliseconds kLapse{10000};
     /// Gates that hold again within this time after they were released have not got over it.
     static constexpr std::chrono::milliseconds kReleased{10000};
     /// What dm-raid writes when it is through with a rebuild is written by then.
@@ -51,6 +57,7 @@ class MemberWatch {
     Times synced_;
     Times unreceipted_;  ///< when the lease is over, at the latest
     Times released_;     ///< the last time
+    Times expired_;      ///< by dm uuid of the gate
 };
 
 }  // namespace dnvme::daemon

@@ -8,6 +8,7 @@
 #include "base/unix_time.h"
 #include "model/controllers.h"
 #include "model/fronts.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/places.h"
 #include "plan/portals.h"
@@ -18,6 +19,9 @@ namespace dnvme::daemon {
 namespace {
 
 void add_failures(const Outcome& outcome, v1::NodeStatus& status) {
+    if (outcome.broken) {
+        status.add_failures()->set_message(outcome.broken->message());
+    }
     for (const auto& [owner, error] : outcome.failed) {
         v1::Failure& failure = *status.add_failures();
         failure.set_owner(owner);
@@ -58,7 +62,10 @@ void add_volumes(const Observation& seen, const v1::NodeStatus& before, std::int
         v1::VolumeStatus& added = *status.add_volumes() = make_volume(seen, volume);
         const v1::VolumeStatus* old = find_volume(before, volume.uuid());
         const bool same = old != nullptr && old->health() == added.health();
-        added.set_since_unix_s(same ? old->since_unix_s() : now_unix_s);
+        const std::int64_t recorded =
+            added.health() == v1::HEALTH_DEGRADED ? degraded_since(volume) : 0;
+        const std::int64_t new_since = recorded != 0 ? recorded : now_unix_s;
+        added.set_since_unix_s(same ? old->since_unix_s() : new_since);
     }
 }
 
@@ -67,6 +74,7 @@ void add_disks(const Observation& seen, v1::NodeStatus& status) {
         v1::FoundDisk& disk = *status.add_disks();
         disk.set_uuid(device.label_uuid);
         disk.set_path(device.path);
+        disk.set_problem(device.trouble);
     }
     for (const auto& [uuid, where] : seen.disks.ambiguous) {
         v1::FoundDisk& disk = *status.add_disks();
@@ -78,6 +86,16 @@ void add_disks(const Observation& seen, v1::NodeStatus& status) {
         if (disk.node() == seen.node && !found.contains(disk.uuid()) &&
             !seen.disks.ambiguous.contains(disk.uuid())) {
             status.add_disks()->set_uuid(disk.uuid());
+        }
+    }
+}
+
+void date_disks(const v1::NodeStatus& before, std::int64_t now_unix_s, v1::NodeStatus& status) {
+    for (v1::FoundDisk& disk : *status.mutable_disks()) {
+        const auto old = std::ranges::find(before.disks(), disk.uuid(), &v1::FoundDisk::uuid);
+        const bool was_not = old != before.disks().end() && !is_sound(*old);
+        if (!is_sound(disk)) {
+            disk.set_since_unix_s(was_not ? old->since_unix_s() : now_unix_s);
         }
     }
 }
@@ -145,18 +163,62 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     add_failures(seen.last, status);
     add_volumes(seen, before, now_unix_s, status);
     add_disks(seen, status);
+    date_disks(before, now_unix_s, status);
     add_connected(seen, status);
     add_lost_addresses(seen, status);
     return status;
 }
 
-bool is_missed(const store::Statuses& statuses, const v1::Disk* disk) {
+v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, const Error& why,
+                            std::int64_t now_unix_s) {
+    before.clear_failures();
+    before.add_failures()->set_message(why.message());
+    for (v1::VolumeStatus& volume : *before.mutable_volumes()) {
+        if (volume.health() != v1::HEALTH_UNKNOWN) {
+            volume.set_since_unix_s(now_unix_s);
+        }
+        volume.set_health(v1::HEALTH_UNKNOWN);
+        volume.set_problem(fmt::format("node '{}' cannot tell: {}", node, why.message()));
+    }
+    return before;
+}
+
+std::int64_t degraded_since(const v1::Volume& volume) {
+    std::int64_t first = 0;
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            const std::int64_t since = member.sync_since_unix_s();
+            if (member.sync() != v1::LogicalDisk::IN_SYNC && !model::is_moving(volume, leg) &&
+                since != 0 && (first == 0 || since < first)) {
+                first = since;
+            }
+        }
+    }
+    return first;
+}
+
+bool is_sound(const v1::FoundDisk& disk) {
+    return !disk.path().empty() && disk.problem().empty();
+}
+
+const v1::FoundDisk* find_disk(const store::Statuses& statuses, const v1::Disk* disk) {
     const auto status =
         disk == nullptr ? statuses.online.end() : statuses.online.find(disk->node());
-    return status != statuses.online.end() &&
-           std::ranges::any_of(status->second.disks(), [&](const v1::FoundDisk& one) {
-               return one.uuid() == disk->uuid() && one.path().empty();
-           });
+    if (status == statuses.online.end()) {
+        return nullptr;
+    }
+    const auto& disks = status->second.disks();
+    const auto found = std::ranges::find(disks, disk->uuid(), &v1::FoundDisk::uuid);
+    return found == disks.end() ? nullptr : &*found;
+}
+
+bool is_missed(const store::Statuses& statuses, const v1::Disk* disk) {
+    const v1::FoundDisk* told = find_disk(statuses, disk);
+    return told != nullptr && !is_sound(*told);
+}
+
+std::string lack_words(const std::string& where, const std::string& trouble) {
+    return trouble.empty() ? where + " is not there" : fmt::format("{}: {}", where, trouble);
 }
 
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before) {

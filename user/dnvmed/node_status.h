@@ -17,9 +17,21 @@ std::string offline_words(const std::string& node, const store::Statuses& status
 v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before,
                            std::int64_t now_unix_s);
 
-/// Whether its node says that it has looked for @p disk, and cannot use it; not of one that it has
-/// yet to tell of, nor of null.
+/// That of @p node when it cannot be looked at: nobody shall go by what it said @p before.
+v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, const Error& why,
+                            std::int64_t now_unix_s);
+
+/// The oldest time on record of a member that is not in-sync; 0: all are.
+std::int64_t degraded_since(const v1::Volume& volume);
+
+/// What its node says of @p disk; null if that is offline or has yet to tell of it, and of null.
+const v1::FoundDisk* find_disk(const store::Statuses& statuses, const v1::Disk* disk);
+/// It is there, once, and answers.
+bool is_sound(const v1::FoundDisk& disk);
+/// Whether its node says that @p disk is not sound.
 bool is_missed(const store::Statuses& statuses, const v1::Disk* disk);
+/// Of the disk at @p where, which is not sound. @p trouble: what is wrong with it, if it is there.
+std::string lack_words(const std::string& where, const std::string& trouble);
 
 /// Whether the two differ in more than how far the node has come.
 bool tells_news(const v1::NodeStatus& status, v1::NodeStatus before);

@@ -21,6 +21,8 @@ constexpr int kLeasesToWait = 3;
 constexpr std::chrono::milliseconds kRetry{500};
 /// How often a lease is renewed before it would run out.
 constexpr int kRenewals = 3;
+/// By the time in a status the leader judges a clock: also a new leader, and one that drifts.
+constexpr std::chrono::minutes kRewrite{10};
 /// Two clocks that are read one after the other, in whole seconds.
 constexpr std::int64_t kClockJitterS = 2;
 
@@ -62,7 +64,17 @@ Presence::~Presence() {
 Result<bool> Presence::try_take() {
     auto done = put(latest());
     taken_ = done && *done;
+    if (!done) {
+        rival_.reset();  // no lease runs out while the store stands still
+    }
+    MutexLock lock(mutex_);
+    last_attempt_ = done ? Status() : pass(done.error());
     return done;
+}
+
+Status Presence::last_attempt() {
+    MutexLock lock(mutex_);
+    return last_attempt_;
 }
 
 void Presence::start() {
@@ -105,7 +117,7 @@ void Presence::work(Clock::time_point now) {
     if (now >= renew_at_) {
         refresh_lease(now);
     }
-    if (clock_was_set()) {
+    if (clock_was_set() || now >= written_ + kRewrite) {
         MutexLock lock(mutex_);
         dirty_ = true;
     }
@@ -225,6 +237,7 @@ Result<bool> Presence::put(const v1::NodeStatus& status) {
         return pass(written.error());
     }
     rival_.reset();
+    written_ = Clock::now();
     return true;
 }
 

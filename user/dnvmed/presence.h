@@ -40,6 +40,8 @@ class Presence {
     /// One attempt in the thread of the caller, before start(). False: it is taken.
     Result<bool> try_take();
     void start();
+    /// What the store said to the last attempt. Any thread.
+    Status last_attempt();
 
     /// What to write next, as soon as possible; the identity is filled in. Any thread.
     void publish(v1::NodeStatus status);
@@ -85,6 +87,7 @@ class Presence {
     std::int64_t clock_offset_s_;  ///< see clock_was_set()
     Clock::time_point renewed_{};
     Clock::time_point renew_at_{};
+    Clock::time_point written_{};  ///< the status
     std::optional<Rival> rival_;
 
     Mutex mutex_;
@@ -92,6 +95,7 @@ class Presence {
     bool stop_ DNVME_GUARDED_BY(mutex_) = false;
     bool dirty_ DNVME_GUARDED_BY(mutex_) = false;
     std::optional<store::LeaseId> lease_ DNVME_GUARDED_BY(mutex_);
+    Status last_attempt_ DNVME_GUARDED_BY(mutex_);
     v1::NodeStatus status_ DNVME_GUARDED_BY(mutex_);
     std::map<std::string, std::int64_t> clocks_ DNVME_GUARDED_BY(mutex_);
     std::thread thread_;

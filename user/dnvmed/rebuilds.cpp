@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/places.h"
+#include "node_status.h"
 
 namespace dnvme::daemon {
 
@@ -19,15 +20,10 @@ bool is_due(const v1::LogicalDisk& member) {
 
 std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses) {
     std::set<std::string> absent;
-    for (const auto& entry : cluster.disks) {
-        const v1::Disk& disk = entry.second;
-        const auto status = statuses.online.find(disk.node());
-        const bool found = status != statuses.online.end() &&
-                           std::ranges::any_of(status->second.disks(), [&](const auto& one) {
-                               return one.uuid() == disk.uuid() && !one.path().empty();
-                           });
-        if (!found) {
-            absent.insert(disk.name());
+    for (const auto& [name, disk] : cluster.disks) {
+        const v1::FoundDisk* told = find_disk(statuses, &disk);
+        if (told == nullptr || !is_sound(*told)) {
+            absent.insert(name);
         }
     }
     return absent;

@@ -17,10 +17,11 @@ inline constexpr int kMostRebuilds = 8;
 /// away, which may be for ever.
 int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuses);
 
-/// Whether there is any such member, wherever.
+/// Whether some member is being brought up to date or waits for that, even if its disk or owner is
+/// away.
 bool is_rebuild_due(const model::Cluster& cluster);
 
-/// Names of the disks that are not there, or that nobody has reported: no member goes to them.
+/// Names of the disks that are not sound, or that nobody has reported: no member goes to them.
 std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses);
 
 }  // namespace dnvme::daemon

@@ -169,13 +169,14 @@ v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
         return view;
     }
     view.set_current_path(seen.disks.path_of(disk.uuid()));
-    view.set_health(view.current_path().empty() ? v1::HEALTH_DOWN : v1::HEALTH_OK);
+    view.set_problem(seen.disks.trouble_of(disk.uuid()));
     if (const auto twice = seen.disks.ambiguous.find(disk.uuid());
         twice != seen.disks.ambiguous.end()) {
         view.set_problem("its label is on " + twice->second + ": remove the copy");
     } else if (view.current_path().empty()) {
         view.set_problem(missing_words(seen, disk));
     }
+    view.set_health(view.problem().empty() ? v1::HEALTH_OK : v1::HEALTH_DOWN);
     return view;
 }
 

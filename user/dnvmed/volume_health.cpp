@@ -14,6 +14,7 @@
 #include "model/names.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "node_status.h"
 #include "plan/leg_paths.h"
 #include "plan/references.h"
 #include "sys/dm_text.h"
@@ -57,7 +58,13 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     if (gate != seen.kernel.dm.end() && stands_on_front(gate->second)) {
         return gate->second.leg != DNVME_STATE_DEAD;
     }
-    return !seen.disks.path_of(member.disk_uuid()).empty();
+    return seen.disks.is_sound(member.disk_uuid());
+}
+
+bool has_lapsed(const Observation& seen, const v1::Volume& volume) {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return seen.lapsed.contains(model::dm_uuid(DmKind::leg, leg.uuid()));
+    });
 }
 
 /// A leg that runs goes on without members as long as all data is on those that are left.
@@ -99,7 +106,7 @@ bool front_serves(const plan::KernelState& kernel, const v1::Volume& volume) {
 }
 
 bool runs(const Observation& seen, const v1::Volume& volume) {
-    return front_serves(seen.kernel, volume) &&
+    return front_serves(seen.kernel, volume) && !has_lapsed(seen, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
                return is_leg_live(seen, volume, leg) && !is_damaged(seen, leg) &&
                       survives(seen, volume, leg);
@@ -117,9 +124,14 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
             if (!is_there(seen, member) || is_held(seen, member)) {
-                return "waits for " + model::Places(seen.cluster).where(member);
+                const std::string trouble = seen.disks.trouble_of(member.disk_uuid());
+                return fmt::format("waits for {}{}{}", model::Places(seen.cluster).where(member),
+                                   trouble.empty() ? "" : ": ", trouble);
             }
         }
+    }
+    if (has_lapsed(seen, volume)) {
+        return "holds all I/O: some member has not answered for longer than its lease";
     }
     if (std::ranges::any_of(volume.legs(),
                             [&](const auto& leg) { return is_damaged(seen, leg); })) {
@@ -164,7 +176,8 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
         return sync;
     }
     if (!is_there(seen, member)) {
-        return model::Places(seen.cluster).where(member) + " is not there";
+        return lack_words(model::Places(seen.cluster).where(member),
+                          seen.disks.trouble_of(member.disk_uuid()));
     }
     if (letter == 'D') {
         return model::Places(seen.cluster).where(member) + " failed";

@@ -20,10 +20,6 @@ std::uint32_t count_standbys(const v1::Volume& volume) {
 }
 
 Status check_at_rest(const v1::Volume& volume) {
-    if (model::is_spread(volume)) {
-        return fail(Code::precondition,
-                    "it has several active controllers: their standbys stay as they were made");
-    }
     if (volume.has_growth()) {
         return fail(Code::conflict, "it is being resized: try again when that is done");
     }
@@ -95,13 +91,17 @@ Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count
 std::vector<std::string> differences(const model::Places& places, const v1::Volume& before,
                                      const v1::Volume& after) {
     std::vector<std::string> words;
+    const auto add = [&](const std::string& what, const char* hosts) {
+        words.push_back(after.leg_of().empty() ? fmt::format("{}: hosts {}", what, hosts)
+                                               : fmt::format("leg {}: {}", after.name(), what));
+    };
     for (auto number = count_standbys(before) + 1; number <= count_standbys(after); ++number) {
-        words.push_back(fmt::format("controller {} comes to node {}: hosts connect to it there",
-                                    number, places.node_of(after, number)));
+        add(fmt::format("controller {} comes to node {}", number, places.node_of(after, number)),
+            "connect to it there");
     }
     for (auto number = count_standbys(after) + 1; number <= count_standbys(before); ++number) {
-        words.push_back(fmt::format("controller {} on node {} goes: hosts disconnect from it",
-                                    number, places.node_of(before, number)));
+        add(fmt::format("controller {} on node {} goes", number, places.node_of(before, number)),
+            "disconnect from it");
     }
     if (before.standbys().empty() != after.standbys().empty() && !after.hosts().empty()) {
         words.emplace_back(

@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "base/uuid.h"
+#include "found_disks.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -16,7 +17,6 @@
 #include "model/places.h"
 #include "model/sectors.h"
 #include "node_status.h"
-#include "operations/disk_checks.h"
 #include "operations/labels.h"
 #include "operations/spread_design.h"
 #include "operations/standbys.h"
@@ -63,17 +63,18 @@ NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
             .nodes = {request.standby_nodes().begin(), request.standby_nodes().end()}};
 }
 
-/// The cluster with only those disks that are there, and the names of the others. One of another
+/// The cluster with only those disks that are sound, and the names of the others. One of another
 /// node counts until that has looked for it in vain.
 Result<std::vector<std::string>> drop_absent_disks(const Context& context,
                                                    model::Cluster& cluster) {
-    const auto present = present_disks(context);
-    if (!present) {
-        return pass(present.error());
+    const auto labelled = context.disks.labelled();
+    if (!labelled) {
+        return pass(labelled.error());
     }
+    const FoundDisks own = sort_found(*labelled, context.cluster.self);
     std::vector<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
-        if (disk.node() == context.node ? !present->contains(disk.uuid())
+        if (disk.node() == context.node ? !own.is_sound(disk.uuid())
                                         : is_missed(context.statuses, &disk)) {
             absent.push_back(name);
         }
@@ -92,7 +93,16 @@ Result<plan::Pins> pins_of(const v1::CreateVolumeRequest& request, const Wish& w
     return plan::make_pins(pins, wish.legs, wish.shape.members);
 }
 
-/// Copies do not come to share a node for good because another one is away for a while.
+std::set<std::string> nodes_with_disks(const model::Cluster& cluster) {
+    std::set<std::string> nodes;
+    for (const auto& [name, disk] : cluster.disks) {
+        nodes.insert(disk.node());
+    }
+    return nodes;
+}
+
+/// Copies do not come to share a node for good because another one, or its disks, are away for a
+/// while.
 Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) {
     const auto offline = wanted.pins.empty() ? offline_nodes(context) : std::set<std::string>();
     model::Cluster present = without(context.cluster, offline);
@@ -108,7 +118,9 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     for (const std::string& node : paused) {
         absent->push_back(fmt::format("node '{}' is in maintenance", node));
     }
-    wanted.share_nodes = offline.empty() && paused.empty();
+    wanted.share_nodes =
+        offline.empty() && paused.empty() &&
+        (!wanted.pins.empty() || nodes_with_disks(present) == nodes_with_disks(context.cluster));
     auto legs = plan::place_legs(present, wanted);
     if (!legs && !absent->empty()) {
         return fail(legs.error().code(),

@@ -6,6 +6,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "operations/afterwards.h"
 #include "operations/labels.h"
 #include "operations/standbys.h"
@@ -81,6 +82,59 @@ Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request
                          request.labels(), request.remove());
 }
 
+/// Of a volume with several active controllers it is the legs that have them, as when it is made.
+Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
+                            const v1::SetVolumeRequest& request, Intent& intent) {
+    if (!request.standby_nodes().empty()) {
+        return fail(Code::invalid,
+                    "nodes cannot be named for the standbys of several active controllers");
+    }
+    if (volume.has_growth()) {
+        return fail(Code::conflict, "it is being resized: try again when that is done");
+    }
+    model::Cluster cluster = context.cluster;  // each leg finds those before it as they will be
+    const Context later{cluster, context.disks, context.heads, context.node, context.statuses};
+    for (const v1::Volume* before : model::legs_of(context.cluster, volume)) {
+        if (request.standbys() == 0 && !before->standbys().empty() && !volume.hosts().empty()) {
+            return fail(Code::precondition,
+                        fmt::format("the legs of volume '{}' keep a standby while it is attached: "
+                                    "hosts would be cut off from several controllers at once",
+                                    volume.name()));
+        }
+        v1::Volume leg = *before;
+        const auto notes = change_standbys(later, leg, request.standbys(), {});
+        if (!notes) {
+            return pass(notes.error());
+        }
+        const std::set<std::string> idle = bystanders(context, leg);
+        std::erase_if(intent.without, [&](const auto& node) { return !idle.contains(node); });
+        intent.notes.insert(intent.notes.end(), notes->begin(), notes->end());
+        intent.owners.push_back(leg.uuid());
+        intent.edits.emplace_back(cluster.volumes[leg.name()] = leg);
+    }
+    return {};
+}
+
+Status set_standbys(const Context& context, v1::Volume& volume, const v1::SetVolumeRequest& request,
+                    Intent& intent) {
+    if (model::is_spread(volume)) {
+        return set_standbys_of_legs(context, volume, request, intent);
+    }
+    const bool had_lease = model::has_lease(volume);
+    auto notes = change_standbys(context, volume, request.standbys(),
+                                 {request.standby_nodes().begin(), request.standby_nodes().end()});
+    if (!notes) {
+        return pass(notes.error());
+    }
+    intent.notes = std::move(*notes);
+    intent.owners = {volume.uuid()};
+    // Standbys are the only way out for a volume whose owner does not come back.
+    if (!had_lease && model::has_lease(volume)) {
+        intent.without = offline_nodes(context);
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request) {
@@ -92,25 +146,17 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
         return pass(sound.error());
     }
     Intent intent;
-    const bool had_lease = model::has_lease(*volume);
-    if (request.has_standbys()) {
-        auto notes =
-            change_standbys(context, *volume, request.standbys(),
-                            {request.standby_nodes().begin(), request.standby_nodes().end()});
-        if (!notes) {
-            return pass(notes.error());
-        }
-        intent.notes = std::move(*notes);
-        intent.owners = {volume->uuid()};
+    intent.without = bystanders(context, *volume);
+    if (auto set =
+            request.has_standbys() ? set_standbys(context, *volume, request, intent) : Status();
+        !set) {
+        return pass(set.error());
     }
     if (auto possible = change(context.cluster, request, *volume); !possible) {
         return pass(possible.error());
     }
-    const bool gains_lease = !had_lease && model::has_lease(*volume);
     intent.what = fmt::format("change volume '{}'", volume->name());
-    intent.edits = {*volume};
-    // Standbys are the only way out for a volume whose owner does not come back.
-    intent.without = gains_lease ? offline_nodes(context) : bystanders(context, *volume);
+    intent.edits.emplace_back(*volume);
     intent.finish = show(*volume);
     return intent;
 }

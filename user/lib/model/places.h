@@ -84,8 +84,8 @@ class Places {
 
     std::map<std::string, const v1::Disk*> disks_;   ///< by uuid
     std::map<std::string, const v1::Volume*> legs_;  ///< volumes that are legs, by uuid
-    std::map<std::string, std::vector<const v1::Volume*>>
-        above_;                                 ///< by the uuid of the first front
+    /// By the uuid of the first front.
+    std::map<std::string, std::vector<const v1::Volume*>> above_;
     std::set<std::string> leaving_;             ///< names of nodes
     std::map<std::string, std::string> sites_;  ///< by name of the node
     std::map<std::string, std::string> racks_;  ///< the same

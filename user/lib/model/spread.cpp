@@ -103,9 +103,8 @@ std::string path_uuid(const v1::Leg& above, const std::string& node) {
     return derive_uuid(above.members(0).uuid(), fmt::format("{} {}", above.epoch(), node));
 }
 
-bool is_served(const v1::Volume& leg) {
-    return std::ranges::all_of(leg.legs(), &v1::Leg::formatted) && is_handed_over(leg) &&
-           !lacks_served(leg);
+bool is_ready_as_leg(const v1::Volume& leg) {
+    return std::ranges::all_of(leg.legs(), &v1::Leg::formatted) && has_served(leg);
 }
 
 void end_parts(Cluster& cluster) {

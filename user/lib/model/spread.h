@@ -36,8 +36,8 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
 /// @p above. This uuid names subsystem and namespace of the one on @p node. It changes with that
 /// owner, so that nothing of the one before finds it, also where no receipt was asked for (L1).
 std::string path_uuid(const v1::Leg& above, const std::string& node);
-/// Whether the records say that the owner of @p leg has begun to serve it.
-bool is_served(const v1::Volume& leg);
+/// Whether the records say that @p leg is formatted, and that its owner has served it.
+bool is_ready_as_leg(const v1::Volume& leg);
 
 /// Further fronts go with their volume, and legs when the last front is gone that stood on them:
 /// they are being deleted from then on.

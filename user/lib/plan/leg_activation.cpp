@@ -88,7 +88,7 @@ class LegDecision {
             return member.sync() != v1::LogicalDisk::IN_SYNC ||
                    readiness_.online.contains(places_.node_of(member));
         };
-        return model::is_served(leg_) && readiness_.online.contains(places_.node_of(leg_)) &&
+        return model::is_ready_as_leg(leg_) && readiness_.online.contains(places_.node_of(leg_)) &&
                std::ranges::all_of(leg_.legs(0).members(), is_at_hand) &&
                !places_.takes_leave(readiness_.node) && model::may_hand_over(leg_, number) &&
                model::outlives_its_owner(leg_) &&

@@ -95,7 +95,7 @@ std::string LegPaths::reference() const {
 
 bool LegPaths::lead_there() const {
     const Connection* way = connection(owner_);
-    if (way == nullptr || !way->live || way->device.empty() || !model::is_served(leg_))
+    if (way == nullptr || !way->live || way->device.empty() || !model::is_ready_as_leg(leg_))
         return false;
     if (!has_head_)
         return true;
@@ -113,7 +113,7 @@ std::uint64_t LegPaths::size_bytes() const {
 /// With its own multipath Linux would wait for the first block of a path that does not serve.
 std::set<std::string> LegPaths::wanted_nodes() const {
     std::set<std::string> nodes;
-    if (model::is_served(leg_) || connection(owner_) != nullptr)
+    if (model::is_ready_as_leg(leg_) || connection(owner_) != nullptr)
         nodes.insert(owner_);
     if (!has_head_)
         return nodes;

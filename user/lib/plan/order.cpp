@@ -77,7 +77,7 @@ bool Orderer::leads_to_a_standby(const std::string& uuid) const {
             const auto gate =
                 actual_.dm.find(model::dm_uuid(DmKind::rdata, above.members(0).uuid()));
             if (gate != actual_.dm.end() && logical_disks_below(gate->second).contains(uuid))
-                return !model::is_served(*leg) ||
+                return !model::is_ready_as_leg(*leg) ||
                        uuid != model::path_uuid(above, places.node_of(*leg));
         }
     }

@@ -5,6 +5,7 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -19,15 +20,37 @@ namespace dnvme::plan {
 using model::dm_uuid;
 using model::DmKind;
 
-const DmDevice* live_front(const v1::Volume& volume, const KernelState& actual) {
+namespace {
+
+/// That of its owner, with its legs, under whatever epoch; null if there is none.
+const DmDevice* built_front(const v1::Volume& volume, const KernelState& actual) {
     if (!model::has_controller(volume, volume.owner()))
         return nullptr;
     const auto front = actual.dm.find(dm_uuid(DmKind::front, model::owner_of(volume).uuid()));
-    const bool live =
-        front != actual.dm.end() && !front->second.table.empty() &&
-        !dm_devices_below(front->second).empty() &&
-        front->second.table[0].params.starts_with(std::to_string(volume.epoch()) + " ");
-    return live ? &front->second : nullptr;
+    const bool built = front != actual.dm.end() && !front->second.table.empty() &&
+                       !dm_devices_below(front->second).empty();
+    return built ? &front->second : nullptr;
+}
+
+/// One that gets its first standby while it holds I/O is not fenced until that is over: to end its
+/// export before would wait for what is held.
+const DmDevice* serving_front(const v1::Volume& leg, const Reach& reach) {
+    const auto holds = [&](const v1::LogicalDisk& member) {
+        return reach.has_gate(member, DNVME_STATE_HELD);
+    };
+    return model::lacks_lease(leg) && !leg.legs().empty() &&
+                   std::ranges::any_of(leg.legs(0).members(), holds)
+               ? built_front(leg, reach.actual())
+               : live_front(leg, reach.actual());
+}
+
+}  // namespace
+
+const DmDevice* live_front(const v1::Volume& volume, const KernelState& actual) {
+    const DmDevice* front = built_front(volume, actual);
+    const bool live = front != nullptr &&
+                      front->table[0].params.starts_with(std::to_string(volume.epoch()) + " ");
+    return live ? front : nullptr;
 }
 
 Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::string node,
@@ -41,7 +64,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
         node_nqn_ = model::node_nqn(self->second.uuid());
     for (const auto& [name, volume] : cluster.volumes) {
         const bool own = !volume.leg_of().empty() && places_.is_served_by(volume, node_);
-        if (const DmDevice* front = own ? live_front(volume, actual_) : nullptr)
+        if (const DmDevice* front = own ? serving_front(volume, *this) : nullptr)
             serve(volume, front->sectors() * model::kSector);
         for (const v1::Leg& leg : volume.legs()) {
             if (places_.below(leg) != nullptr)

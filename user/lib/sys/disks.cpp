@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include <fcntl.h>
@@ -92,6 +93,15 @@ std::optional<BlockDevice> read_labelled(const std::string& path) {
     return disk && !disk->label_uuid.empty() ? std::optional(*std::move(disk)) : std::nullopt;
 }
 
+/// As BlockDevice::trouble. Of a device that cannot be opened the search for labels tells.
+std::string try_disk(const std::string& path) {
+    const auto device = open_device(path, O_RDONLY | O_DIRECT);
+    alignas(kLabelBytes) LabelBlock block{};
+    if (!device || ::pread(device->get(), block.data(), block.size(), 0) >= 0)
+        return "";
+    return "it answers with errors: " + std::generic_category().message(errno);
+}
+
 Result<Fd> open_free(const std::string& path) {
     auto device = open_device(path, O_RDWR | O_EXCL);
     if (device || device.error().sys_errno() != EBUSY)
@@ -172,11 +182,6 @@ Result<std::string> device_number(const std::string& path) {
     return fmt::format("{}:{}", major(node.st_rdev), minor(node.st_rdev));
 }
 
-Result<std::optional<DiskLabel>> read_label(const std::string& path) {
-    const auto device = open_device(path, O_RDONLY);
-    return device ? label_on(device->get(), path) : pass(device.error());
-}
-
 std::vector<std::string> label_candidates(const std::set<std::string>& own,
                                           const std::string& root) {
     const fs::path all = fs::path(root) / "sys/class/block";
@@ -210,30 +215,59 @@ Result<BlockDevice> LinuxDisks::inspect(const std::string& path) {
     return disk;
 }
 
-void LinuxDisks::Look::wait_until(std::chrono::steady_clock::time_point time) {
+void LinuxDisks::Trial::go_on(const std::string& path, Time::duration hung_after) {
+    const auto now = std::chrono::steady_clock::now();
+    if (reading.valid() && reading.wait_until(now) == std::future_status::ready)
+        trouble = reading.get();
+    if (reading.valid() && now - began >= hung_after)
+        trouble = "it does not answer";
+    if (!reading.valid() && now - began >= kTrialPause) {
+        reading = run_aside([path] { return try_disk(path); });
+        began = now;
+    }
+}
+
+void LinuxDisks::Look::begin(const std::string& name, std::chrono::milliseconds patience) {
+    const auto now = std::chrono::steady_clock::now();
+    wait_until(now);
+    if (!reading.valid()) {
+        reading = run_aside([name] { return read_labelled("/dev/" + name); });
+        until = now + patience;
+    }
+}
+
+void LinuxDisks::Look::wait_until(Time time) {
     if (reading.valid() && reading.wait_until(time) == std::future_status::ready)
         found = reading.get();
 }
 
 Result<std::vector<BlockDevice>> LinuxDisks::labelled() {
     const MutexLock lock(mutex_);
-    const auto now = std::chrono::steady_clock::now();
     auto before = std::exchange(looks_, {});
     for (const std::string& name : label_candidates(own_devices())) {
         Look& look = looks_[name] = std::move(before[name]);
-        look.wait_until(now);
-        if (!look.reading.valid()) {
-            look.reading = run_aside([name] { return read_labelled("/dev/" + name); });
-            look.until = now + patience_;
-        }
+        look.begin(name, patience_);
     }
     std::vector<BlockDevice> found;
     for (auto& [name, look] : looks_) {
         look.wait_until(look.until);
-        if (look.found)
-            found.push_back(*look.found);
+        if (!look.found) {
+            look.trial = {};
+            continue;
+        }
+        look.trial.go_on(look.found->path, hung_after_);
+        found.emplace_back(*look.found).trouble = look.trial.trouble;
     }
     return found;
+}
+
+bool LinuxDisks::is_at(const std::string& disk_uuid, const std::string& path) {
+    const MutexLock lock(mutex_);
+    const std::string name = fs::path(path).filename();
+    Look& look = looks_[name];
+    look.begin(name, patience_);
+    look.wait_until(look.until);
+    return look.found && look.found->label_uuid == disk_uuid;
 }
 
 Status LinuxDisks::write_label(const std::string& path, const std::string& disk_uuid,

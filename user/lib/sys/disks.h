@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "sys/disk_label.h"
+#include "sys/dm_client.h"
 #include "sys/doors.h"
 
 namespace dnvme::sys {
@@ -24,33 +25,54 @@ class LinuxDisks final : public Disks {
     /// How long labelled() waits for devices. One that hangs, be it ours or not, holds up nothing
     /// after that: it counts for what it was until it has answered.
     static constexpr std::chrono::milliseconds kPatience{5000};
+    /// A label may come from the page cache. So labelled() also tries each disk that has one, at
+    /// most so often, and does not wait for that: a later call tells how it went.
+    static constexpr std::chrono::milliseconds kTrialPause{2000};
 
-    explicit LinuxDisks(std::chrono::milliseconds patience = kPatience) : patience_(patience) {}
+    /// @p hung_after: from when on a disk is said not to answer its trial.
+    explicit LinuxDisks(std::chrono::milliseconds patience = kPatience,
+                        std::chrono::steady_clock::duration hung_after = DmClient::kHungAfter)
+        : patience_(patience), hung_after_(hung_after) {}
 
     Result<BlockDevice> inspect(const std::string& path) override;
     Result<std::vector<BlockDevice>> labelled() override;
     Status write_label(const std::string& path, const std::string& disk_uuid,
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
+    /// Whether labelled() would find the disk with this uuid at @p path; reads no other device.
+    bool is_at(const std::string& disk_uuid, const std::string& path);
 
   private:
+    using Time = std::chrono::steady_clock::time_point;
+
+    /// Reads of one disk past the page cache, one at a time.
+    struct Trial {
+        std::future<std::string> reading;
+        Time began;
+        std::string trouble;  ///< as BlockDevice::trouble
+
+        /// Takes what came of the last one, and begins the next if it is time.
+        void go_on(const std::string& path, Time::duration hung_after);
+    };
+
     /// For the label of one device.
     struct Look {
         std::future<std::optional<BlockDevice>> reading;
-        std::chrono::steady_clock::time_point until;  ///< it is waited for
-        std::optional<BlockDevice> found;             ///< by the last one that has ended
+        Time until;                        ///< it is waited for
+        std::optional<BlockDevice> found;  ///< by the last one that has ended
+        Trial trial;
 
+        /// Reads anew, unless the last reading is still under way.
+        void begin(const std::string& name, std::chrono::milliseconds patience);
         /// Takes what the reading has found, if it ends by then.
-        void wait_until(std::chrono::steady_clock::time_point time);
+        void wait_until(Time time);
     };
 
-    std::chrono::milliseconds patience_;
+    const std::chrono::milliseconds patience_;
+    const Time::duration hung_after_;
     Mutex mutex_;                                                 ///< for the steps of a batch
     std::map<std::string, Look> looks_ DNVME_GUARDED_BY(mutex_);  ///< by name
 };
-
-/// The label at the start of the disk at @p path; nothing if there is none.
-Result<std::optional<DiskLabel>> read_label(const std::string& path);
 
 /// "major:minor" of the block device at @p path.
 Result<std::string> device_number(const std::string& path);

@@ -28,6 +28,8 @@ struct BlockDevice {
     std::uint32_t sector_bytes = 512;  ///< logical block size
     std::string label_uuid;            ///< uuid on our label; empty if there is none
     std::string label_cluster;         ///< cluster uuid on our label
+    /// From labelled() only: "it does not answer" or "it answers with errors: ..."; else empty.
+    std::string trouble;
     // From inspect() only:
     std::string in_use;     ///< who has it: "mounted on /srv", "held by md0", ...; or empty
     std::string signature;  ///< what libblkid recognises: "ext4", "LVM2_member", ...; or empty

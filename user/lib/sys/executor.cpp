@@ -179,7 +179,8 @@ struct LinuxKernel::Runner {
 };
 
 LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
-    : dm_(hung_after),
+    : disks_(LinuxDisks::kPatience, hung_after),
+      dm_(hung_after),
       nvmet_(config_fs_, kNvmetRoot),
       heads_(config_fs_, kHeadRoot, "/sys"),
       initiator_("/sys") {}
@@ -201,12 +202,8 @@ Result<std::string> LinuxKernel::known_path(const std::string& disk_uuid) const 
 }
 
 Result<std::string> LinuxKernel::path_of_disk(const std::string& disk_uuid) {
-    const auto path = known_path(disk_uuid);
-    if (path) {
-        const auto label = read_label(*path);
-        if (label && *label && (*label)->disk_uuid == disk_uuid)
-            return path;
-    }
+    if (auto path = known_path(disk_uuid); path && disks_.is_at(disk_uuid, *path))
+        return path;
     const auto labelled = disks_.labelled();
     if (!labelled)
         return pass(labelled.error());

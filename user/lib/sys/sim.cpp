@@ -49,6 +49,8 @@ plan::KernelState Simulator::state() const {
 }
 
 Result<plan::KernelState> Simulator::probe(const std::vector<BlockDevice>& /*labelled*/) {
+    if (probe_errno_ != 0)
+        return refused(probe_errno_, "list dm devices");
     return state();
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include <linux/dm-dnvme.h>
+
 #include "plan/kernel_state.h"
 #include "sys/doors.h"
 #include "sys/sim_disks.h"
@@ -43,6 +45,9 @@ class Simulator final : public Kernel {
     void reboot();
     void unplug(const std::string& path) { disks_.unplug(path); }
     void plug(const std::string& path) { disks_.plug(path); }
+    void set_trouble(const std::string& path, std::string trouble) {
+        disks_.set_trouble(path, std::move(trouble));
+    }
     /// A namespace goes: paths let go of it by themselves.
     void unplug_namespace(const std::string& device);
     void plug_namespace(const std::string& device) { heads_.plug(device); }
@@ -54,6 +59,8 @@ class Simulator final : public Kernel {
     void fail_action(int n, int sys_errno);
     /// Every action whose description contains @p text fails and does nothing; "" takes it back.
     void fail_matching(std::string text, int sys_errno);
+    /// Every probe() fails; 0 takes it back.
+    void fail_probes(int sys_errno) { probe_errno_ = sys_errno; }
     /// Member @p index of the array with dm uuid @p raid_uuid shows as failed.
     void fail_member(const std::string& raid_uuid, std::size_t index);
     /// Ids of thin volumes, by the metadata device of their pool.
@@ -73,6 +80,9 @@ class Simulator final : public Kernel {
     void do_io(const std::string& dm_uuid) { ios_[dm_uuid]++; }
     /// A bio came back with an error to the gates of the member with this uuid: they hold.
     void err_member(const std::string& member_uuid);
+    /// The lease of the gate with this dm uuid runs out, or is renewed.
+    void expire_lease(const std::string& dm_uuid) { gates_shut_[dm_uuid] = DNVME_STATE_EXPIRED; }
+    void renew_lease(const std::string& dm_uuid) { gates_shut_.erase(dm_uuid); }
     /// dm-raid has brought all members of all arrays up to date.
     void finish_rebuilds() { rebuilding_.clear(); }
     /// What is in flight below a gate stays there: a fence of it does not drain.
@@ -105,6 +115,7 @@ class Simulator final : public Kernel {
     [[nodiscard]] plan::RaidHealth health(const plan::DmDevice& raid) const;
 
     plan::KernelState kernel_;
+    int probe_errno_ = 0;
     SimDisks disks_;
     SimGates gates_;
     SimHeads heads_;
@@ -115,7 +126,7 @@ class Simulator final : public Kernel {
     std::map<std::string, std::uint64_t> filled_;              ///< dm uuid -> sectors then
     std::map<std::string, std::uint64_t> exhausted_;           ///< the same
     std::map<std::string, std::uint64_t> ios_;                 ///< by dm uuid
-    std::map<std::string, char> gates_shut_;                   ///< dm uuid -> H or D
+    std::map<std::string, char> gates_shut_;                   ///< dm uuid -> H, E or D
     std::map<std::string, int> foreign_opens_;                 ///< by dm uuid
     std::vector<std::string> history_;
     Fd module_end_;

@@ -29,6 +29,10 @@ class SimDisks final : public Disks {
     /// The disk is not to be found until plug(); its content stays.
     void unplug(const std::string& path) { present_.at(path) = false; }
     void plug(const std::string& path) { present_.at(path) = true; }
+    /// It is found with this BlockDevice::trouble from now on.
+    void set_trouble(const std::string& path, std::string trouble) {
+        disks_.at(path).trouble = std::move(trouble);
+    }
 
     /// Size of the disk behind "{disk:<uuid>}"; 0 if there is none.
     [[nodiscard]] std::uint64_t size_of(const std::string& reference) const;

@@ -59,11 +59,15 @@ class Lives(Apart):
         devices = [device for device, _ in volumes.values()]
         self.write_and_verify(devices, self.size_mib)
         before = self.sums(devices, self.size_mib)
+        cuts = self.cuts()
+        self.nodes[0].ctl(f"volume rename {kinds[-1].name} renamed")
+        volumes["renamed"] = volumes.pop(kinds[-1].name)
         for name in volumes:
             self.nodes[1].ctl(f"volume resize {name} --size +{self.size_mib}M")
         wait_until("the host sees the new sizes", partial(self.have_grown, devices))
         self.write_and_verify(devices, 2 * self.size_mib)
         self.assertEqual(self.sums(devices, self.size_mib), before)
+        self.assertEqual(self.cuts(), cuts, "the host had to reconnect")
         for name, (_, nqn) in volumes.items():
             self.host.disconnect(nqn)
             self.nodes[0].ctl(f"volume detach {name} host1")
@@ -82,6 +86,10 @@ class Lives(Apart):
         for line in lines[1:]:
             self.host.machine.run(line)
         return device, argument_of(lines[0], "-n")
+
+    def cuts(self) -> list[int]:
+        """How often each node has ended connections."""
+        return [node.log().count("unlink nvmet subsystem") for node in self.nodes]
 
     def have_grown(self, devices: list[str]) -> bool:
         return {size_of(self.host, device) for device in devices} == {2 * self.size_mib * MIB}

@@ -99,7 +99,7 @@ class DisksTest(NodeCase):
         wait_until("the mirror is whole", lambda: self.node.health("v1") == "ok")
         self.node.ctl("volume delete v1 --yes")
         self.node.ctl("disk delete frail --yes")
-        run("dmsetup remove frail")
+        run("dmsetup remove --retry frail")
         self.assertEqual(self.node.leftovers(), "")
 
     def is_quiet(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from cases.test_handover import Apart
 from stage import wait_until
+from stage.case import soak_only
 from stage.load import Load
 from stage.node import BIN
 
@@ -17,7 +18,7 @@ for c in /sys/class/nvme/*; do cd $c && echo $(cat kato reconnect_delay ctrl_los
 """
 
 
-class HostConnectTest(Apart):
+class Forwarded(Apart):
     """The host has the socket of store2 forwarded."""
 
     def setUp(self) -> None:
@@ -31,6 +32,10 @@ class HostConnectTest(Apart):
 
     def ctl(self, arguments: str) -> None:
         self.host.machine.run(f"{BIN}/dnvmectl --timeout 600 --socket {SOCKET} {arguments}")
+
+
+class HostConnectTest(Forwarded):
+    """A mirror with a standby."""
 
     def test_host_gets_all_controllers_and_waits_for_ever(self) -> None:
         self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --standbys 1")
@@ -46,3 +51,36 @@ class HostConnectTest(Apart):
         self.ctl("host disconnect v1")
         self.assertEqual(self.host.connections(), "")
         self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class HostFollowsTest(Forwarded):
+    """store3 has nothing of the volume at first."""
+
+    leaves_guests = False
+    storage_nodes = 3
+    further_disks = []
+
+    def test_host_finds_a_controller_that_has_moved(self) -> None:
+        """And lets go of the volume after it was detached."""
+        first, second, _ = self.nodes
+        second.ctl("volume create v1 --size 64M --redundancy raid1 --node store2 "
+                   "--standby-nodes store1")
+        second.ctl("volume attach v1 host1")
+        nqn = second.ctl_json("volume show v1")["subsystem_nqn"]
+        self.ctl("host connect --all")
+        wait_until("its device is there", lambda: bool(self.host.device(nqn)))
+        load = Load(self.host, self.host.device(nqn))
+        second.ctl("node drain store1")
+        wait_until("nothing is to be done any more", lambda: self.jobs(asked=1) == [])
+        self.wait_empty(first)
+        wait_until("the host has noticed", lambda: "connecting" in self.host.states())
+        self.ctl("host connect --all")
+        self.assertEqual(self.host.states(), {"live"})
+        self.assertEqual(len(self.host.connections().split()), 2)
+        self.activate(second, 1)
+        load.wait_writes()
+        load.assert_verified()
+        second.ctl("volume detach v1 host1")
+        self.ctl("host disconnect --all")
+        self.assertEqual(self.host.connections(), "")

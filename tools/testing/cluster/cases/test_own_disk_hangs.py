@@ -39,6 +39,19 @@ class OwnDiskHangsTest(Apart):
         writes.writes.kill()
         self.host.disconnect(nqn)
 
+    def test_status_says_so(self) -> None:
+        """Of a disk that answers no read either, and of the mirror whose lease runs out over it."""
+        first, second = self.nodes
+        _, nqn = self.connected_mirror()
+        first.machine.stall_disk("disk1")
+        wait_until("the volume is down", lambda: second.health("v1") == "down")
+        wait_until("the disk is named", lambda: "it does not answer" in
+                   second.ctl("status", check=False).stdout)
+        first.machine.stall_disk("disk1", stalls=False)
+        wait_until("all is well", lambda: second.health("v1") == "ok" and "does not answer" not in
+                   second.ctl("status", check=False).stdout)
+        self.delete_leaves_nothing(nqn)
+
     def hung_volume(self) -> tuple[TwoWrites, str]:
         """And the subsystem's NQN."""
         first = self.nodes[0]

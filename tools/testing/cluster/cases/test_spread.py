@@ -72,6 +72,34 @@ class SpreadTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
+    def test_legs_get_standbys_and_their_node_takes_its_leave(self) -> None:
+        """They were made without any."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                  "--node store1 --exclude node=store3")
+        device, nqn = self.connected_volume()
+        load = Load(self.host, device)
+        refused = third.ctl("node maintenance store2 on", check=False)
+        self.assertIn("'dnvmectl volume set v1 --standbys 1' gives it one", refused.stderr)
+        third.ctl("volume set v1 --standbys 1")
+        load.wait_writes()
+        wait_until("the standbys can take over", lambda: self.jobs() == [])
+        self.assertIn(third.ctl("node maintenance store2 on", check=False).status, (0, GOES_ON))
+        wait_until("store2 has left", lambda: self.jobs() == [] and second.health("v1") == "ok")
+        self.assertEqual(self.owners(), ["store1", "store1"])
+        load.wait_writes()
+        third.ctl("node maintenance store2 off")
+        for leg in ("v1/0", "v1/1"):
+            if third.ctl_json(f"volume show {leg}")["volume"].get("owner"):
+                self.hand_over(leg, 0)
+        load.assert_verified()
+        self.assertIn("keep a standby", third.ctl("volume set v1 --standbys 0", check=False).stderr)
+        self.host.disconnect(nqn)
+        third.ctl("volume detach v1 host1")
+        third.ctl("volume set v1 --standbys 0")
+        wait_until("it serves", lambda: second.health("v1") == "ok")
+        self.delete_leaves_nothing(self.attached("v1")[1])
+
     def test_leg_moves_while_a_disk_of_it_hangs(self) -> None:
         """Its old owner has to give that member up first, and must not wait for the write that
         came from the other node meanwhile."""

@@ -6,6 +6,8 @@ from __future__ import annotations
 import time
 from typing import Any
 
+from rig import Machine
+
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import wait_until
 from stage.case import soak_only
@@ -124,3 +126,41 @@ class StoreReturnsTest(Apart):
         until = time.monotonic() + seconds
         while time.monotonic() < until:
             load.wait_writes()
+
+
+@soak_only
+class StoreOnTheNodesTest(Apart):
+    """As the admin guide has it: each of three nodes has a member, and all ask store1's first."""
+
+    leaves_guests = False
+    storage_nodes = 3
+    further_disks = []
+
+    @classmethod
+    def etcd_machines(cls) -> list[Machine]:
+        return [node.machine for node in cls.nodes]
+
+    def test_member_is_cut_off_and_then_loses_everything(self) -> None:
+        first, second, _ = self.nodes
+        load, nqn = self.loaded_mirror()
+        self.etcd.part(only=first.machine)
+        wait_until("its daemon goes on with the others", lambda: first.ctl(
+            "volume set v1 --label seen=yes", check=False).ok)
+        load.wait_writes()
+        self.etcd.join()
+        self.etcd.leader()
+
+        first.stop_daemon("KILL")
+        self.etcd.kill(0)
+        first.forget()
+        first.machine.run("sync")
+        first.machine.power_cut()
+        first.machine.boot()
+        self.etcd.replace(0)
+        first.start_daemon()
+        self.etcd.leader()
+        self.assertIn(b"seen", self.etcd.value("/dnvme/volumes/v1"))
+        wait_until("it is whole", lambda: second.health("v1") == "ok" and not self.jobs(asked=1))
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from typing import Any, NamedTuple
 
-from rig import Disk
+from rig import Disk, Machine
 
 from stage.etcd import Etcd
 from stage.guests import SharedCase, kernel
@@ -118,12 +118,16 @@ class ClusterCase(SharedCase):
         cls.rig.boot()
         cls.nodes = [StorageNode(machine, cls.program) for machine in machines]
         cls.host = Host(guest)
-        cls.etcd = Etcd([guest if cls.etcd_with_host else machines[0]] * cls.etcd_members,
-                        patient=cls.timeouts == Timeouts())
+        cls.etcd = Etcd(cls.etcd_machines(), patient=cls.timeouts == Timeouts())
         for node, names in zip(cls.nodes, disks):
             join(node, cls.etcd.endpoints, *names, automatic=cls.automatic, asked=cls.nodes[0],
                  timeouts=cls.timeouts)
         cls.nodes[0].ctl(f"host create host1 --nqn {cls.host.nqn}")
+
+    @classmethod
+    def etcd_machines(cls) -> list[Machine]:
+        """Of each of its members."""
+        return [(cls.host if cls.etcd_with_host else cls.nodes[0]).machine] * cls.etcd_members
 
     @classmethod
     def resume_guests(cls) -> None:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import base64
 import json
 import shlex
+from functools import partial
 
 from rig import Machine
 from rig.guest import Command
@@ -25,6 +26,7 @@ class Etcd:
         self.machines = machines
         self.patience = PATIENCE if patient else []
         self.members: list[Command] = []
+        self.parted: set[Machine] = set()
         for number in range(len(machines)):
             self.members.append(self.start(number))
         wait_until("etcd answers", self._answers)
@@ -70,25 +72,38 @@ class Etcd:
         (entry,) = json.loads(self._ask(0, "/v3/kv/range", request))["kvs"]
         return base64.b64decode(entry["value"])
 
-    def part(self) -> None:
-        """The members hear nothing of each other, though clients reach all of them."""
+    def part(self, only: Machine | None = None) -> None:
+        """The members, or only those on one machine, hear nothing of the others, though clients
+        reach all of them."""
         ports = ", ".join(self._url(2380, i).rpartition(":")[2] for i in range(len(self.members)))
         # Each also answers on connections that the others made.
         rules = ("type filter hook input priority 0; "
                  f"tcp dport {{ {ports} }} drop; tcp sport {{ {ports} }} drop")
-        for machine in set(self.machines):
+        self.parted = {only} if only else set(self.machines)
+        for machine in self.parted:
             machine.run(["nft", "-f", "-"],
                         stdin=f"table inet etcd {{ chain input {{ {rules}; }}; }}".encode())
 
     def join(self) -> None:
         """They hear each other again."""
-        for machine in set(self.machines):
+        for machine in self.parted:
             machine.run(["nft", "delete", "table", "inet", "etcd"])
+
+    def replace(self, number: int) -> None:
+        """A member that has lost its data joins as a new one, as the admin guide says."""
+        other = (number + 1) % len(self.members)
+        members = json.loads(self._ask(other, "/v3/cluster/member/list", "{}"))["members"]
+        (lost,) = (member["ID"] for member in members if member["name"] == f"m{number}")
+        for verb, request in (("remove", {"ID": lost}),
+                              ("add", {"peerURLs": [self._url(2380, number)]})):
+            ask = partial(self._ask, other, f"/v3/cluster/member/{verb}", json.dumps(request))
+            wait_until(f"etcd takes the {verb}", lambda: bool(ask()))
+        self.members[number] = self.start(number, "--initial-cluster-state=existing")
 
     def _url(self, port: int, number: int) -> str:
         return f"http://{self.machines[number].address}:{port + 10 * number}"
 
-    def start(self, number: int) -> Command:
+    def start(self, number: int, *options: str) -> Command:
         """One member; on a machine that was rebooted it joins the others again."""
         client, peer = self._url(2379, number), self._url(2380, number)
         peers = ",".join(f"m{i}={self._url(2380, i)}" for i in range(len(self.machines)))
@@ -96,7 +111,7 @@ class Etcd:
             PROGRAM, f"--name=m{number}", f"--data-dir=/var/lib/dnvme/etcd-m{number}",
             f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
             f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
-            f"--initial-cluster={peers}", *self.patience])
+            f"--initial-cluster={peers}", *self.patience, *options])
         # As a service manager does: 3.4 falls over a reader when it loses its leader.
         return self.machines[number].start(f"until {member}; do sleep 1; done")
 

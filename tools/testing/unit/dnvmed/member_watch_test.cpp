@@ -48,6 +48,20 @@ TEST_F(MemberWatchTest, WaitsForNoMoreThanAReceiptHasLeftOfTheLease) {
     EXPECT_THAT(expired(), ElementsAre("m 1"));
 }
 
+TEST_F(MemberWatchTest, ALeaseHasLapsedWhenItWasOutAllTheTime) {
+    const auto look = [&](char state, milliseconds later) {
+        plan::KernelState kernel;
+        kernel.dm["gate"].leg = state;
+        watch.note_leases(kernel);
+        now += later;
+        return watch.lapsed();
+    };
+    EXPECT_THAT(look('E', MemberWatch::kLapse - milliseconds(1)), IsEmpty());
+    EXPECT_THAT(look('L', MemberWatch::kLapse), IsEmpty());
+    EXPECT_THAT(look('E', MemberWatch::kLapse / 2), IsEmpty());
+    EXPECT_THAT(look('E', MemberWatch::kLapse / 2), ElementsAre("gate"));
+}
+
 TEST_F(MemberWatchTest, SaysWhenToLook) {
     EXPECT_EQ(watch.due(now), std::nullopt);
     note({"m 1"});

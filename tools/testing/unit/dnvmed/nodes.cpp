@@ -7,6 +7,7 @@
 
 #include "forwarding_kernel.h"
 #include "model/names.h"
+#include "store/codec.h"
 
 namespace dnvme::daemon {
 
@@ -60,6 +61,9 @@ class SharedKernel final : public test::ForwardingKernel {
 }  // namespace
 
 Result<store::Snapshot> Line::list_at_least(const std::string& prefix, std::int64_t revision) {
+    if (garbled && prefix == store::kRoot) {
+        return fail(Code::precondition, "a record is too new");
+    }
     return *cut ? no_answer() : ForwardingStore::list_at_least(prefix, revision);
 }
 
@@ -67,6 +71,9 @@ Result<std::int64_t> Line::transact(const std::vector<store::Compare>& compares,
                                     const std::vector<store::Write>& writes) {
     if (*cut) {
         return no_answer();
+    }
+    if (full) {
+        return fail(Code::no_space, "the store is full");
     }
     auto alive = life->step();
     return alive ? ForwardingStore::transact(compares, writes) : pass(alive.error());
@@ -91,6 +98,7 @@ Status Line::revoke(store::LeaseId lease) {
 TestNode::TestNode(const std::string& name, std::unique_ptr<Line> line, Sim sim,
                    std::optional<Identity> identity, std::uint32_t lease_s)
     : sim_(std::move(sim)),
+      line_(*line),
       cut_(line->cut),
       life_(line->life),
       thread_(std::move(StateThread::make().value())) {
@@ -232,6 +240,10 @@ void TestNode::look_around() {
         }
         return true;
     });
+}
+
+void TestNode::reconcile() {
+    (void)ask<bool>([](Daemon& daemon) { return daemon.agent().reconcile().settled(); });
 }
 
 void TestNode::plug(const std::string& path) {

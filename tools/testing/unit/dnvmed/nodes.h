@@ -34,6 +34,10 @@ class Line : public store::ForwardingStore {
     const std::shared_ptr<Life> life;
 
     std::shared_ptr<std::atomic<bool>> cut = std::make_shared<std::atomic<bool>>(false);
+    /// The records cannot be taken, though the store answers.
+    std::atomic<bool> garbled = false;
+    /// Nothing can be written.
+    std::atomic<bool> full = false;
 
     Result<store::Snapshot> list_at_least(const std::string& prefix,
                                           std::int64_t revision) override;
@@ -90,11 +94,15 @@ class TestNode {
     plan::KernelState kernel();
     void hurt(const std::function<void(sys::Simulator&)>& how);
     void cut(bool cut) { *cut_ = cut; }
+    /// Until end().
+    Line& line() { return line_; }
     void die_after(int steps) { life_->grant(steps); }
     /// It has done all that it had to live for, and does nothing more.
     [[nodiscard]] bool is_dead() const { return life_->is_dead(); }
     /// What the kernel's events do on a real machine.
     void look_around();
+    /// A run of the agent, whatever has happened.
+    void reconcile();
     /// A disk, and the event that tells of it.
     void plug(const std::string& path);
     /// With which it connects to other nodes.
@@ -110,6 +118,7 @@ class TestNode {
     Status run(const Planner& planner);
 
     const Sim sim_;
+    Line& line_;
     std::shared_ptr<std::atomic<bool>> cut_;
     const std::shared_ptr<Life> life_;
     std::unique_ptr<StateThread> thread_;

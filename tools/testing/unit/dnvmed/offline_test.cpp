@@ -2,7 +2,6 @@
 // What can be done while one of three nodes is away, for a while or for good.
 #include <gmock/gmock.h>
 
-#include "base/unix_time.h"
 #include "machine.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -54,24 +53,6 @@ class OfflineTest : public ThreeNodes {
         (void)wires_.during([&] { return node("n3").activate("v1", controller, force); });
         return volume().owner() == controller &&
                wires_.eventually([&] { return volume().handover().served_unix_ms() != 0; });
-    }
-    /// As after errors. Returns its uuid.
-    std::string give_up_member_on(const std::string& name) {
-        std::string uuid;
-        EXPECT_TRUE(eventually([&] {
-            const store::Loaded records = loaded();
-            v1::Volume stale = records.cluster.volumes.at("v1");
-            for (v1::LogicalDisk& member : *stale.mutable_legs(0)->mutable_members()) {
-                if (model::Places(records.cluster).node_of(member) == name) {
-                    member.set_sync(v1::LogicalDisk::STALE);
-                    member.set_trouble(v1::LogicalDisk::ERRORS);
-                    member.set_sync_since_unix_s(unix_now());
-                    uuid = member.uuid();
-                }
-            }
-            return store::Change(records).put(stale).commit(*store_).has_value();
-        }));
-        return uuid;
     }
     bool becomes_empty(const std::string& name) {
         return wires_.eventually([&] {
@@ -127,6 +108,24 @@ TEST_F(OfflineTest, NewVolumeGoesToNoDiskThatAnotherNodeMisses) {
     }));
     ASSERT_DONE(wires_.during([&] { return node("n1").create_volume("v2"); }));
     EXPECT_FALSE(nodes_of("v2").contains("n3"));
+}
+
+TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersMissTheirDisks) {
+    ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
+    for (const char* name : {"n1", "n2"}) {
+        node(name).hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+        node(name).reconcile();
+    }
+    ASSERT_TRUE(eventually([&] {
+        const store::Loaded now = loaded();
+        return is_missed(now.statuses, &now.cluster.disks.at("d1")) &&
+               is_missed(now.statuses, &now.cluster.disks.at("d2"));
+    }));
+    v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    const Status refused = create(request);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(), HasSubstr("what is not there now: d1, d2"));
 }
 
 TEST_F(OfflineTest, ReplacementSaysThatCopiesComeToShareANode) {
@@ -317,7 +316,8 @@ TEST_F(OfflineTest, OwnerThatIsGoneIsDrainedAndForgotten) {
 
 /// Its disk hangs. The volume needs nothing of that member.
 TEST_F(OfflineTest, StandbyServesThoughItsStaleMemberDoesNotDrain) {
-    const std::string gate = model::dm_uuid(model::DmKind::gate, give_up_member_on("n2"));
+    const std::string gate =
+        model::dm_uuid(model::DmKind::gate, make_stale(v1::LogicalDisk::ERRORS));
     node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 1); });
     EXPECT_TRUE(is_given_to(1, false)) << view().problem();
     EXPECT_FALSE(model::is_over(volume())) << "it has no receipt";
@@ -326,7 +326,7 @@ TEST_F(OfflineTest, StandbyServesThoughItsStaleMemberDoesNotDrain) {
 }
 
 TEST_F(OfflineTest, StandbyWhoseDiskIsDeadLetsNewHostsIn) {
-    give_up_member_on("n2");
+    make_stale(v1::LogicalDisk::ERRORS);
     node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     ASSERT_DONE(node("n3").create_host("h1"));
     ASSERT_DONE(wires_.during([&] { return node("n3").attach("v1", "h1"); }));

@@ -25,15 +25,7 @@ class OldCopies : public ThreeNodes {
     }
     /// That on d2 has missed what was written since then.
     void make_old(std::int64_t since_unix_s) {
-        const store::Loaded now = loaded();
-        v1::Volume volume = now.cluster.volumes.at("v1");
-        for (v1::LogicalDisk& found : *volume.mutable_legs(0)->mutable_members()) {
-            if (found.disk_uuid() == now.cluster.disks.at("d2").uuid()) {
-                found.set_sync(v1::LogicalDisk::STALE);
-                found.set_sync_since_unix_s(since_unix_s);
-            }
-        }
-        ASSERT_DONE(store::Change(now).put(volume).commit(*store_));
+        make_stale(v1::LogicalDisk::TROUBLE_UNSPECIFIED, since_unix_s);
     }
     void stop_first() {
         nodes_.erase("n1");

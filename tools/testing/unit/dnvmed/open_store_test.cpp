@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "etcd_server.h"
 #include "files.h"
 #include "store/records.h"
 
@@ -53,6 +54,31 @@ TEST_F(OpenStore, OlderBackupIsRefusedAtTheStart) {
     expect_refused(Code::precondition, "put back from an older backup");
     std::filesystem::remove(config_.store.path + ".seen");
     use();
+}
+
+TEST_F(OpenStore, OlderBackupOfEtcdIsRefused) {
+    if (!store::has_etcd()) {
+        GTEST_SKIP() << "no etcd: install the package etcd-server";
+    }
+    store::EtcdServers servers(directory_ / "", 1);
+    config_.store.kind = "etcd";
+    config_.store.endpoints = servers.endpoints();
+    const auto while_down = [&](const auto& work) {
+        servers.kill(0);
+        work(directory_ / "0", directory_ / "kept");
+        servers.start(0);
+        servers.leader();
+    };
+    use();
+    while_down([](const std::string& data, const std::string& kept) {
+        std::filesystem::copy(data, kept, std::filesystem::copy_options::recursive);
+    });
+    use();
+    while_down([](const std::string& data, const std::string& kept) {
+        std::filesystem::remove_all(data);
+        std::filesystem::rename(kept, data);
+    });
+    expect_refused(Code::precondition, "put back from an older backup");
 }
 
 // Through a daemon that does not start nobody could restore it.

@@ -36,16 +36,7 @@ class Parity : public ThreeNodes {
     }
     /// Its member on n2 has answered with errors.
     void degrade() {
-        const store::Loaded now = loaded();
-        v1::Volume changed = now.cluster.volumes.at("v1");
-        for (v1::LogicalDisk& member : *changed.mutable_legs(0)->mutable_members()) {
-            if (member.disk_uuid() == now.cluster.disks.at("d2").uuid()) {
-                member.set_sync(v1::LogicalDisk::STALE);
-                member.set_trouble(v1::LogicalDisk::ERRORS);
-                member.set_sync_since_unix_s(unix_now());
-            }
-        }
-        ASSERT_DONE(store::Change(now).put(changed).commit(*store_));
+        make_stale(v1::LogicalDisk::ERRORS);
         ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED)) << view().problem();
     }
     Status force_stale(std::uint32_t controller) {

@@ -6,9 +6,11 @@
 
 #include "machine.h"
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/layout.h"
 #include "model/names.h"
 #include "model/places.h"
+#include "plan/reach.h"
 #include "plan/references.h"
 #include "three_nodes.h"
 
@@ -137,6 +139,53 @@ TEST_F(SpreadTest, ALegIsExportedUntilItsFrontHasDrained) {
     before.hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
     ASSERT_TRUE(wires_.eventually([&] { return !is_exported(); }));
     ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
+}
+
+TEST_F(SpreadTest, OneThatWasMadeWithoutStandbysGetsThemAndLeavesANode) {
+    v1::CreateVolumeRequest wanted = request();
+    wanted.set_name("bare");
+    wanted.set_standbys(0);
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    const auto owner_of_leg = [&] {
+        return model::Places(loaded().cluster).node_of(record("bare/1"));
+    };
+    v1::SetMaintenanceRequest pause;
+    pause.set_name(owner_of_leg());
+    pause.set_on(true);
+    const Status refused = node("n3").run(set_maintenance, pause);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(), HasSubstr("'dnvmectl volume set bare --standbys 1'"));
+
+    v1::SetVolumeRequest more;
+    more.set_name("bare");
+    more.set_standbys(1);
+    ASSERT_DONE(wires_.during([&] { return node("n3").run(set_volume, more); }));
+    EXPECT_THAT(node("n3").events.front().plan().notes(1),
+                HasSubstr("leg bare/1: controller 1 comes to node"));
+    ASSERT_TRUE(wires_.eventually([&] {
+        return model::has_served(record("bare/0")) && model::has_served(record("bare/1"));
+    }));
+    (void)wires_.during([&] { return node("n3").run(set_maintenance, pause); });
+    EXPECT_TRUE(wires_.eventually([&] {
+        const Observation seen = node("n3").observe();
+        return owner_of_leg() != pause.name() &&
+               view_volume(seen, seen.cluster.volumes.at("bare")).health() == v1::HEALTH_OK;
+    }));
+}
+
+/// Nothing fences it then, and the end of its export would wait for what is held.
+TEST_F(SpreadTest, ALegThatHoldsStaysExportedWhenItGetsItsLease) {
+    Observation seen = node(owner(1)).observe();
+    v1::Volume& leg = seen.cluster.volumes.at("big/1");
+    model::gain_lease(leg, 1);
+    const auto is_offered = [&] {
+        return plan::Reach(seen.cluster, seen.disks.uuids(), seen.node, seen.kernel)
+            .has(seen.cluster.volumes.at("big").legs(1).members(0));
+    };
+    EXPECT_FALSE(is_offered());
+    seen.kernel.dm.at(model::dm_uuid(model::DmKind::rdata, leg.legs(0).members(0).uuid())).leg =
+        'H';
+    EXPECT_TRUE(is_offered());
 }
 
 TEST_F(SpreadTest, ItGrowsWithItsLegs) {

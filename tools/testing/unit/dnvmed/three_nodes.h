@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
 
 #include <gtest/gtest.h>
 
+#include "base/unix_time.h"
 #include "machine.h"
 #include "nodes.h"
 #include "store/records.h"
@@ -64,6 +66,25 @@ class ThreeNodes : public testing::Test {
         const v1::VolumeView seen = view();
         return seen.health() == v1::HEALTH_OK && volume().legs(0).formatted() &&
                seen.controllers(static_cast<int>(seen.volume().owner())).node() == name;
+    }
+
+    /// Records the member of v1 on disk d2 as stale. Returns its uuid.
+    std::string make_stale(v1::LogicalDisk::Trouble trouble,
+                           std::int64_t since_unix_s = unix_now()) {
+        std::string uuid;
+        EXPECT_TRUE(eventually([&] {
+            const store::Loaded now = loaded();
+            v1::Volume changed = now.cluster.volumes.at("v1");
+            v1::LogicalDisk& member =
+                *std::ranges::find(*changed.mutable_legs(0)->mutable_members(),
+                                   now.cluster.disks.at("d2").uuid(), &v1::LogicalDisk::disk_uuid);
+            member.set_sync(v1::LogicalDisk::STALE);
+            member.set_trouble(trouble);
+            member.set_sync_since_unix_s(since_unix_s);
+            uuid = member.uuid();
+            return store::Change(now).put(changed).commit(*store_).has_value();
+        }));
+        return uuid;
     }
 
     /// Once each node has all of its connections.

@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 #include <string>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <linux/dm-dnvme.h>
@@ -197,15 +199,48 @@ class ForeignHangOnKernel : public testing::Test {
         const auto found = disks.labelled().value();
         return std::ranges::count(found, uuid, &BlockDevice::label_uuid) == 1;
     }
+    [[nodiscard]] std::string trouble(LinuxDisks& disks) const {
+        const auto found = disks.labelled().value();
+        const auto disk = std::ranges::find(found, uuid, &BlockDevice::label_uuid);
+        return disk == found.end() ? "it is not found" : disk->trouble;
+    }
+    /// As by a slice. Its label stays in the page cache then.
+    static Fd keep_open() { return Fd(::open("/dev/mapper/upper", O_RDONLY | O_CLOEXEC)); }
+    static void set_lower(const std::string& target) {
+        const std::string load = fmt::format("dmsetup load lower --table '0 8192 {}'", target);
+        EXPECT_EQ(std::system(load.c_str()), 0);
+        answer();
+    }
 
     std::string uuid = make_uuid();
 };
+
+TEST_F(ForeignHangOnKernel, DiskThatFailsIsNoticedThoughItsLabelIsCached) {
+    LinuxDisks disks(kTestPatience, kTestPatience);
+    const Fd in_use = keep_open();
+    EXPECT_EQ(trouble(disks), "");
+    set_lower("error");
+    EXPECT_TRUE(eventually([&] { return trouble(disks).starts_with("it answers with errors"); }));
+    set_lower("linear /dev/vdb 8192");
+    EXPECT_TRUE(eventually([&] { return trouble(disks).empty(); }));
+}
+
+TEST_F(ForeignHangOnKernel, DiskThatHangsIsNoticedThoughItsLabelIsCached) {
+    LinuxDisks disks(kTestPatience, kHungAfter);
+    const Fd in_use = keep_open();
+    EXPECT_EQ(trouble(disks), "");
+    hang();
+    EXPECT_TRUE(eventually([&] { return trouble(disks) == "it does not answer"; }));
+    answer();
+    EXPECT_TRUE(eventually([&] { return trouble(disks).empty(); }));
+}
 
 TEST_F(ForeignHangOnKernel, DiskCountsForWhatItWas) {
     LinuxDisks disks(kHungAfter);
     EXPECT_TRUE(eventually([&] { return is_found(disks); }));
     hang();
     EXPECT_TRUE(is_found(disks));
+    EXPECT_FALSE(disks.is_at(make_uuid(), std::filesystem::canonical("/dev/mapper/upper")));
     LinuxDisks later(kHungAfter);
     EXPECT_FALSE(is_found(later));
     answer();

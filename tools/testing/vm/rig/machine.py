@@ -175,6 +175,12 @@ class Machine:
         """What the disk held is done now, after all that came later; and it holds no more."""
         self._tell_disk(serial, "remove_break held")
 
+    def stall_disk(self, serial: str, stalls: bool = True) -> None:
+        """The disk answers next to nothing, a byte a second; or all again, also what waits."""
+        unlimited = dict.fromkeys(("bps_rd", "bps_wr", "iops", "iops_rd", "iops_wr"), 0)
+        self.monitor.call("block_set_io_throttle", device=self._drive(serial), bps=int(stalls),
+                          **unlimited)
+
     # --- logs ---
 
     def allow(self, pattern: str, reason: str) -> None:
@@ -213,10 +219,13 @@ class Machine:
     def _qemu_log(self) -> Path:
         return self.files.directory / "qemu.log"
 
+    def _drive(self, serial: str) -> str:
+        """What QEMU calls the disk."""
+        return f"disk{[disk.serial for disk in self.hardware.disks].index(serial)}"
+
     def _tell_disk(self, serial: str, command: str) -> None:
-        number = [disk.serial for disk in self.hardware.disks].index(serial)
         self.monitor.call("human-monitor-command",
-                          **{"command-line": f'qemu-io disk{number} "{command}"'})
+                          **{"command-line": f'qemu-io {self._drive(serial)} "{command}"'})
 
     def _signal(self, number: signal.Signals) -> None:
         if self.process is None:
