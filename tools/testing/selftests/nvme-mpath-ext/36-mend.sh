@@ -35,6 +35,7 @@ END
 
 begin
 modprobe -a sch_netem nf_tables || skip "this kernel has no slow networks, or no packet filter"
+modprobe tcp_diag || skip "this kernel cannot be told to end a connection"
 check "two targets and their host" two_targets
 check "the gates have a keeper" keeper
 command_head h
