@@ -284,8 +284,9 @@ void add_nodes(Table& table, const v1::ClusterStatus& status) {
     }
     table.row({"nodes", or_dash(fmt::format("{}", fmt::join(texts, ", ")))});
     std::vector<v1::NodeView> views(status.nodes().begin(), status.nodes().end());
-    std::ranges::stable_partition(
-        views, [](const v1::NodeView& view) { return view.presence() != v1::PRESENCE_ONLINE; });
+    std::stable_partition(views.begin(), views.end(), [](const v1::NodeView& view) {
+        return view.presence() != v1::PRESENCE_ONLINE;
+    });
     std::vector<Problem> problems;
     for (const v1::NodeView& view : views) {
         if (std::string words = node_problem(view); !words.empty()) {

@@ -16,8 +16,7 @@ void add(CLI::App& host, CommandLine& line, const char* name, const char* descri
     });
     CLI::Option* volumes =
         verb->add_option("VOLUME", arguments->volumes, "Names of volumes")->type_name("");
-    CLI::Option* all =
-        verb->add_flag("--all", arguments->all, "All volumes that are attached to this host");
+    CLI::Option* all = verb->add_flag("--all", arguments->all, "All volumes of this host");
     all->excludes(volumes);
     verb->parse_complete_callback([volumes, all] {
         if (volumes->count() + all->count() == 0) {

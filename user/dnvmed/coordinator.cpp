@@ -48,6 +48,12 @@ bool cut_to_fit(std::vector<Found>& found) {
     return are_more;
 }
 
+/// By itself, and for all daemons alike.
+bool passes(const Error& error) {
+    return error.code() == Code::unavailable || error.code() == Code::unknown ||
+           error.code() == Code::compacted;
+}
+
 std::set<std::string> names_of_nodes(const model::Cluster& cluster) {
     std::set<std::string> names;
     for (const auto& [name, node] : cluster.nodes) {
@@ -140,6 +146,7 @@ void Coordinator::campaign(store::LeaseId lease) {
         }
         presence_.tell_clocks(clocks.wrong());
     } while (!is_blind_ && wait(pause) && presence_.lease() == lease);
+    presence_.tell_clocks({});
     if (auto resigned = led ? election.resign() : Status(); !resigned) {
         spdlog::debug("{}", resigned.error().message());
     }
@@ -155,7 +162,7 @@ Status Coordinator::lead(store::Election& election, Clocks& clocks) {
     if (has_changed) {
         auto loaded = store::load(store_, present->revision);
         if (!loaded) {
-            is_blind_ = loaded.error().code() != Code::unavailable;
+            is_blind_ = !passes(loaded.error());
             return pass(loaded.error());
         }
         records_ = std::move(*loaded);

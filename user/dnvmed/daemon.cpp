@@ -430,13 +430,13 @@ void Daemon::tell() {
     tell_in(kTellAgain);
     // Once may be chance. And what is said during an outage arrives when it is no longer true.
     if (std::exchange(look_failed_, true) && !health_.outage()) {
-        tell(blind_status(told_, node(), seen.error(), unix_now()));
+        publish(blind_status(told_, node(), seen.error(), unix_now()));
     }
 }
 
-/// If it is news.
-void Daemon::tell(v1::NodeStatus status) {
-    if (tells_news(status, told_)) {
+/// @p is_awaited: also if it tells of nothing but how far the node has come.
+void Daemon::publish(v1::NodeStatus status, bool is_awaited) {
+    if (is_awaited || tells_news(status, told_)) {
         told_ = status;
         presence_.publish(std::move(status));
     }
@@ -450,10 +450,7 @@ void Daemon::tell(const Observation& seen) {
     tell_in(std::clamp(kLookPart * look_took_, kTellAgain, kTellLatest));
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&
                          status.revision() > told_.revision();
-    if (further || tells_news(status, told_)) {
-        told_ = status;
-        presence_.publish(std::move(status));
-    }
+    publish(std::move(status), further);
     listen();
 }
 
@@ -469,7 +466,7 @@ void Daemon::listen() {
     }
     v1::NodeStatus status = told_;
     const auto next = silence_.tell(noted_->cluster, noted_->statuses, exports->peers, status);
-    tell(std::move(status));
+    publish(std::move(status));
     auto set = next ? next_listen_.set(std::min(*next, kListen), [this] { listen(); }) : Status();
     if (!set) {
         spdlog::error("{}", set.error().message());

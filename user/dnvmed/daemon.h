@@ -81,7 +81,7 @@ class Daemon {
     void schedule(const Outcome& outcome);
     void tell();
     void tell(const Observation& seen);
-    void tell(v1::NodeStatus status);
+    void publish(v1::NodeStatus status, bool is_awaited = false);
     void tell_revision(std::int64_t revision);
     void listen();
     void tell_what_is_there(const std::optional<Observation>& seen);

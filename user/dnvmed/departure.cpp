@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
-#include "model/find_uuid.h"
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -182,9 +181,8 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return "a node that uses it is offline, and could not follow it to another";
     }
     if (volume.standbys().empty() && !model::is_spread(volume)) {
-        const v1::Volume* top = model::find_uuid(cluster_.volumes, volume.leg_of());
-        return fmt::format("it has no standby: 'dnvmectl volume set {} --standbys 1' gives it one",
-                           (top == nullptr ? volume : *top).name());
+        return fmt::format("it has no standby: {} gives it one",
+                           model::how_to_get_a_standby(volume));
     }
     return is_whole(volume) ? "it has no standby on another node that is online and stays"
                             : "it cannot change its owner until all its members are there";

@@ -160,7 +160,8 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
         return fail(
             Code::precondition,
             fmt::format("its controller {} has nowhere to go: every other node has one of "
-                        "its controllers already, is offline, excluded, or takes nothing new",
+                        "its controllers already, is offline, excluded, or takes nothing new; "
+                        "add a node",
                         number));
     }
     model::note_unreleased(volume);
@@ -399,7 +400,15 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
     std::vector<std::string> reasons;
     const store::Statuses connected = with_hosts_everywhere(statuses);
     Drain drain(cluster, connected, node);
-    for (auto& [name, volume] : cluster.volumes) {
+    std::vector<std::string> names;
+    std::ranges::transform(cluster.volumes, std::back_inserter(names),
+                           [](const auto& entry) { return entry.first; });
+    // What stands on legs cannot leave before their data has.
+    std::stable_partition(names.begin(), names.end(), [&](const auto& name) {
+        return !model::is_spread(cluster.volumes.at(name));
+    });
+    for (const std::string& name : names) {
+        v1::Volume& volume = cluster.volumes.at(name);
         if (volume.redundancy() == v1::REDUNDANCY_NONE) {
             volume = finished(volume);  // a copy that is under way
         }

@@ -72,6 +72,18 @@ std::string address_words(const v1::NodeStatus& status) {
                      fmt::join(status.lost_addresses(), ", "));
 }
 
+/// Those that are there and do not work: no volume may tell of them.
+std::string trouble_words(const model::Cluster& cluster, const v1::NodeStatus& status) {
+    std::vector<std::string> words;
+    for (const v1::FoundDisk& found : status.disks()) {
+        const v1::Disk* disk = model::find_uuid(cluster.disks, found.uuid());
+        if (disk != nullptr && !found.path().empty() && !is_sound(found)) {
+            words.push_back(lack_words("disk " + disk->name(), found.problem()));
+        }
+    }
+    return fmt::format("{}", fmt::join(words, "; "));
+}
+
 /// The first thing that its agent could not do.
 std::string failure_words(const model::Cluster& cluster, const v1::NodeStatus& status) {
     if (status.failures().empty()) {
@@ -295,8 +307,7 @@ std::string way_out(const Observation& seen, const v1::Volume& volume) {
     }
     const std::string owner = model::Places(seen.cluster).node_of(volume);
     const bool has_owner = owner == seen.node || seen.statuses.online.contains(owner);
-    if (!has_owner && volume.leg_of().empty() &&
-        (!model::has_lease(volume) || model::lacks_lease(volume))) {
+    if (!has_owner && (!model::has_lease(volume) || model::lacks_lease(volume))) {
         return model::how_to_rescue(volume);
     }
     if (model::has_parity(volume.redundancy()) && !model::trusts_parity(volume) &&
@@ -398,8 +409,11 @@ void view_presence(const Observation& seen, const std::string& node, v1::NodeVie
         return;
     }
     view.set_since_unix_s(status->started_unix_s());
-    std::vector problems{copy_words(seen.statuses, *status), address_words(*status),
-                         reach_words(seen, node), clock_words(seen.statuses, node),
+    std::vector problems{copy_words(seen.statuses, *status),
+                         address_words(*status),
+                         reach_words(seen, node),
+                         clock_words(seen.statuses, node),
+                         trouble_words(seen.cluster, *status),
                          failure_words(seen.cluster, *status)};
     std::erase(problems, "");
     view.set_problem(fmt::format("{}", fmt::join(problems, "; ")));

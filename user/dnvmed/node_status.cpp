@@ -93,9 +93,9 @@ void add_disks(const Observation& seen, v1::NodeStatus& status) {
 void date_disks(const v1::NodeStatus& before, std::int64_t now_unix_s, v1::NodeStatus& status) {
     for (v1::FoundDisk& disk : *status.mutable_disks()) {
         const auto old = std::ranges::find(before.disks(), disk.uuid(), &v1::FoundDisk::uuid);
-        const bool was_not = old != before.disks().end() && !is_sound(*old);
+        const bool was_unsound = old != before.disks().end() && !is_sound(*old);
         if (!is_sound(disk)) {
-            disk.set_since_unix_s(was_not ? old->since_unix_s() : now_unix_s);
+            disk.set_since_unix_s(was_unsound ? old->since_unix_s() : now_unix_s);
         }
     }
 }
@@ -171,12 +171,18 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
 
 v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, const Error& why,
                             std::int64_t now_unix_s) {
-    before.clear_failures();
-    before.add_failures()->set_message(why.message());
+    // Those of single objects stay: a request may yet look for them.
+    if (before.failures().empty() || !before.failures(0).owner().empty()) {
+        before.add_failures();
+        auto& failures = *before.mutable_failures();
+        std::rotate(failures.begin(), failures.end() - 1, failures.end());
+    }
+    before.mutable_failures(0)->set_message(why.message());
     for (v1::VolumeStatus& volume : *before.mutable_volumes()) {
         if (volume.health() != v1::HEALTH_UNKNOWN) {
             volume.set_since_unix_s(now_unix_s);
         }
+        volume.clear_unreached();
         volume.set_health(v1::HEALTH_UNKNOWN);
         volume.set_problem(fmt::format("node '{}' cannot tell: {}", node, why.message()));
     }

@@ -21,7 +21,7 @@ constexpr int kLeasesToWait = 3;
 constexpr std::chrono::milliseconds kRetry{500};
 /// How often a lease is renewed before it would run out.
 constexpr int kRenewals = 3;
-/// By the time in a status the leader judges a clock: also a new leader, and one that drifts.
+/// The leader judges a clock by the time in a status, so one is written at least this often.
 constexpr std::chrono::minutes kRewrite{10};
 /// Two clocks that are read one after the other, in whole seconds.
 constexpr std::int64_t kClockJitterS = 2;

@@ -12,6 +12,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
 #include "plan/new_member.h"
@@ -195,6 +196,10 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
     if (!present->contains(to->uuid())) {
         return fail(Code::precondition,
                     fmt::format("disk '{}' is not there: see disk show", to->name()));
+    }
+    if (const v1::FoundDisk* told = find_disk(context.statuses, &*to);
+        told != nullptr && !told->path().empty() && !is_sound(*told)) {
+        return fail(Code::precondition, fmt::format("disk '{}': {}", to->name(), told->problem()));
     }
     Replacement replacement(context.cluster, *from, *to, *present);
     if (auto replaced = replacement.replace_all(); !replaced) {

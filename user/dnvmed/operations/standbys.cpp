@@ -8,7 +8,6 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
-#include "model/spread.h"
 #include "plan/stock.h"
 
 namespace dnvme::daemon {
@@ -17,13 +16,6 @@ namespace {
 
 std::uint32_t count_standbys(const v1::Volume& volume) {
     return static_cast<std::uint32_t>(volume.standbys_size());
-}
-
-Status check_at_rest(const v1::Volume& volume) {
-    if (volume.has_growth()) {
-        return fail(Code::conflict, "it is being resized: try again when that is done");
-    }
-    return {};
 }
 
 /// Before the record of the last handover is given up.
@@ -55,8 +47,8 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
         return pass(nodes.error());
     }
     if (!had_lease && !nodes->empty()) {
-        if (auto over = check_over(volume); !over) {
-            return over;
+        if (!model::may_gain_lease(volume)) {
+            return check_over(volume);
         }
         model::gain_lease(volume, unix_now_ms());
     }
@@ -111,6 +103,13 @@ std::vector<std::string> differences(const model::Places& places, const v1::Volu
 }
 
 }  // namespace
+
+Status check_at_rest(const v1::Volume& volume) {
+    if (volume.has_growth()) {
+        return fail(Code::conflict, "it is being resized: try again when that is done");
+    }
+    return {};
+}
 
 model::Cluster without(model::Cluster cluster, const std::set<std::string>& nodes) {
     for (const std::string& node : nodes) {

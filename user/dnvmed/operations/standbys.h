@@ -22,6 +22,8 @@ model::Cluster without(model::Cluster cluster, const std::set<std::string>& node
 /// The same with the nodes to which controllers of @p volume do not go unasked.
 model::Cluster for_controllers(const Context& context, const v1::Volume& volume);
 
+/// Whether its standbys may change now. Errors: conflict.
+Status check_at_rest(const v1::Volume& volume);
 /// For a volume that @p has some already. Errors: invalid.
 Status check_new_standbys(const NewStandbys& wanted, std::uint32_t has = 0);
 /// As named, or else as chosen; none if all controllers are on @p node, that of controller 0.

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "failover.h"
 #include "model/controllers.h"
 #include "model/fronts.h"
 #include "model/handover.h"
@@ -35,9 +36,15 @@ bool is_lost(const Context& context, const v1::Volume& volume) {
 
 /// As far as anybody knows.
 bool is_served(const Context& context, const v1::Volume& volume) {
-    return std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {
-        return !front->shut() && !is_lost(context, *front);
-    });
+    const model::Places places(context.cluster);
+    const auto stays_lost = [&](const v1::Volume* leg) {
+        return is_lost(context, *leg) && (!model::has_lease(*leg) || model::lacks_lease(*leg) ||
+                                          !nodes_missed(places, context.statuses, *leg).empty());
+    };
+    return std::ranges::none_of(model::legs_of(context.cluster, volume), stays_lost) &&
+           std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {
+               return !front->shut() && !is_lost(context, *front);
+           });
 }
 
 /// The owner of each of its parts takes that down, and then forgets it. With @p force one whose

@@ -202,6 +202,10 @@ std::string note_loss(v1::Volume& volume) {
 
 /// The present owner starts anew, from what is left.
 Result<Intent> start_anew(const Context& context, v1::Volume volume) {
+    const auto before = model::Places(context.cluster).node_of(volume, volume.handover().from());
+    if (!model::has_let_go(volume) && offline_nodes(context).contains(before)) {
+        model::force_handover(volume);
+    }
     if (auto stopped = check_same_owner(context, volume); !stopped) {
         return pass(stopped.error());
     }

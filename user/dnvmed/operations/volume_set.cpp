@@ -82,6 +82,13 @@ Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request
                          request.labels(), request.remove());
 }
 
+/// Standbys are the only way out for a volume whose owner does not come back.
+std::set<std::string> not_awaited(const Context& context, const v1::Volume& before,
+                                  const v1::Volume& after) {
+    const bool gains_lease = !model::has_lease(before) && model::has_lease(after);
+    return gains_lease ? offline_nodes(context) : bystanders(context, after);
+}
+
 /// Of a volume with several active controllers it is the legs that have them, as when it is made.
 Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
                             const v1::SetVolumeRequest& request, Intent& intent) {
@@ -89,8 +96,8 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
         return fail(Code::invalid,
                     "nodes cannot be named for the standbys of several active controllers");
     }
-    if (volume.has_growth()) {
-        return fail(Code::conflict, "it is being resized: try again when that is done");
+    if (auto rests = check_at_rest(volume); !rests) {
+        return rests;
     }
     model::Cluster cluster = context.cluster;  // each leg finds those before it as they will be
     const Context later{cluster, context.disks, context.heads, context.node, context.statuses};
@@ -106,7 +113,7 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
         if (!notes) {
             return pass(notes.error());
         }
-        const std::set<std::string> idle = bystanders(context, leg);
+        const std::set<std::string> idle = not_awaited(context, *before, leg);
         std::erase_if(intent.without, [&](const auto& node) { return !idle.contains(node); });
         intent.notes.insert(intent.notes.end(), notes->begin(), notes->end());
         intent.owners.push_back(leg.uuid());
@@ -118,9 +125,10 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
 Status set_standbys(const Context& context, v1::Volume& volume, const v1::SetVolumeRequest& request,
                     Intent& intent) {
     if (model::is_spread(volume)) {
+        intent.without = offline_nodes(context);
         return set_standbys_of_legs(context, volume, request, intent);
     }
-    const bool had_lease = model::has_lease(volume);
+    const v1::Volume before = volume;
     auto notes = change_standbys(context, volume, request.standbys(),
                                  {request.standby_nodes().begin(), request.standby_nodes().end()});
     if (!notes) {
@@ -128,10 +136,7 @@ Status set_standbys(const Context& context, v1::Volume& volume, const v1::SetVol
     }
     intent.notes = std::move(*notes);
     intent.owners = {volume.uuid()};
-    // Standbys are the only way out for a volume whose owner does not come back.
-    if (!had_lease && model::has_lease(volume)) {
-        intent.without = offline_nodes(context);
-    }
+    intent.without = not_awaited(context, before, volume);
     return {};
 }
 

@@ -2,6 +2,7 @@
 #include "model/handover.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -78,9 +79,17 @@ bool has_lease(const v1::Volume& volume) {
     return are_apart(volume) && volume.redundancy() != v1::REDUNDANCY_SPREAD;
 }
 
+bool may_gain_lease(const v1::Volume& volume) {
+    return is_handed_over(volume) && is_released(volume) && volume.unreleased().empty();
+}
+
 void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms) {
-    volume.clear_handover();
+    const v1::Handover before = std::exchange(*volume.mutable_handover(), {});
     v1::Handover& handover = *volume.mutable_handover();
+    for (const v1::Receipt& receipt : before.receipts()) {
+        if (!receipt.drained())
+            *handover.add_receipts() = receipt;
+    }
     handover.set_from(volume.owner());
     handover.set_released(true);
     handover.set_gains_lease(true);
@@ -93,11 +102,15 @@ bool lacks_lease(const v1::Volume& volume) {
     return volume.handover().gains_lease() && volume.handover().served_unix_ms() == 0;
 }
 
+std::string how_to_get_a_standby(const v1::Volume& volume) {
+    // Legs get theirs through their volume: see leg_name().
+    const std::string whole = volume.name().substr(0, volume.name().find('/'));
+    return fmt::format("'dnvmectl volume set {} --standbys 1'", whole);
+}
+
 std::string how_to_rescue(const v1::Volume& volume) {
     const std::string first =
-        has_lease(volume)
-            ? ""
-            : fmt::format("'dnvmectl volume set {} --standbys 1' and then ", volume.name());
+        has_lease(volume) ? "" : fmt::format("{} and then ", how_to_get_a_standby(volume));
     return fmt::format(
         "if its node is gone for good, it goes to another by {}'dnvmectl volume activate {} "
         "--controller 1 --force-stale'",

@@ -31,11 +31,15 @@ std::chrono::milliseconds lease_over(const v1::Leg& leg);
 /// on reading from a copy, or answering that a block was never written, which dm-thin knows by
 /// heart.
 bool has_lease(const v1::Volume& volume);
+/// Whether all that its last handover still waits for is receipts of members that are not in-sync.
+bool may_gain_lease(const v1::Volume& volume);
 /// Its owner is to build these gates under a front that had none: the epoch rises, and it says when
-/// it serves again. Precondition: is_over().
+/// it serves again. Receipts that are owed stay so. Precondition: may_gain_lease().
 void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms);
 /// Whether it has yet to say so. Who took its place would wait for a lease that may not run.
 bool lacks_lease(const v1::Volume& volume);
+/// What people type to give it a first one, in quotes.
+std::string how_to_get_a_standby(const v1::Volume& volume);
 /// What people type to take it from an owner without a lease, in words for a message.
 std::string how_to_rescue(const v1::Volume& volume);
 

@@ -38,10 +38,9 @@ const DmDevice* serving_front(const v1::Volume& leg, const Reach& reach) {
     const auto holds = [&](const v1::LogicalDisk& member) {
         return reach.has_gate(member, DNVME_STATE_HELD);
     };
-    return model::lacks_lease(leg) && !leg.legs().empty() &&
-                   std::ranges::any_of(leg.legs(0).members(), holds)
-               ? built_front(leg, reach.actual())
-               : live_front(leg, reach.actual());
+    const bool awaits_fence = model::lacks_lease(leg) && !leg.legs().empty() &&
+                              std::ranges::any_of(leg.legs(0).members(), holds);
+    return awaits_fence ? built_front(leg, reach.actual()) : live_front(leg, reach.actual());
 }
 
 }  // namespace

@@ -143,7 +143,7 @@ class StoreOnTheNodesTest(Apart):
     def test_member_is_cut_off_and_then_loses_everything(self) -> None:
         first, second, _ = self.nodes
         load, nqn = self.loaded_mirror()
-        self.etcd.part(only=first.machine)
+        self.etcd.part_off({first.machine})
         wait_until("its daemon goes on with the others", lambda: first.ctl(
             "volume set v1 --label seen=yes", check=False).ok)
         load.wait_writes()

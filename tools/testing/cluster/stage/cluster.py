@@ -127,7 +127,8 @@ class ClusterCase(SharedCase):
     @classmethod
     def etcd_machines(cls) -> list[Machine]:
         """Of each of its members."""
-        return [(cls.host if cls.etcd_with_host else cls.nodes[0]).machine] * cls.etcd_members
+        machine = cls.host.machine if cls.etcd_with_host else cls.nodes[0].machine
+        return [machine] * cls.etcd_members
 
     @classmethod
     def resume_guests(cls) -> None:

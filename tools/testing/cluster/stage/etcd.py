@@ -72,14 +72,17 @@ class Etcd:
         (entry,) = json.loads(self._ask(0, "/v3/kv/range", request))["kvs"]
         return base64.b64decode(entry["value"])
 
-    def part(self, only: Machine | None = None) -> None:
-        """The members, or only those on one machine, hear nothing of the others, though clients
-        reach all of them."""
+    def part(self) -> None:
+        """The members hear nothing of each other, though clients reach all of them."""
+        self.part_off(set(self.machines))
+
+    def part_off(self, machines: set[Machine]) -> None:
+        """The same of those on these machines only."""
         ports = ", ".join(self._url(2380, i).rpartition(":")[2] for i in range(len(self.members)))
         # Each also answers on connections that the others made.
         rules = ("type filter hook input priority 0; "
                  f"tcp dport {{ {ports} }} drop; tcp sport {{ {ports} }} drop")
-        self.parted = {only} if only else set(self.machines)
+        self.parted = machines
         for machine in self.parted:
             machine.run(["nft", "-f", "-"],
                         stdin=f"table inet etcd {{ chain input {{ {rules}; }}; }}".encode())

@@ -324,6 +324,25 @@ TEST_F(FrontChoiceTest, ANodeThatWasLostLetsGoFirst) {
     EXPECT_EQ(wait(), FrontChoice::kQuiet.count());
 }
 
+/// It cannot be detached: that leg gives no receipt for the front that is lost with it.
+TEST_F(FrontsTest, ForceDeletesOneWhoseLegIsLostForGood) {
+    v1::SetVolumeRequest bare;
+    bare.set_name("joint");
+    bare.set_standbys(0);
+    ASSERT_DONE(wires_.during([&] { return node("n3").run(set_volume, bare); }));
+    ASSERT_TRUE(is_whole_soon()) << view_of_joint().problem();
+    ASSERT_DONE(node("n1").create_host("h1"));
+    ASSERT_DONE(attach(v1::RETRIES_ASK));
+    const std::vector<std::string> nodes = served_by();
+    nodes_.erase(nodes[0]);
+    ASSERT_TRUE(eventually([&] { return loaded().statuses.absent.contains(nodes[0]); }));
+    v1::DeleteRequest request;
+    request.set_name("joint");
+    request.set_force(true);
+    ASSERT_DONE(wires_.during([&] { return node(nodes[1]).run(delete_volume, request); }));
+    EXPECT_TRUE(wires_.eventually([&] { return loaded().cluster.volumes.size() == 1; }));
+}
+
 TEST_F(FrontsTest, ForceDeletesNothingThatHostsStillUse) {
     ASSERT_DONE(node("n1").create_host("h1"));
     ASSERT_DONE(attach(v1::RETRIES_ASK));

@@ -282,6 +282,24 @@ TEST_F(RescueTest, MirrorWithoutAStandbyOutlivesItsOwner) {
     EXPECT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
 }
 
+/// The disk has died before a reboot of its node, and so has never given its receipt.
+TEST_F(RescueTest, StaleMemberThatOwesAReceiptHoldsUpNoStandby) {
+    ASSERT_DONE(set_standbys(0));
+    const std::string stale = make_stale(v1::LogicalDisk::ERRORS);
+    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    nodes_.erase("n1");
+    machines_.at("n1")->reboot();
+    start("n1");
+    ASSERT_TRUE(
+        wires_.eventually([&] { return volume().has_handover() && model::has_served(volume()); }));
+    ASSERT_FALSE(model::is_over(volume()));
+    ASSERT_DONE(set_standbys(1));
+    const v1::Volume after = volume();
+    ASSERT_EQ(after.handover().receipts_size(), 1);
+    EXPECT_EQ(after.handover().receipts(0).member(), stale);
+    EXPECT_FALSE(after.handover().receipts(0).drained());
+}
+
 TEST_F(RescueTest, OwnerThatComesBackInTimeKeepsIt) {
     ASSERT_NO_FATAL_FAILURE(lose_the_only_controller());
     start("n1");

@@ -2,8 +2,8 @@
 // A volume with parity that loses a member together with its owner, or before it.
 #include <gmock/gmock.h>
 
-#include "base/unix_time.h"
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -94,6 +94,20 @@ TEST_F(Parity, StartsOnAnotherNodeWhenToldAndIsMadeWhole) {
 
     start("n1");
     ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
+}
+
+TEST_F(Parity, StartsWhenToldThoughTheOwnerBeforeDiedWithoutLettingGo) {
+    stop("n1");
+    ASSERT_TRUE(eventually([&] {
+        const store::Loaded now = loaded();
+        v1::Volume moved = now.cluster.volumes.at("v1");
+        model::change_owner(moved, 1);
+        return store::Change(now).put(moved).commit(*store_).has_value();
+    }));
+    ASSERT_TRUE(becomes(v1::HEALTH_DOWN));
+    EXPECT_THAT(why_not(force_stale(1)), testing::Not(HasSubstr("reboot that node first")));
+    ASSERT_TRUE(model::has_to_let_go(volume(), "n1"));
+    ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED)) << view().problem();
 }
 
 TEST_F(Parity, KeepsItsOwnerWhileItLacksAMember) {

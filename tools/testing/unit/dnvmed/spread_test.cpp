@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 
+#include "drain.h"
 #include "machine.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -171,6 +172,58 @@ TEST_F(SpreadTest, OneThatWasMadeWithoutStandbysGetsThemAndLeavesANode) {
         return owner_of_leg() != pause.name() &&
                view_volume(seen, seen.cluster.volumes.at("bare")).health() == v1::HEALTH_OK;
     }));
+}
+
+TEST_F(SpreadTest, ALegWithoutAStandbyOutlivesItsOwner) {
+    v1::CreateVolumeRequest wanted = request();
+    wanted.set_name("bare");
+    wanted.set_standbys(0);
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    const std::string asked = record("bare").node();
+    const std::string leg = record("bare/0").node() == asked ? "bare/1" : "bare/0";
+    const std::string lost = record(leg).node();
+    const auto seen = [&] {
+        const Observation now = node(asked).observe();
+        return view_volume(now, now.cluster.volumes.at("bare"));
+    };
+    nodes_.erase(lost);
+    ASSERT_TRUE(eventually([&] { return !loaded().statuses.online.contains(lost); }));
+    EXPECT_THAT(seen().problem(), HasSubstr("'dnvmectl volume set bare --standbys 1' and then "
+                                            "'dnvmectl volume activate " +
+                                            leg));
+    v1::SetVolumeRequest more;
+    more.set_name("bare");
+    more.set_standbys(1);
+    ASSERT_DONE(wires_.during([&] { return node(asked).run(set_volume, more); }));
+    v1::ActivateVolumeRequest taken;
+    taken.set_volume(leg);
+    taken.set_controller(1);
+    taken.set_force_stale(true);
+    // Receipts are waited for longer than the request does.
+    (void)wires_.during([&] { return node(asked).run(activate_volume, taken); });
+    ASSERT_EQ(record(leg).owner(), 1U);
+    EXPECT_TRUE(wires_.eventually([&] { return seen().health() == v1::HEALTH_DEGRADED; }))
+        << seen().problem();
+}
+
+TEST_F(SpreadTest, TheOwnerOfOneWithoutRedundancyCanBeDrained) {
+    v1::CreateVolumeRequest wanted = request();
+    wanted.set_name("plain");
+    wanted.set_redundancy(v1::REDUNDANCY_NONE);
+    wanted.set_node("n1");
+    wanted.add_pins()->set_disk("d1");
+    auto& second = *wanted.add_pins();
+    second.set_leg(1);
+    second.set_disk("d2");
+    ASSERT_DONE(wires_.during([&] { return create(wanted); }));
+    Observation seen = node("n3").observe();
+    seen.cluster.nodes.at("n1").mutable_leave()->set_kind(v1::Leave::DRAIN);
+    for (auto& [name, volume] : seen.cluster.volumes) {
+        volume.mutable_placement()->clear_pinned();
+    }
+    const auto steps = all_steps(seen.cluster, seen.statuses, "n1");
+    ASSERT_TRUE(steps) << steps.error().message();
+    EXPECT_THAT(*steps, testing::Contains(HasSubstr("volume plain goes to node")));
 }
 
 /// Nothing fences it then, and the end of its export would wait for what is held.

@@ -35,6 +35,13 @@ TEST_F(TroubleTest, DiskThatDoesNotAnswerIsNamedAndGetsNothingNew) {
     set_trouble("n3", "it does not answer");
     ASSERT_TRUE(eventually([&] { return disk("d3", "n1").health() == v1::HEALTH_DOWN; }));
     EXPECT_EQ(disk("d3", "n1").problem(), "it does not answer");
+    EXPECT_EQ(view_of("n3").problem(), "disk d3: it does not answer");
+    v1::ReplaceDiskRequest replace;
+    replace.set_name("d2");
+    replace.set_with("d3");
+    const Status refused = node("n1").run(replace_disk, replace);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(), HasSubstr("disk 'd3': it does not answer"));
     ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED));
     EXPECT_EQ(view().problem(), "disk d2 on node n2: it does not answer");
     EXPECT_NE(view().since_unix_s(), 0);

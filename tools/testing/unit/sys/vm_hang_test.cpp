@@ -240,7 +240,9 @@ TEST_F(ForeignHangOnKernel, DiskCountsForWhatItWas) {
     EXPECT_TRUE(eventually([&] { return is_found(disks); }));
     hang();
     EXPECT_TRUE(is_found(disks));
-    EXPECT_FALSE(disks.is_at(make_uuid(), std::filesystem::canonical("/dev/mapper/upper")));
+    const std::string path = std::filesystem::canonical("/dev/mapper/upper");
+    EXPECT_TRUE(disks.is_at(uuid, path));
+    EXPECT_FALSE(disks.is_at(make_uuid(), path));
     LinuxDisks later(kHungAfter);
     EXPECT_FALSE(is_found(later));
     answer();
