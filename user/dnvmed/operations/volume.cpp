@@ -11,6 +11,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/volume_design.h"
 #include "operations/volumes.h"
@@ -34,17 +35,26 @@ bool is_lost(const Context& context, const v1::Volume& volume) {
     return offline_nodes(context).contains(model::Places(context.cluster).node_of(volume));
 }
 
-/// As far as anybody knows.
+/// As far as anybody knows. A leg that no standby can take over may go on without its daemon: the
+/// fronts tell.
 bool is_served(const Context& context, const v1::Volume& volume) {
     const model::Places places(context.cluster);
-    const auto stays_lost = [&](const v1::Volume* leg) {
-        return is_lost(context, *leg) && (!model::has_lease(*leg) || model::lacks_lease(*leg) ||
-                                          !nodes_missed(places, context.statuses, *leg).empty());
+    const bool lacks_a_leg =
+        std::ranges::any_of(model::legs_of(context.cluster, volume), [&](const v1::Volume* leg) {
+            return is_lost(context, *leg) &&
+                   (!model::has_lease(*leg) || model::lacks_lease(*leg) ||
+                    !nodes_missed(places, context.statuses, *leg).empty());
+        });
+    const auto says_down = [&](const v1::Volume& front) {
+        const auto status = context.statuses.online.find(places.node_of(front));
+        const v1::VolumeStatus* told = status == context.statuses.online.end()
+                                           ? nullptr
+                                           : find_volume(status->second, front.uuid());
+        return told != nullptr && told->health() == v1::HEALTH_DOWN;
     };
-    return std::ranges::none_of(model::legs_of(context.cluster, volume), stays_lost) &&
-           std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {
-               return !front->shut() && !is_lost(context, *front);
-           });
+    return std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {
+        return !front->shut() && !is_lost(context, *front) && !(lacks_a_leg && says_down(*front));
+    });
 }
 
 /// The owner of each of its parts takes that down, and then forgets it. With @p force one whose

@@ -203,7 +203,9 @@ std::string note_loss(v1::Volume& volume) {
 /// The present owner starts anew, from what is left.
 Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     const auto before = model::Places(context.cluster).node_of(volume, volume.handover().from());
-    if (!model::has_let_go(volume) && offline_nodes(context).contains(before)) {
+    // With parity the one before cannot go on alone; with a copy of everything it could.
+    if (!model::has_let_go(volume) && model::has_parity(volume.redundancy()) &&
+        offline_nodes(context).contains(before)) {
         model::force_handover(volume);
     }
     if (auto stopped = check_same_owner(context, volume); !stopped) {
@@ -236,10 +238,15 @@ bool means_loss(const Context& context, const v1::Volume& volume) {
 /// Before the change of owner: what is given up, and what is risked.
 Result<std::vector<std::string>> accept_risks(const Context& context, v1::Volume& volume,
                                               bool loses) {
+    const bool had_legs = model::is_handed_over(volume);
     auto notes = loses ? give_up_lost(context, volume) : std::vector<std::string>();
+    // Or the owner would be taken for one that never had the legs, and has nothing to let go of.
+    if (notes && had_legs && !model::is_handed_over(volume)) {
+        return fail(Code::conflict, "an old copy has yet to give its receipt: try again");
+    }
     if (notes && model::lacks_lease(volume)) {
         notes->push_back(fmt::format(
-            "node {} has no lease: if it still runs, hosts that reach it may read old data there",
+            "node {} has no lease: if it still runs, hosts whose reads get there may read old data",
             model::Places(context.cluster).node_of(volume)));
     }
     return notes;

@@ -11,6 +11,7 @@
 #include "operations/labels.h"
 #include "operations/standbys.h"
 #include "operations/volumes.h"
+#include "planned_move.h"
 
 namespace dnvme::daemon {
 
@@ -99,6 +100,7 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
     if (auto rests = check_at_rest(volume); !rests) {
         return rests;
     }
+    const model::Places places(context.cluster);
     model::Cluster cluster = context.cluster;  // each leg finds those before it as they will be
     const Context later{cluster, context.disks, context.heads, context.node, context.statuses};
     for (const v1::Volume* before : model::legs_of(context.cluster, volume)) {
@@ -112,6 +114,15 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
         const auto notes = change_standbys(later, leg, request.standbys(), {});
         if (!notes) {
             return pass(notes.error());
+        }
+        if (!model::has_lease(*before) && model::has_lease(leg) &&
+            context.statuses.online.contains(places.node_of(*before)) &&
+            !can_be_followed(places, context.statuses, *before)) {
+            return fail(
+                Code::precondition,
+                fmt::format("a node that serves volume '{}' is offline, and would not go on "
+                            "with a leg that is fenced: start its daemon first",
+                            volume.name()));
         }
         const std::set<std::string> idle = not_awaited(context, *before, leg);
         std::erase_if(intent.without, [&](const auto& node) { return !idle.contains(node); });

@@ -339,8 +339,11 @@ TEST_F(FrontsTest, ForceDeletesOneWhoseLegIsLostForGood) {
     v1::DeleteRequest request;
     request.set_name("joint");
     request.set_force(true);
-    ASSERT_DONE(wires_.during([&] { return node(nodes[1]).run(delete_volume, request); }));
-    EXPECT_TRUE(wires_.eventually([&] { return loaded().cluster.volumes.size() == 1; }));
+    // As soon as the front that is left has said that it is down.
+    EXPECT_TRUE(wires_.eventually([&] {
+        (void)wires_.during([&] { return node(nodes[1]).run(delete_volume, request); });
+        return loaded().cluster.volumes.size() == 1;
+    }));
 }
 
 TEST_F(FrontsTest, ForceDeletesNothingThatHostsStillUse) {
