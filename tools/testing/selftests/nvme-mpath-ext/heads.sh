@@ -194,7 +194,7 @@ stamped_load() {
 # stamps_are_right: each block holds what was acknowledged last; and without BELOW no I/O failed.
 stamps_are_right() {
 	local status=0
-	kill -TERM "$LOAD"
+	kill -TERM "$LOAD" || status=1
 	wait "$LOAD" || status=1
 	cat "$TMP/stamper"
 	return "$status"

@@ -117,8 +117,9 @@ def main() -> None:
     for writer in writers:
         writer.begun.wait()
     print("ready", flush=True)
-    while not signal.sigtimedwait({signal.SIGTERM}, 0.2) and not any(w.wrong for w in writers):
-        pass
+    # Not sigtimedwait(): interrupted past its time-out, it makes up a signal (Python 3.11).
+    while signal.SIGTERM not in signal.sigpending() and not any(w.wrong for w in writers):
+        time.sleep(0.2)
     stop.set()
     for writer in writers:
         writer.join()
