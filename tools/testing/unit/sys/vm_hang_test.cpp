@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <filesystem>
 #include <future>
 #include <string>
 
@@ -240,7 +239,8 @@ TEST_F(ForeignHangOnKernel, DiskCountsForWhatItWas) {
     EXPECT_TRUE(eventually([&] { return is_found(disks); }));
     hang();
     EXPECT_TRUE(is_found(disks));
-    const std::string path = std::filesystem::canonical("/dev/mapper/upper");
+    const auto found = disks.labelled().value();
+    const std::string path = std::ranges::find(found, uuid, &BlockDevice::label_uuid)->path;
     EXPECT_TRUE(disks.is_at(uuid, path));
     EXPECT_FALSE(disks.is_at(make_uuid(), path));
     LinuxDisks later(kHungAfter);
