@@ -14,7 +14,6 @@ class OwnDiskHangsTest(Apart):
     """v1 has its only member on disk1, where a write of the host hangs."""
 
     leaves_guests = False
-    further_disks = []
 
     def test_volume_is_resized(self) -> None:
         """A device gets a larger table only when it is idle."""
@@ -63,7 +62,8 @@ class OwnDiskHangsTest(Apart):
         first, second = self.nodes
         wait_until("v1 says what it waits for", lambda: "a member that does not answer" in
                    second.ctl("volume show v1").stdout)
-        second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1", check=False)
+        # Not on disk1: Linux may keep a flush behind the write that hangs there.
+        second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1b", check=False)
         wait_until("v2 serves", lambda: second.health("v2") == "ok")
         uuid = second.ctl_json("volume show v2")["volume"]["uuid"]
         # Not leftovers(): nobody can list the ports of nvmet while one of them waits to go.
