@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/atomic.h>
 #include <linux/blkdev.h>
 #include <linux/err.h>
 #include <linux/nvme_ioctl.h>
@@ -17,7 +16,6 @@ struct nvme_path {
 	struct activation_path *path;
 	struct admin *admin;
 	struct admin_user user;
-	atomic_t cancels;
 	u32 nsid;
 	u32 told;	/* the failure that the log knows of */
 };
@@ -80,6 +78,7 @@ static int nvme_attach(struct activation_path *path)
 	path->private = p;
 	p->path = path;
 	p->user.lost = lost;
+	p->user.cancelled = &path->cancelled;
 	admin_join(p->admin, &p->user);
 	return 0;
 put:
@@ -102,16 +101,15 @@ static void nvme_detach(struct activation_path *path)
 /* ---- The command --------------------------------------------------------- */
 
 static int ask(struct nvme_path *p, const struct sna_request *request, unsigned int timeout_ms,
-	       struct sna_reply *reply)
+	       struct admin_answer *answer, struct sna_reply *reply)
 {
-	struct admin_answer answer;
 	struct nvme_command cmd;
 	int r;
 
 	sna_encode(request, &cmd);
-	r = admin_ask(p->admin, &cmd, timeout_ms, &p->cancels, &answer);
+	r = admin_ask(p->admin, &p->user, &cmd, timeout_ms, answer);
 	if (!r)
-		sna_decode(request, answer.outcome, answer.status, answer.result, reply);
+		sna_decode(request, answer->outcome, answer->status, answer->result, reply);
 	return r;
 }
 
@@ -149,12 +147,14 @@ static enum activation_verdict nvme_activate(struct activation_path *path,
 		.nsid = p->nsid,
 		.epoch = request->epoch,
 	};
+	struct admin_answer ended;
 	struct sna_reply reply;
 
-	answer->error = ask(p, &sna, request->timeout_ms, &reply);
+	answer->error = ask(p, &sna, request->timeout_ms, &ended, &reply);
 	if (answer->error)
 		return not_sent(answer->error);
 	tell(path, &reply);
+	answer->sent_ns = ended.sent_ns;
 	answer->error = reply.status;
 	answer->retry_ms = reply.retry_ms;
 	if (reply.epoch_low)
@@ -172,7 +172,7 @@ static void keep_alive(struct nvme_path *p, unsigned int timeout_ms)
 	struct nvme_command cmd = { .common.opcode = nvme_admin_keep_alive };
 	struct admin_answer answer;
 
-	admin_ask(p->admin, &cmd, timeout_ms, &p->cancels, &answer);
+	admin_ask(p->admin, &p->user, &cmd, timeout_ms, &answer);
 }
 
 /* A standby path need not serve reads, but it answers a query. */
@@ -184,8 +184,9 @@ static int nvme_probe(struct activation_path *path, unsigned int timeout_ms)
 		.action = NVME_MPATH_EXT_QUERY,
 		.nsid = p->nsid,
 	};
+	struct admin_answer ended;
 	struct sna_reply reply;
-	int r = ask(p, &sna, timeout_ms, &reply);
+	int r = ask(p, &sna, timeout_ms, &ended, &reply);
 
 	if (r)
 		return r;
@@ -215,8 +216,7 @@ static void nvme_cancel(struct activation_path *path)
 {
 	struct nvme_path *p = path->private;
 
-	atomic_inc(&p->cancels);
-	admin_cancelled(p->admin);
+	admin_cancelled(&p->user);
 }
 
 const struct activation_method activation_nvme = {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/atomic.h>
 #include <linux/blkdev.h>
 #include <linux/device.h>
 #include <linux/errno.h>
+#include <linux/ktime.h>
 #include <linux/list.h>
 #include <linux/nvme.h>
 #include <linux/pr.h>
@@ -37,7 +37,6 @@ struct pr_path {
 	struct list_head entry;		/* in all */
 	struct work_struct work;
 	const struct activation_path *path;
-	atomic_t cancels;
 	bool busy;			/* the work item is under way */
 	int result;			/* of the last one */
 };
@@ -196,36 +195,28 @@ static enum activation_verdict judge(const struct activation_path *path, int res
 	return ACTIVATION_NO_ANSWER;
 }
 
-static bool is_cancelled(const struct pr_path *p, int before)
-{
-	return atomic_read(&p->cancels) != before;
-}
-
 static enum activation_verdict reservation_activate(struct activation_path *path,
 						    const struct activation_request *request,
 						    struct activation_answer *answer)
 {
 	struct pr_path *p = path->private;
-	int before = atomic_read(&p->cancels);
 	bool claimed = false;
 	long left;
 
-	left = wait_event_timeout(wait, (claimed = claim(p)) || is_cancelled(p, before),
+	left = wait_event_timeout(wait, activation_is_cancelled(path) || (claimed = claim(p)),
 				  msecs_to_jiffies(request->timeout_ms));
 	answer->error = claimed ? 0 : -EBUSY;
 	if (!claimed)
 		return ACTIVATION_NOT_NOW;
+	answer->sent_ns = ktime_get_ns();
 	queue_work(reservation_wq, &p->work);
-	wait_event_timeout(wait, is_idle(p) || is_cancelled(p, before), left);
+	wait_event_timeout(wait, is_idle(p) || activation_is_cancelled(path), left);
 	answer->error = is_idle(p) ? p->result : -ETIMEDOUT;
 	return answer->error == -ETIMEDOUT ? ACTIVATION_NO_ANSWER : judge(path, answer->error);
 }
 
 static void reservation_cancel(struct activation_path *path)
 {
-	struct pr_path *p = path->private;
-
-	atomic_inc(&p->cancels);
 	wake_up_all(&wait);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 
 #include <linux/kernel.h>
+#include <linux/ktime.h>
 #include <linux/string.h>
 
 #include "activation.h"
@@ -45,6 +46,7 @@ static enum activation_verdict none_activate(struct activation_path *path,
 					     const struct activation_request *request,
 					     struct activation_answer *answer)
 {
+	answer->sent_ns = ktime_get_ns();
 	return ACTIVATION_ACKNOWLEDGED;
 }
 

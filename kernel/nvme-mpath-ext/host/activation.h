@@ -19,6 +19,7 @@
 #ifndef NVME_MPATH_EXT_ACTIVATION_H
 #define NVME_MPATH_EXT_ACTIVATION_H
 
+#include <linux/compiler.h>
 #include <linux/types.h>
 
 struct block_device;
@@ -39,7 +40,7 @@ enum activation_verdict {
 	ACTIVATION_NR_VERDICTS
 };
 
-/* A path, as a method sees it. Constant from attach to detach but for @private. */
+/* A path, as a method sees it. Constant from attach to detach but for the last two. */
 struct activation_path {
 	const char *head;		/* names, for the log */
 	const char *path;
@@ -47,7 +48,14 @@ struct activation_path {
 	u8 opcode;			/* of the head's attributes: nvme */
 	u64 pr_key;			/* reservation */
 	void *private;			/* the method's own */
+	bool cancelled;			/* the head's: see activation_is_cancelled() */
 };
+
+/* Nobody wants the outcome of this activate or probe any more; maybe since before it began. */
+static inline bool activation_is_cancelled(const struct activation_path *path)
+{
+	return READ_ONCE(path->cancelled);
+}
 
 struct activation_request {
 	u64 epoch;			/* that the head knows, 0 if none */
@@ -58,6 +66,7 @@ struct activation_request {
 /* Zeroed by the caller. */
 struct activation_answer {
 	u64 epoch;			/* in force, 0 if it was not told */
+	u64 sent_ns;			/* when the command went out, if it was answered */
 	unsigned int retry_ms;		/* advice, 0 if there is none */
 	int error;			/* what went wrong, for the log: a status or errno */
 };
@@ -94,7 +103,10 @@ struct activation_method {
 	 */
 	void (*watch)(struct activation_path *path, unsigned int interval_ms,
 		      unsigned int silence_ms);
-	/* A running activate or probe returns as soon as it can. In any context. May be NULL. */
+	/*
+	 * Wakes an activate or probe that waits: it has been cancelled. In any
+	 * context, also from within activation_lost(). May be NULL.
+	 */
 	void (*cancel)(struct activation_path *path);
 };
 

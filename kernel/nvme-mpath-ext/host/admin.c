@@ -46,18 +46,22 @@ struct admin {
 	struct layout layout;
 	struct work_struct free;
 	struct delayed_work silence;	/* has a reference while it is pending or runs */
-	wait_queue_head_t wait;		/* for busy to end, and for answers */
 	spinlock_t lock;		/* guards what follows */
-	bool busy;			/* a command of admin_ask() is on its way */
-	struct waiter *waiter;		/* for it; NULL: nobody any more */
+	bool busy;			/* with a command of admin_ask(), or about to be */
+	struct waiter *waiter;		/* whose turn that is; NULL: it has left */
+	struct list_head line;		/* of those who wait for their turn, oldest first */
 	struct list_head users;		/* who hears that it is lost */
 	unsigned int losses;		/* commands since one got through */
 	bool watching;			/* a command of admin_watch() is on its way */
 	u64 watched_ns;			/* when the last one was sent */
 };
 
+/* On the stack of admin_ask(). Guarded by the lock of the queue. */
 struct waiter {
+	struct list_head entry;		/* in the line, until it has its turn */
+	struct admin_user *user;
 	struct admin_answer *answer;
+	bool has_turn;
 	bool done;
 };
 
@@ -174,8 +178,8 @@ static struct admin *make(struct device *device, struct nvme_ctrl *ctrl, struct 
 	kref_init(&admin->ref);
 	INIT_WORK(&admin->free, free_work);
 	INIT_DELAYED_WORK(&admin->silence, silence_work);
-	init_waitqueue_head(&admin->wait);
 	spin_lock_init(&admin->lock);
+	INIT_LIST_HEAD(&admin->line);
 	INIT_LIST_HEAD(&admin->users);
 	list_add(&admin->entry, &all);
 	atomic_inc(&nr_admins);
@@ -211,6 +215,7 @@ void admin_put(struct admin *admin)
 
 void admin_join(struct admin *admin, struct admin_user *user)
 {
+	init_waitqueue_head(&user->wait);
 	spin_lock_irq(&admin->lock);
 	list_add_tail(&user->entry, &admin->users);
 	spin_unlock_irq(&admin->lock);
@@ -261,6 +266,60 @@ static bool note_status(struct admin *admin, u16 status)
 	return admin->losses >= ADMIN_MAX_LOSSES;
 }
 
+/* ---- Whose turn it is ---------------------------------------------------- */
+
+/* No command of admin_ask() is on its way: the first in the line may send, if there is one. */
+static void call_next(struct admin *admin)
+{
+	struct waiter *next = list_first_entry_or_null(&admin->line, struct waiter, entry);
+
+	lockdep_assert_held(&admin->lock);
+	admin->waiter = next;
+	admin->busy = next;
+	if (!next)
+		return;
+	list_del(&next->entry);
+	WRITE_ONCE(next->has_turn, true);
+	wake_up(&next->user->wait);
+}
+
+static void line_up(struct admin *admin, struct waiter *waiter)
+{
+	spin_lock_irq(&admin->lock);
+	list_add_tail(&waiter->entry, &admin->line);
+	if (!admin->busy)
+		call_next(admin);
+	spin_unlock_irq(&admin->lock);
+}
+
+/* It has sent nothing. Its turn may have come just as it gave up. */
+static void step_aside(struct admin *admin, struct waiter *waiter)
+{
+	spin_lock_irq(&admin->lock);
+	if (waiter->has_turn)
+		call_next(admin);
+	else
+		list_del(&waiter->entry);
+	spin_unlock_irq(&admin->lock);
+}
+
+static bool is_cancelled(const struct admin_user *user)
+{
+	return READ_ONCE(*user->cancelled);
+}
+
+/* Returns how many of the jiffies are left, or an errno. */
+static long wait_for_turn(const struct waiter *waiter, long left)
+{
+	struct admin_user *user = waiter->user;
+
+	left = wait_event_timeout(user->wait, READ_ONCE(waiter->has_turn) || is_cancelled(user),
+				  left);
+	if (is_cancelled(user))
+		return -ECANCELED;
+	return left ?: -EBUSY;
+}
+
 /* ---- A command and its answer -------------------------------------------- */
 
 /* What is not answered within @limit_ms costs the controller its connection. */
@@ -295,37 +354,16 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 		waiter->answer->outcome = outcome;
 		waiter->answer->status = status;
 		waiter->answer->result = layout_result(&admin->layout, rq);
-		waiter->done = true;
-		admin->waiter = NULL;
+		WRITE_ONCE(waiter->done, true);
+		wake_up(&waiter->user->wait);
 	}
-	admin->busy = false;
-	wake_up_all(&admin->wait);
+	call_next(admin);
 	broken = note_status(admin, status);
 	spin_unlock_irqrestore(&admin->lock, flags);
 	if (broken)
 		mend(admin);
 	admin_put(admin);
 	return RQ_END_IO_FREE;
-}
-
-static bool claim(struct admin *admin)
-{
-	bool claimed;
-
-	spin_lock_irq(&admin->lock);
-	claimed = !admin->busy;
-	admin->busy = true;
-	spin_unlock_irq(&admin->lock);
-	return claimed;
-}
-
-static void unclaim(struct admin *admin)
-{
-	spin_lock_irq(&admin->lock);
-	admin->busy = false;
-	admin->waiter = NULL;
-	wake_up_all(&admin->wait);
-	spin_unlock_irq(&admin->lock);
 }
 
 /*
@@ -335,16 +373,6 @@ static void unclaim(struct admin *admin)
 static blk_mq_req_flags_t best_tag(const struct admin *admin)
 {
 	return admin->q->tag_set->reserved_tags ? BLK_MQ_REQ_RESERVED : 0;
-}
-
-static bool is_done(struct admin *admin, const struct waiter *waiter)
-{
-	bool done;
-
-	spin_lock_irq(&admin->lock);
-	done = waiter->done;
-	spin_unlock_irq(&admin->lock);
-	return done;
 }
 
 /* Afterwards nobody writes to the waiter any more. Returns whether the answer came first. */
@@ -360,29 +388,26 @@ static bool leave(struct admin *admin, const struct waiter *waiter)
 	return done;
 }
 
-int admin_ask(struct admin *admin, struct nvme_command *cmd, unsigned int timeout_ms,
-	      const atomic_t *cancels, struct admin_answer *answer)
+int admin_ask(struct admin *admin, struct admin_user *user, struct nvme_command *cmd,
+	      unsigned int timeout_ms, struct admin_answer *answer)
 {
-	struct waiter waiter = { .answer = answer };
-	int before = atomic_read(cancels), r;
-	bool claimed = false;
+	struct waiter waiter = { .user = user, .answer = answer };
+	unsigned int limit_ms = max(timeout_ms, command_timeout_ms);
 	long left;
+	int r;
 
-	left = wait_event_timeout(admin->wait, (claimed = claim(admin)) ||
-				  atomic_read(cancels) != before, msecs_to_jiffies(timeout_ms));
-	if (!claimed)
-		return left ? -ECANCELED : -EBUSY;
-	admin->waiter = &waiter;
-	r = send(admin, cmd, best_tag(admin), max(timeout_ms, command_timeout_ms), answered);
+	line_up(admin, &waiter);
+	left = wait_for_turn(&waiter, msecs_to_jiffies(timeout_ms));
+	answer->sent_ns = ktime_get_ns();
+	r = left < 0 ? left : send(admin, cmd, best_tag(admin), limit_ms, answered);
 	if (r) {
-		unclaim(admin);
+		step_aside(admin, &waiter);
 		return r;
 	}
-	wait_event_timeout(admin->wait, is_done(admin, &waiter) ||
-			   atomic_read(cancels) != before, left);
+	wait_event_timeout(user->wait, READ_ONCE(waiter.done) || is_cancelled(user), left);
 	if (leave(admin, &waiter))
 		return 0;
-	return atomic_read(cancels) != before ? -ECANCELED : -ETIMEDOUT;
+	return is_cancelled(user) ? -ECANCELED : -ETIMEDOUT;
 }
 
 /* ---- A sign of life ------------------------------------------------------ */
@@ -458,9 +483,10 @@ void admin_watch(struct admin *admin, unsigned int interval_ms, unsigned int sil
 		abandon_watch(admin);
 }
 
-void admin_cancelled(struct admin *admin)
+/* Without the lock of the queue, which tell() may hold further up. */
+void admin_cancelled(struct admin_user *user)
 {
-	wake_up_all(&admin->wait);
+	wake_up(&user->wait);
 }
 
 /* ---- Module -------------------------------------------------------------- */

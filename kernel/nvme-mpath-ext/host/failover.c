@@ -50,7 +50,6 @@ static void begin(struct mp_path *path)
 {
 	mp_path_apply(path, MP_EV_ASK, MP_START);
 	path->tried_ns = ktime_get_ns();
-	path->sent_ns = path->tried_ns;
 	path->losses = path->head->losses;
 	path->stands_back = false;
 	path->head->pinned = path->head->wanted == path->slot;
@@ -155,11 +154,10 @@ static enum activation_verdict ask_once(struct mp_path *path, unsigned long dead
 	enum activation_verdict verdict = ACTIVATION_NOT_NOW;
 
 	if (!mutex_trylock(&path->asking)) {
-		if (method->cancel)
-			method->cancel(&path->activation);
+		mp_path_cancel(path);
 		mutex_lock(&path->asking);
 	}
-	if (is_still_wanted(path))
+	if (mp_path_may_call(path, is_still_wanted))
 		verdict = method->activate(&path->activation, &request, answer);
 	mutex_unlock(&path->asking);
 	trace_mp_activation(path, &request, verdict, answer);
@@ -190,6 +188,7 @@ static unsigned int ask_again_ms(struct mp_head *head, enum activation_verdict v
 	return verdict == ACTIVATION_STALE_EPOCH && newer ? 1 : 0;
 }
 
+/* The last answer, with the time at which the first command was sent. */
 static enum activation_verdict ask(struct mp_path *path, struct activation_answer *answer)
 {
 	struct mp_head *head = path->head;
@@ -197,21 +196,24 @@ static enum activation_verdict ask(struct mp_path *path, struct activation_answe
 		msecs_to_jiffies(READ_ONCE(head->settings.activation_timeout_ms));
 	enum activation_verdict verdict;
 	unsigned int again_ms;
+	u64 first_ns = 0;
 
 	do {
 		*answer = (struct activation_answer){ };
 		verdict = ask_once(path, deadline, answer);
+		first_ns = first_ns ?: answer->sent_ns;
 		again_ms = ask_again_ms(head, verdict, answer);
 		if (again_ms)
 			wait_event_timeout(head->changed, !is_still_wanted(path),
 					   msecs_to_jiffies(again_ms));
 	} while (again_ms && is_still_wanted(path) && time_before(jiffies, deadline));
+	answer->sent_ns = first_ns;
 	return verdict;
 }
 
 /* ---- what follows ---- */
 
-static void record(struct mp_path *path)
+static void record(struct mp_path *path, u64 sent_ns)
 {
 	struct mp_head *head = path->head;
 	struct mp_failover *last = &head->last_failover;
@@ -223,7 +225,7 @@ static void record(struct mp_path *path)
 	strscpy(last->from, head->lost, MP_NAME_LEN);
 	strscpy(last->to, path->name, MP_NAME_LEN);
 	last->detected_ns = head->lost_ns;
-	last->sent_ns = path->sent_ns;
+	last->sent_ns = sent_ns;
 	last->acknowledged_ns = ktime_get_ns();
 	last->completed_ns = 0;
 	WRITE_ONCE(path->stamping, true);
@@ -238,7 +240,7 @@ static void scan_once(struct mp_head *head)
 }
 
 /* What was lost after the question was asked is still owed an answer. */
-static void acknowledge(struct mp_path *path)
+static void acknowledge(struct mp_path *path, u64 sent_ns)
 {
 	struct mp_head *head = path->head;
 
@@ -246,19 +248,19 @@ static void acknowledge(struct mp_path *path)
 	if (path->state != MP_ACTIVE || path->losses != head->losses)
 		return;
 	if (head->owed)
-		record(path);
+		record(path, sent_ns);
 	head->owed = false;
 	scan_once(head);
 }
 
-static void settle(struct mp_path *path, enum activation_verdict verdict)
+static void settle(struct mp_path *path, enum activation_verdict verdict, u64 sent_ns)
 {
 	struct mp_head *head = path->head;
 
 	spin_lock_irq(&head->lock);
 	switch (verdict) {
 	case ACTIVATION_ACKNOWLEDGED:
-		acknowledge(path);
+		acknowledge(path, sent_ns);
 		break;
 	case ACTIVATION_NO_ANSWER:
 		mp_path_apply(path, MP_EV_ERROR, MP_ERROR);
@@ -281,7 +283,7 @@ static void activate(struct mp_path *path)
 	if (verdict != ACTIVATION_ACKNOWLEDGED)
 		pr_warn_ratelimited("%s: path %s is not activated: %s (%d)\n", head->name,
 				    path->name, activation_verdict_name(verdict), answer.error);
-	settle(path, verdict);
+	settle(path, verdict, answer.sent_ns);
 }
 
 /* One question a run: then everything is looked at anew. */

@@ -154,8 +154,7 @@ struct mp_path {
 	unsigned int priority;
 	u64 well_since_ns;
 	u64 tried_ns;
-	u64 sent_ns;		/* of the command under way */
-	unsigned int losses;	/* that its acknowledgment covers */
+	unsigned int losses;	/* that the acknowledgment of the command under way covers */
 	bool stands_back;	/* of that command: a survivor has to be asked first */
 	unsigned long errors;
 	bool doubted;		/* its next probe asks for a sign of life at once */

@@ -22,6 +22,30 @@ struct mp_path *mp_path_from(struct mp_head *head, unsigned int slot)
 	return path;
 }
 
+/* ---- calls of its method ---- */
+
+/* What is due changes under the lock: either that is seen here, or its cancel comes later. */
+bool mp_path_may_call(struct mp_path *path, bool (*is_due)(const struct mp_path *path))
+{
+	bool due;
+
+	lockdep_assert_held(&path->asking);
+	spin_lock_irq(&path->head->lock);
+	WRITE_ONCE(path->activation.cancelled, false);
+	due = is_due(path);
+	spin_unlock_irq(&path->head->lock);
+	return due;
+}
+
+void mp_path_cancel(struct mp_path *path)
+{
+	const struct activation_method *method = path->head->settings.activation;
+
+	WRITE_ONCE(path->activation.cancelled, true);
+	if (method->cancel)
+		method->cancel(&path->activation);
+}
+
 /* ---- its state ---- */
 
 static u32 active_slots(struct mp_head *head)
@@ -50,15 +74,13 @@ static bool is_wish(enum mp_reason reason)
 /* For a survivor: no answer of one that was asked before a loss would cover that. */
 static void make_way(struct mp_head *head)
 {
-	const struct activation_method *method = head->settings.activation;
 	struct mp_path *path;
 
 	for (path = mp_path_first(head); path; path = mp_path_after(path)) {
 		if (path->state != MP_ASKED)
 			continue;
 		WRITE_ONCE(path->stands_back, true);
-		if (method->cancel)
-			method->cancel(&path->activation);
+		mp_path_cancel(path);
 	}
 }
 
@@ -222,7 +244,6 @@ static void drain(struct work_struct *work)
 /* An activation under way has become pointless. */
 void mp_path_leave(struct mp_path *path, enum mp_reason reason)
 {
-	const struct activation_method *method = path->head->settings.activation;
 	unsigned long flags;
 	bool leaves;
 
@@ -235,8 +256,7 @@ void mp_path_leave(struct mp_path *path, enum mp_reason reason)
 	spin_unlock_irqrestore(&path->head->lock, flags);
 	if (!leaves)
 		return;
-	if (method->cancel)
-		method->cancel(&path->activation);
+	mp_path_cancel(path);
 	mp_path_release(path);
 }
 

@@ -34,6 +34,15 @@ static inline void mp_path_get(struct mp_path *path)
  */
 bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason reason);
 
+/*
+ * Before a call of the method, with path->asking held: whether it is still due. If so,
+ * no mp_path_cancel() that follows a change of that is lost, however soon it comes.
+ */
+bool mp_path_may_call(struct mp_path *path, bool (*is_due)(const struct mp_path *path));
+
+/* The call of the method that is under way, or about to be, returns as soon as it can. */
+void mp_path_cancel(struct mp_path *path);
+
 /* An I/O came back with a path error. */
 void mp_path_io_error(struct mp_path *path);
 

@@ -28,16 +28,6 @@ static int read_a_block(struct mp_path *path)
 	return r;
 }
 
-static int ask_method(struct mp_path *path)
-{
-	int r;
-
-	mutex_lock(&path->asking);
-	r = path->head->settings.activation->probe(&path->activation, MP_PROBE_TIMEOUT_MS);
-	mutex_unlock(&path->asking);
-	return r;
-}
-
 static bool is_idle(const struct mp_path *path)
 {
 	enum mp_state state = READ_ONCE(path->state);
@@ -45,11 +35,23 @@ static bool is_idle(const struct mp_path *path)
 	return state == MP_READY || state == MP_FAILED;
 }
 
-/* The traffic of a path that was activated meanwhile tells more. */
+static int ask_method(struct mp_path *path)
+{
+	const struct activation_method *method = path->head->settings.activation;
+	int r = -ECANCELED;
+
+	mutex_lock(&path->asking);
+	if (mp_path_may_call(path, is_idle))
+		r = method->probe(&path->activation, MP_PROBE_TIMEOUT_MS);
+	mutex_unlock(&path->asking);
+	return r;
+}
+
+/* The traffic of a path that was activated meanwhile tells more. A cancel tells nothing. */
 static void settle(struct mp_path *path, int error)
 {
 	spin_lock_irq(&path->head->lock);
-	if (is_idle(path))
+	if (is_idle(path) && error != -ECANCELED)
 		mp_path_apply(path, error ? MP_EV_ERROR : MP_EV_WELL, MP_ERROR);
 	spin_unlock_irq(&path->head->lock);
 }

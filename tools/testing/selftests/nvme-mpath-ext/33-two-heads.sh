@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# Several heads through one controller: it has one command at a time, and all get their turn. When it is
-# gone, all know.
+# Several heads through one controller: it has one command at a time, and all get their turn, in the order
+# in which they came. When it is gone, all know.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
@@ -21,6 +21,12 @@ has_b() { wait_for reads get "h$1" active_path b; }
 has_a() { wait_for reads get "h$1" active_path a; }
 a_is_ready() { wait_for reads path_state "h$1/paths/a" ready; }
 b_is_ready() { wait_for reads path_state "h$1/paths/b" ready; }
+
+# lines_up NUMBER: a head with the one path a, which it asks.
+lines_up() {
+	make_head "h$1" activation=nvme silence_timeout_ms=0 activation_timeout_ms=600000 &&
+		add_path "h$1" a "$(namespace a "$1")" && put "h$1" enable=1 && wait_for path_is "h$1" a asked
+}
 
 # activations SIDE: how many came for each namespace.
 activations() {
@@ -50,4 +56,18 @@ cut_target b
 check "one head notices that the controller is gone" \
 	dd if="/dev/$(get h1 disk)" of="$TMP/block" bs=4096 count=1 iflag=direct
 check "the others learn it from that one, without any I/O" each has_a
+
+check "the heads go" remove_heads
+end_agent
+echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+hold a
+keeper
+check "one head waits for its answer" eval "lines_up 1 && wait_for is_held a"
+check "and the others for their turn" eval "lines_up 2 && lines_up 3"
+let_go a
+check "all of them come up" each is_up_one
+same "first come, first served" "1 2 3" "$(sed -n "s/^\([0-9]*\) $ACTIVATE .*/\1/p" "$TMP/agent" | xargs)"
+check "the timeline has the first command before the last head came" \
+	test "$(failover h1 6)" -lt "$(failover h3 5)"
+check "and the second one, which had to wait, after that" test "$(failover h2 6)" -gt "$(failover h3 5)"
 end
