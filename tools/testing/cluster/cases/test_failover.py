@@ -11,12 +11,13 @@ import time
 
 from stage import wait_until
 from stage.case import soak_only
-from stage.failover import FailoverCase
+from stage.failover import HarmlessCase
 from stage.targets import SPARE_BLOCK, connect, device_of
 
 # Longer than every time-out of the path: keep-alive, reconnect, I/O (30 s), activation (60 s).
 PAUSE_S = 70
 FLAPS = 2
+INTERFACE = "ip link set eth0 {}"
 # What a host gets from a machine whose target is no more. A guest that is killed says nothing.
 RESET = """nft -f - <<'end'
 table ip killed {{
@@ -25,24 +26,8 @@ table ip killed {{
 end"""
 
 
-class FailoverTest(FailoverCase):
+class FailoverTest(HarmlessCase):
     """With all protections."""
-
-    def setUp(self) -> None:
-        self.begin()
-
-    def tearDown(self) -> None:
-        print(f"\n    {self.host.end_load()}; failed by the head: {self.host.of('failed')}; "
-              f"last failover in ms: {self.timeline()}", flush=True)
-        self.assertEqual(self.host.of("failed"), "0")
-        self.rig.check_logs()
-
-    def timeline(self) -> str:
-        """From the loss to command, acknowledgement, first completion."""
-        words = self.host.of("last_failover").split()
-        times = [int(word) for word in words[4:8]]
-        spans = [(later - times[0]) // 1000000 for later in times[1:]]
-        return f"{words[1]}, {spans}"
 
     def resets(self) -> int:
         """How many connections of the host have ended so."""
@@ -105,6 +90,13 @@ class FailoverTest(FailoverCase):
         self.all_well()
 
     @soak_only
+    def test_interface_of_target(self) -> None:
+        self.a.machine.run(INTERFACE.format("down"))
+        self.moves_to("b")
+        self.a.machine.run(INTERFACE.format("up"))
+        self.all_well()
+
+    @soak_only
     def test_links_that_flap(self) -> None:
         for side, other in [("a", "b"), ("b", "a")] * FLAPS:
             machine = {"a": self.a, "b": self.b}[side].machine
@@ -122,6 +114,25 @@ class FailoverTest(FailoverCase):
         self.host.machine.set_link(True)
         wait_until("the head is up", lambda: self.host.of("state") == "up")
         self.host.writes_go_on()
+
+    @soak_only
+    def test_interface_of_host(self) -> None:
+        self.host.machine.run(INTERFACE.format("down"))
+        wait_until("both paths are lost", lambda: self.state("a") == self.state("b") == "failed")
+        self.host.machine.run(INTERFACE.format("up"))
+        wait_until("the head is up", lambda: self.host.of("state") == "up")
+        self.host.writes_go_on()
+
+    @soak_only
+    def test_both_are_lost_and_the_standby_is_back_first(self) -> None:
+        self.b.close_port()
+        self.a.close_port()
+        wait_until("the head is down", lambda: self.host.of("state") == "down")
+        self.load_waits()
+        self.b.open_port()
+        self.moves_to("b")
+        self.a.open_port()
+        self.all_well()
 
     @soak_only
     def test_standby_is_lost_while_it_is_asked(self) -> None:

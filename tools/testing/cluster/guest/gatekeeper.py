@@ -8,7 +8,11 @@ It has two gates of dm-dnvme over one disk, a and b: each target reaches the dis
 Each target's relay.py keeps a connection to it and hands on the commands Set Namespace Active. An
 activation fences the other gate, tells the other target to yield, which need not hear it, opens the
 gate, and only then is answered. Prints "ready", then "owner SIDE EPOCH" for each change.
+
+While there is a file /run/gatekeeper/MOOD-SIDE, it prints "MOOD SIDE" for each activation of that
+side, and: refuses it; ignores it for good; or holds it, and goes on when the file is gone.
 """
+import os
 import socket
 import sys
 import threading
@@ -19,13 +23,26 @@ SELFTESTS = Path(__file__).resolve().parents[2] / "selftests"
 sys.path.append(str(SELFTESTS / "dnvme"))
 from dmctl import Device  # noqa: E402
 
+MOODS = Path("/run/gatekeeper")
 ACTIVATE = 1
+REFUSED = 0x4781
 LIVE = "L"
 STANDBY, ACTIVE = 1, 3
 # A live target yields in no time; another one is fenced all the same.
 YIELD_S = 1.0
 SWEEP_S = 0.2
+POLL_S = 0.1
 OTHER = {"a": "b", "b": "a"}
+
+
+def tell(*words: object) -> None:
+    """A whole line, whatever other threads print."""
+    os.write(sys.stdout.fileno(), (" ".join(map(str, words)) + "\n").encode())
+
+
+def mood_for(side: str) -> str:
+    """An empty word if it does as it is asked."""
+    return next((file.name.split("-")[0] for file in MOODS.glob(f"*-{side}")), "")
 
 
 class Relay:
@@ -75,7 +92,7 @@ class Gatekeeper:
         self.gates[other].message("fail_held")
         time.sleep(self.linger)
         self.gates[side].open(epoch)
-        print("owner", side, epoch, flush=True)
+        tell("owner", side, epoch)
 
     def let_yield(self, side: str) -> None:
         """The answers to what the gate holds must go nowhere; then it may fail."""
@@ -114,12 +131,21 @@ class Gatekeeper:
             threading.Thread(target=self.respond, args=(relay, *map(int, words[1:]))).start()
 
     def respond(self, relay: Relay, ident: int, action: int) -> None:
-        relay.say("answer", ident, *self.answer(relay.side, action))
+        mood = mood_for(relay.side) if action == ACTIVATE else ""
+        if mood:
+            tell(mood, relay.side)
+        while mood == "holds" and mood_for(relay.side) == mood:
+            time.sleep(POLL_S)
+        if mood == "refuses":
+            relay.say("answer", ident, REFUSED, STANDBY, self.epoch())
+        elif mood != "ignores":
+            relay.say("answer", ident, 0, *self.answer(relay.side, action))
 
 
 def main() -> None:
     port, *words = sys.argv[1:]
     fields = dict(word.split("=") for word in words)
+    MOODS.mkdir(exist_ok=True)
     keeper = Gatekeeper(float(fields.get("linger", "0")))
     threading.Thread(target=keeper.sweep, daemon=True).start()
     with socket.create_server(("", int(port))) as server:

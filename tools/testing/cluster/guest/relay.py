@@ -21,6 +21,7 @@ from agent import ANSWER, COMMAND, DEVICE, VERSION  # noqa: E402
 
 NVMET = Path("/sys/kernel/config/nvmet")
 PORT = NVMET / "ports/1"
+ANA_STATE = PORT / "ana_groups/1/ana_state"
 ACTIVE = 3
 RETRY_S = 0.5
 
@@ -30,10 +31,10 @@ class Target:
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
-        self.active = False
+        self.active = ANA_STATE.read_text().strip() == "optimized"
 
     def set_ana(self, state: str) -> None:
-        (PORT / "ana_groups/1/ana_state").write_text(state)
+        ANA_STATE.write_text(state)
 
     def activate(self) -> None:
         with self.lock:
@@ -95,11 +96,11 @@ class Relay:
             else:
                 self.answer(*map(int, rest))
 
-    def answer(self, ident: int, state: int, epoch: int) -> None:
+    def answer(self, ident: int, status: int, state: int, epoch: int) -> None:
         if state == ACTIVE:
             self.target.activate()
         try:
-            os.write(self.fd, ANSWER.pack(VERSION, ANSWER.size, ident, epoch, 0, state, 0))
+            os.write(self.fd, ANSWER.pack(VERSION, ANSWER.size, ident, epoch, status, state, 0))
         except FileNotFoundError:
             pass  # Too late: it is asked again.
 

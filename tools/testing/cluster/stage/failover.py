@@ -35,6 +35,7 @@ class FailoverCase(unittest.TestCase):
         cls.a, cls.b = (Target(machine, side, host) for machine, side in zip(targets, "ab"))
         for target in (cls.a, cls.b):
             target.set_up()
+            cls.host.connect(target)
         cls.host.make_head([cls.a, cls.b])
 
     def begin(self) -> None:
@@ -57,6 +58,10 @@ class FailoverCase(unittest.TestCase):
         wait_until(f"{side} is active", lambda: self.host.read("active_path") == side)
         self.host.writes_go_on()
 
+    def load_waits(self) -> None:
+        """In the queue of the head, each writer."""
+        wait_until("the load waits", lambda: int(self.host.of("queued")) >= self.writers)
+
     def return_of_the_dead(self) -> None:
         """a stops with writes under way, and goes on after all have moved to b: what it had been
         given comes late. Nothing is written meanwhile that would cover it."""
@@ -66,3 +71,24 @@ class FailoverCase(unittest.TestCase):
         self.a.machine.resume()
         self.all_well()
         wait_until("a has nothing left", self.a.is_idle)
+
+
+class HarmlessCase(FailoverCase):
+    """A load runs through each case: nothing that was acknowledged may be lost, nothing stale may
+    land, and no error may reach it."""
+
+    def setUp(self) -> None:
+        self.begin()
+
+    def tearDown(self) -> None:
+        print(f"\n    {self.host.end_load()}; failed by the head: {self.host.of('failed')}; "
+              f"last failover in ms: {self.timeline()}", flush=True)
+        self.assertEqual(self.host.of("failed"), "0")
+        self.rig.check_logs()
+
+    def timeline(self) -> str:
+        """From the loss to command, acknowledgement, first completion."""
+        words = self.host.of("last_failover").split()
+        times = [int(word) for word in words[4:8]]
+        spans = [(later - times[0]) // 1000000 for later in times[1:]]
+        return f"{words[1]}, {spans}"

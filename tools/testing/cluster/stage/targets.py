@@ -8,6 +8,8 @@ again, by NVMe/TCP too, with the command Set Namespace Active.
 
 from __future__ import annotations
 
+import re
+
 from rig import Machine, Result
 from rig.guest import Command
 
@@ -25,6 +27,9 @@ NQN = "nqn.2014-08.org.nvmexpress:uuid:2f8b4a6e-0c9d-4f0a-9f53-6f1d6e7c"
 STORE = {"a": (NQN + "10aa", 4431), "b": (NQN + "10bb", 4432)}
 EXPORT = {"a": (NQN + "20aa", 4420), "b": (NQN + "20bb", 4420)}
 GATEKEEPER_PORT = 7000
+MOODS = "/run/gatekeeper"
+# Below both gates.
+DISK = "/dev/nullb7"
 # Silence of so many seconds ends a connection; a lost one is tried again every second, for an hour.
 CONNECT = "-k 5 -c 1 -l 3600"
 WRITERS = 4
@@ -45,6 +50,11 @@ echo {address} > $nvmet/ports/{id}/addr_traddr
 echo {port} > $nvmet/ports/{id}/addr_trsvcid
 ln -s $nvmet/subsystems/{nqn} $nvmet/ports/{id}/subsystems/
 """
+DROP = """nft -f - <<'end'
+table ip lost {{
+    chain output {{ type filter hook output priority 0; tcp dport {port} drop; }}
+}}
+end"""
 LOAD_MODULES = """
 modprobe nvme-core multipath=N
 modprobe -a dm-mod nvme-tcp nvmet-tcp nvme-mpath-ext
@@ -60,7 +70,7 @@ mkdir /sys/kernel/config/nullb/nullb7
 cd /sys/kernel/config/nullb/nullb7
 echo 7 > index; echo {SIZE_MIB} > size; echo 1 > memory_backed; echo 1 > power
 for side in a b; do
-    dmsetup create $side --table "0 {SIZE_MIB * 2048} dnvme 1 8 1 /dev/nullb7 0 2 mode held"
+    dmsetup create $side --table "0 {SIZE_MIB * 2048} dnvme 1 8 1 {DISK} 0 2 mode held"
 done
 """
 
@@ -84,6 +94,7 @@ class Target:
     def __init__(self, machine: Machine, side: str, storage: Machine) -> None:
         self.machine, self.side, self.storage = machine, side, storage
         self.nqn, self.port = EXPORT[side]
+        self.relay: Command | None = None
 
     def set_up(self) -> None:
         """After each boot."""
@@ -93,9 +104,24 @@ class Target:
         device = run("ls /dev/nvme*n1").stdout.strip()
         run("set -e\n" + EXPORT_DEVICE.format(nqn=self.nqn, id=1, device=device, port=self.port,
                                               address=self.machine.address, state="inaccessible"))
-        relay = self.machine.start([f"{GUEST}/relay.py", self.side, self.storage.address,
-                                    str(GATEKEEPER_PORT)])
+        self.start_relay()
+
+    def start_relay(self) -> None:
+        self.relay = relay = self.machine.start([f"{GUEST}/relay.py", self.side,
+                                                 self.storage.address, str(GATEKEEPER_PORT)])
         wait_until(f"the relay of {self.side}", lambda: is_ready(relay))
+
+    def end_relay(self) -> None:
+        assert self.relay
+        self.relay.kill("KILL")
+        wait_until(f"the relay of {self.side} is gone", self.relay.ended)
+
+    def lose_disk(self) -> None:
+        """What it is given stays with it; its host and the gatekeeper still reach it."""
+        self.machine.run(DROP.format(port=STORE[self.side][1]))
+
+    def find_disk(self) -> None:
+        self.machine.run("nft delete table ip lost")
 
     def close_port(self) -> None:
         """Its connections end at once, and new ones are answered with a reset."""
@@ -147,6 +173,18 @@ class HeadHost:
         wait_until("the gatekeeper", lambda: self.gatekeeper is not None
                    and is_ready(self.gatekeeper))
 
+    def set_mood(self, mood: str, side: str) -> None:
+        """The gatekeeper refuses, ignores or holds the activations of a side."""
+        self.machine.run(f": > {MOODS}/{mood}-{side}")
+
+    def end_moods(self) -> None:
+        self.machine.run(f"rm -f {MOODS}/*")
+
+    def gatekeeper_said(self, words: str) -> int:
+        """How many of its lines begin so."""
+        assert self.gatekeeper
+        return sum(line.startswith(words) for line in self.gatekeeper.output("stdout").splitlines())
+
     def connect(self, target: Target) -> None:
         connect(self.machine, target.nqn, target.machine.address, target.port)
 
@@ -157,13 +195,23 @@ class HeadHost:
                          f"{device_of(target.nqn)} > {path}/device && echo 1 > {path}/enable")
 
     def make_head(self, targets: list[Target]) -> None:
+        """Over targets to which it is connected."""
         self.machine.run(f"mkdir {HEAD} && echo {IDENTITY} > {HEAD}/uuid && "
                          f"echo nvme > {HEAD}/activation")
         for target in targets:
-            self.connect(target)
             self.add_path(target)
         self.machine.run(f"echo 1 > {HEAD}/enable")
         wait_until("the head is up", lambda: self.of("state") == "up")
+
+    def remove_head(self) -> None:
+        self.machine.run(f"echo 0 > {HEAD}/enable && rmdir {HEAD}/paths/* {HEAD}")
+
+    def remove_path(self, target: Target) -> None:
+        self.machine.run(f"rmdir {HEAD}/paths/{target.side}")
+
+    def write(self, name: str, value: object) -> None:
+        """A file of the head in configfs."""
+        self.machine.run(f"echo {value} > {HEAD}/{name}")
 
     def read(self, name: str) -> str:
         """A file of the head in configfs."""
@@ -180,6 +228,18 @@ class HeadHost:
         self.machine.run(f"echo {side} > {HEAD}/active_path", check=False)
         return False
 
+    def _stat_of(self, target: Target) -> list[int]:
+        text = self.machine.run(f"cat /sys/block/$(basename $({device_of(target.nqn)}))/stat")
+        return [int(word) for word in text.stdout.split()]
+
+    def in_flight_to(self, target: Target) -> int:
+        return self._stat_of(target)[8]
+
+    def sent_to(self, target: Target) -> int:
+        """Reads and writes, whatever has become of them."""
+        stat = self._stat_of(target)
+        return stat[0] + stat[4] + stat[8]
+
     def writes_done(self) -> int:
         return int(self.machine.run(f"cat /sys/block/$(cat {HEAD}/disk)/stat").stdout.split()[4])
 
@@ -188,10 +248,18 @@ class HeadHost:
         before = self.writes_done()
         wait_until("writes go on", lambda: self.writes_done() >= before + 10)
 
-    def start_load(self, writers: int) -> None:
+    def start_load(self, writers: int, outlives_head: bool = False) -> None:
+        """If it is to outlive the head, a writer ends at its first error, and the last reading is
+        from the disk itself."""
         disk = self.read("disk")
-        self.load = self.machine.start([STAMPER, f"/dev/{disk}", str(writers), "1"])
+        below = [DISK] if outlives_head else []
+        self.load = self.machine.start([STAMPER, f"/dev/{disk}", str(writers), "1", *below])
         wait_until("the load", lambda: self.load is not None and is_ready(self.load))
+
+    def errors_of_load(self) -> list[str]:
+        """Of one that outlives the head: a name for each writer that has ended."""
+        assert self.load
+        return re.findall(r"^error (\w+)$", self.load.output("stdout"), re.MULTILINE)
 
     def pause_load(self) -> None:
         """It writes nothing before it is ended."""
