@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # NVMe namespaces tell who they are: only paths to the same one make a head. A connection that is
-# given up releases its path at once; a new one is taken again while the head is live.
+# given up releases its path at once; a new one is taken again while the head is live. Before
+# 6.12 they tell nothing, and the user has to.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
@@ -35,8 +36,6 @@ connect_to() {
 scsi_disk() { ls /sys/bus/pseudo/drivers/scsi_debug/adapter*/host*/target*/*/block; } 2>/dev/null
 
 begin
-grep -qw nvme_get_unique_id /proc/kallsyms ||
-	skip "NVMe namespaces do not tell who they are in this kernel"
 leg 0 "$SIZE_MIB"
 gate a1 /dev/nullb0
 SIDES=a
@@ -54,11 +53,18 @@ put h failover_interval_ms=0 max_tries=0
 mkdir "$HEADS/h/paths/a" "$HEADS/h/paths/b" "$HEADS/h/paths/other"
 put h/paths/a device="$(namespace_through "${PORT[a]}")" priority=10
 put h/paths/b device="$(namespace_through "${PORT[b]}")"
-put h/paths/a uuid="$UUID"
-refused "a statement that does not agree with the device" put h/paths/a enable=1
-check "the log has both" logged "is $NGUID, but its stated uuid is $UUID"
-put h/paths/a uuid=
-check "without it the device is taken" put h/paths/a enable=1
+if grep -qw nvme_get_unique_id /proc/kallsyms; then
+	put h/paths/a uuid="$UUID"
+	refused "a statement that does not agree with the device" put h/paths/a enable=1
+	check "the log has both" logged "is $NGUID, but its stated uuid is $UUID"
+	put h/paths/a uuid=
+	check "without it the device is taken" put h/paths/a enable=1
+else
+	refused "a namespace that tells nothing in this kernel" put h/paths/a enable=1
+	check "the log says what to do" logged "does not tell its identity; state it in uuid"
+	for side in a b; do put "h/paths/$side" uuid="$NGUID"; done
+	check "with a statement it is taken" put h/paths/a enable=1
+fi
 same "for what it is" "$NGUID" "$(get h/paths/a identity)"
 check "so is the other" put h/paths/b enable=1
 lane other

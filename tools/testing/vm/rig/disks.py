@@ -31,7 +31,8 @@ class Disk:
     QEMU 7.2 may lose a doorbell of an nvme one, and each I/O after it takes a minute.
     A path makes it an existing raw file that outlives the rig. One that can hold does as
     Machine.hold_next_write() says. A volatile one loses with the power what it was not told to
-    flush: it has a server of its own, which keeps the disk's cache."""
+    flush: it has a server of its own, which keeps the disk's cache. An nvme one may have an
+    EUI-64 (16 hex digits), and several controllers that lead to it."""
 
     serial: str
     size: str | int = "2G"
@@ -41,6 +42,8 @@ class Disk:
     image_format: str = "raw"
     can_hold: bool = False
     volatile: bool = False
+    eui64: str = ""
+    controllers: int = 1
     server: subprocess.Popen[bytes] | None = None
 
     def create(self, directory: Path) -> None:
@@ -106,9 +109,18 @@ class Disk:
             device = f"virtio-blk-pci,drive={name},serial={self.serial},{blocks}"
             return ["-drive", drive, "-device", device]
         if self.kind == "nvme":
-            return ["-drive", drive, "-device", f"nvme,id={name}-ctrl,serial={self.serial}",
-                    "-device", f"nvme-ns,drive={name},bus={name}-ctrl,nsid=1,{blocks}"]
+            return ["-drive", drive, *self._nvme_devices(name, blocks)]
         raise RigError(f"disk {self.serial}: unknown kind {self.kind!r}, use virtio or nvme")
+
+    def _nvme_devices(self, name: str, blocks: str) -> list[str]:
+        devices = [f"nvme,id={name}-ctrl,serial={self.serial}"]
+        if self.controllers > 1:
+            devices += [f"nvme,serial={self.serial}"] * (self.controllers - 1)
+            devices = [f"nvme-subsys,id={name}-subsys,nqn={self.serial}",
+                       *(f"{device},subsys={name}-subsys" for device in devices)]
+        identity = f",eui64=0x{self.eui64}" if self.eui64 else ""
+        devices.append(f"nvme-ns,drive={name},bus={name}-ctrl,nsid=1,{blocks}{identity}")
+        return [word for device in devices for word in ("-device", device)]
 
 
 def state_disk(directory: Path) -> Disk:
