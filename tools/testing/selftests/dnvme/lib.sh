@@ -44,6 +44,11 @@ skip() {
 	exit 4
 }
 
+# expect_leaks_of FUNCTION: it is not ours, and loses memory in this test. Any other leak fails.
+expect_leaks_of() {
+	echo "# expected leaks: $1"
+}
+
 # result STATUS DESCRIPTION
 result() {
 	CHECKS=$((CHECKS + 1))

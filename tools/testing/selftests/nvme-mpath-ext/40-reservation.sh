@@ -18,6 +18,8 @@ goes_to() {
 
 begin
 need_scsi
+# LIO loses registrations.
+expect_leaks_of __core_scsi3_do_alloc_registration
 check "a SCSI disk with three ports" scsi_disks a b c
 same "nobody has it" none "$(holder)"
 

@@ -3,11 +3,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Iterator
 
+# A report of one line: what has leaked is told before it, or in kmemleak's file.
+NEW_LEAKS = r"\bkmemleak: \d+ new suspected memory leaks"
 # First lines of what a kernel prints when something is wrong with it.
 REPORTS = re.compile("|".join([
     r"------------\[ cut here \]------------",
@@ -29,7 +33,7 @@ REPORTS = re.compile("|".join([
     r"\bUBSAN: ",
     r"\bKASAN: ",
     r"\bKCSAN: ",
-    r"\bkmemleak: \d+ new suspected memory leaks",
+    NEW_LEAKS,
     r"\bsoft lockup - CPU#",
     r"\bhard LOCKUP",
     r"\bworkqueue lockup",
@@ -73,6 +77,8 @@ def find_reports(text: str, allowed: list[Allowed] | None = None) -> list[str]:
 
 def report_end(lines: list[str], start: int) -> int:
     """The line after a report: after its end mark, or so many lines on."""
+    if re.search(NEW_LEAKS, lines[start]):
+        return start + 1
     limit = min(start + CONTEXT_LINES, len(lines))
     for position in range(start + 1, limit):
         if REPORT_END.search(lines[position]):
@@ -104,6 +110,15 @@ class ConsoleLog:
     def size(self) -> int:
         """The offset at which the next line will be written."""
         return self.path.stat().st_size if self.path.exists() else 0
+
+    @contextlib.contextmanager
+    def allowing(self, entries: list[Allowed]) -> Iterator[None]:
+        """Accept these too, for a while."""
+        before, self.allowed = self.allowed, self.allowed + entries
+        try:
+            yield
+        finally:
+            self.allowed = before
 
     def new_reports(self) -> list[str]:
         """Reports since the last call."""

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Callable
 
-from rig import ktap
+from rig import ktap, leaks
+from rig.console import NEW_LEAKS, Allowed
 from rig.errors import CommandTimeout, GuestGone, KernelReport, RigError
 from rig.guest import GUEST_SHARE
 from rig.machine import Machine
@@ -125,27 +126,37 @@ class Runner:
         try:
             result = command.wait(self.timeout, printer)
             report = ktap.judge(result.stdout, result.status)
-            report.problems += self._traces_left()
+            report.problems += self._traces_left(leaks.announced(result.stdout))
         except (CommandTimeout, GuestGone, KernelReport) as error:
             report = ktap.cut_short(command.output("stdout"), first_lines(str(error)))
             self.machine.power_cut()
         printer.finish()
         return report
 
-    def _traces_left(self) -> list[str]:
+    def _traces_left(self, leaking: set[str]) -> list[str]:
         """What the script left behind; the guest is of no use for others then."""
         self.machine.check_log()
         left = self._wait_until_clean().splitlines()
-        leaks = self.machine.run([str(GUEST_DIR / "kmemleak")]).stdout
-        self.machine.check_log()
+        found = self._find_leaks(leaking)
         if self.counts_lines:
             self.machine.run([str(GUEST_DIR / "gcov"), f"{GUEST_SHARE}/results/gcov/{self.boots}"])
         problems = [f"left behind: {thing}" for thing in left]
-        if leaks:
-            problems.append(f"leaked memory:\n{leaks}")
-        if problems:
+        unexpected = [leak for leak in found if not leaks.is_expected(leak, leaking)]
+        if unexpected:
+            problems.append(f"leaked memory:\n{''.join(unexpected)}")
+        if len(found) > len(unexpected):
+            self._comment(f"leaks that were expected: {len(found) - len(unexpected)}")
+        if problems or found:
             self.machine.power_cut()
         return problems
+
+    def _find_leaks(self, leaking: set[str]) -> list[str]:
+        """Where some are expected, the line in the log that counts them says nothing."""
+        counted = [Allowed(NEW_LEAKS, "each leak is judged by itself")] if leaking else []
+        with self.machine.console.allowing(counted):
+            text = self.machine.run([str(GUEST_DIR / "kmemleak")]).stdout
+            self.machine.check_log()
+        return leaks.split(text)
 
     def _wait_until_clean(self) -> str:
         """What is still there after the kernel had time to let go."""

@@ -10,11 +10,23 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from rig.console import ConsoleLog, find_reports
 from rig.errors import CommandTimeout, GuestGone, KernelReport, RigError
 from rig.guest import Result, Sink
 from rig.selftests import Runner, find_scripts
 
 GOOD = "KTAP version 1\n1..1\nok 1 works\n"
+EXPECTS = GOOD + "# expected leaks: lose_it\n"
+THEIRS = "lose_it.constprop.0+0x43/0x36c [target_core_mod]"
+COUNTED = "[ 2.0] kmemleak: 1 new suspected memory leaks (see /sys/kernel/debug/kmemleak)\n"
+
+
+def leak(*frames: str) -> str:
+    """As kmemleak's file has it."""
+    stack = ["kmemleak_alloc+0x23/0x26", *frames, "kthread+0x19b/0x1aa"]
+    return ("unreferenced object 0xffff8880069a8340 (size 704):\n"
+            '  comm "lose_it", pid 485, jiffies 4294991018\n'
+            "  backtrace (crc ae98fd06):\n" + "".join(f"    {frame}\n" for frame in stack))
 
 
 @dataclass
@@ -25,6 +37,9 @@ class Script:
     status: int = 0
     error: Exception | None = None
     left: str = ""
+    leaks: str = ""
+    # By the kernel, while leaks are looked for.
+    logged: str = COUNTED
 
 
 class FakeCommand:
@@ -45,14 +60,17 @@ class FakeCommand:
         return self.script.text
 
 
-class FakeConsole:
+class FakeConsole(ConsoleLog):
     """A console with one line."""
+
+    def __init__(self) -> None:
+        super().__init__(Path())
 
     def size(self) -> int:
         """Nothing before the script."""
         return 0
 
-    def text(self, _start: int) -> str:
+    def text(self, start: int = 0) -> str:
         """What the kernel said."""
         return "[ 1.0] said by the kernel\n"
 
@@ -64,7 +82,8 @@ class FakeMachine:
     scripts: dict[str, Script]
     running: bool = False
     boots: int = 0
-    left: str = ""
+    script: Script = field(default_factory=Script)
+    unchecked: str = ""
     console: FakeConsole = field(default_factory=FakeConsole)
 
     def boot(self) -> None:
@@ -77,17 +96,22 @@ class FakeMachine:
         self.running = False
 
     def check_log(self) -> None:
-        """Nothing to report."""
+        """As Machine.check_log."""
+        log, self.unchecked = self.unchecked, ""
+        if reports := find_reports(log, self.console.allowed):
+            raise KernelReport(reports[0])
 
     def start(self, argv: list[str]) -> FakeCommand:
         """Start a script."""
-        script = self.scripts[Path(argv[0]).stem]
-        self.left = script.left
-        return FakeCommand(script)
+        self.script = self.scripts[Path(argv[0]).stem]
+        return FakeCommand(self.script)
 
     def run(self, argv: list[str]) -> Result:
         """The checks between scripts."""
-        return Result("guest", argv[0], 0, self.left if "leftovers" in argv[0] else "", "")
+        if "leftovers" in argv[0]:
+            return Result("guest", argv[0], 0, self.script.left, "")
+        self.unchecked = self.script.logged if self.script.leaks else ""
+        return Result("guest", argv[0], 0, self.script.leaks, "")
 
 
 class Running(unittest.TestCase):
@@ -132,6 +156,34 @@ class Running(unittest.TestCase):
                 self.assertEqual("2 passed, 1 failed, 0 skipped", line)
                 self.assertIn(f"  # problem: {error}", printed)
                 self.assertEqual(2, machine.boots)
+
+    def test_expected_leaks_pass_and_the_guest_is_booted_anew(self) -> None:
+        line, machine, printed = self.run_scripts(a=Script(EXPECTS, leaks=leak(THEIRS) * 2),
+                                                  b=Script())
+        self.assertEqual("2 passed, 0 failed, 0 skipped", line)
+        self.assertIn("  # leaks that were expected: 2", printed)
+        self.assertEqual(2, machine.boots)
+
+    def test_only_the_script_that_says_so_may_leak(self) -> None:
+        _, _, printed = self.run_scripts(a=Script(EXPECTS), b=Script(leaks=leak(THEIRS)))
+        self.assertIn("ok 1 a", printed)
+        self.assertEqual("not ok 2 b", printed[-1])
+
+    def test_any_other_leak_fails_beside_expected_ones(self) -> None:
+        for other in (leak("another+0x1/0x2 [target_core_mod]"), leak("lose_it_too+0x1/0x2"),
+                      leak("lose_it+0x1/0x2 [dm_dnvme]"), leak(THEIRS, "0xffffffffa0012345"),
+                      leak(THEIRS, "take_over+0x1/0x2 [nvme_mpath_ext]"),
+                      "unreferenced object without a stack\n"):
+            with self.subTest(other):
+                line, _, printed = self.run_scripts(
+                    a=Script(EXPECTS, leaks=leak(THEIRS) + other + leak(THEIRS)))
+                self.assertEqual("1 passed, 1 failed, 0 skipped", line)
+                self.assertEqual(1, sum("unreferenced object" in text for text in printed))
+
+    def test_a_report_behind_expected_leaks_fails(self) -> None:
+        _, _, printed = self.run_scripts(
+            a=Script(EXPECTS, leaks=leak(THEIRS), logged=COUNTED + "[ 2.1] BUG: x\n"))
+        self.assertIn("  # problem: [ 2.1] BUG: x", printed)
 
 
 class Finding(unittest.TestCase):
