@@ -236,6 +236,10 @@ Result<bool> Presence::put(const v1::NodeStatus& status) {
     if (!written) {
         return pass(written.error());
     }
+    // The daemon before was killed, and may have led: nobody would until its lease has run out.
+    if (entry != nullptr && there.instance() != identity_.instance) {
+        (void)store_.revoke(entry->lease);
+    }
     rival_.reset();
     written_ = Clock::now();
     return true;
