@@ -128,8 +128,11 @@ Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
     if (!names.empty()) {
         return ways_to(volumes, names);
     }
-    const v1::HostView host = host_of(host_nqn, hosts).value_or(v1::HostView());
-    std::vector<std::string> all(host.volumes().begin(), host.volumes().end());
+    const auto host = host_of(host_nqn, hosts);
+    std::vector<std::string> all;
+    if (host) {
+        all.assign(host->volumes().begin(), host->volumes().end());
+    }
     for (const v1::VolumeView& view : volumes.volumes()) {
         const auto leads_there = [&](const v1::ControllerView& controller) {
             return std::ranges::count(present, controller.subsystem_nqn(),
@@ -138,6 +141,9 @@ Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
         if (std::ranges::any_of(view.controllers(), leads_there)) {
             all.push_back(view.volume().name());
         }
+    }
+    if (!host && all.empty()) {
+        return pass(host.error());
     }
     return ways_to(volumes, all);
 }

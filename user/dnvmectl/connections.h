@@ -51,7 +51,8 @@ Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
                                                const v1::VolumeList& volumes,
                                                const std::vector<std::string>& names);
 /// The same for who disconnects: also of volumes that are not attached any more, and to which one
-/// of @p present leads. Errors: not_found (there is no such volume).
+/// of @p present leads. Errors: not_found (there is no such volume; or no host has the
+/// NQN, and nothing leads to any volume).
 Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
                                                    const v1::HostList& hosts,
                                                    const v1::VolumeList& volumes,

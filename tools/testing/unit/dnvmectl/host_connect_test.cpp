@@ -177,6 +177,17 @@ TEST_F(HostConnectTest, WhatWasDetachedMeanwhileIsDisconnected) {
     EXPECT_THAT(gone.error().message(), HasSubstr("'nvme disconnect -n'"));
 }
 
+/// It may have been deleted while it was connected.
+TEST_F(HostConnectTest, AHostThatNobodyKnowsEndsWhatItHasOrIsToldSo) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    daemon.hosts.clear_hosts();
+    ASSERT_TRUE(run(disconnect_host, all_volumes));
+    EXPECT_THAT(initiator.present, IsEmpty());
+    const Status again = run(disconnect_host, all_volumes);
+    ASSERT_FALSE(again);
+    EXPECT_EQ(again.error().code(), Code::not_found);
+}
+
 TEST(Libnvme, ItsOwnErrorsAreSaidInWords) {
     EXPECT_THAT(libnvme_error(ENVME_CONNECT_OPEN, "connect").value().message(),
                 HasSubstr("be root, and run 'modprobe nvme-tcp'"));
