@@ -1,33 +1,57 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// dnvmed, but while kStepsToLive is there it takes only as many steps as that file says: writes to
-// the store, actions and fences. Instead of the next one it prints what that is, removes the file,
-// and is killed.
+// dnvmed, but killed instead of a step: a write to the store, an action or a fence. It prints
+// which.
+//
+// While kStepsToLive is there it takes only as many as that file says, and removes it when it dies.
+// While kDiedAt is there it dies at each step that the file does not list yet, and adds it: so one
+// request walks through a death at all of its steps, if somebody starts the daemon again and again.
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <fstream>
 #include <iostream>
 
+#include <fmt/format.h>
+
 #include "base/mutex.h"
 #include "forwarding_kernel.h"
 #include "start.h"
+#include "store/codec.h"
 #include "store/forwarding.h"
 
 namespace dnvme::test {
 namespace {
 
 constexpr const char* kStepsToLive = "/run/dnvme-steps-to-live";
+constexpr const char* kDiedAt = "/run/dnvme-died-at";
 
-void take_step(const std::string& step) {
-    static Mutex mutex;
-    const MutexLock lock(mutex);
+bool is_time_up() {
     std::fstream file(kStepsToLive);
     int left = 0;
     if (!(file >> left))
-        return;
-    if (left > 0) {
-        file.seekp(0) << left - 1 << " \n";
-    } else if (std::remove(kStepsToLive) == 0) {
+        return false;
+    if (left == 0)
+        return std::remove(kStepsToLive) == 0;
+    file.seekp(0) << left - 1 << " \n";
+    return false;
+}
+
+bool is_new(const std::string& step) {
+    std::fstream file(kDiedAt);
+    for (std::string line; std::getline(file, line);) {
+        if (line == step)
+            return false;
+    }
+    file.clear();
+    return static_cast<bool>(file << step << std::endl);
+}
+
+/// @p is_work: it is not what every daemon does from time to time, such as to tell its status.
+void take_step(const std::string& step, bool is_work = true) {
+    static Mutex mutex;
+    const MutexLock lock(mutex);
+    if (is_time_up() || (is_work && is_new(step))) {
         std::cout << step << std::endl;
         (void)std::raise(SIGKILL);
     }
@@ -42,7 +66,8 @@ class MortalKernel final : public ForwardingKernel {
         return machine().run(action);
     }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
-        take_step("fence");
+        for (const plan::Fence& fence : fences)
+            take_step(plan::describe(fence));
         return machine().fence_all(fences);
     }
 };
@@ -54,7 +79,11 @@ class MortalStore final : public store::ForwardingStore {
 
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override {
-        take_step("write " + (writes.empty() ? "nothing" : writes.front().key));
+        const std::string key = writes.empty() ? "nothing" : writes.front().key;
+        const auto read = std::ranges::find(compares, key, &store::Compare::key);
+        take_step(fmt::format("write {} after revision {}", key,
+                              read == compares.end() ? 0 : read->mod_revision),
+                  key.starts_with(store::kVolumePrefix) || key.starts_with(store::kNodePrefix));
         return kept_->transact(compares, writes);
     }
 
