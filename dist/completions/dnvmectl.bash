@@ -32,8 +32,8 @@ _dnvmectl_options() {
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
 		--preferred-site --place --sector-size --dry-run" ;;
-	volume\ set) echo "--standbys --standby-nodes --label --remove-label --preferred-site \
-		--no-preferred-site --dry-run" ;;
+	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
+		--preferred-site --no-preferred-site --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;
@@ -100,7 +100,7 @@ _dnvmectl_takes_value() {
 	case $1 in
 	-o | --output | --socket | --timeout | --portal | --label | --name | --node | --size | --legs | \
 		--redundancy | --chunk | --actives | --mode | --standbys | --standby-nodes | --controller | \
-		--retries | --nqn | --identity | --activation | \
+		--controllers | --retries | --nqn | --identity | --activation | \
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \

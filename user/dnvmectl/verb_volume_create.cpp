@@ -191,7 +191,7 @@ void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
     add_standby_nodes(verb, arguments.standby_nodes,
                       "Of its standbys, one each (the daemon's choice)");
     add_parsed(verb, "--lease-ms", arguments.lease_ms,
-               "What a standby waits out, 500 to 10000 (2000)", parse_lease)
+               "What a standby waits out, 500 to 10000 (1000)", parse_lease)
         ->type_name("MS");
 }
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
 #include "dnvmectl/arguments.h"
 #include "dnvmectl/verbs.h"
 
@@ -11,6 +13,7 @@ struct VolumeSetOptions {
     std::optional<std::string> preferred_site;  ///< empty: none from now on
     std::optional<std::uint32_t> standbys;
     std::vector<std::string> standby_nodes;
+    std::optional<std::uint32_t> controllers;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
     bool dry_run = false;
@@ -24,6 +27,9 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     }
     if (arguments.standbys) {
         request.set_standbys(*arguments.standbys);
+    }
+    if (arguments.controllers) {
+        request.set_controllers(*arguments.controllers);
     }
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
@@ -52,15 +58,33 @@ CLI::Option* add_standbys(CLI::App& verb, VolumeSetOptions& arguments) {
     return standbys;
 }
 
+Result<std::uint32_t> parse_controllers(const std::string& text) {
+    const auto controllers = parse_number(text);
+    if (!controllers) {
+        return fail(Code::invalid,
+                    fmt::format("'{}' is no number of controllers: give 2 to 16", text));
+    }
+    return *controllers;
+}
+
+CLI::Option* add_controllers(CLI::App& verb, VolumeSetOptions& arguments) {
+    return add_taken(
+               verb, "--controllers", parse_controllers,
+               [&arguments](std::uint32_t count) { arguments.controllers = count; },
+               "With several actives: nodes that hosts connect to")
+        ->type_name("N");
+}
+
 }  // namespace
 
 void add_volume_set(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeSetOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "set", "Change its standbys, labels, or preferred site",
+        add_verb(volume, line, "set", "Change its controllers, labels, or preferred site",
                  [arguments](Session& session) { return set(session, make_request(*arguments)); });
     add_name(*verb, arguments->name, "Name of the volume");
     CLI::Option* standbys = add_standbys(*verb, *arguments);
+    CLI::Option* controllers = add_controllers(*verb, *arguments)->excludes(standbys);
     CLI::Option* labels =
         add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
     CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
@@ -71,7 +95,7 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
         "--no-preferred-site", [arguments] { arguments->preferred_site = ""; },
         "It stays where it is");
     none->excludes(site);
-    require_any(*verb, {standbys, labels, remove, site, none});
+    require_any(*verb, {standbys, controllers, labels, remove, site, none});
     add_dry_run(*verb, arguments->dry_run);
 }
 

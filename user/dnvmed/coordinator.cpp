@@ -198,6 +198,9 @@ Status Coordinator::change_volumes(const store::Election& election, bool has_cha
         }
     }
     if (has_changed) {
+        if (auto retired = retired_fronts(records_.cluster); !retired.empty()) {
+            return erase_fronts(election, std::move(retired));
+        }
         auto steps = next_steps(records_.cluster, records_.statuses);
         if (!steps.empty()) {
             return move_parts(election, std::move(steps));
@@ -282,6 +285,22 @@ Status Coordinator::move_volumes(const store::Election& election) {
     for (const v1::Volume& volume : found) {
         spdlog::warn("volume {} goes to controller {} under epoch {}: {}", volume.name(),
                      volume.owner(), volume.epoch(), volume.handover().reason());
+    }
+    return {};
+}
+
+Status Coordinator::erase_fronts(const store::Election& election, std::vector<v1::Volume> fronts) {
+    cut_to_fit(fronts);
+    store::Change change(records_);
+    change.require(election.proof());
+    for (const v1::Volume& front : fronts) {
+        change.erase(store::key_of(front));
+    }
+    if (auto recorded = change.commit(store_); !recorded) {
+        return recorded;
+    }
+    for (const v1::Volume& front : fronts) {
+        spdlog::info("{} is fenced off, and gone", front.name());
     }
     return {};
 }

@@ -62,6 +62,7 @@ class Coordinator {
     Status move_parts(const store::Election& election, std::vector<Step> steps);
     Status end_filling(const store::Election& election, const std::vector<v1::Node>& nodes);
     Status move_volumes(const store::Election& election);
+    Status erase_fronts(const store::Election& election, std::vector<v1::Volume> fronts);
     Status reopen_fronts(const store::Election& election);
     Status record(const store::Election& election, const std::vector<v1::Volume>& volumes);
     bool wait(std::chrono::milliseconds at_most);

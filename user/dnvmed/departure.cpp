@@ -35,13 +35,10 @@ std::optional<int> count_hosts(const store::Statuses& statuses, const std::strin
 
 /// As far as its node tells.
 bool may_serve(const store::Statuses& statuses, const std::string& node, const v1::Volume& front) {
-    const auto status = statuses.online.find(node);
-    if (status == statuses.online.end()) {
-        return false;
-    }
-    const v1::VolumeStatus* told = find_volume(status->second, front.uuid());
-    return told == nullptr ||
-           (told->health() != v1::HEALTH_DOWN && told->health() != v1::HEALTH_UNKNOWN);
+    const v1::VolumeStatus* told = find_volume(statuses, node, front.uuid());
+    return told == nullptr
+               ? statuses.online.contains(node)
+               : told->health() != v1::HEALTH_DOWN && told->health() != v1::HEALTH_UNKNOWN;
 }
 
 /// The other controllers of a volume that several serve, as far as they do, on nodes that stay.
@@ -140,7 +137,7 @@ bool Departure::has_all_elsewhere(const v1::Volume& volume,
             const std::string node = places_.node_of(member);
             there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && node != node_ &&
                             is_online(node) && !without.contains(node) &&
-                            !is_missed(statuses_, places_.disk(member.disk_uuid())));
+                            !is_unsound(statuses_, places_.disk(member.disk_uuid())));
         }
         return model::survives(volume.redundancy(), there);
     });

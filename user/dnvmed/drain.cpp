@@ -11,6 +11,7 @@
 #include "departure.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
+#include "model/fronts.h"
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/places.h"
@@ -25,6 +26,21 @@ namespace dnvme::daemon {
 
 namespace {
 
+/// ", or ..." if the volume can do with one controller less, and still change its owner.
+std::string how_to_have_fewer(const model::Cluster& cluster, const v1::Volume& volume) {
+    std::size_t has = 0;
+    for (const v1::Volume* front : model::fronts_of(cluster, volume)) {
+        has += front->retires() ? 0 : model::controllers_of(*front).size();
+    }
+    if (has <= 2) {
+        return {};
+    }
+    const bool is_top = model::is_spread(volume);
+    return fmt::format(", or do with one less: 'dnvmectl volume set {} --{} {}'",
+                       model::name_of_whole(volume), is_top ? "controllers" : "standbys",
+                       is_top ? has - 1 : has - 2);
+}
+
 /// Finds steps, and counts each in at once: the next one gets what is left.
 class Drain {
   public:
@@ -33,7 +49,7 @@ class Drain {
           statuses_(statuses),
           places_(cluster),
           node_(std::move(node)),
-          absent_(absent_disks(cluster, statuses)) {}
+          absent_(unusable_disks(cluster, statuses)) {}
 
     /// Of the volume of this name; nothing if it may stay as it is.
     Result<std::optional<Step>> next(const std::string& name);
@@ -77,7 +93,8 @@ Result<std::optional<Step>> Drain::next(const std::string& name) {
 Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     const bool for_good = cluster_.nodes.at(node_).leave().kind() == v1::Leave::DRAIN;
     const bool owns = places_.node_of(volume) == node_;
-    if (volume.deleting() || !(owns || (for_good && places_.nodes_of(volume).contains(node_)))) {
+    if (volume.deleting() || volume.retires() ||
+        !(owns || (for_good && places_.nodes_of(volume).contains(node_)))) {
         return std::nullopt;
     }
     if (model::is_active_active(volume) && owns) {
@@ -161,8 +178,8 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
             Code::precondition,
             fmt::format("its controller {} has nowhere to go: every other node has one of "
                         "its controllers already, is offline, excluded, or takes nothing new; "
-                        "add a node",
-                        number));
+                        "add a node{}",
+                        number, how_to_have_fewer(cluster_, volume)));
     }
     model::note_unreleased(volume);
     const std::string& to = nodes.front();
@@ -351,6 +368,17 @@ std::vector<Step> forget_deleted_nodes(const model::Cluster& cluster,
     return steps;
 }
 
+/// Its controller and its members on @p node.
+std::uint32_t count_parts(const model::Places& places, const v1::Volume& volume,
+                          const std::string& node) {
+    std::uint32_t parts = places.has_controller_on(volume, node) ? 1 : 0;
+    for (const v1::Leg& leg : volume.legs()) {
+        parts += static_cast<std::uint32_t>(std::ranges::count_if(
+            leg.members(), [&](const auto& member) { return places.node_of(member) == node; }));
+    }
+    return parts;
+}
+
 }  // namespace
 
 std::vector<Step> next_steps(const model::Cluster& recorded, const store::Statuses& statuses) {
@@ -380,6 +408,26 @@ std::vector<Step> next_steps(const model::Cluster& recorded, const store::Status
         }
     }
     return steps;
+}
+
+Remains remains_on(const model::Cluster& cluster, const v1::Node& node) {
+    const model::Places places(cluster);
+    const bool for_good = node.leave().kind() == v1::Leave::DRAIN;
+    Remains remains;
+    for (const auto& [name, volume] : cluster.volumes) {
+        const bool owns = places.node_of(volume) == node.name() && !volume.shut();
+        const std::uint32_t parts =
+            (owns ? 1 : 0) + (for_good ? count_parts(places, volume, node.name()) : 0);
+        remains.volumes += parts == 0 ? 0 : 1;
+        remains.parts += parts;
+    }
+    return remains;
+}
+
+void begin_leave(const model::Cluster& cluster, v1::Node& node, v1::Leave::Kind kind) {
+    node.mutable_leave()->set_kind(kind);
+    node.mutable_leave()->set_since_unix_s(unix_now());
+    node.mutable_leave()->set_parts(remains_on(cluster, node).parts);
 }
 
 std::vector<std::string> obstacles(model::Cluster cluster, const store::Statuses& statuses,

@@ -27,6 +27,16 @@ struct Step {
 /// maintenance only owners go; one that was deleted is forgotten. Pure but for uuids.
 std::vector<Step> next_steps(const model::Cluster& recorded, const store::Statuses& statuses);
 
+/// What has yet to leave a node that takes its leave.
+struct Remains {
+    std::uint32_t volumes = 0;
+    std::uint32_t parts = 0;  ///< of those: as v1::Leave.parts
+};
+Remains remains_on(const model::Cluster& cluster, const v1::Node& node);
+
+/// Writes the wish into the record of @p node, with what there is to go.
+void begin_leave(const model::Cluster& cluster, v1::Node& node, v1::Leave::Kind kind);
+
 /// Why volumes on a node that takes its leave cannot go on now; a sentence each.
 std::vector<std::string> obstacles(model::Cluster cluster, const store::Statuses& statuses,
                                    const std::string& node);

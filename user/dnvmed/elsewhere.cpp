@@ -77,7 +77,7 @@ std::string trouble_words(const model::Cluster& cluster, const v1::NodeStatus& s
     std::vector<std::string> words;
     for (const v1::FoundDisk& found : status.disks()) {
         const v1::Disk* disk = model::find_uuid(cluster.disks, found.uuid());
-        if (disk != nullptr && !found.path().empty() && !is_sound(found)) {
+        if (disk != nullptr && is_in_trouble(found)) {
             words.push_back(lack_words("disk " + disk->name(), found.problem()));
         }
     }
@@ -113,7 +113,7 @@ bool is_out_of_reach(const Observation& seen, const model::Places& places, const
             const bool is_given_up = member.sync() == v1::LogicalDisk::STALE &&
                                      member.trouble() == v1::LogicalDisk::ABSENT && !rebuilds;
             const v1::Disk* disk = places.disk(member.disk_uuid());
-            return disk != nullptr && disk->node() == node && !is_missed(seen.statuses, disk) &&
+            return disk != nullptr && disk->node() == node && !is_unsound(seen.statuses, disk) &&
                    (is_given_up || std::ranges::count(told->unreached(), member.uuid()) != 0);
         });
     });

@@ -57,7 +57,7 @@ std::vector<Step> steps_of(model::Cluster& cluster, const std::vector<plan::Memb
 /// Whether @p node would get something if the disks of all others were there.
 bool waits_for_others(const model::Cluster& cluster, const store::Statuses& statuses,
                       const std::string& node) {
-    std::set<std::string> own = absent_disks(cluster, statuses);
+    std::set<std::string> own = unusable_disks(cluster, statuses);
     std::erase_if(own, [&](const auto& disk) { return cluster.disks.at(disk).node() != node; });
     const auto moves = plan::fill_node(cluster, node, own, 1);
     return moves && !moves->empty();
@@ -76,7 +76,7 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
         if (rebuilds >= kMostRebuilds) {
             break;
         }
-        auto moves = plan::fill_node(cluster, name, absent_disks(cluster, statuses),
+        auto moves = plan::fill_node(cluster, name, unusable_disks(cluster, statuses),
                                      static_cast<std::uint32_t>(kMostRebuilds - rebuilds));
         if (!moves) {
             continue;
@@ -85,7 +85,7 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
         if (moves->empty() && !is_rebuild_due(cluster) &&
             !waits_for_others(cluster, statuses, name)) {
             v1::Node filled = node;
-            filled.clear_fill_since_unix_s();
+            end_fill(filled);
             filling.done.push_back(std::move(filled));
         }
         // Nobody would rebuild it.
@@ -102,10 +102,15 @@ Filling fill_nodes(const model::Cluster& recorded, const store::Statuses& status
     return filling;
 }
 
+void end_fill(v1::Node& node) {
+    node.clear_fill_since_unix_s();
+    node.clear_fill_members();
+}
+
 Result<std::vector<std::string>> moves_to(const model::Cluster& cluster,
                                           const store::Statuses& statuses,
                                           const std::string& node) {
-    const auto moves = plan::fill_node(cluster, node, absent_disks(cluster, statuses),
+    const auto moves = plan::fill_node(cluster, node, unusable_disks(cluster, statuses),
                                        std::numeric_limits<std::uint32_t>::max());
     if (!moves) {
         return pass(moves.error());

@@ -22,6 +22,9 @@ struct Filling {
 /// Of all nodes that are to be filled.
 Filling fill_nodes(const model::Cluster& cluster, const store::Statuses& statuses);
 
+/// Takes the wish out of its record.
+void end_fill(v1::Node& node);
+
 /// All that would move to @p node now, in words. Errors: those of plan::fill_node().
 Result<std::vector<std::string>> moves_to(const model::Cluster& cluster,
                                           const store::Statuses& statuses, const std::string& node);

@@ -26,8 +26,8 @@ std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
     const auto before = std::exchange(views_, {});
     std::vector<v1::Volume> reopened;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.deleting() || !model::may_reopen(volume) || !is_online(volume) ||
-            places.takes_leave(places.node_of(volume))) {
+        if (volume.deleting() || volume.retires() || !model::may_reopen(volume) ||
+            !is_online(volume) || places.takes_leave(places.node_of(volume))) {
             continue;
         }
         const auto seen = before.find(volume.uuid());
@@ -41,6 +41,16 @@ std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
         views_[volume.uuid()] = {.epoch = volume.epoch(), .since = since};
     }
     return reopened;
+}
+
+std::vector<v1::Volume> retired_fronts(const model::Cluster& cluster) {
+    std::vector<v1::Volume> retired;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (volume.retires() && model::is_shut_off(volume)) {
+            retired.push_back(volume);
+        }
+    }
+    return retired;
 }
 
 }  // namespace dnvme::daemon

@@ -40,4 +40,8 @@ class FrontChoice {
     std::map<std::string, View> views_;  ///< by uuid of the volume
 };
 
+/// Fronts that were to go (v1::Volume.retires) and can be erased: a survivor that does not know of
+/// them any more tells the truth when it says that nothing of another front can land (L6).
+std::vector<v1::Volume> retired_fronts(const model::Cluster& cluster);
+
 }  // namespace dnvme::daemon

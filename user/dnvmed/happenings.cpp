@@ -82,8 +82,9 @@ std::map<std::string, std::string> found_disks(const store::Statuses& statuses) 
     for (const auto& [node, status] : statuses.online) {
         for (const v1::FoundDisk& disk : status.disks()) {
             if (!disk.path().empty()) {
-                found[disk.uuid()] = fmt::format("{} on node {}{}{}", disk.path(), node,
-                                                 is_sound(disk) ? "" : ", but ", disk.problem());
+                found[disk.uuid()] =
+                    fmt::format("{} on node {}{}{}", disk.path(), node,
+                                is_in_trouble(disk) ? ", but " : "", disk.problem());
             }
         }
     }

@@ -27,6 +27,14 @@ const v1::MemberProgress* progress_of(const VolumeState& state, const std::strin
     return found == state.rebuilds.end() ? nullptr : &*found;
 }
 
+/// Of a job that had @p all to do when it began; 0: nobody has counted. It may have found more
+/// since.
+void set_share_done(v1::Job& job, std::size_t all, std::size_t left) {
+    if (all != 0) {
+        job.set_percent(static_cast<std::uint32_t>((all - std::min(left, all)) * kPercent / all));
+    }
+}
+
 class JobFinder {
   public:
     explicit JobFinder(const Observation& seen) : seen_(seen), places_(seen.cluster) {}
@@ -61,6 +69,7 @@ class JobFinder {
             }
         }
     }
+    [[nodiscard]] std::size_t count_not_in_sync(const v1::Node& node) const;
     void add_leave(const v1::Node& node);
     void add_fill(const v1::Node& node);
     void add(const v1::Volume& volume);
@@ -75,20 +84,32 @@ class JobFinder {
 
 /// Done when nothing is there any more that is to go.
 void JobFinder::add_leave(const v1::Node& node) {
-    const bool for_good = node.leave().kind() == v1::Leave::DRAIN;
-    const auto left = std::ranges::count_if(seen_.cluster.volumes, [&](const auto& entry) {
-        return for_good ? places_.nodes_of(entry.second).contains(node.name())
-                        : places_.node_of(entry.second) == node.name() && !entry.second.shut();
-    });
-    if (!node.has_leave() || left == 0) {
+    const Remains left = node.has_leave() ? remains_on(seen_.cluster, node) : Remains();
+    if (left.volumes == 0) {
         return;
     }
+    const bool for_good = node.leave().kind() == v1::Leave::DRAIN;
     const auto waits = obstacles(seen_.cluster, seen_.statuses, node.name());
     v1::Job& job = add(for_good ? v1::Job::DRAIN : v1::Job::MAINTENANCE, "node", node.name(),
-                       fmt::format("{} volume{} left{}", left, left == 1 ? "" : "s",
+                       fmt::format("{} volume{} left{}", left.volumes, left.volumes == 1 ? "" : "s",
                                    waits.empty() ? "" : "; " + waits.front()));
     job.set_node(node.name());
     job.set_since_unix_s(node.leave().since_unix_s());
+    set_share_done(job, node.leave().parts(), left.parts);
+}
+
+/// Of the members on its disks.
+std::size_t JobFinder::count_not_in_sync(const v1::Node& node) const {
+    std::ptrdiff_t count = 0;
+    for (const auto& [name, volume] : seen_.cluster.volumes) {
+        for (const v1::Leg& leg : volume.legs()) {
+            count += std::ranges::count_if(leg.members(), [&](const v1::LogicalDisk& member) {
+                return member.sync() != v1::LogicalDisk::IN_SYNC &&
+                       places_.node_of(member) == node.name();
+            });
+        }
+    }
+    return static_cast<std::size_t>(count);
 }
 
 void JobFinder::add_fill(const v1::Node& node) {
@@ -103,12 +124,13 @@ void JobFinder::add_fill(const v1::Node& node) {
                              : moves.error().message());
     job.set_node(node.name());
     job.set_since_unix_s(node.fill_since_unix_s());
+    set_share_done(job, moves ? node.fill_members() : 0, left + count_not_in_sync(node));
 }
 
 void JobFinder::add(const v1::Volume& volume) {
     const VolumeState state = volume_state(seen_, volume);
     const std::string owner = places_.node_of(volume);
-    if (volume.deleting()) {
+    if (volume.deleting() || volume.retires()) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
     }

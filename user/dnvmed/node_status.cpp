@@ -207,6 +207,10 @@ bool is_sound(const v1::FoundDisk& disk) {
     return !disk.path().empty() && disk.problem().empty();
 }
 
+bool is_in_trouble(const v1::FoundDisk& disk) {
+    return !disk.path().empty() && !is_sound(disk);
+}
+
 const v1::FoundDisk* find_disk(const store::Statuses& statuses, const v1::Disk* disk) {
     const auto status =
         disk == nullptr ? statuses.online.end() : statuses.online.find(disk->node());
@@ -218,7 +222,7 @@ const v1::FoundDisk* find_disk(const store::Statuses& statuses, const v1::Disk* 
     return found == disks.end() ? nullptr : &*found;
 }
 
-bool is_missed(const store::Statuses& statuses, const v1::Disk* disk) {
+bool is_unsound(const store::Statuses& statuses, const v1::Disk* disk) {
     const v1::FoundDisk* told = find_disk(statuses, disk);
     return told != nullptr && !is_sound(*told);
 }
@@ -258,6 +262,12 @@ const v1::VolumeStatus* find_volume(const v1::NodeStatus& status, const std::str
     const auto found = std::ranges::find_if(
         status.volumes(), [&](const v1::VolumeStatus& one) { return one.uuid() == uuid; });
     return found == status.volumes().end() ? nullptr : &*found;
+}
+
+const v1::VolumeStatus* find_volume(const store::Statuses& statuses, const std::string& node,
+                                    const std::string& uuid) {
+    const auto status = statuses.online.find(node);
+    return status == statuses.online.end() ? nullptr : find_volume(status->second, uuid);
 }
 
 }  // namespace dnvme::daemon

@@ -28,8 +28,10 @@ std::int64_t degraded_since(const v1::Volume& volume);
 const v1::FoundDisk* find_disk(const store::Statuses& statuses, const v1::Disk* disk);
 /// It is there, once, and answers.
 bool is_sound(const v1::FoundDisk& disk);
+/// It is there, but not sound.
+bool is_in_trouble(const v1::FoundDisk& disk);
 /// Whether its node says that @p disk is not sound.
-bool is_missed(const store::Statuses& statuses, const v1::Disk* disk);
+bool is_unsound(const store::Statuses& statuses, const v1::Disk* disk);
 /// Of the disk at @p where, which is not sound. @p trouble: what is wrong with it, if it is there.
 std::string lack_words(const std::string& where, const std::string& trouble);
 
@@ -47,5 +49,8 @@ bool has_gone_further(const store::Statuses& before, const store::Statuses& now,
 
 /// What a node says of a volume; null if it says nothing.
 const v1::VolumeStatus* find_volume(const v1::NodeStatus& status, const std::string& uuid);
+/// The same of the node of this name; null also if that is offline.
+const v1::VolumeStatus* find_volume(const store::Statuses& statuses, const std::string& node,
+                                    const std::string& uuid);
 
 }  // namespace dnvme::daemon

@@ -119,7 +119,7 @@ bool Look::wins_in_preferred(const v1::Volume& volume) const {
         return told == nullptr || std::ranges::count(told->unreached(), member.uuid()) == 0;
     };
     const auto is_there = [&](const v1::LogicalDisk& member) {
-        return !is_missed(statuses_, places_.disk(member.disk_uuid()));
+        return !is_unsound(statuses_, places_.disk(member.disk_uuid()));
     };
     return owner != statuses_.online.end() &&
            model::is_cut_off_from_preferred(places_, volume, is_reached) &&

@@ -13,6 +13,7 @@
 #include "model/places.h"
 #include "model/spread.h"
 #include "plan/parts.h"
+#include "plan/references.h"
 
 namespace dnvme::daemon {
 
@@ -73,6 +74,22 @@ bool is_set_aside(const v1::Volume& volume, const v1::LogicalDisk& member,
                                 [&](const std::string& gate) { return actual.dm.contains(gate); });
 }
 
+/// Uuids of those on whose gates a front stands.
+std::vector<std::string> members_below(const plan::KernelState& state, const std::string& front) {
+    std::vector<std::string> members;
+    const auto device = state.dm.find(front);
+    if (device == state.dm.end()) {
+        return members;
+    }
+    for (const std::string& below : plan::dm_devices_below(device->second)) {
+        if (const auto gate = model::parse_dm_uuid(below);
+            gate && gate->kind == model::DmKind::rdata) {
+            members.push_back(gate->uuid);
+        }
+    }
+    return members;
+}
+
 }  // namespace
 
 Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
@@ -88,8 +105,8 @@ Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
 }
 
 /// Of several fronts that show the same namespace, on several nodes, the one here: it is cut off
-/// from hosts before it changes, and so that is one plan. So it is with a standby that goes, and
-/// is in no record any more.
+/// from hosts before it changes, and so that is one plan. So it is with a standby or a front that
+/// goes, and is in no record any more: what its gates hold is failed only behind the cut (L7).
 void Owners::add_exports(const plan::KernelState& state) {
     for (const auto& [nqn, subsystem] : state.subsystems) {
         for (const auto& [nsid, ns] : subsystem.namespaces) {
@@ -98,6 +115,9 @@ void Owners::add_exports(const plan::KernelState& state) {
                 volumes_[nqn] = volumes_.at(front->uuid);
             } else if (front) {
                 volumes_[front->uuid] = volume_of(nqn);
+                for (const std::string& member : members_below(state, ns.device_uuid)) {
+                    volumes_.try_emplace(member, volume_of(nqn));
+                }
             }
         }
     }

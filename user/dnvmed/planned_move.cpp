@@ -17,7 +17,7 @@ bool are_whole(const model::Places& places, const store::Statuses& statuses,
                    return member.sync() == v1::LogicalDisk::IN_SYNC
                               ? statuses.online.contains(places.node_of(member)) &&
                                     !(model::has_parity(volume.redundancy()) &&
-                                      is_missed(statuses, places.disk(member.disk_uuid())))
+                                      is_unsound(statuses, places.disk(member.disk_uuid())))
                               : !model::has_parity(volume.redundancy());
                });
     });

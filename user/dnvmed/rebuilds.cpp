@@ -18,7 +18,8 @@ bool is_due(const v1::LogicalDisk& member) {
 
 }  // namespace
 
-std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses) {
+std::set<std::string> unusable_disks(const model::Cluster& cluster,
+                                     const store::Statuses& statuses) {
     std::set<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
         const v1::FoundDisk* told = find_disk(statuses, &disk);
@@ -31,7 +32,7 @@ std::set<std::string> absent_disks(const model::Cluster& cluster, const store::S
 
 int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuses) {
     const model::Places places(cluster);
-    const std::set<std::string> absent = absent_disks(cluster, statuses);
+    const std::set<std::string> absent = unusable_disks(cluster, statuses);
     const auto is_rebuilt = [&](const v1::LogicalDisk& member) {
         const v1::Disk* disk = places.disk(member.disk_uuid());
         return is_due(member) && disk != nullptr && !absent.contains(disk->name());

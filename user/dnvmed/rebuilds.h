@@ -22,6 +22,7 @@ int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuse
 bool is_rebuild_due(const model::Cluster& cluster);
 
 /// Names of the disks that are not sound, or that nobody has reported: no member goes to them.
-std::set<std::string> absent_disks(const model::Cluster& cluster, const store::Statuses& statuses);
+std::set<std::string> unusable_disks(const model::Cluster& cluster,
+                                     const store::Statuses& statuses);
 
 }  // namespace dnvme::daemon

@@ -198,7 +198,7 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
                     fmt::format("disk '{}' is not there: see disk show", to->name()));
     }
     if (const v1::FoundDisk* told = find_disk(context.statuses, &*to);
-        told != nullptr && !told->path().empty() && !is_sound(*told)) {
+        told != nullptr && is_in_trouble(*told)) {
         return fail(Code::precondition, fmt::format("disk '{}': {}", to->name(), told->problem()));
     }
     Replacement replacement(context.cluster, *from, *to, *present);

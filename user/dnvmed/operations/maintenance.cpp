@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/unix_time.h"
 #include "departure.h"
+#include "drain.h"
 #include "elsewhere.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -119,8 +119,7 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
                 moving.push_back(prospect.volume);
             }
         }
-        node->mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
-        node->mutable_leave()->set_since_unix_s(unix_now());
+        begin_leave(context.cluster, *node, v1::Leave::MAINTENANCE);
     } else {
         node->clear_leave();
     }

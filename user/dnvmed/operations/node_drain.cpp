@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
-#include "base/unix_time.h"
 #include "drain.h"
 #include "operations/afterwards.h"
 
@@ -29,8 +28,7 @@ Result<std::vector<std::string>> begin(const Context& context, v1::Node& node) {
                                               "list' tells how far it is",
                                               node.name()));
     }
-    node.mutable_leave()->set_kind(v1::Leave::DRAIN);
-    node.mutable_leave()->set_since_unix_s(unix_now());
+    begin_leave(context.cluster, node, v1::Leave::DRAIN);
     model::Cluster cluster = context.cluster;
     cluster.nodes[node.name()] = node;
     auto steps = all_steps(std::move(cluster), context.statuses, node.name());

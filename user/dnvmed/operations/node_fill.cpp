@@ -27,6 +27,7 @@ Result<std::vector<std::string>> begin_filling(const Context& context, v1::Node&
                                 node.name()));
     }
     node.set_fill_since_unix_s(unix_now());
+    node.set_fill_members(moves ? static_cast<std::uint32_t>(moves->size()) : 0);
     return moves;
 }
 
@@ -48,7 +49,7 @@ Result<Intent> fill_node(const Context& context, const v1::FillNodeRequest& requ
     } else if (node->fill_since_unix_s() == 0) {
         return fail(Code::precondition, fmt::format("node '{}' is not being filled", node->name()));
     } else {
-        node->clear_fill_since_unix_s();
+        end_fill(*node);
     }
     intent.what =
         fmt::format("{} node '{}'", request.cancel() ? "stop filling" : "fill", node->name());

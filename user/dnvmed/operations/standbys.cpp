@@ -32,8 +32,8 @@ Status check_over(const v1::Volume& volume) {
 /// Those that are beside controller 0 get their like.
 Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted) {
     const std::string home = model::Places(context.cluster).node_of(volume, 0);
-    const bool had_lease = model::has_lease(volume);
-    if (!volume.standbys().empty() && !had_lease) {
+    const bool were_apart = model::are_apart(volume);
+    if (!volume.standbys().empty() && !were_apart) {
         if (!wanted.nodes.empty()) {
             return fail(Code::precondition,
                         fmt::format("its standbys are all on node '{}': take them away first, "
@@ -46,7 +46,7 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
     if (!nodes) {
         return pass(nodes.error());
     }
-    if (!had_lease && !nodes->empty()) {
+    if (!were_apart && !nodes->empty()) {
         if (!model::may_gain_lease(volume)) {
             return check_over(volume);
         }

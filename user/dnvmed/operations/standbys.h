@@ -32,9 +32,9 @@ Result<std::vector<std::string>> nodes_of_standbys(const Context& context, const
                                                    const std::string& node,
                                                    const NewStandbys& wanted);
 
-/// Gives a volume that is there, and owns its legs itself, @p count standbys: its last ones go, or
-/// more come, on @p nodes if any are named. Returns what that means for hosts, a sentence each.
-/// Errors: as above, and conflict (it is in the middle of another change).
+/// Gives a volume that is there, and that one controller serves, @p count standbys: its last ones
+/// go, or more come, on @p nodes if any are named. Returns what that means for hosts, a sentence
+/// each. Errors: as above, and conflict (it is in the middle of another change).
 Result<std::vector<std::string>> change_standbys(const Context& context, v1::Volume& volume,
                                                  std::uint32_t count,
                                                  const std::vector<std::string>& nodes);

@@ -46,10 +46,7 @@ bool is_served(const Context& context, const v1::Volume& volume) {
                     !nodes_missed(places, context.statuses, *leg).empty());
         });
     const auto says_down = [&](const v1::Volume& front) {
-        const auto status = context.statuses.online.find(places.node_of(front));
-        const v1::VolumeStatus* told = status == context.statuses.online.end()
-                                           ? nullptr
-                                           : find_volume(status->second, front.uuid());
+        const auto* told = find_volume(context.statuses, places.node_of(front), front.uuid());
         return told != nullptr && told->health() == v1::HEALTH_DOWN;
     };
     return std::ranges::any_of(model::fronts_of(context.cluster, volume), [&](const auto* front) {

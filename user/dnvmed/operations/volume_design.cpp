@@ -65,8 +65,8 @@ NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
 
 /// The cluster with only those disks that are sound, and the names of the others. One of another
 /// node counts until that has looked for it in vain.
-Result<std::vector<std::string>> drop_absent_disks(const Context& context,
-                                                   model::Cluster& cluster) {
+Result<std::vector<std::string>> drop_unusable_disks(const Context& context,
+                                                     model::Cluster& cluster) {
     const auto labelled = context.disks.labelled();
     if (!labelled) {
         return pass(labelled.error());
@@ -75,7 +75,7 @@ Result<std::vector<std::string>> drop_absent_disks(const Context& context,
     std::vector<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
         if (disk.node() == context.node ? !own.is_sound(disk.uuid())
-                                        : is_missed(context.statuses, &disk)) {
+                                        : is_unsound(context.statuses, &disk)) {
             absent.push_back(name);
         }
     }
@@ -106,7 +106,7 @@ std::set<std::string> nodes_with_disks(const model::Cluster& cluster) {
 Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) {
     const auto offline = wanted.pins.empty() ? offline_nodes(context) : std::set<std::string>();
     model::Cluster present = without(context.cluster, offline);
-    auto absent = drop_absent_disks(context, present);
+    auto absent = drop_unusable_disks(context, present);
     if (!absent) {
         return pass(absent.error());
     }
@@ -247,20 +247,22 @@ Status check_first_node(const Context& context, const v1::CreateVolumeRequest& r
 }
 
 Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDesign design) {
-    if (!request.has_lease_ms()) {
-        return design;
-    }
-    if (request.lease_ms() < model::kMinLeaseMs || request.lease_ms() > model::kMaxLeaseMs) {
+    const std::uint32_t lease_ms =
+        request.has_lease_ms() ? request.lease_ms() : model::kUsualLeaseMs;
+    if (lease_ms < model::kMinLeaseMs || lease_ms > model::kMaxLeaseMs) {
         return fail(Code::invalid,
-                    fmt::format("a lease of {} ms is not possible: expected {} to {}",
-                                request.lease_ms(), model::kMinLeaseMs, model::kMaxLeaseMs));
+                    fmt::format("a lease of {} ms is not possible: expected {} to {}", lease_ms,
+                                model::kMinLeaseMs, model::kMaxLeaseMs));
     }
     if (std::ranges::none_of(design.volumes, model::has_lease)) {
-        return fail(Code::invalid, "only a volume with a standby on another node has a lease");
+        if (request.has_lease_ms()) {
+            return fail(Code::invalid, "only a volume with a standby on another node has a lease");
+        }
+        return design;
     }
     for (v1::Volume& volume : design.volumes) {
         for (v1::Leg& leg : *volume.mutable_legs()) {
-            leg.set_lease_ms(request.lease_ms());
+            leg.set_lease_ms(lease_ms);
         }
     }
     return design;

@@ -8,6 +8,7 @@
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"
+#include "operations/controllers.h"
 #include "operations/labels.h"
 #include "operations/standbys.h"
 #include "operations/volumes.h"
@@ -63,11 +64,14 @@ Status check(const v1::SetVolumeRequest& request) {
     if (!request.has_standbys() && !request.standby_nodes().empty()) {
         return fail(Code::invalid, "nodes are named for standbys: say how many it is to have");
     }
-    if (!request.has_standbys() && !request.has_preferred_site() && request.labels().empty() &&
-        request.remove().empty()) {
+    if (request.has_standbys() && request.has_controllers()) {
+        return fail(Code::invalid, "change standbys and controllers one after the other");
+    }
+    if (!request.has_standbys() && !request.has_controllers() && !request.has_preferred_site() &&
+        request.labels().empty() && request.remove().empty()) {
         return fail(Code::invalid,
-                    "nothing to change: give a number of standbys, a site, or labels to set or to "
-                    "remove");
+                    "nothing to change: give a number of standbys or of controllers, a site, or "
+                    "labels to set or to remove");
     }
     return {};
 }
@@ -151,6 +155,14 @@ Status set_standbys(const Context& context, v1::Volume& volume, const v1::SetVol
     return {};
 }
 
+Status set_numbers(const Context& context, v1::Volume& volume, const v1::SetVolumeRequest& request,
+                   Intent& intent) {
+    if (request.has_controllers()) {
+        return set_controllers(context, volume, request.controllers(), intent);
+    }
+    return request.has_standbys() ? set_standbys(context, volume, request, intent) : Status();
+}
+
 }  // namespace
 
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request) {
@@ -163,9 +175,8 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     }
     Intent intent;
     intent.without = bystanders(context, *volume);
-    if (auto set =
-            request.has_standbys() ? set_standbys(context, *volume, request, intent) : Status();
-        !set) {
+    intent.finish = show(*volume);
+    if (auto set = set_numbers(context, *volume, request, intent); !set) {
         return pass(set.error());
     }
     if (auto possible = change(context.cluster, request, *volume); !possible) {
@@ -173,7 +184,6 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     }
     intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits.emplace_back(*volume);
-    intent.finish = show(*volume);
     return intent;
 }
 

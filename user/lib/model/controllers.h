@@ -34,6 +34,11 @@ inline bool is_part(const v1::Volume& volume) {
     return !volume.leg_of().empty() || !volume.front_of().empty();
 }
 
+/// Its name, or that of the volume that it is a part of: see leg_name() and front_name().
+inline std::string name_of_whole(const v1::Volume& volume) {
+    return volume.name().substr(0, volume.name().find('/'));
+}
+
 /// The uuid of the namespace that hosts see: that of the volume, or of the one it is a front of.
 inline const std::string& namespace_of(const v1::Volume& volume) {
     return volume.front_of().empty() ? volume.uuid() : volume.front_of();

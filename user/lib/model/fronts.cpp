@@ -18,14 +18,27 @@ std::string front_name(const std::string& volume, std::uint32_t number) {
 
 v1::Volume make_front(const v1::Volume& first, std::uint32_t number,
                       std::vector<v1::Volume>& legs) {
-    v1::Volume front = first;
+    v1::Volume front;
     front.set_uuid(make_uuid());
+    front.set_size_bytes(first.size_bytes());
+    front.set_chunk_bytes(first.chunk_bytes());
+    front.set_epoch(1);
+    front.set_mode(first.mode());
     front.set_name(front_name(first.name(), number));
     front.set_front_of(first.uuid());
     front.set_front(number);
-    front.clear_hosts();
     stand_on(front, legs);
     return front;
+}
+
+v1::Volume further_front(const Cluster& cluster, const v1::Volume& first) {
+    std::uint32_t number = 0;
+    for (const v1::Volume* front : fronts_of(cluster, first))
+        number += front->front() == number ? 1 : 0;
+    std::vector<v1::Volume> legs;
+    for (const v1::Volume* leg : legs_of(cluster, first))
+        legs.push_back(*leg);
+    return make_front(first, number, legs);
 }
 
 std::vector<const v1::Volume*> fronts_of(const Cluster& cluster, const v1::Volume& volume) {

@@ -19,6 +19,9 @@ std::string front_name(const std::string& volume, std::uint32_t number);
 
 /// Front @p number of @p first, which stands on @p legs and is front 0. New uuids; on no node yet.
 v1::Volume make_front(const v1::Volume& first, std::uint32_t number, std::vector<v1::Volume>& legs);
+/// The same for a volume that is in use, as large as it is now, with the lowest number that is
+/// free.
+v1::Volume further_front(const Cluster& cluster, const v1::Volume& first);
 
 /// All fronts of the volume that @p volume is a front of, itself too, by number. A volume that one
 /// controller serves is its only front.

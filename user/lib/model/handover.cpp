@@ -68,7 +68,7 @@ void begin(v1::Volume& volume) {
 }  // namespace
 
 std::chrono::milliseconds lease_of(const v1::Leg& leg) {
-    return std::chrono::milliseconds(leg.has_lease_ms() ? leg.lease_ms() : kDefaultLeaseMs);
+    return std::chrono::milliseconds(leg.has_lease_ms() ? leg.lease_ms() : kUnrecordedLeaseMs);
 }
 
 std::chrono::milliseconds lease_over(const v1::Leg& leg) {
@@ -84,6 +84,10 @@ bool may_gain_lease(const v1::Volume& volume) {
 }
 
 void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms) {
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        if (!leg.has_lease_ms())
+            leg.set_lease_ms(kUsualLeaseMs);
+    }
     const v1::Handover before = std::exchange(*volume.mutable_handover(), {});
     v1::Handover& handover = *volume.mutable_handover();
     for (const v1::Receipt& receipt : before.receipts()) {
@@ -103,9 +107,7 @@ bool lacks_lease(const v1::Volume& volume) {
 }
 
 std::string how_to_get_a_standby(const v1::Volume& volume) {
-    // Legs get theirs through their volume: see leg_name().
-    const std::string whole = volume.name().substr(0, volume.name().find('/'));
-    return fmt::format("'dnvmectl volume set {} --standbys 1'", whole);
+    return fmt::format("'dnvmectl volume set {} --standbys 1'", name_of_whole(volume));
 }
 
 std::string how_to_rescue(const v1::Volume& volume) {

@@ -19,7 +19,10 @@
 /// yet. So it takes its volumes over from itself: see restart().
 namespace dnvme::model {
 
-inline constexpr std::uint32_t kDefaultLeaseMs = 2000;
+/// What a leg gets, and has on record, unless somebody says otherwise.
+inline constexpr std::uint32_t kUsualLeaseMs = 1000;
+/// Of a leg whose record says none. Older daemons build their gates with it: it cannot change (L5).
+inline constexpr std::uint32_t kUnrecordedLeaseMs = 2000;
 inline constexpr std::uint32_t kMinLeaseMs = 500;
 inline constexpr std::uint32_t kMaxLeaseMs = 10000;
 

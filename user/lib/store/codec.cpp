@@ -45,6 +45,8 @@ constexpr std::uint32_t kThirteenthVersion = 13;
 constexpr std::uint32_t kFourteenthVersion = 14;
 /// Volumes whose pools have spare blocks.
 constexpr std::uint32_t kFifteenthVersion = 15;
+/// Fronts that retire.
+constexpr std::uint32_t kSixteenthVersion = 16;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
     v1::Record record;
@@ -54,6 +56,9 @@ v1::Record empty_record(std::uint32_t version = kFirstVersion) {
 
 /// A member with a port is on another node than its volume, which then says where that is.
 std::uint32_t version_of(const v1::Volume& volume) {
+    if (volume.retires()) {
+        return kSixteenthVersion;
+    }
     if (!volume.legs().empty() && volume.legs(0).pool_spare_bytes() != 0) {
         return kFifteenthVersion;
     }

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/handover.h"
 #include "model/redundancy.h"
 #include "store/codec.h"
@@ -219,6 +220,10 @@ Result<Restoration> merge(const Known& known, const std::vector<Entry>& records)
         }
         if (is_there(cluster, *decoded)) {
             keep(record, restoration);
+            continue;
+        }
+        // How many fronts a volume has that is there, the store knows better.
+        if (model::find_uuid(loaded->cluster.volumes, decoded->volume().front_of()) != nullptr) {
             continue;
         }
         if (auto fits = check_fits(cluster, *decoded); !fits) {

@@ -103,7 +103,8 @@ class LinuxKernel final : public Kernel {
     Status release_exported();
     void remember(const std::vector<BlockDevice>& labelled);
     /// The path of the disk with this label, which is read again: what is written to must be the
-    /// disk that is meant, whatever was plugged meanwhile.
+    /// disk that is meant, whatever was plugged meanwhile. A device that does not answer within
+    /// LinuxDisks::kPatience counts for what it was.
     Result<std::string> path_of_disk(const std::string& disk_uuid);
     [[nodiscard]] Result<std::string> known_path(const std::string& disk_uuid) const;
 

@@ -108,9 +108,9 @@ class Cluster:
         for number in range(count):
             self.nodes[0].ctl(f"volume create mirror{number} --size 4M {MIRROR}")
 
-    def connect(self, options: str = "", lease_ms: int = 2000) -> str:
+    def connect(self, options: str = "") -> str:
         """The host, to a mirror on store1 and store2 with a controller on each; its device."""
-        self.nodes[0].ctl(f"volume create v1 --size 64M --lease-ms {lease_ms} {MIRROR}")
+        self.nodes[0].ctl(f"volume create v1 --size 64M {MIRROR}")
         lines = self.nodes[0].ctl("volume attach v1 host1").stdout.splitlines()
         device = self.host.connect(f"{lines[0]} {options}")
         self.host.machine.run(f"{lines[1]} {options}")

@@ -129,6 +129,40 @@ class FrontsTest(AskedFronts):
 
 
 @soak_only
+class FurtherFrontTest(AskedFronts):
+    """store3 has nothing of the volume at first."""
+
+    storage_nodes = 3
+
+    def test_controller_comes_and_goes_under_load(self) -> None:
+        first, _, third = self.nodes
+        first.ctl("node maintenance store3 on")
+        self.create()
+        first.ctl("node maintenance store3 off")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        first.ctl("volume set v1 --controllers 3")
+        self.wait_serving("store1", "store2", "store3")
+        self.connect_to(2, nqn, PATIENCE)
+        name = self.host.controller_to(third.machine).rsplit("/", 1)[-1]
+        wait_until("its namespace is there", lambda: self.host.machine.run(
+            f"ls /dev/{name}n1", check=False).ok)
+        self.host.machine.run(
+            f"mkdir {HEAD}/paths/{name} && cd {HEAD}/paths/{name} && cat {HEAD}/uuid > uuid && "
+            f"echo /dev/{name}n1 > device && echo 1 > enable")
+        wait_until("the host writes through it",
+                   lambda: self.host.writes_done(f"/dev/{name}n1") > 0)
+        wait_until("all nodes tell of the host, and it goes",
+                   lambda: first.ctl("volume set v1 --controllers 2", check=False).ok)
+        self.wait_empty(third)
+        load.wait_writes(share=2)
+        self.wait_serving("store1", "store2")
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
 class StockFrontsTest(Fronts):
     """With a stock host, which sends a write again at once."""
 

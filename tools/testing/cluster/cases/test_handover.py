@@ -43,11 +43,11 @@ class Apart(ClusterCase):
         self.host.machine.run(" && ".join(lines[1:]))
         return device, nqn
 
-    def connect_to(self, controller: int, nqn: str) -> None:
+    def connect_to(self, controller: int, nqn: str, options: str = "-l -1") -> None:
         """The host, to one that has come to its node since the volume was attached."""
         (portal,) = self.nodes[1].ctl_json("volume show v1")["controllers"][controller]["portals"]
         self.host.machine.run(
-            f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} -l -1")
+            f"nvme connect -t tcp -a {portal['address']} -s {portal['port']} -n {nqn} {options}")
 
     def connected_mirror(self, options: str = "", size: int = 64 << 20) -> tuple[str, str]:
         """The same of a new one with a member on each node."""

@@ -11,7 +11,7 @@ from stage import wait_until
 from stage.case import soak_only
 from stage.load import Load
 
-# Around the lease of a leg (2), the keep-alive time-out and the lease of a daemon (5), and the
+# Around the lease of a leg (1), the keep-alive time-out and the lease of a daemon (5), and the
 # time-outs of I/O (30) and of admin commands (60).
 SECONDS = (1, 3, 12, 40, 70)
 # From so many on it has to come back as one that was replaced.

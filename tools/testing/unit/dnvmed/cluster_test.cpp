@@ -15,6 +15,7 @@
 #include "member_watch.h"
 #include "model/handover.h"
 #include "nodes.h"
+#include "store/election.h"
 #include "store/records.h"
 #include "store/statuses.h"
 #include "view.h"
@@ -323,8 +324,10 @@ TEST_P(ClusterTest, VolumeOfALostNodeGetsAnotherOwner) {
 TEST_P(ClusterTest, ReceiptOfAGateThatWasJustUsedEndsNoLease) {
     ASSERT_DONE(n1_->create_disk("/dev/sim0", "d1"));
     ASSERT_DONE(create_mirror(1));
-    n2_->hurt([](sys::Simulator& machine) {
-        machine.idle_for(model::lease_over({}) - std::chrono::milliseconds(1));
+    const v1::Leg leg = cluster().volumes.at("v1").legs(0);
+    EXPECT_EQ(leg.lease_ms(), model::kUsualLeaseMs) << "on record, for who has another default";
+    n2_->hurt([&](sys::Simulator& machine) {
+        machine.idle_for(model::lease_over(leg) - std::chrono::milliseconds(1));
         machine.have_peers({});
     });
     n1_->cut(true);
@@ -451,8 +454,11 @@ TEST_P(ClusterTest, DaemonOfTheSameBootIsReplacedAtOnce) {
     const Identity after{.node = "n3", .instance = "i2", .machine = "m", .boot = "b"};
     Presence dead(*store_, before, std::chrono::seconds(600), {});
     ASSERT_TRUE(dead.try_take().value());
+    store::Election led(*store_, "/test/leader", "n3", *dead.lease());
+    ASSERT_TRUE(led.campaign({}).value());
     Presence next(*store_, after, std::chrono::seconds(600), {});
     EXPECT_TRUE(next.try_take().value());
+    EXPECT_FALSE(led.leader().value()) << "nobody waits for the lease of the dead";
     const Identity reboot{.node = "n3", .instance = "i3", .machine = "m", .boot = "c"};
     Presence other(*store_, reboot, std::chrono::seconds(600), {});
     EXPECT_FALSE(other.try_take().value());

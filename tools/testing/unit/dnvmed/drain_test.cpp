@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "jobs.h"
 #include "mirror.h"
 #include "model/controllers.h"
 #include "model/places.h"
@@ -81,6 +82,22 @@ TEST_F(DrainTest, OwnerThenStandbyThenMemberLeave) {
     EXPECT_TRUE(member(0).has_port_offset()) << "its owner is elsewhere";
     EXPECT_FALSE(has_part("n1"));
     EXPECT_THAT(found(), IsEmpty());
+}
+
+TEST_F(DrainTest, ItsJobTellsHowFarItIs) {
+    begin_leave(cluster, cluster.nodes.at("n1"), v1::Leave::DRAIN);
+    std::vector<std::uint32_t> percents;
+    while (has_part("n1")) {
+        Observation seen;
+        seen.cluster = cluster;
+        seen.statuses = statuses;
+        const v1::Job job = list_jobs(seen).jobs(0);
+        ASSERT_EQ(job.kind(), v1::Job::DRAIN);
+        ASSERT_TRUE(job.has_percent());
+        percents.push_back(job.percent());
+        ASSERT_NE(go_on(), "no single step");
+    }
+    EXPECT_THAT(percents, ElementsAre(0, 33, 66)) << "owner, standby, member";
 }
 
 TEST_F(DrainTest, InMaintenanceOnlyTheOwnerLeaves) {
@@ -233,6 +250,7 @@ TEST_F(DrainTest, WhatCannotLeaveIsNamedWithTheReason) {
     cluster.volumes.erase("lonely");
     statuses.online.erase("n4");
     EXPECT_THAT(refusal("n1"), HasSubstr("volume 'v': its controller 0 has nowhere to go"));
+    EXPECT_THAT(refusal("n1"), HasSubstr("'dnvmectl volume set v --standbys 1'"));
     volume().clear_standbys();
     volume().set_node("n2");
     volume().mutable_placement()->set_pinned(true);

@@ -65,6 +65,19 @@ TEST_F(FillTest, NodeGetsItsShareAndNoMore) {
     EXPECT_EQ(found().done[0].fill_since_unix_s(), 0);
 }
 
+TEST_F(FillTest, ItsJobTellsHowFarItIs) {
+    Observation seen;
+    seen.cluster = cluster;
+    seen.statuses = statuses;
+    const auto left = static_cast<std::uint32_t>(moves_to(cluster, statuses, "n3").value().size());
+    seen.cluster.nodes.at("n3").set_fill_since_unix_s(1);
+    EXPECT_FALSE(list_jobs(seen).jobs(0).has_percent()) << "nobody has counted";
+    for (const auto& [all, percent] : {std::pair(left, 0U), {4 * left, 75U}, {left - 1, 0U}}) {
+        seen.cluster.nodes.at("n3").set_fill_members(all);
+        EXPECT_EQ(list_jobs(seen).jobs(0).percent(), percent);
+    }
+}
+
 TEST_F(FillTest, NothingMovesThatHasNoCopyOrWasPlacedByHand) {
     for (auto& [name, volume] : cluster.volumes) {
         volume.mutable_placement()->set_pinned(name != "v");

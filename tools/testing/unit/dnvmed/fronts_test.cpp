@@ -79,6 +79,21 @@ class FrontsTest : public ThreeNodes {
         request.set_retries(retries);
         return wires_.during([&] { return node("n1").run(attach_volume, request); });
     }
+    /// Attached, and the node of its first front gone for good. Returns that of the second.
+    std::string lose_the_first() {
+        EXPECT_TRUE(node("n1").create_host("h1"));
+        EXPECT_TRUE(attach(v1::RETRIES_ASK));
+        const std::vector<std::string> nodes = served_by();
+        nodes_.erase(nodes.at(0));
+        EXPECT_TRUE(eventually([&] { return loaded().statuses.absent.contains(nodes.at(0)); }));
+        return nodes.at(1);
+    }
+    Status delete_by_force(const std::string& asked) {
+        v1::DeleteRequest request;
+        request.set_name("joint");
+        request.set_force(true);
+        return wires_.during([&] { return node(asked).run(delete_volume, request); });
+    }
     Status set_maintenance(const std::string& name, bool on) {
         v1::SetMaintenanceRequest request;
         request.set_name(name);
@@ -324,6 +339,20 @@ TEST_F(FrontChoiceTest, ANodeThatWasLostLetsGoFirst) {
     EXPECT_EQ(wait(), FrontChoice::kQuiet.count());
 }
 
+TEST_F(FrontChoiceTest, OneThatRetiresStaysShutAndGoesWithItsLastReceipt) {
+    v1::LogicalDisk& member = *front(1).add_legs()->add_members();
+    member.set_uuid("gate");
+    member.set_sync(v1::LogicalDisk::IN_SYNC);
+    shut(1);
+    front(1).set_retires(true);
+    EXPECT_THAT(retired_fronts(cluster), IsEmpty()) << "a write of it may still land";
+    model::record_receipt(front(1), "gate");
+    EXPECT_THAT(retired_fronts(cluster), SizeIs(1));
+    EXPECT_EQ(wait(), -1);
+    front(1).clear_retires();
+    EXPECT_THAT(retired_fronts(cluster), IsEmpty());
+}
+
 /// It cannot be detached: that leg gives no receipt for the front that is lost with it.
 TEST_F(FrontsTest, ForceDeletesOneWhoseLegIsLostForGood) {
     v1::SetVolumeRequest bare;
@@ -331,32 +360,16 @@ TEST_F(FrontsTest, ForceDeletesOneWhoseLegIsLostForGood) {
     bare.set_standbys(0);
     ASSERT_DONE(wires_.during([&] { return node("n3").run(set_volume, bare); }));
     ASSERT_TRUE(is_whole_soon()) << view_of_joint().problem();
-    ASSERT_DONE(node("n1").create_host("h1"));
-    ASSERT_DONE(attach(v1::RETRIES_ASK));
-    const std::vector<std::string> nodes = served_by();
-    nodes_.erase(nodes[0]);
-    ASSERT_TRUE(eventually([&] { return loaded().statuses.absent.contains(nodes[0]); }));
-    v1::DeleteRequest request;
-    request.set_name("joint");
-    request.set_force(true);
+    const std::string left = lose_the_first();
     // As soon as the front that is left has said that it is down.
     EXPECT_TRUE(wires_.eventually([&] {
-        (void)wires_.during([&] { return node(nodes[1]).run(delete_volume, request); });
+        (void)delete_by_force(left);
         return loaded().cluster.volumes.size() == 1;
     }));
 }
 
 TEST_F(FrontsTest, ForceDeletesNothingThatHostsStillUse) {
-    ASSERT_DONE(node("n1").create_host("h1"));
-    ASSERT_DONE(attach(v1::RETRIES_ASK));
-    const std::vector<std::string> nodes = served_by();
-    nodes_.erase(nodes[0]);
-    ASSERT_TRUE(eventually([&] { return loaded().statuses.absent.contains(nodes[0]); }));
-    v1::DeleteRequest request;
-    request.set_name("joint");
-    request.set_force(true);
-    const Status deleted =
-        wires_.during([&] { return node(nodes[1]).run(delete_volume, request); });
+    const Status deleted = delete_by_force(lose_the_first());
     ASSERT_FALSE(deleted);
     EXPECT_THAT(deleted.error().message(), HasSubstr("is attached"));
 }

@@ -104,7 +104,7 @@ TEST_F(OfflineTest, NewVolumeGoesToNoDiskThatAnotherNodeMisses) {
     node("n3").look_around();
     ASSERT_TRUE(wires_.eventually([&] {
         const store::Loaded now = loaded();
-        return is_missed(now.statuses, &now.cluster.disks.at("d3"));
+        return is_unsound(now.statuses, &now.cluster.disks.at("d3"));
     }));
     ASSERT_DONE(wires_.during([&] { return node("n1").create_volume("v2"); }));
     EXPECT_FALSE(nodes_of("v2").contains("n3"));
@@ -118,8 +118,8 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersMissTheirDisks) {
     }
     ASSERT_TRUE(eventually([&] {
         const store::Loaded now = loaded();
-        return is_missed(now.statuses, &now.cluster.disks.at("d1")) &&
-               is_missed(now.statuses, &now.cluster.disks.at("d2"));
+        return is_unsound(now.statuses, &now.cluster.disks.at("d1")) &&
+               is_unsound(now.statuses, &now.cluster.disks.at("d2"));
     }));
     v1::CreateVolumeRequest request;
     request.set_redundancy(v1::REDUNDANCY_RAID1);

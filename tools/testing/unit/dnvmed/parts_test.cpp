@@ -14,6 +14,7 @@
 #include "model/names.h"
 #include "operations/disk_checks.h"
 #include "owners.h"
+#include "plan/references.h"
 #include "state_thread.h"
 
 namespace dnvme::daemon {
@@ -294,6 +295,15 @@ TEST_F(OwnersTest, LeftoversBelongToThemselves) {
     EXPECT_EQ(of(plan::RemoveSubsystem{.nqn = "nqn.x"}), "nqn.x");
     EXPECT_EQ(of(plan::RemovePort{.id = 9}), "port 9");
     EXPECT_EQ(of(plan::RemoveNvmetHost{.nqn = "nqn.host"}), "nqn.host");
+}
+
+TEST_F(OwnersTest, GatesOfAFrontWithoutARecordFailOnlyWithItsCut) {
+    const std::string nqn = model::subsystem_nqn(kVolume);
+    const std::string front = model::dm_uuid(model::DmKind::front, kStandby);
+    const std::string gate = model::dm_uuid(model::DmKind::rdata, kGone);
+    desired_.subsystems[nqn].namespaces[1].device_uuid = front;
+    desired_.dm[front].table.emplace_back().params = plan::dm_reference(gate);
+    EXPECT_EQ(of(plan::FailMember{.uuid = gate}), of(plan::UnlinkSubsystem{.port = 7, .nqn = nqn}));
 }
 
 TEST_F(OwnersTest, ModulesAreForEverybody) {

@@ -130,6 +130,22 @@ TEST_F(ReplaceTest, AHealthyDiskIsReplacedWhileItIsUsed) {
     }
 }
 
+TEST_F(ReplaceTest, ItIsTakenBackByTheOppositeOne) {
+    furnish_mirror();
+    const std::string from = disk_of(0);
+    ASSERT_DONE(replace(from, "sim3"));
+    agent_->reconcile();
+    const v1::LogicalDisk begun = member(0);
+    ASSERT_EQ(begun.sync(), v1::LogicalDisk::REBUILDING);
+    ASSERT_DONE(replace("sim3", from));
+    EXPECT_TRUE(is_gone(begun.uuid()));
+    EXPECT_NE(member(0).sync(), v1::LogicalDisk::IN_SYNC) << "it has missed writes";
+    finish_rebuild();
+    EXPECT_EQ(disk_of(0), from);
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+    ASSERT_DONE(delete_disk("sim3"));
+}
+
 /// Its space is free, and may be another volume's by the time that this one goes on.
 TEST_F(ReplaceTest, AMemberGetsNothingMoreThoughItsVolumeIsDown) {
     furnish_mirror();

@@ -14,6 +14,7 @@
 #include "failover.h"
 #include "node_status.h"
 #include "requests.h"
+#include "store/codec.h"
 
 namespace dnvme::lives {
 namespace {
@@ -208,6 +209,12 @@ bool Cluster::lead() {
         spdlog::info("* leader: {} is lost, {} has {}", takeover.lost, takeover.owner,
                      takeover.volume.name());
         volumes.push_back(takeover.volume);
+    }
+    if (const auto retired = daemon::retired_fronts(loaded.cluster);
+        volumes.empty() && !retired.empty()) {
+        spdlog::info("* leader: {} is gone", retired.front().name());
+        must(store::Change(loaded).erase(store::key_of(retired.front())).commit(*store_));
+        return true;
     }
     if (volumes.empty()) {
         for (const daemon::Step& step : daemon::next_steps(loaded.cluster, loaded.statuses)) {

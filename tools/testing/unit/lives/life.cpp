@@ -69,7 +69,9 @@ bool outlives(const model::Cluster& cluster, const v1::Volume& volume, const std
 
 class Life {
   public:
-    Life(Protections protections, bool takes_heads) : cluster_(protections, takes_heads) {}
+    Life(Protections protections, unsigned seed)
+        : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
+          changes_controllers_(seed % 2 == 0) {}
 
     Verdict live();
 
@@ -111,6 +113,7 @@ class Life {
     bool goes_on() { return ledger().violations().empty(); }
 
     Cluster cluster_;
+    const bool changes_controllers_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< something happens between two steps of a daemon
     std::size_t writes_ = 0;
@@ -179,7 +182,7 @@ void Life::request(Node& node, const daemon::Planner& planner) {
 
 void Life::ask(Node& node) {
     if (node.is_free())
-        request(node, any_request(cluster_.records()));
+        request(node, any_request(cluster_.records(), changes_controllers_));
 }
 
 void Life::look_at_requests(Node& node) {
@@ -416,7 +419,7 @@ Verdict live(unsigned seed, Protections protections) {
         "story", std::make_shared<spdlog::sinks::ostream_sink_st>(story)));
     spdlog::set_pattern("%L %v");
     begin_with(seed);
-    Verdict verdict = Life(protections, /*takes_heads=*/seed % 3 == 1).live();
+    Verdict verdict = Life(protections, seed).live();
     spdlog::set_default_logger(before);
     verdict.story = story.str();
     return verdict;

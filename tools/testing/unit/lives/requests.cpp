@@ -46,10 +46,13 @@ Planner resize(const std::string& volume) {
     return bind("resize", daemon::resize_volume, request);
 }
 
-Planner set_standbys(const std::string& volume) {
+Planner set_numbers(const std::string& volume, bool of_controllers) {
     v1::SetVolumeRequest request;
     request.set_name(volume);
-    request.set_standbys(below(3));
+    if (of_controllers && !one_in(3))
+        request.set_controllers(2 + below(2));
+    else
+        request.set_standbys(below(3));
     return bind("set", daemon::set_volume, request);
 }
 
@@ -163,16 +166,16 @@ Planner detach(const std::string& volume) {
     return bind("detach", daemon::detach_volume, attachment(volume));
 }
 
-Planner any_request(const model::Cluster& cluster) {
+Planner any_request(const model::Cluster& cluster, bool changes_controllers) {
     if (cluster.volumes.empty())
         return create_volume("v1");
     const v1::Volume& part = one_of(cluster.volumes).second;
-    const std::string volume = part.name().substr(0, part.name().find('/'));
+    const std::string volume = model::name_of_whole(part);
     switch (below(8)) {
         case 0:
             return resize(volume);
         case 1:
-            return set_standbys(volume);
+            return set_numbers(volume, changes_controllers && model::is_part(part));
         case 2:
             return replace_disk(cluster, part);
         case 3:

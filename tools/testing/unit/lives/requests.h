@@ -23,6 +23,6 @@ daemon::Planner set_maintenance(const std::string& node, bool on);
 /// What a volume with parity that is down tells people to do.
 daemon::Planner trust_parity(const v1::Volume& volume);
 /// Any request about what is in @p cluster, whether it is possible or not.
-daemon::Planner any_request(const model::Cluster& cluster);
+daemon::Planner any_request(const model::Cluster& cluster, bool changes_controllers);
 
 }  // namespace dnvme::lives

@@ -99,13 +99,19 @@ TEST_F(Records, NewerSchemaIsRefused) {
     record.set_schema_version(kSchemaVersion + 1);
     *record.mutable_volume() = volume("v1");
     write_raw("/dnvme/volumes/v1", record.SerializeAsString());
-    expect_refused("/dnvme/volumes/v1", "the record has schema 16 and this dnvmed knows 15");
+    expect_refused("/dnvme/volumes/v1", "the record has schema 17 and this dnvmed knows 16");
 }
 
 std::uint32_t version_of(const std::string& bytes) {
     v1::Record record;
     EXPECT_TRUE(record.ParseFromString(bytes));
     return record.schema_version();
+}
+
+TEST_F(Records, FrontThatRetiresIsNotForOlderLeaders) {
+    v1::Volume front = volume("v1");
+    front.set_retires(true);
+    EXPECT_EQ(version_of(encode(front)), 16U);
 }
 
 /// An older daemon would serve it through the wrong front; one without standbys it reads.

@@ -275,6 +275,17 @@ TEST_F(RestoreTest, WhatIsThereStaysAndWhatIsMissingComesBack) {
     EXPECT_THAT(again->actions, Contains("keep volume v2"));
 }
 
+TEST_F(RestoreTest, FrontThatWasGivenUpSinceStaysAway) {
+    v1::Volume front = volume("v1/front1", 1, 1);
+    front.set_front_of(volume("v1", 4).uuid());
+    put(front);
+    const Backup backup = take();
+    erase(key_of(front));
+    EXPECT_EQ(plan(backup, true)->added, 0U);
+    erase(key_of(volume("v1", 4)));
+    EXPECT_EQ(plan(backup, true)->added, 2U) << "it comes back with its volume";
+}
+
 TEST_F(RestoreTest, VolumeThatWasRenamedSinceIsNotDoubled) {
     const Backup backup = take();
     v1::Volume renamed = volume("v1", 4);
