@@ -344,16 +344,19 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 {
 	struct admin *admin = rq->end_io_data;
 	u16 status = layout_status(&admin->layout, rq);
+	u64 result = layout_result(&admin->layout, rq);
 	struct waiter *waiter;
 	unsigned long flags;
 	bool broken;
 
+	/* Before the next one takes a tag: with both reserved ones ours, a keep-alive has none. */
+	blk_mq_free_request(rq);
 	spin_lock_irqsave(&admin->lock, flags);
 	waiter = admin->waiter;
 	if (waiter) {
 		waiter->answer->outcome = outcome;
 		waiter->answer->status = status;
-		waiter->answer->result = layout_result(&admin->layout, rq);
+		waiter->answer->result = result;
 		WRITE_ONCE(waiter->done, true);
 		wake_up(&waiter->user->wait);
 	}
@@ -363,7 +366,7 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 	if (broken)
 		mend(admin);
 	admin_put(admin);
-	return RQ_END_IO_FREE;
+	return RQ_END_IO_NONE;
 }
 
 /*
