@@ -152,9 +152,11 @@ class Runner:
 
     def _find_leaks(self, leaking: set[str]) -> list[str]:
         """Where some are expected, the line in the log that counts them says nothing."""
-        counted = [Allowed(NEW_LEAKS, "each leak is judged by itself")] if leaking else []
-        with self.machine.console.allowing(counted):
-            text = self.machine.run([str(GUEST_DIR / "kmemleak")]).stdout
+        counted = Allowed(rf"\A.*{NEW_LEAKS}", "each leak is judged by itself")
+        # The guest ends then: no later script finds those that are still young.
+        command = [str(GUEST_DIR / "kmemleak"), *(["--all"] if leaking else [])]
+        with self.machine.console.allowing([counted] if leaking else []):
+            text = self.machine.run(command).stdout
             self.machine.check_log()
         return leaks.split(text)
 

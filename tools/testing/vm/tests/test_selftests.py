@@ -180,10 +180,11 @@ class Running(unittest.TestCase):
                 self.assertEqual("1 passed, 1 failed, 0 skipped", line)
                 self.assertEqual(1, sum("unreferenced object" in text for text in printed))
 
-    def test_a_report_behind_expected_leaks_fails(self) -> None:
-        _, _, printed = self.run_scripts(
-            a=Script(EXPECTS, leaks=leak(THEIRS), logged=COUNTED + "[ 2.1] BUG: x\n"))
-        self.assertIn("  # problem: [ 2.1] BUG: x", printed)
+    def test_a_report_beside_expected_leaks_fails(self) -> None:
+        bug = "[ 2.1] BUG: x\n"
+        for logged in (COUNTED + bug, bug + COUNTED):
+            _, _, printed = self.run_scripts(a=Script(EXPECTS, leaks=leak(THEIRS), logged=logged))
+            self.assertIn("  # problem: [ 2.1] BUG: x", printed)
 
 
 class Finding(unittest.TestCase):
