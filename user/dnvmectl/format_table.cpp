@@ -512,7 +512,8 @@ class TableFormatter final : public Formatter {
             table.row({"labels", label_list(volume)});
         }
         add_sectors(table, sector_bytes(volume));
-        if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
+        if (!volume.standbys().empty() && !volume.legs().empty() && volume.legs(0).has_lease_ms() &&
+            view.legs().empty()) {
             table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
         }
         // Only where that is not said by its disks.

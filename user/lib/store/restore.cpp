@@ -223,7 +223,11 @@ Result<Restoration> merge(const Known& known, const std::vector<Entry>& records)
             continue;
         }
         // How many fronts a volume has that is there, the store knows better.
-        if (model::find_uuid(loaded->cluster.volumes, decoded->volume().front_of()) != nullptr) {
+        if (const v1::Volume* whole =
+                model::find_uuid(loaded->cluster.volumes, decoded->volume().front_of())) {
+            restoration.actions.push_back(
+                fmt::format("leave out {}: 'dnvmectl volume set {} --controllers' adds one",
+                            words_of(record.key), whole->name()));
             continue;
         }
         if (auto fits = check_fits(cluster, *decoded); !fits) {

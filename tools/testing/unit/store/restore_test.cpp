@@ -282,6 +282,7 @@ TEST_F(RestoreTest, FrontThatWasGivenUpSinceStaysAway) {
     const Backup backup = take();
     erase(key_of(front));
     EXPECT_EQ(plan(backup, true)->added, 0U);
+    EXPECT_THAT(plan(backup, true)->actions, Contains(HasSubstr("leave out volume v1/front1")));
     erase(key_of(volume("v1", 4)));
     EXPECT_EQ(plan(backup, true)->added, 2U) << "it comes back with its volume";
 }
