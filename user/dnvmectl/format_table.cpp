@@ -342,6 +342,13 @@ std::uint64_t thin_bytes(const v1::VolumeView& view) {
     return bytes;
 }
 
+/// What is on record counts only while there is a standby.
+void add_lease(Table& table, const v1::Volume& volume) {
+    if (!volume.standbys().empty() && !volume.legs().empty() && volume.legs(0).has_lease_ms()) {
+        table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
+    }
+}
+
 class TableFormatter final : public Formatter {
   public:
     TableFormatter(const GlobalOptions& options, bool colour, std::ostream& out)
@@ -512,10 +519,7 @@ class TableFormatter final : public Formatter {
             table.row({"labels", label_list(volume)});
         }
         add_sectors(table, sector_bytes(volume));
-        if (!volume.standbys().empty() && !volume.legs().empty() && volume.legs(0).has_lease_ms() &&
-            view.legs().empty()) {
-            table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
-        }
+        add_lease(table, view.legs().empty() ? volume : view.legs(0).volume());
         // Only where that is not said by its disks.
         if (!volume.node().empty()) {
             table.row({"node", volume.node()});

@@ -48,6 +48,21 @@ TEST_F(FormatTableTest, VolumesWithAProblemInALineOfItsOwn) {
               "  ! a-rather-long-name: waits for disk d2 on node n1\n");
 }
 
+TEST_F(FormatTableTest, LeaseOfLegsThatHaveAStandby) {
+    const auto tells_lease = [this](const v1::VolumeView& view) {
+        return text([&](Formatter& formatter) { formatter.show(view, {}); }).find("1000 ms") !=
+               std::string::npos;
+    };
+    v1::VolumeView view = make_volume_view();
+    view.mutable_volume()->mutable_legs(0)->set_lease_ms(1000);
+    EXPECT_FALSE(tells_lease(view));
+    view.mutable_volume()->add_standbys();
+    EXPECT_TRUE(tells_lease(view));
+    v1::VolumeView above = make_volume_view();
+    *above.add_legs() = view;
+    EXPECT_TRUE(tells_lease(above));
+}
+
 v1::VolumeView make_moved_view() {
     v1::VolumeView view = make_volume_view();
     v1::Volume& volume = *view.mutable_volume();
