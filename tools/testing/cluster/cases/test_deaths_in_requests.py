@@ -11,7 +11,7 @@ from cases.test_handover import Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import LONG_LEASE
-from stage.growth import fio_on_the_end
+from stage.growth import fio_on_the_end, size_of
 from stage.load import Load
 from stage.node import BIN
 
@@ -48,8 +48,7 @@ class DeathsInRequestsTest(Apart):
 
         self.walk(f"volume resize v1 --size {GROWN}",
                   lambda: int(self.volume()["size_bytes"]) == GROWN, fewest=10)
-        wait_until("the host sees the new size", lambda: self.host.machine.run(
-            ["blockdev", "--getsize64", device]).stdout.strip() == str(GROWN))
+        wait_until("the host sees the new size", lambda: size_of(self.host, device) == GROWN)
         fio_on_the_end(self.host, device, 2)
 
         self.walk("node drain store1", lambda: "leave" in self.ask("node show store1")["node"],

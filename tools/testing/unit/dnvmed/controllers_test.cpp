@@ -21,14 +21,7 @@ class ControllersTest : public ThreeNodes, public testing::WithParamInterface<v1
   protected:
     void SetUp() override {
         ThreeNodes::SetUp();
-        v1::CreateVolumeRequest request;
-        request.set_name("big");
-        request.set_size_bytes(1ULL << 30);
-        request.set_redundancy(v1::REDUNDANCY_RAID1);
-        request.set_legs(2);
-        request.set_actives(2);
-        request.set_standbys(1);
-        request.set_mode(GetParam());
+        v1::CreateVolumeRequest request = with_two_actives("big", GetParam());
         request.set_node("n1");
         ASSERT_DONE(wires_.during([&] { return node("n3").run(daemon::create_volume, request); }));
         ASSERT_TRUE(settles()) << big().problem();

@@ -31,15 +31,7 @@ class FrontsTest : public ThreeNodes {
         ASSERT_TRUE(is_whole_soon()) << view_of_joint().problem();
     }
     static v1::CreateVolumeRequest request() {
-        v1::CreateVolumeRequest request;
-        request.set_name("joint");
-        request.set_size_bytes(1ULL << 30);
-        request.set_redundancy(v1::REDUNDANCY_RAID1);
-        request.set_legs(2);
-        request.set_actives(2);
-        request.set_standbys(1);
-        request.set_mode(v1::MODE_ACTIVE_ACTIVE);
-        return request;
+        return with_two_actives("joint", v1::MODE_ACTIVE_ACTIVE);
     }
     /// As a node sees it that it is asked of, which has only heard of the others' parts.
     v1::VolumeView view_of_joint() {

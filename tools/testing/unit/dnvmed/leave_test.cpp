@@ -147,14 +147,8 @@ TEST_F(LeaveTest, SoDoesThatOfAnOnlyCopy) {
 
 TEST_F(LeaveTest, SoDoesThatOfLegsWithOwnersOfTheirOwn) {
     ASSERT_DONE(wires_.during([&] { return node("n1").delete_volume("v1"); }));
-    v1::CreateVolumeRequest request;
-    request.set_name("v1");
-    request.set_size_bytes(1ULL << 30);
-    request.set_redundancy(v1::REDUNDANCY_RAID1);
-    request.set_legs(2);
-    request.set_actives(2);
+    v1::CreateVolumeRequest request = with_two_actives("v1");
     request.set_node("n1");
-    request.set_standbys(1);
     ASSERT_DONE(wires_.during([&] { return node("n1").run(daemon::create_volume, request); }));
     ASSERT_TRUE(wires_.eventually([&] { return is_served_by("n1"); })) << view().problem();
     EXPECT_GT(drain_among_deaths(), 17) << "they hardly died";

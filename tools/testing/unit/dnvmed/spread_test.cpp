@@ -29,13 +29,8 @@ class SpreadTest : public ThreeNodes {
         ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_spread().problem();
     }
     static v1::CreateVolumeRequest request(std::uint32_t actives = 2) {
-        v1::CreateVolumeRequest request;
-        request.set_name("big");
-        request.set_size_bytes(1ULL << 30);
-        request.set_redundancy(v1::REDUNDANCY_RAID1);
-        request.set_legs(2);
+        v1::CreateVolumeRequest request = with_two_actives("big");
         request.set_actives(actives);
-        request.set_standbys(1);
         return request;
     }
     Status create(const v1::CreateVolumeRequest& wanted) {

@@ -17,6 +17,20 @@
 
 namespace dnvme::daemon {
 
+/// Two mirrors of which each has an owner and a standby of its own.
+inline v1::CreateVolumeRequest with_two_actives(const std::string& name,
+                                                v1::Mode mode = v1::MODE_UNSPECIFIED) {
+    v1::CreateVolumeRequest request;
+    request.set_name(name);
+    request.set_size_bytes(1ULL << 30);
+    request.set_redundancy(v1::REDUNDANCY_RAID1);
+    request.set_legs(2);
+    request.set_actives(2);
+    request.set_standbys(1);
+    request.set_mode(mode);
+    return request;
+}
+
 /// Three daemons on one store, whose machines reach each other.
 class ThreeNodes : public testing::Test {
   protected:
