@@ -46,7 +46,7 @@ static LIST_HEAD(all);
 static DECLARE_WAIT_QUEUE_HEAD(wait);	/* for busy to end */
 static struct workqueue_struct *reservation_wq;
 
-static bool is_conflict(int result)
+bool reservation_is_conflict(int result)
 {
 	return result > 0 &&
 	       ((result & SCSI_STATUS_MASK) == SCSI_CONFLICT ||
@@ -62,11 +62,14 @@ static bool is_check_condition(int result)
  * That a path was preempted fails its next command, and is told only once. In 6.1
  * nobody below tries again.
  */
-static int register_key(struct block_device *bdev, const struct pr_ops *ops, u64 key)
+int reservation_set_key(struct block_device *bdev, u64 key)
 {
+	const struct pr_ops *ops = bdev->bd_disk->fops->pr_ops;
 	int attentions = MAX_ATTENTIONS;
 	int r;
 
+	if (!ops || !ops->pr_register)
+		return -EOPNOTSUPP;
 	do
 		r = ops->pr_register(bdev, 0, key, PR_FL_IGNORE_KEY);
 	while (is_check_condition(r) && attentions--);
@@ -77,12 +80,12 @@ static int register_key(struct block_device *bdev, const struct pr_ops *ops, u64
 static int take_over(struct block_device *bdev, u64 key)
 {
 	const struct pr_ops *ops = bdev->bd_disk->fops->pr_ops;
-	int r = register_key(bdev, ops, key);
+	int r = reservation_set_key(bdev, key);
 
 	if (r)
 		return r;
 	r = ops->pr_reserve(bdev, key, TYPE, 0);
-	if (r && !is_conflict(r))
+	if (r && !reservation_is_conflict(r))
 		return r;
 	r = ops->pr_preempt(bdev, key, key, TYPE, true);
 	return r ?: ops->pr_reserve(bdev, key, TYPE, 0);
@@ -187,10 +190,10 @@ static enum activation_verdict judge(const struct activation_path *path, int res
 {
 	if (!result)
 		return ACTIVATION_ACKNOWLEDGED;
-	if (is_conflict(result))
+	if (reservation_is_conflict(result))
 		pr_notice_ratelimited("%s: path %s: somebody holds a reservation under another key than %#llx\n",
 				      path->head, path->path, path->pr_key);
-	if (is_conflict(result) || result == -EOPNOTSUPP || result == -EINVAL)
+	if (reservation_is_conflict(result) || result == -EOPNOTSUPP || result == -EINVAL)
 		return ACTIVATION_REFUSED;
 	return ACTIVATION_NO_ANSWER;
 }

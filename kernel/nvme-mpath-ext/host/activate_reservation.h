@@ -17,6 +17,19 @@
 #ifndef NVME_MPATH_EXT_ACTIVATE_RESERVATION_H
 #define NVME_MPATH_EXT_ACTIVATE_RESERVATION_H
 
+#include <linux/types.h>
+
+struct block_device;
+
+/*
+ * Registers @key on a path, whichever it had; 0 unregisters it. Returns 0, an errno
+ * or the device's status. Sleeps.
+ */
+int reservation_set_key(struct block_device *bdev, u64 key);
+
+/* Of what pr_ops return. */
+bool reservation_is_conflict(int result);
+
 int activate_reservation_init(void);
 
 /* After the last detach. */

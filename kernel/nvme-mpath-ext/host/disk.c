@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/blkdev.h>
 #include <linux/capability.h>
 #include <linux/module.h>
 #include <linux/pr.h>
 
+#include "activate_reservation.h"
 #include "disk.h"
 #include "io.h"
 #include "path.h"
@@ -97,23 +99,14 @@ static struct mp_path *acquire_for_pr(struct block_device *bdev)
 	return ERR_PTR(-EOPNOTSUPP);
 }
 
-static int register_on(struct mp_path *path, u64 old_key, u64 new_key, u32 flags)
-{
-	const struct pr_ops *ops = pr_ops_of(path);
-
-	if (!ops || !ops->pr_register)
-		return -EOPNOTSUPP;
-	return ops->pr_register(path->dev.bdev, old_key, new_key, flags);
-}
-
-static struct mp_path *acquire_well(struct mp_head *head, unsigned int slot)
+/* The path in a slot, kept open; NULL: there is none, or it is about to be closed. */
+static struct mp_path *acquire_in(struct mp_head *head, unsigned int slot)
 {
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
 	path = mp_path_in(head, slot);
-	if (path && (path->state == MP_READY || path->state == MP_ACTIVE ||
-		     path->state == MP_ASKED))
+	if (path && path->state != MP_GONE && path->state != MP_OFF)
 		percpu_ref_get(&path->in_flight);
 	else
 		path = NULL;
@@ -121,25 +114,64 @@ static struct mp_path *acquire_well(struct mp_head *head, unsigned int slot)
 	return path;
 }
 
-/* SCSI knows each path as an initiator of its own: the key must be known on all. */
-static int disk_pr_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags)
+/* One that is down is not given it later, when the user may have been preempted. */
+static int give_key(struct mp_path *path, u64 key)
 {
-	struct mp_head *head = bdev->bd_disk->private_data;
+	bool down = READ_ONCE(path->state) == MP_FAILED;
+	int r = down ? 0 : reservation_set_key(path->dev.bdev, key);
+
+	if (down || r)
+		pr_notice("%s: path %s has missed a registration: repeat it, ignoring the old key, when the path is ready\n",
+			  path->head->name, path->name);
+	return r;
+}
+
+/*
+ * SCSI knows each path as an initiator of its own, NVMe all paths of a host as one:
+ * so the others take the key whichever they have. Returns the first error.
+ */
+static int spread_key(const struct mp_path *first, u64 key)
+{
 	struct mp_path *path;
 	unsigned int i;
-	int r = -EAGAIN;
+	int r = 0, given;
 
-	if (has_own(bdev))
-		return -EOPNOTSUPP;
-	for (i = 0; i < MP_MAX_PATHS && is_current(bdev->bd_disk); i++) {
-		path = acquire_well(head, i);
+	for (i = 0; i < MP_MAX_PATHS; i++) {
+		path = i == first->slot ? NULL : acquire_in(first->head, i);
 		if (!path)
 			continue;
-		r = register_on(path, old_key, new_key, flags);
+		given = give_key(path, key);
+		r = r ?: given;
 		mp_path_release(path);
-		if (r)
-			break;
 	}
+	return r;
+}
+
+/* Whoever has preempted the key while it was spread meant all paths. */
+static int confirm_key(const struct mp_path *first, u64 key)
+{
+	int r = key ? pr_ops_of(first)->pr_register(first->dev.bdev, key, key, 0) : 0;
+
+	if (reservation_is_conflict(r))
+		spread_key(first, 0);
+	return r;
+}
+
+/* The active path decides: what it refuses changes nothing. */
+static int disk_pr_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags)
+{
+	struct mp_path *path = acquire_for_pr(bdev);
+	int r = -EOPNOTSUPP, spread;
+
+	if (IS_ERR(path))
+		return PTR_ERR(path);
+	if (pr_ops_of(path)->pr_register)
+		r = pr_ops_of(path)->pr_register(path->dev.bdev, old_key, new_key, flags);
+	if (!r) {
+		spread = spread_key(path, new_key);
+		r = confirm_key(path, new_key) ?: spread;
+	}
+	mp_path_release(path);
 	return r;
 }
 
