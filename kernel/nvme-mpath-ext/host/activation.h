@@ -9,7 +9,7 @@
  *	attach		when a path is enabled; the device is open by then
  *	  probe*	while the path is not active, to know its health
  *	  activate*	to make it the active one
- *	  watch*	while it is active or asked, to notice a silent death
+ *	  watch*	where no probe tells, to notice a silent death
  *	detach		before its device is closed; none of the above runs then
  *
  * All but cancel run in process context and may sleep. Those of one path never run
@@ -91,9 +91,9 @@ struct activation_method {
 					    const struct activation_request *request,
 					    struct activation_answer *answer);
 	/*
-	 * 0 if the path could be asked to activate now, else an errno. NULL: the
-	 * head reads a block instead. A method has it where a standby path does
-	 * not serve reads.
+	 * 0 if the path could be asked to activate now, else an errno; -EBUSY and
+	 * -ECANCELED: nothing was found out. NULL: the head reads a block instead.
+	 * A method has it where a standby path does not serve reads.
 	 */
 	int (*probe)(struct activation_path *path, unsigned int timeout_ms);
 	/*

@@ -410,7 +410,9 @@ int admin_ask(struct admin *admin, struct admin_user *user, struct nvme_command 
 	wait_event_timeout(user->wait, READ_ONCE(waiter.done) || is_cancelled(user), left);
 	if (leave(admin, &waiter))
 		return 0;
-	return is_cancelled(user) ? -ECANCELED : -ETIMEDOUT;
+	if (is_cancelled(user))
+		return -ECANCELED;
+	return jiffies_to_msecs(left) < timeout_ms / 2 ? -EBUSY : -ETIMEDOUT;
 }
 
 /* ---- A sign of life ------------------------------------------------------ */

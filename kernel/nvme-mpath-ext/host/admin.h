@@ -61,8 +61,8 @@ struct admin_answer {
  * Sends a command and waits for its answer, no longer than @timeout_ms and no
  * longer than @user is not cancelled. Returns 0 if there is one, else
  *
- *	-EBUSY		other questions were in the way for all the time, or there
- *			was no free tag
+ *	-EBUSY		other questions were in the way for most of the time, or
+ *			there was no free tag
  *	-ENODEV		the controller is being removed
  *	-ETIMEDOUT	no answer so far
  *	-ECANCELED	@user is cancelled

@@ -41,7 +41,8 @@ static struct mp_choice choose(struct mp_head *head)
 			.state = path->state,
 			.priority = path->priority,
 			.well_since = path->well_since_ns,
-			.not_before = path->tried_ns ? path->tried_ns + interval : 0,
+			.not_before = max(path->tried_ns ? path->tried_ns + interval : 0,
+					  path->advised_ns),
 		};
 	return mp_choose(&situation, candidate);
 }
@@ -49,6 +50,7 @@ static struct mp_choice choose(struct mp_head *head)
 static void begin(struct mp_path *path)
 {
 	mp_path_apply(path, MP_EV_ASK, MP_START);
+	path->in_question = true;
 	path->tried_ns = ktime_get_ns();
 	path->losses = path->head->losses;
 	path->stands_back = false;
@@ -253,14 +255,19 @@ static void acknowledge(struct mp_path *path, u64 sent_ns)
 	scan_once(head);
 }
 
-static void settle(struct mp_path *path, enum activation_verdict verdict, u64 sent_ns)
+static void settle(struct mp_path *path, enum activation_verdict verdict,
+		   const struct activation_answer *answer)
 {
 	struct mp_head *head = path->head;
 
 	spin_lock_irq(&head->lock);
+	path->in_question = false;
+	/* That of "in progress" has been waited for. */
+	if (verdict != ACTIVATION_IN_PROGRESS)
+		path->advised_ns = ktime_get_ns() + ms_to_ns(answer->retry_ms);
 	switch (verdict) {
 	case ACTIVATION_ACKNOWLEDGED:
-		acknowledge(path, sent_ns);
+		acknowledge(path, answer->sent_ns);
 		break;
 	case ACTIVATION_NO_ANSWER:
 		mp_path_apply(path, MP_EV_ERROR, MP_ERROR);
@@ -283,7 +290,7 @@ static void activate(struct mp_path *path)
 	if (verdict != ACTIVATION_ACKNOWLEDGED)
 		pr_warn_ratelimited("%s: path %s is not activated: %s (%d)\n", head->name,
 				    path->name, activation_verdict_name(verdict), answer.error);
-	settle(path, verdict, answer.sent_ns);
+	settle(path, verdict, &answer);
 }
 
 /* One question a run: then everything is looked at anew. */

@@ -195,9 +195,12 @@ static void go_down(struct mp_head *head)
 	spin_lock_irq(&head->lock);
 	head->live = false;
 	WRITE_ONCE(head->admitting, 0);
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
+	for (path = mp_path_first(head); path; path = mp_path_after(path)) {
 		if (path->state == MP_ACTIVE)
 			mp_path_apply(path, MP_EV_YIELD, MP_DISABLED);
+		if (path->in_question)
+			mp_path_cancel(path);
+	}
 	wake_up(&head->changed);
 	spin_unlock_irq(&head->lock);
 }
@@ -293,8 +296,8 @@ free_number:
 }
 
 /*
- * 1. Not live: what arrives or comes back with an error fails;
- * 2. the paths leave, which ends an activation under way;
+ * 1. Not live: what arrives or comes back with an error fails, an activation ends;
+ * 2. the paths leave;
  * 3. no work is under way any more, and none begins;
  * 4. what is queued fails, and with it a scan for partitions ends;
  * 5. the disk goes, and nobody submits any more;

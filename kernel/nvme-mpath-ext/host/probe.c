@@ -35,23 +35,32 @@ static bool is_idle(const struct mp_path *path)
 	return state == MP_READY || state == MP_FAILED;
 }
 
+/* One that fails while it is asked is idle, and a probe of it would hold the failover up. */
+static bool is_free(const struct mp_path *path)
+{
+	return is_idle(path) && !path->in_question;
+}
+
 static int ask_method(struct mp_path *path)
 {
 	const struct activation_method *method = path->head->settings.activation;
 	int r = -ECANCELED;
 
 	mutex_lock(&path->asking);
-	if (mp_path_may_call(path, is_idle))
+	if (mp_path_may_call(path, is_free))
 		r = method->probe(&path->activation, MP_PROBE_TIMEOUT_MS);
 	mutex_unlock(&path->asking);
 	return r;
 }
 
-/* The traffic of a path that was activated meanwhile tells more. A cancel tells nothing. */
+/*
+ * The traffic of a path that was activated meanwhile tells more. A probe that was cancelled
+ * tells nothing, nor does one that only stood in line behind the questions of other heads.
+ */
 static void settle(struct mp_path *path, int error)
 {
 	spin_lock_irq(&path->head->lock);
-	if (is_idle(path) && error != -ECANCELED)
+	if (is_idle(path) && error != -ECANCELED && error != -EBUSY)
 		mp_path_apply(path, error ? MP_EV_ERROR : MP_EV_WELL, MP_ERROR);
 	spin_unlock_irq(&path->head->lock);
 }
@@ -77,14 +86,22 @@ static bool is_doubted(struct mp_path *path)
 	return doubted;
 }
 
+/* A line that does not move may be that of a target that has died. */
+static void probe_idle(struct mp_path *path)
+{
+	int r = path->head->settings.activation->probe ? ask_method(path) : read_a_block(path);
+
+	if (r == -EBUSY)
+		watch(path, false);
+	settle(path, r);
+}
+
 static void probe(struct mp_path *path)
 {
-	bool by_method = path->head->settings.activation->probe;
-
 	if (is_doubted(path))
 		watch(path, true);
 	else if (is_idle(path))
-		settle(path, by_method ? ask_method(path) : read_a_block(path));
+		probe_idle(path);
 	else if (READ_ONCE(path->state) != MP_GONE)
 		watch(path, false);
 }

@@ -59,6 +59,15 @@ keeper status=0x780 state=2 retry=2 epoch=10
 check "in progress: asked again and again" wait_for asked "$ACTIVATE" b 5
 end_agent
 
+put h failover_interval_ms=0
+keeper status=0x784 state=1 retry=10
+check "not fenced, ask again in a second" wait_for asked "$ACTIVATE" b
+began=$SECONDS
+count=$(commands "$ACTIVATE" b)
+check "it is asked again" wait_for asked "$ACTIVATE" b $((count + 4))
+end_agent
+check "but not more often than that" test "$(commands "$ACTIVATE" b)" -le $((count + SECONDS - began + 2))
+
 same "all that time they waited" "3 0" "$(of h queued) $(of h failed)"
 same "none was sent and came back" "$ever" "$(of h queued_ever)"
 same "no failover was counted" "$before" "$(of h failovers)"

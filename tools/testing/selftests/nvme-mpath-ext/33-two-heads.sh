@@ -7,6 +7,7 @@
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
 
 NAMESPACES=3
+PROBE_TIMEOUT_S=5
 
 each() {
 	local number
@@ -22,11 +23,11 @@ has_a() { wait_for reads get "h$1" active_path a; }
 a_is_ready() { wait_for reads path_state "h$1/paths/a" ready; }
 b_is_ready() { wait_for reads path_state "h$1/paths/b" ready; }
 
-# lines_up NUMBER: a head with the one path a, which it asks.
-lines_up() {
+with_a_alone() {
 	make_head "h$1" activation=nvme silence_timeout_ms=0 activation_timeout_ms=600000 &&
-		add_path "h$1" a "$(namespace a "$1")" && put "h$1" enable=1 && wait_for path_is "h$1" a asked
+		add_path "h$1" a "$(namespace a "$1")"
 }
+lines_up() { put "h$1" enable=1 && wait_for path_is "h$1" a asked; }
 
 # activations SIDE: how many came for each namespace.
 activations() {
@@ -62,8 +63,11 @@ end_agent
 echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 hold a
 keeper
-check "one head waits for its answer" eval "lines_up 1 && wait_for is_held a"
-check "and the others for their turn" eval "lines_up 2 && lines_up 3"
+check "one head waits for its answer" eval "with_a_alone 1 && lines_up 1 && wait_for is_held a"
+check "two more have a path there" eval "with_a_alone 2 && with_a_alone 3"
+sleep $((PROBE_TIMEOUT_S + 2))
+same "a probe that only stood in line fails no path" ready "$(path_state h2/paths/a)"
+check "they wait for their turn" eval "lines_up 2 && lines_up 3"
 let_go a
 check "all of them come up" each is_up_one
 same "first come, first served" "1 2 3" "$(sed -n "s/^\([0-9]*\) $ACTIVATE .*/\1/p" "$TMP/agent" | xargs)"
