@@ -68,6 +68,13 @@ class ActivationTest(NodeCase):
             self.wait_path("a", "off")
             self.host[0].machine.run(f"{lines[0]} {CONNECT}")
             self.wait_path("a", "ready")
+        with self.subTest("back to a path that has become the better one"):
+            self.agent.ctl("path delete h b --yes")
+            self.wait_active("a", owner=0)
+            self.agent.ctl(f"path create h b --subsystem {argument_of(lines[1], '-n')}")
+            self.agent.ctl("head set h --failback --failback-delay-ms 100")
+            self.agent.ctl("path set h b --priority 20")
+            self.wait_active("b", owner=1)
         load.wait_writes()
         load.assert_verified()
         self.take_down()

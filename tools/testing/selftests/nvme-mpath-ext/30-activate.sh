@@ -22,8 +22,11 @@ subsystem() { nvme id-ctrl "$DISK" | awk '$1 == "subnqn" { print $3 }'; }
 # trace_head 1|0: its trace events are recorded from now on, or not any more.
 trace_head() {
 	[ "$1" = 0 ] || : >"$TRACING/trace"
-	echo "$1" | tee "$TRACING/events/nvme_mpath_ext/enable" >"$TRACING/tracing_on"
+	echo "$1" | tee "$TRACING"/events/{nvme_mpath_ext,nvme/nvme_setup_cmd}/enable >"$TRACING/tracing_on"
 }
+
+# tags: of the traced commands with our opcode. They are the low 12 bits of an identifier.
+tags() { sed -nE 's/.* qid=0, cmdid=([0-9]+),.* cmd=\(0xfe .*/\1/p' "$TRACING/trace" | awk '{ print $1 % 4096 }'; }
 
 # traced: without counts and times, and without what a's connection goes through when it is cut.
 traced() {
@@ -86,6 +89,7 @@ mp_path_state: h path b ask ready -> asked
 mp_activation: h path b planned 1 epoch 2: acknowledged epoch 3 (0)
 mp_path_state: h path b acknowledged asked -> active
 mp_failover: h failover 1 user from a to b" "$(traced)"
+like "each command had one of the two reserved tags" "^[01]( [01])*$" "$(tags | xargs)"
 same "ioctls go there now" "$(nqn b)" "$(subsystem)"
 same "by a planned activation" 1 "$(last "$ACTIVATE" b 3)"
 same "that named the epoch" 2 "$(last "$ACTIVATE" b 4)"

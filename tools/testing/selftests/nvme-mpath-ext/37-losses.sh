@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # What makes a head look for another path, besides the end of a connection: the word of the target that it
 # does not serve here, a connection that the host gives up, an activation that nobody answers, or that
-# succeeds too late. A load sees nothing of it.
+# succeeds too late, an I/O that times out. A load sees nothing of it.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
 
 is_connected() { grep -qx "$(nqn "$1")" /sys/class/nvme/nvme*/subsysnqn; }
 take_a() { put h/paths/a device="$(namespace a)" enable=1 && wait_for path_is h a ready; }
+states() { cat "$HEADS"/h/paths/*/state | sort | xargs; }
+queue_of() { echo "/sys/block/$(basename "$(namespace "$1")")/queue"; }
 activations() { echo $(($(commands "$ACTIVATE" a) + $(commands "$ACTIVATE" b))); }
 
 begin
@@ -73,4 +75,14 @@ check "not before the head had asked anew" test "$(activations)" -gt "$before"
 check "the answer was not dropped at the target" not grep -q late "$TMP/agent"
 check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 same "the head failed nothing" 0 "$(of h failed)"
+
+check "both paths are well" wait_for reads states "active ready"
+first=$(of h active_path)
+check "the active one has a second for an I/O" eval "echo 1000 >$(queue_of "$first")/io_timeout"
+mark
+check "its disk stops, while its controller answers" msg "${first}1" hold
+check "a write goes through" write_block "$DISK" "$FAR" t
+check "after a time-out" logged timeout
+same "on the other path" "error $first $(tr ab ba <<<"$first")" "$(failover h 2-4)"
+same "it is on the disk" t "$(read_letter /dev/nullb0 "$FAR")"
 end
