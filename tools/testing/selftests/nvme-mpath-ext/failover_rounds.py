@@ -91,6 +91,8 @@ class Rounds:
         deadline = time.monotonic() + PATIENCE
         while not condition():
             self.arrivals.take()
+            if self.arrivals.early:
+                raise RuntimeError("the rounds end at the first write that came early")
             if time.monotonic() > deadline:
                 raise TimeoutError(f"waited in vain: {what}; active {self.read('active_path')}, "
                                    f"a {self.read('paths/a/state')}, "
