@@ -12,8 +12,10 @@ from rig import Machine, Rig
 
 TIMEOUT = 7200.0
 ONE, MANY = 1, 64
-# How the target is lost, what it takes for an activation in ms, and how often this is done.
-LOSSES = ["cut:0:16", "cut:500:16", "silent:0:8"]
+# How the target is lost, what it takes for an activation in ms, and how often this is done. One
+# head is lost as often as there are many: when it next writes is chance, as for each of them.
+LOSSES = {ONE: [f"cut:0:{MANY}", f"cut:500:{MANY}", "silent:0:8"],
+          MANY: ["cut:0:16", "cut:500:16", "silent:0:8"]}
 PARTS = ("detected", "sent", "acknowledged", "completed")
 WAYS = {"cut": "connections end", "silent": "answers no more", "reset": "connections end",
         "chosen": "is another one, as told", "lost": "loses its power"}
@@ -45,7 +47,8 @@ class Times:
         return [str(self.loss.heads), WAYS[self.loss.way], str(self.loss.activation_ms),
                 str(len(self.completed)), *(f"{median:.1f}" for median in medians),
                 f"{max(self.completed):.1f}", self.beside(one, "acknowledged"),
-                self.beside(one, "completed")]
+                self.beside(one, "completed"),
+                f"{max(self.completed) / max(one.completed):.2f}"]
 
     def beside(self, one: Times, part: str) -> str:
         """How many times as long as it takes one head to come so far."""
@@ -59,7 +62,8 @@ class Times:
 
 
 HEADING = ["heads", "the target", "activation, ms", "rounds", "detected", "asked", "acknowledged",
-           "first I/O", "slowest round", "acknowledged, beside one", "first I/O, beside one"]
+           "first I/O", "slowest round", "acknowledged, beside one", "first I/O, beside one",
+           "slowest round, beside one"]
 
 
 def rows(times: list[Times]) -> list[list[str]]:
@@ -82,7 +86,7 @@ def parse(kernel: str, text: str) -> Iterator[Times]:
 
 def run(machine: Machine, kernel: str, heads: int) -> Iterator[Times]:
     """All losses of so many heads."""
-    result = machine.run([str(GUEST / "failovers"), str(heads), *LOSSES], timeout=TIMEOUT,
+    result = machine.run([str(GUEST / "failovers"), str(heads), *LOSSES[heads]], timeout=TIMEOUT,
                          check=False)
     if result.status:
         raise RuntimeError(f"the guest says: {result.stdout}{result.stderr}")
