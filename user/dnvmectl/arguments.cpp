@@ -137,12 +137,17 @@ std::optional<std::uint32_t> parse_number(const std::string& text) {
     return number;
 }
 
-Result<std::uint32_t> parse_standbys(const std::string& text) {
-    const auto standbys = parse_number(text);
-    if (!standbys) {
-        return fail(Code::invalid, fmt::format("'{}' is no number of standbys: give 0 to 4", text));
+Result<std::uint32_t> parse_number_as(const std::string& text, const std::string& what,
+                                      const std::string& advice, std::uint32_t least) {
+    const auto number = parse_number(text);
+    if (!number || *number < least) {
+        return fail(Code::invalid, fmt::format("'{}' is no {}: give {}", text, what, advice));
     }
-    return *standbys;
+    return *number;
+}
+
+Result<std::uint32_t> parse_standbys(const std::string& text) {
+    return parse_number_as(text, "number of standbys", "0 to 4");
 }
 
 }  // namespace dnvme::ctl

@@ -83,7 +83,10 @@ void add_head_and_path(CLI::App& verb, std::string& head, std::string& path);
 
 /// Digits only, no sign.
 std::optional<std::uint32_t> parse_number(const std::string& text);
-/// The same; whether so many are possible is for the daemon to say.
+/// The same, and at least @p least; else the error says that it "is no @p what: give @p advice".
+/// Whether a larger one is possible is for the daemon to say.
+Result<std::uint32_t> parse_number_as(const std::string& text, const std::string& what,
+                                      const std::string& advice, std::uint32_t least = 0);
 Result<std::uint32_t> parse_standbys(const std::string& text);
 
 }  // namespace dnvme::ctl

@@ -59,12 +59,7 @@ Status activate(Session& session, const VolumeActivateOptions& arguments) {
 }
 
 Result<std::uint32_t> parse_controller(const std::string& text) {
-    const auto number = parse_number(text);
-    if (!number) {
-        return fail(Code::invalid,
-                    fmt::format("'{}' is no controller: give its number, such as 1", text));
-    }
-    return *number;
+    return parse_number_as(text, "controller", "its number, such as 1");
 }
 
 CLI::App* add_activate(CLI::App& noun, CommandLine& line, const std::string& what,

@@ -69,28 +69,15 @@ Status create(Session& session, const VolumeCreateOptions& arguments) {
 
 // The API takes 0 legs for "as usual", which nobody means who types it.
 Result<std::uint32_t> parse_legs(const std::string& text) {
-    const auto legs = parse_number(text);
-    if (!legs || *legs == 0) {
-        return fail(Code::invalid, fmt::format("'{}' is no number of legs: give 1 to 64", text));
-    }
-    return *legs;
+    return parse_number_as(text, "number of legs", "1 to 64", 1);
 }
 
 Result<std::uint32_t> parse_actives(const std::string& text) {
-    const auto actives = parse_number(text);
-    if (!actives || *actives == 0) {
-        return fail(Code::invalid,
-                    fmt::format("'{}' is no number of active controllers: give 1 to 16", text));
-    }
-    return *actives;
+    return parse_number_as(text, "number of active controllers", "1 to 16", 1);
 }
 
 Result<std::optional<std::uint32_t>> parse_lease(const std::string& text) {
-    const auto lease = parse_number(text);
-    if (!lease) {
-        return fail(Code::invalid, fmt::format("'{}' is no lease: give 500 to 10000", text));
-    }
-    return *lease;
+    return parse_number_as(text, "lease", "500 to 10000");
 }
 
 Result<std::uint32_t> parse_sector(const std::string& text) {

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fmt/format.h>
-
 #include "dnvmectl/arguments.h"
 #include "dnvmectl/verbs.h"
 
@@ -59,12 +57,7 @@ CLI::Option* add_standbys(CLI::App& verb, VolumeSetOptions& arguments) {
 }
 
 Result<std::uint32_t> parse_controllers(const std::string& text) {
-    const auto controllers = parse_number(text);
-    if (!controllers) {
-        return fail(Code::invalid,
-                    fmt::format("'{}' is no number of controllers: give 2 to 16", text));
-    }
-    return *controllers;
+    return parse_number_as(text, "number of controllers", "2 to 16");
 }
 
 CLI::Option* add_controllers(CLI::App& verb, VolumeSetOptions& arguments) {

@@ -48,6 +48,13 @@ bool cut_to_fit(std::vector<Found>& found) {
     return are_more;
 }
 
+/// A change that is committed only while the election is won.
+store::Change as_leader(const store::Loaded& records, const store::Election& election) {
+    store::Change change(records);
+    change.require(election.proof());
+    return change;
+}
+
 /// By itself, and for all daemons alike.
 bool passes(const Error& error) {
     return error.code() == Code::unavailable || error.code() == Code::unknown ||
@@ -261,8 +268,7 @@ Status Coordinator::move_parts(const store::Election& election, std::vector<Step
 
 Status Coordinator::end_filling(const store::Election& election,
                                 const std::vector<v1::Node>& nodes) {
-    store::Change change(records_);
-    change.require(election.proof());
+    store::Change change = as_leader(records_, election);
     for (const v1::Node& node : nodes) {
         change.put(node);
     }
@@ -291,8 +297,7 @@ Status Coordinator::move_volumes(const store::Election& election) {
 
 Status Coordinator::erase_fronts(const store::Election& election, std::vector<v1::Volume> fronts) {
     cut_to_fit(fronts);
-    store::Change change(records_);
-    change.require(election.proof());
+    store::Change change = as_leader(records_, election);
     for (const v1::Volume& front : fronts) {
         change.erase(store::key_of(front));
     }
@@ -326,8 +331,7 @@ Status Coordinator::record(const store::Election& election,
     if (volumes.empty()) {
         return {};
     }
-    store::Change change(records_);
-    change.require(election.proof());
+    store::Change change = as_leader(records_, election);
     for (const v1::Volume& volume : volumes) {
         change.put(volume);
     }
