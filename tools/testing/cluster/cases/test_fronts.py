@@ -13,6 +13,13 @@ HEAD = "/sys/kernel/config/nvme_mpath_ext/h"
 # The host's own signs of life: guests are slow.
 PATIENCE = "-k 120 -c 1 -l 3600"
 SILENCE_MS = 15000
+# In the head's directory, through the $controller.
+ADD_PATH = """
+path=paths/$(basename $controller)
+mkdir $path
+cat uuid > $path/uuid; echo /dev/$(basename $controller)n1 > $path/device
+echo 1 > $path/enable
+"""
 MAKE_HEAD = f"""
 set -e
 modprobe nvme-mpath-ext
@@ -21,10 +28,7 @@ echo {{uuid}} > uuid; echo nvme > activation; echo round-robin > policy
 echo {SILENCE_MS} > silence_timeout_ms
 for controller in /sys/class/nvme/nvme*; do
     [ "$(cat $controller/subsysnqn)" = {{nqn}} ] || continue
-    path=paths/$(basename $controller)
-    mkdir $path
-    echo {{uuid}} > $path/uuid; echo /dev/$(basename $controller)n1 > $path/device
-    echo 1 > $path/enable
+    {ADD_PATH}
 done
 echo 1 > enable
 """
@@ -147,9 +151,7 @@ class FurtherFrontTest(AskedFronts):
         name = self.host.controller_to(third.machine).rsplit("/", 1)[-1]
         wait_until("its namespace is there", lambda: self.host.machine.run(
             f"ls /dev/{name}n1", check=False).ok)
-        self.host.machine.run(
-            f"mkdir {HEAD}/paths/{name} && cd {HEAD}/paths/{name} && cat {HEAD}/uuid > uuid && "
-            f"echo /dev/{name}n1 > device && echo 1 > enable")
+        self.host.machine.run(f"set -e; cd {HEAD}; controller={name}{ADD_PATH}")
         wait_until("the host writes through it",
                    lambda: self.host.writes_done(f"/dev/{name}n1") > 0)
         wait_until("all nodes tell of the host, and it goes",
