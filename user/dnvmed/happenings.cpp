@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "model/places.h"
 #include "node_status.h"
@@ -160,6 +162,7 @@ class Comparison {
     void compare_records(const v1::Node& old, const v1::Node& record);
     void compare_records(const v1::Volume& old, const v1::Volume& record);
     void compare_members(const v1::Volume& old, const v1::Volume& record);
+    void compare_handovers(const v1::Volume& old, const v1::Volume& record);
     void compare_presence();
     void compare_disks();
     void compare_health();
@@ -214,6 +217,33 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
         add("volume", record.name(), "is being deleted");
     }
     compare_members(old, record);
+    compare_handovers(old, record);
+}
+
+/// The record has the last one only: this is what stays of it when the next one comes.
+void Comparison::compare_handovers(const v1::Volume& old, const v1::Volume& record) {
+    const v1::Handover& handover = record.handover();
+    if (record.shut() || handover.served_unix_ms() == 0 ||
+        handover.served_unix_ms() == old.handover().served_unix_ms()) {
+        return;
+    }
+    std::vector<std::string> words{
+        fmt::format("is served under epoch {}, {} ms after that was decided", record.epoch(),
+                    handover.served_unix_ms() - handover.decided_unix_ms())};
+    for (const v1::Leg& leg : record.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            const auto& receipts = handover.receipts();
+            const auto receipt =
+                std::find_if(receipts.begin(), receipts.end(),
+                             [&](const auto& one) { return one.member() == member.uuid(); });
+            const v1::Disk* disk = places_.disk(member.disk_uuid());
+            if (receipt != receipts.end() && disk != nullptr) {
+                words.push_back(fmt::format("{}receipt of disk {}", receipt->drained() ? "" : "no ",
+                                            disk->name()));
+            }
+        }
+    }
+    add("volume", record.name(), fmt::format("{}", fmt::join(words, "; ")));
 }
 
 void Comparison::compare_members(const v1::Volume& old, const v1::Volume& record) {

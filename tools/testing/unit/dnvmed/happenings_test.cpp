@@ -136,6 +136,20 @@ TEST_F(HappeningsTest, WhatTheLeaderDidHasItsReason) {
                 ElementsAre("volume v1 is owned by controller 0 from epoch 2: nobody came"));
 }
 
+TEST_F(HappeningsTest, ChangeOfOwnerEndsWithItsReceipts) {
+    v1::Handover& handover = *volume().mutable_handover();
+    handover.set_decided_unix_ms(1000);
+    v1::Receipt& receipt = *handover.add_receipts();
+    receipt.set_member("uuid-m");
+    EXPECT_THAT(lines(), IsEmpty());
+    handover.set_served_unix_ms(1250);
+    const std::string served = "volume v1 is served under epoch 1, 250 ms after that was decided; ";
+    EXPECT_THAT(lines(), ElementsAre(served + "no receipt of disk d1"));
+    receipt.set_drained(true);
+    EXPECT_THAT(lines(), ElementsAre(served + "receipt of disk d1"));
+    EXPECT_THAT(daemon::lines(now_, now_), IsEmpty());
+}
+
 TEST_F(HappeningsTest, AMemberThatTakesThePlaceOfAnotherIsTold) {
     volume().mutable_legs(0)->mutable_members(0)->set_uuid("another");
     EXPECT_THAT(lines(), ElementsAre("volume v1 has a new member on disk d1"));
