@@ -109,6 +109,17 @@ grpc::Status FakeDaemon::DeleteVolume(grpc::ServerContext* context,
     return finish(context);
 }
 
+grpc::Status FakeDaemon::ActivateVolume(grpc::ServerContext* context,
+                                        const v1::ActivateVolumeRequest* request,
+                                        grpc::ServerWriter<v1::Event>* events) {
+    activate_request = *request;
+    events->Write(plan_of_one_action());
+    v1::Event result;
+    *result.mutable_volume() = volume;
+    events->Write(result);
+    return finish(context);
+}
+
 Ran run(std::vector<std::string> arguments) {
     return run_with(std::move(arguments), "", false);
 }

@@ -26,6 +26,7 @@ class FakeDaemon final : public v1::Dnvme::Service {
     /// What the last change was asked for.
     v1::AttachRequest attach_request;
     v1::DeleteRequest delete_request;
+    v1::ActivateVolumeRequest activate_request;
 
     grpc::Status GetInfo(grpc::ServerContext* context, const v1::GetInfoRequest* request,
                          v1::Info* info) override;
@@ -37,6 +38,9 @@ class FakeDaemon final : public v1::Dnvme::Service {
                               grpc::ServerWriter<v1::Event>* events) override;
     grpc::Status DeleteVolume(grpc::ServerContext* context, const v1::DeleteRequest* request,
                               grpc::ServerWriter<v1::Event>* events) override;
+    grpc::Status ActivateVolume(grpc::ServerContext* context,
+                                const v1::ActivateVolumeRequest* request,
+                                grpc::ServerWriter<v1::Event>* events) override;
 
   private:
     grpc::Status finish(grpc::ServerContext* context) const;

@@ -59,5 +59,27 @@ TEST_F(ConfirmTest, DryRunNeedsNoAnswer) {
     EXPECT_TRUE(daemon.delete_request.dry_run());
 }
 
+TEST_F(ConfirmTest, OldCopiesAreAskedAboutTwice) {
+    const auto is_forced = [this](const std::string& answers, const std::string& yes = "") {
+        std::vector<std::string> words{"--socket", daemon.socket(), "volume", "activate",
+                                       "v1",       "--controller",  "0",      "--force-stale"};
+        if (!yes.empty()) {
+            words.push_back(yes);
+        }
+        daemon.activate_request.Clear();
+        const Ran ran = run_on_terminal(words, answers);
+        const bool forced =
+            daemon.activate_request.force_stale() && !daemon.activate_request.dry_run();
+        EXPECT_EQ(ran.exit_code, forced ? 0 : 2) << ran.err;
+        return forced;
+    };
+    EXPECT_FALSE(is_forced("n\ny\n"));
+    EXPECT_FALSE(is_forced("y\nn\n"));
+    EXPECT_FALSE(is_forced("y\n"));
+    EXPECT_FALSE(is_forced("", "-y"));
+    EXPECT_TRUE(is_forced("y\ny\n"));
+    EXPECT_TRUE(is_forced("", "-yy"));
+}
+
 }  // namespace
 }  // namespace dnvme::ctl
