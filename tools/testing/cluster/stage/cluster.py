@@ -23,6 +23,7 @@ endpoints = {endpoints}
 [failover]
 automatic = {automatic}
 roll_call_ms = {roll_call_ms}
+failback_s = {failback_s}
 """
 # For the kernel of a node.
 TAKES_HEADS = ["nvme_core.multipath=N"]
@@ -39,6 +40,7 @@ class Timeouts(NamedTuple):
 
     lease_s: int = 5
     roll_call_ms: int = 5000
+    failback_s: int = 0
 
 
 # As long as a test waits for anything.

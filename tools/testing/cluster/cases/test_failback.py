@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume that had to leave its node goes back there by itself, where that is wanted."""
+
+from __future__ import annotations
+
+from cases.test_handover import Apart
+from stage.case import soak_only
+from stage.cluster import Timeouts
+
+
+@soak_only
+class FailbackTest(Apart):
+    """With `failover.failback_s`, which is off otherwise."""
+
+    timeouts = Timeouts(failback_s=5)
+
+    def test_volume_goes_home_when_that_is_well(self) -> None:
+        """The events still tell of the failover then, though its record is overwritten."""
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        first.machine.power_cut()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        first.boot()
+        self.wait_served_by(0)
+        self.assert_served_by(0)
+        load.wait_writes()
+        self.assertIn("where it belongs, has been well", second.ctl("failover show v1").stdout)
+        self.assertRegex(second.ctl("events").stdout,
+                         "(?s)is served under epoch 2, .*no receipt of disk disk1; receipt of disk "
+                         "disk2.*where it belongs")
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
