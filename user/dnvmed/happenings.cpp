@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "model/controllers.h"
 #include "model/places.h"
 #include "node_status.h"
 #include "store/records.h"
@@ -220,16 +221,17 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
     compare_handovers(old, record);
 }
 
-/// The record has the last one only: this is what stays of it when the next one comes.
+/// The record has the last one only: this is what stays of it when the next one comes. Its
+/// times are by the clocks of two nodes. A front among several has no other owner, ever.
 void Comparison::compare_handovers(const v1::Volume& old, const v1::Volume& record) {
     const v1::Handover& handover = record.handover();
-    if (record.shut() || handover.served_unix_ms() == 0 ||
+    if (model::is_active_active(record) || handover.served_unix_ms() == 0 ||
         handover.served_unix_ms() == old.handover().served_unix_ms()) {
         return;
     }
-    std::vector<std::string> words{
-        fmt::format("is served under epoch {}, {} ms after that was decided", record.epoch(),
-                    handover.served_unix_ms() - handover.decided_unix_ms())};
+    std::vector<std::string> words{fmt::format(
+        "is served under epoch {}, {} ms after that was decided", record.epoch(),
+        std::max<std::int64_t>(0, handover.served_unix_ms() - handover.decided_unix_ms()))};
     for (const v1::Leg& leg : record.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             const auto& receipts = handover.receipts();
