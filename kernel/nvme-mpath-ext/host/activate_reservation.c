@@ -62,7 +62,7 @@ static bool is_check_condition(int result)
  * That a path was preempted fails its next command, and is told only once. In 6.1
  * nobody below tries again.
  */
-int reservation_set_key(struct block_device *bdev, u64 key)
+int reservation_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags)
 {
 	const struct pr_ops *ops = bdev->bd_disk->fops->pr_ops;
 	int attentions = MAX_ATTENTIONS;
@@ -71,7 +71,7 @@ int reservation_set_key(struct block_device *bdev, u64 key)
 	if (!ops || !ops->pr_register)
 		return -EOPNOTSUPP;
 	do
-		r = ops->pr_register(bdev, 0, key, PR_FL_IGNORE_KEY);
+		r = ops->pr_register(bdev, old_key, new_key, flags);
 	while (is_check_condition(r) && attentions--);
 	return r;
 }
@@ -80,7 +80,7 @@ int reservation_set_key(struct block_device *bdev, u64 key)
 static int take_over(struct block_device *bdev, u64 key)
 {
 	const struct pr_ops *ops = bdev->bd_disk->fops->pr_ops;
-	int r = reservation_set_key(bdev, key);
+	int r = reservation_register(bdev, 0, key, PR_FL_IGNORE_KEY);
 
 	if (r)
 		return r;

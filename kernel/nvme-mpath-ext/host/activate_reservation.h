@@ -22,10 +22,10 @@
 struct block_device;
 
 /*
- * Registers @key on a path, whichever it had; 0 unregisters it. Returns 0, an errno
- * or the device's status. Sleeps.
+ * The pr_register of a path, again after a unit attention. Returns 0, an errno or the
+ * device's status. Sleeps.
  */
-int reservation_set_key(struct block_device *bdev, u64 key);
+int reservation_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags);
 
 /* Of what pr_ops return. */
 bool reservation_is_conflict(int result);

@@ -118,7 +118,7 @@ static struct mp_path *acquire_in(struct mp_head *head, unsigned int slot)
 static int give_key(struct mp_path *path, u64 key)
 {
 	bool down = READ_ONCE(path->state) == MP_FAILED;
-	int r = down ? 0 : reservation_set_key(path->dev.bdev, key);
+	int r = down ? 0 : reservation_register(path->dev.bdev, 0, key, PR_FL_IGNORE_KEY);
 
 	if (down || r)
 		pr_notice("%s: path %s has missed a registration: repeat it, ignoring the old key, when the path is ready\n",
@@ -150,7 +150,7 @@ static int spread_key(const struct mp_path *first, u64 key)
 /* Whoever has preempted the key while it was spread meant all paths. */
 static int confirm_key(const struct mp_path *first, u64 key)
 {
-	int r = key ? pr_ops_of(first)->pr_register(first->dev.bdev, key, key, 0) : 0;
+	int r = key ? reservation_register(first->dev.bdev, key, key, 0) : 0;
 
 	if (reservation_is_conflict(r))
 		spread_key(first, 0);
@@ -161,16 +161,17 @@ static int confirm_key(const struct mp_path *first, u64 key)
 static int disk_pr_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags)
 {
 	struct mp_path *path = acquire_for_pr(bdev);
-	int r = -EOPNOTSUPP, spread;
+	int r, spread;
 
 	if (IS_ERR(path))
 		return PTR_ERR(path);
-	if (pr_ops_of(path)->pr_register)
-		r = pr_ops_of(path)->pr_register(path->dev.bdev, old_key, new_key, flags);
+	mutex_lock(&path->head->registering);
+	r = reservation_register(path->dev.bdev, old_key, new_key, flags);
 	if (!r) {
 		spread = spread_key(path, new_key);
 		r = confirm_key(path, new_key) ?: spread;
 	}
+	mutex_unlock(&path->head->registering);
 	mp_path_release(path);
 	return r;
 }

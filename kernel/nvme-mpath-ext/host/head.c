@@ -91,6 +91,7 @@ static void scan(struct work_struct *work)
 
 static void init_locks(struct mp_head *head)
 {
+	mutex_init(&head->registering);
 	mutex_init(&head->mutex);
 	spin_lock_init(&head->lock);
 	init_waitqueue_head(&head->changed);

@@ -99,6 +99,8 @@ struct mp_head {
 	struct kref ref;
 	char name[MP_NAME_LEN];
 
+	struct mutex registering;	/* one key of its user at a time, on all paths */
+
 	struct mutex mutex;	/* one configuration at a time */
 	struct mp_settings settings;	/* mutex */
 	struct mp_identity identity;	/* mutex; of its first path */
