@@ -34,6 +34,8 @@ constexpr const char* kNvmet = "/sys/kernel/config/nvmet";
 constexpr const char* kNiceOfResets = "/sys/devices/virtual/workqueue/nvme-reset-wq/nice";
 /// The guest has no others.
 constexpr const char* kController = "/sys/class/nvme/nvme0";
+constexpr const char* kSubsystem = "/sys/class/nvme-subsystem/nvme-subsys0";
+constexpr const char* kTimeout = "/sys/class/nvme/nvme0/nvme0c0n1/queue/io_timeout";
 constexpr const char* kDevice = "/dev/nvme0n1";
 
 bool is_live() {
@@ -79,9 +81,12 @@ class HostOnKernel : public ::testing::Test {
         connection.service = port_.service;
         connection.host_nqn = node_.cluster().hosts.at("h0").nqn();
         ASSERT_TRUE(load_module("nvme-tcp"));
+        // The controller of the case before keeps its number until then, though it is not seen.
+        ASSERT_TRUE(eventually([] { return !ConfigFs::exists(kSubsystem); }));
         const Status connected = connect_by_fabrics(connection, true);
         ASSERT_TRUE(connected) << connected.error().message();
         ASSERT_TRUE(eventually(can_read));
+        ASSERT_TRUE(eventually([] { return ConfigFs::exists(kTimeout); }));
     }
     void TearDown() override {
         EXPECT_TRUE(is_gone() || delete_controller());
@@ -190,18 +195,13 @@ class ExportOnKernel : public HostOnKernel {
     }
     /// Which does not time out within the test.
     void have_a_write_held() {
-        EXPECT_TRUE(fs_.write(Path(kController) / "nvme0c0n1/queue/io_timeout", "3600000"));
+        EXPECT_TRUE(fs_.write(kTimeout, "3600000"));
         tell_member("hold");
         write_ = run_aside([] { return zero_device(kDevice, 0, kBlock); });
         EXPECT_TRUE(eventually([&] { return status_of_front().in_flight > 0; }));
     }
     /// No time-out comes to its help.
     void leave_unanswered(bool is_below_gate) {
-        const auto never_times_out = [&](const char* disk) {
-            return fs_.write(Path(disk) / "queue/io_timeout", "3600000").has_value();
-        };
-        ASSERT_TRUE(never_times_out("/sys/block/nvme0c0n1") ||
-                    never_times_out("/sys/block/nvme0n1"));
         have_a_write_held();
         // It goes on by itself if it takes long.
         (void)node_.kernel().run(plan::Disconnect{.nqn = nqn_,
