@@ -106,9 +106,7 @@ static struct mp_path *acquire_in(struct mp_head *head, unsigned int slot)
 
 	spin_lock_irq(&head->lock);
 	path = mp_path_in(head, slot);
-	if (path && path->state != MP_GONE && path->state != MP_OFF)
-		percpu_ref_get(&path->in_flight);
-	else
+	if (path && !mp_path_hold(path))
 		path = NULL;
 	spin_unlock_irq(&head->lock);
 	return path;

@@ -157,7 +157,7 @@ struct mp_path {
 	u64 well_since_ns;
 	u64 tried_ns;
 	u64 advised_ns;		/* its target does not want to be asked again before */
-	bool in_question;	/* the failover work has it, in whatever state: no probe begins */
+	bool in_question;	/* the failover work has it: no probe by its method begins */
 	unsigned int losses;	/* that the acknowledgment of the command under way covers */
 	bool stands_back;	/* of that command: a survivor has to be asked first */
 	unsigned long errors;

@@ -248,11 +248,9 @@ void mp_path_leave(struct mp_path *path, enum mp_reason reason)
 	bool leaves;
 
 	spin_lock_irqsave(&path->head->lock, flags);
-	leaves = path->state != MP_OFF && path->state != MP_GONE;
-	mp_path_apply(path, MP_EV_LEAVE, reason);
 	/* Nothing closes the device, or detaches the method, under our feet. */
-	if (leaves)
-		percpu_ref_get(&path->in_flight);
+	leaves = mp_path_hold(path);
+	mp_path_apply(path, MP_EV_LEAVE, reason);
 	spin_unlock_irqrestore(&path->head->lock, flags);
 	if (!leaves)
 		return;

@@ -61,6 +61,19 @@ struct mp_path *mp_path_find(struct mp_head *head, const char *name);
 /* One that takes I/O, kept open until mp_path_release(); NULL: none does. */
 struct mp_path *mp_path_acquire_active(struct mp_head *head);
 
+/*
+ * Keeps its device open until mp_path_release(); false: that is closed, or about to be.
+ * With head->lock held.
+ */
+static inline bool mp_path_hold(struct mp_path *path)
+{
+	lockdep_assert_held(&path->head->lock);
+	if (path->state == MP_GONE || path->state == MP_OFF)
+		return false;
+	percpu_ref_get(&path->in_flight);
+	return true;
+}
+
 static inline void mp_path_release(struct mp_path *path)
 {
 	percpu_ref_put(&path->in_flight);

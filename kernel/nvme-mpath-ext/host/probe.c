@@ -106,15 +106,12 @@ static void probe(struct mp_path *path)
 		watch(path, false);
 }
 
-/* Keeps the device open; false: it is about to be closed. */
 static bool hold(struct mp_path *path)
 {
 	bool held;
 
 	spin_lock_irq(&path->head->lock);
-	held = path->state != MP_GONE && path->state != MP_OFF;
-	if (held)
-		percpu_ref_get(&path->in_flight);
+	held = mp_path_hold(path);
 	spin_unlock_irq(&path->head->lock);
 	return held;
 }
