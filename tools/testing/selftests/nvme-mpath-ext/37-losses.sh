@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What makes a head look for another path, besides the end of a connection: the word of the target that it
 # does not serve here, a connection that the host gives up, an activation that nobody answers, or that
-# succeeds too late, an I/O that times out. A load sees nothing of it.
+# succeeds too late. A load sees nothing of it; nor does a single write that times out.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
