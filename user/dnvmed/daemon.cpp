@@ -232,7 +232,7 @@ void Daemon::look_at_statuses() {
     listen();
     // The leader may give a volume to this site, if hosts still reach it.
     if (tell_of_unreached(records->statuses) && !tell_of_unreached(before)) {
-        tell_in(OwnerChoice::kApart / 2);
+        tell_in(OwnerChoice::kStuck / 2);
     }
     // What this node waits for may be there.
     const auto is_back = [&](const std::string& name) {

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "hung_disk.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -64,7 +65,13 @@ class Look {
     [[nodiscard]] Reached reached(const v1::Volume& volume) const;
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
     [[nodiscard]] bool wins_in_preferred(const v1::Volume& volume) const;
+    [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> prefer_site(const v1::Volume& volume) const;
+    [[nodiscard]] std::optional<Aim> leave_hung_disk(const v1::Volume& volume) const;
+    [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const {
+        const auto site = prefer_site(volume);
+        return site ? site : leave_hung_disk(volume);
+    }
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
     [[nodiscard]] std::optional<Aim> go_back(const v1::Volume& volume,
@@ -126,15 +133,24 @@ bool Look::wins_in_preferred(const v1::Volume& volume) const {
            model::has_all_in_preferred(places_, volume, is_there);
 }
 
+/// The controllers to which some host is connected; all, if the volume has no hosts.
+std::vector<std::uint32_t> Look::open_to_hosts(const v1::Volume& volume) const {
+    const Reached all = reached(volume);
+    std::vector<std::uint32_t> numbers;
+    for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
+        if (volume.hosts().empty() || (all.contains(number) && !all.at(number).empty())) {
+            numbers.push_back(number);
+        }
+    }
+    return numbers;
+}
+
 std::optional<Aim> Look::prefer_site(const v1::Volume& volume) const {
     if (!wins_in_preferred(volume)) {
         return std::nullopt;
     }
-    const Reached all = reached(volume);
-    for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
-        const bool is_reached =
-            volume.hosts().empty() || (all.contains(number) && !all.at(number).empty());
-        if (is_reached && places_.is_preferred(volume, places_.node_of(volume, number))) {
+    for (const std::uint32_t number : open_to_hosts(volume)) {
+        if (places_.is_preferred(volume, places_.node_of(volume, number))) {
             return Aim{
                 .owner = number,
                 .reason = fmt::format("node {} does not reach site {}, which is preferred",
@@ -143,6 +159,26 @@ std::optional<Aim> Look::prefer_site(const v1::Volume& volume) const {
         }
     }
     return std::nullopt;
+}
+
+/// Not for a node that has such a disk, too: it would come back.
+std::optional<Aim> Look::leave_hung_disk(const v1::Volume& volume) const {
+    const auto why = why_stuck(places_, statuses_, volume);
+    if (!why) {
+        return std::nullopt;
+    }
+    std::vector<std::uint32_t> able = open_to_hosts(volume);
+    std::erase_if(able, [&](std::uint32_t number) {
+        const std::string node = places_.node_of(volume, number);
+        return number == volume.owner() || !statuses_.online.contains(node) ||
+               places_.takes_leave(node) || !model::may_hand_over(volume, number) ||
+               troubled_member(places_, statuses_, volume, node);
+    });
+    const auto next = places_.first_choice(volume, able);
+    if (!next) {
+        return std::nullopt;
+    }
+    return Aim{.owner = *next, .reason = *why, .is_forced = true};
 }
 
 /// While the node of the owner does not tell, what was seen before goes on to count.
@@ -155,7 +191,7 @@ void Look::update(const v1::Volume& volume, OwnerChoice::View& view) const {
     } else if (!view.home_fit) {
         view.home_fit = now_;
     }
-    view.apart = prefer_site(volume) ? std::optional(view.apart.value_or(now_)) : std::nullopt;
+    view.stuck = by_force(volume) ? std::optional(view.stuck.value_or(now_)) : std::nullopt;
     const Reached all = reached(volume);
     const auto owner = all.find(volume.owner());
     if (owner == all.end()) {
@@ -231,8 +267,8 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
     if (model::lacks_served(volume)) {
         return go_back(volume, view);
     }
-    if (view.apart && now_ - *view.apart >= OwnerChoice::kApart) {
-        return prefer_site(volume);
+    if (view.stuck && now_ - *view.stuck >= OwnerChoice::kStuck) {
+        return by_force(volume);
     }
     if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;

@@ -27,7 +27,8 @@ namespace dnvme::daemon {
 /// or by a volume that prefers the site. It never leaves that for a home elsewhere.
 ///
 /// An owner outside the preferred site that does not reach the members in there loses the volume to
-/// that site, if it could go on alone and some host reaches it: see plan::kHeadStart.
+/// that site, if it could go on alone and some host reaches it: see plan::kHeadStart. So does one
+/// that waits for a disk of its own node, to any standby that some host reaches: see hung_disk.h.
 class OwnerChoice {
   public:
     using Time = std::chrono::steady_clock::time_point;
@@ -39,8 +40,9 @@ class OwnerChoice {
     static constexpr std::chrono::seconds kServes{60};
     /// How long the first owner must have been well to get a volume back that prefers its site.
     static constexpr std::chrono::seconds kPreferred{60};
-    /// How long the sites must have been apart: a node that has died is offline by then.
-    static constexpr std::chrono::seconds kApart{5};
+    /// How long an owner must have been unable to go on before the volume is taken from it by
+    /// force: a node that has died is offline by then, and a member that fails is recorded stale.
+    static constexpr std::chrono::seconds kStuck{5};
 
     /// @p failback: how long the first owner must have been well before it gets the volume back; 0:
     /// it does not, but for a preferred site.
@@ -60,7 +62,7 @@ class OwnerChoice {
         std::set<std::string> at_owner{};     ///< hosts that were connected to it last
         std::map<std::uint32_t, Time> due{};  ///< by controller that more hosts have reached
         std::optional<Time> home_fit{};       ///< since when the first owner is as good as this one
-        std::optional<Time> apart{};          ///< since when the preferred site could go on instead
+        std::optional<Time> stuck{};          ///< since when another one could go on instead
     };
 
   private:

@@ -6,6 +6,7 @@ from __future__ import annotations
 from cases.test_handover import Apart
 from stage import wait_until
 from stage.case import soak_only
+from stage.load import Load
 from stage.two_writes import TwoWrites
 
 
@@ -39,9 +40,11 @@ class OwnDiskHangsTest(Apart):
         self.host.disconnect(nqn)
 
     def test_status_says_so(self) -> None:
-        """Of a disk that answers no read either, and of the mirror whose lease runs out over it."""
+        """Of a disk that answers no read either, and of the mirror whose lease runs out over it.
+        No host reaches its standby, so it stays where it is."""
         first, second = self.nodes
         _, nqn = self.connected_mirror()
+        self.host.machine.run(f"echo 1 >{self.host.controller_to(second.machine)}/delete_controller")
         first.machine.stall_disk("disk1")
         wait_until("the volume is down", lambda: second.health("v1") == "down")
         wait_until("the disk is named", lambda: "it does not answer" in
@@ -70,3 +73,37 @@ class OwnDiskHangsTest(Apart):
         self.assertIn(uuid, first.machine.run("dmsetup ls").stdout)
         second.ctl("volume delete v2 --yes", check=False)
         wait_until("v2 is gone", lambda: uuid not in first.machine.run("dmsetup ls").stdout)
+
+
+@soak_only
+class OwnerIsStuckTest(Apart):
+    """A disk of the owner's node answers nothing, under load. The mirrors have another half."""
+
+    leaves_guests = False
+    further_disks = []
+
+    def test_mirror_goes_on_elsewhere(self) -> None:
+        self.hang_under_load(*self.connected_mirror())
+
+    def test_volume_goes_with_its_leg(self) -> None:
+        """v1 and v1/0 are on store1; v1/1 is on store2, which gives its far member up."""
+        self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                          "--standbys 1 --node store1")
+        self.hang_under_load(*self.connected_volume())
+
+    def hang_under_load(self, device: str, nqn: str) -> None:
+        """What the disk has kept lands when much was written over it, and is not read."""
+        first, second = self.nodes
+        load = Load(self.host, device)
+        first.machine.stall_disk("disk1")
+        self.wait_served_by(1, "degraded")
+        load.wait_writes(share=1)
+        self.assertIn("disk disk1 on node store1: it does not answer",
+                      second.ctl("failover show v1").stdout)
+        first.machine.stall_disk("disk1", stalls=False)
+        self.wait_served_by(1)
+        wait_until("all is in sync", lambda: self.jobs() == [] and self.has_let_go(second))
+        self.activate(second, 0)
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

@@ -92,12 +92,12 @@ struct SitesApartTest : OwnerChoiceTest {
 
 TEST_F(SitesApartTest, ThePreferredOneWins) {
     model::note_own_move(volume(), std::chrono::milliseconds(time).count());
-    EXPECT_FALSE(moves_within(OwnerChoice::kApart)) << "it may have died";
+    EXPECT_FALSE(moves_within(OwnerChoice::kStuck)) << "it may have died";
     ASSERT_TRUE(moves_within(seconds(1)));
     EXPECT_EQ(moved.owner(), 1U);
     EXPECT_TRUE(moved.handover().forced());
     EXPECT_EQ(moved.handover().reason(), "node n1 does not reach site a, which is preferred");
-    static_assert(OwnerChoice::kApart * 2 < plan::kHeadStart);
+    static_assert(OwnerChoice::kStuck * 2 < plan::kHeadStart);
 }
 
 TEST_F(SitesApartTest, NotIfItIsTooLate) {
@@ -122,6 +122,96 @@ TEST_F(SitesApartTest, NotIfNoHostReachesIt) {
 TEST_F(SitesApartTest, NotIfItsDiskIsGone) {
     statuses.online["n2"].mutable_disks(0)->clear_path();
     EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+/// The disk of n1 does not answer, and the lease of the mirror has run out over it.
+struct HungDiskTest : OwnerChoiceTest {
+    HungDiskTest() {
+        hang("n1");
+        told().set_uuid("uuid-v");
+        told().set_built(true);
+        told().set_health(v1::HEALTH_DOWN);
+    }
+    void hang(const std::string& node) {
+        statuses.online[node].mutable_disks(0)->set_problem("it does not answer");
+    }
+    v1::VolumeStatus& told() {
+        auto& volumes = *statuses.online["n1"].mutable_volumes();
+        return volumes.empty() ? *volumes.Add() : volumes[0];
+    }
+};
+
+TEST_F(HungDiskTest, VolumeIsTakenFromItsOwner) {
+    model::note_own_move(volume(), std::chrono::milliseconds(time).count());
+    EXPECT_FALSE(moves_within(OwnerChoice::kStuck)) << "it may be about to give the member up";
+    ASSERT_TRUE(moves_within(seconds(1)));
+    EXPECT_EQ(moved.owner(), 1U);
+    EXPECT_TRUE(moved.handover().forced());
+    EXPECT_EQ(moved.handover().reason(), "disk d-n1 on node n1: it does not answer");
+}
+
+TEST_F(HungDiskTest, NotWhileItServes) {
+    told().set_health(v1::HEALTH_DEGRADED);
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungDiskTest, NotIfTheOtherCopyIsOld) {
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungDiskTest, NotIfTheOtherCopyHangsToo) {
+    hang("n2");
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungDiskTest, NotWithParity) {
+    volume().set_redundancy(v1::REDUNDANCY_RAID5);
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+/// Its owner gives that member up, with the connection.
+TEST_F(HungDiskTest, NotForTheDiskOfAnotherNode) {
+    statuses.online["n1"].mutable_disks(0)->clear_problem();
+    hang("n2");
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungDiskTest, OnlyToWhereSomeHostIs) {
+    volume().add_hosts("h1");
+    see("n2", {});
+    EXPECT_FALSE(moves_within(seconds(60)));
+    see("n3", {"h1"});
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.owner(), 2U);
+}
+
+TEST_F(HungDiskTest, NotToANodeWhoseDiskHangsToo) {
+    v1::LogicalDisk& third = *volume().mutable_legs(0)->add_members() = member(1);
+    third.set_uuid("member-n3");
+    third.set_disk_uuid("uuid-n3");
+    volume().set_members(3);
+    hang("n2");
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.owner(), 2U);
+}
+
+/// What the volume on top has sent to a leg on its own node is as stuck as the leg.
+TEST_F(HungDiskTest, VolumeOnTopFollowsItsLeg) {
+    v1::Volume& top = cluster.volumes["top"] = volume();
+    top.set_name("top");
+    top.set_uuid("uuid-top");
+    top.set_redundancy(v1::REDUNDANCY_SPREAD);
+    top.mutable_legs(0)->mutable_members()->RemoveLast();
+    top.mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
+    volume().set_leg_of("uuid-top");
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.name(), "v");
+    volume() = moved;
+    member(0).set_sync(v1::LogicalDisk::STALE);
+    ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
+    EXPECT_EQ(moved.name(), "top");
+    EXPECT_TRUE(moved.handover().forced());
 }
 
 /// Of hosts with different views the majority decides, and only a strict one moves anything.
