@@ -4,84 +4,125 @@
 #include <algorithm>
 #include <vector>
 
+#include "model/controllers.h"
 #include "model/handover.h"
+#include "model/redundancy.h"
 #include "node_status.h"
+#include "planned_move.h"
+#include "sys/disks.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
-/// Its legs are there, and serve nothing.
-bool holds(const store::Statuses& statuses, const v1::Volume& volume, const std::string& owner) {
-    const auto status = statuses.online.find(owner);
-    const v1::VolumeStatus* told =
-        status == statuses.online.end() ? nullptr : find_volume(status->second, volume.uuid());
-    return told != nullptr && told->built() && told->health() == v1::HEALTH_DOWN;
-}
+enum class Members { in_use, all };
 
-bool has_all_on_sound_disks(const model::Places& places, const store::Statuses& statuses,
-                            const v1::Volume& volume) {
-    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
-        std::vector<bool> there;
-        for (const v1::LogicalDisk& member : leg.members()) {
-            const v1::FoundDisk* disk = find_disk(statuses, places.disk(member.disk_uuid()));
-            there.push_back(disk != nullptr && is_sound(*disk));
-        }
-        return model::is_enough(volume, leg, there);
-    });
-}
+/// Of one volume, and one node that has its legs, or has had them.
+class Stuck {
+  public:
+    Stuck(const model::Places& places, const store::Statuses& statuses, const v1::Volume& volume,
+          const std::string& node)
+        : places_(places), statuses_(statuses), volume_(volume), node_(node) {}
 
-/// As troubled_member(), of those members only for which @p counts holds.
-template <class Test>
-std::optional<std::string> find_troubled(const model::Places& places,
-                                         const store::Statuses& statuses, const v1::Volume& volume,
-                                         const std::string& node, Test counts) {
-    for (const v1::Leg& leg : volume.legs()) {
+    [[nodiscard]] std::optional<std::string> trouble(Members members) const;
+    [[nodiscard]] std::optional<std::string> on_a_disk() const;
+    [[nodiscard]] std::optional<std::string> on_a_leg() const;
+
+  private:
+    [[nodiscard]] const v1::FoundDisk* disk_of(const v1::LogicalDisk& member) const {
+        return find_disk(statuses_, places_.disk(member.disk_uuid()));
+    }
+    [[nodiscard]] bool holds() const;
+    [[nodiscard]] bool has_all_elsewhere() const;
+    [[nodiscard]] bool has_stood_on(const v1::Volume& leg) const;
+
+    const model::Places& places_;
+    const store::Statuses& statuses_;
+    const v1::Volume& volume_;
+    const std::string& node_;
+};
+
+/// Which disk of the node hangs.
+std::optional<std::string> Stuck::trouble(Members members) const {
+    for (const v1::Leg& leg : volume_.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            const v1::FoundDisk* disk = find_disk(statuses, places.disk(member.disk_uuid()));
-            if (disk != nullptr && is_in_trouble(*disk) && places.node_of(member) == node &&
-                counts(member)) {
-                return lack_words(places.where(member), disk->problem());
+            const v1::FoundDisk* disk = disk_of(member);
+            if (disk != nullptr && disk->problem() == sys::kDiskHangs &&
+                places_.node_of(member) == node_ &&
+                (members == Members::all || member.sync() != v1::LogicalDisk::STALE)) {
+                return lack_words(places_.where(member), disk->problem());
             }
         }
     }
     return std::nullopt;
 }
 
-/// Of a leg that @p node cannot let go of. Its next owner may have recorded the member stale.
-std::optional<std::string> trouble_below(const model::Places& places,
-                                         const store::Statuses& statuses, const v1::Volume& volume,
-                                         const std::string& node) {
-    for (const v1::Leg& above : volume.legs()) {
-        const v1::Volume* leg = places.below(above);
-        if (leg == nullptr || !model::has_let_go(*leg) || !model::has_to_let_go(*leg, node)) {
-            continue;
+/// Its legs are there, and serve nothing. A node that is to let go does not say so.
+bool Stuck::holds() const {
+    if (!model::has_let_go(volume_)) {
+        return true;
+    }
+    const v1::VolumeStatus* told = find_volume(statuses_.online.at(node_), volume_.uuid());
+    return told != nullptr && told->built() && told->health() == v1::HEALTH_DOWN;
+}
+
+/// The node gives no receipt before it has taken all down, not for its other disks either.
+bool Stuck::has_all_elsewhere() const {
+    return std::ranges::all_of(volume_.legs(), [&](const v1::Leg& leg) {
+        std::vector<bool> there;
+        for (const v1::LogicalDisk& member : leg.members()) {
+            const v1::FoundDisk* disk = disk_of(member);
+            there.push_back(disk != nullptr && is_sound(*disk) && places_.node_of(member) != node_);
         }
-        const auto any = [](const v1::LogicalDisk& /*member*/) { return true; };
-        if (auto trouble = find_troubled(places, statuses, *leg, node, any)) {
-            return trouble;
+        return model::is_enough(volume_, leg, there);
+    });
+}
+
+std::optional<std::string> Stuck::on_a_disk() const {
+    auto why = trouble(Members::in_use);
+    return why && holds() && has_all_elsewhere() ? why : std::nullopt;
+}
+
+/// Where the node cannot let go of it. A volume that has come there later has sent nothing into it.
+bool Stuck::has_stood_on(const v1::Volume& leg) const {
+    return model::has_let_go(leg) && model::has_to_let_go(leg, node_) &&
+           (!model::has_let_go(volume_) ||
+            volume_.handover().decided_unix_ms() <= leg.handover().decided_unix_ms());
+}
+
+/// Not while the node owns another leg, whose receipt would wait, too. The next owner of the one
+/// that has left may have recorded the member stale by now.
+std::optional<std::string> Stuck::on_a_leg() const {
+    std::optional<std::string> why;
+    for (const v1::Leg& above : volume_.legs()) {
+        const v1::Volume* leg = places_.below(above);
+        if (leg == nullptr || places_.node_of(*leg) == node_) {
+            return std::nullopt;
+        }
+        if (!why && has_stood_on(*leg)) {
+            why = Stuck(places_, statuses_, *leg, node_).trouble(Members::all);
         }
     }
-    return std::nullopt;
+    return why;
 }
 
 }  // namespace
 
-std::optional<std::string> troubled_member(const model::Places& places,
-                                           const store::Statuses& statuses,
-                                           const v1::Volume& volume, const std::string& node) {
-    return find_troubled(places, statuses, volume, node, [](const v1::LogicalDisk& member) {
-        return member.sync() == v1::LogicalDisk::IN_SYNC;
-    });
+bool has_hung_member(const model::Places& places, const store::Statuses& statuses,
+                     const v1::Volume& volume, const std::string& node) {
+    return Stuck(places, statuses, volume, node).trouble(Members::in_use).has_value();
 }
 
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume) {
-    const std::string owner = places.node_of(volume);
-    if (holds(statuses, volume, owner) && has_all_on_sound_disks(places, statuses, volume)) {
-        return troubled_member(places, statuses, volume, owner);
+    if (model::is_active_active(volume)) {
+        return std::nullopt;
     }
-    return trouble_below(places, statuses, volume, owner);
+    const std::string node = places.node_of(
+        volume, model::has_let_go(volume) ? volume.owner() : volume.handover().from());
+    const Stuck stuck(places, statuses, volume, node);
+    auto why = model::is_spread(volume) ? stuck.on_a_leg() : stuck.on_a_disk();
+    return why && can_be_followed(places, statuses, volume) ? why : std::nullopt;
 }
 
 }  // namespace dnvme::daemon

@@ -12,15 +12,14 @@
 /// it. By what the nodes say. Pure.
 namespace dnvme::daemon {
 
-/// What is wrong with a disk of @p node that has an in-sync member of @p volume, and which it is:
-/// it does not answer, or with errors. Nothing if there is none.
-std::optional<std::string> troubled_member(const model::Places& places,
-                                           const store::Statuses& statuses,
-                                           const v1::Volume& volume, const std::string& node);
+/// Whether @p volume uses a member on a disk of @p node that does not answer.
+bool has_hung_member(const model::Places& places, const store::Statuses& statuses,
+                     const v1::Volume& volume, const std::string& node);
 
-/// Why @p volume does not serve where it is, but could elsewhere, as v1::Handover.reason: it waits
-/// for such a member, and all data is on others; or a leg of it was taken from its node for that
-/// reason, and what it has sent there does not come back. Nothing: it is not so.
+/// Why the node that has the legs of @p volume can neither serve it nor let go of it, while another
+/// one could serve, as v1::Handover.reason: it waits for such a member, and all data is on other
+/// nodes; or a leg was taken from it for that reason, and what it has sent there does not come
+/// back. Nothing: it is not so, or it is one of several fronts, which has no other owner.
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume);
 

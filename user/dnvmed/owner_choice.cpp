@@ -68,10 +68,7 @@ class Look {
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> prefer_site(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> leave_hung_disk(const v1::Volume& volume) const;
-    [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const {
-        const auto site = prefer_site(volume);
-        return site ? site : leave_hung_disk(volume);
-    }
+    [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
     [[nodiscard]] std::optional<Aim> go_back(const v1::Volume& volume,
@@ -167,18 +164,26 @@ std::optional<Aim> Look::leave_hung_disk(const v1::Volume& volume) const {
     if (!why) {
         return std::nullopt;
     }
+    if (!model::has_let_go(volume)) {  // a head has asked first, or somebody else
+        return Aim{.owner = volume.owner(), .reason = *why, .is_forced = true};
+    }
     std::vector<std::uint32_t> able = open_to_hosts(volume);
     std::erase_if(able, [&](std::uint32_t number) {
         const std::string node = places_.node_of(volume, number);
         return number == volume.owner() || !statuses_.online.contains(node) ||
                places_.takes_leave(node) || !model::may_hand_over(volume, number) ||
-               troubled_member(places_, statuses_, volume, node);
+               has_hung_member(places_, statuses_, volume, node);
     });
     const auto next = places_.first_choice(volume, able);
     if (!next) {
         return std::nullopt;
     }
     return Aim{.owner = *next, .reason = *why, .is_forced = true};
+}
+
+std::optional<Aim> Look::by_force(const v1::Volume& volume) const {
+    auto site = prefer_site(volume);
+    return site ? site : leave_hung_disk(volume);
 }
 
 /// While the node of the owner does not tell, what was seen before goes on to count.
@@ -264,11 +269,11 @@ std::optional<Aim> Look::go_home(const v1::Volume& volume, const OwnerChoice::Vi
 }
 
 std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& view) const {
-    if (model::lacks_served(volume)) {
-        return go_back(volume, view);
-    }
     if (view.stuck && now_ - *view.stuck >= OwnerChoice::kStuck) {
         return by_force(volume);
+    }
+    if (model::lacks_served(volume)) {
+        return go_back(volume, view);
     }
     if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;
@@ -282,6 +287,12 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
     const auto next = aim(volume, view);
     if (!next) {
         return std::nullopt;
+    }
+    if (next->owner == volume.owner() && !model::has_let_go(volume)) {
+        v1::Volume forced = volume;
+        model::force_handover(forced);
+        forced.mutable_handover()->set_reason(next->reason);
+        return forced;
     }
     const bool is_well = !model::lacks_served(volume) && !next->is_forced;
     if (is_well && !can_be_followed(places_, statuses_, volume)) {

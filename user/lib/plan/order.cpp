@@ -141,10 +141,12 @@ void Orderer::relocate() {
 }
 
 /// The receipt of every front that loses its legs, and of every gate that loses its client, before
-/// anything else: without it nothing further of its volume is done (L1, L3).
+/// anything else: without it nothing further of its volume is done (L1, L3). But hosts of a volume
+/// that was taken from this node are to go elsewhere also if a gate never drains.
 void Orderer::fence() {
     for (const auto& [front, epoch] : diff_.fence)
         add(Fence{.uuid = front, .epoch = epoch, .drain_ms = desired_.drain_ms});
+    cut(/*of_undrained=*/true);
     for (const auto& [gate, receipt] : desired_.fence) {
         const auto there = actual_.dm.find(gate);
         if (there != actual_.dm.end() && !dm_devices_below(there->second).empty())
@@ -152,10 +154,23 @@ void Orderer::fence() {
     }
 }
 
-/// Before anything that a connected host could notice or that waits for its I/O.
-void Orderer::cut() {
-    for (const auto& [port, nqn] : diff_.unlink)
-        add(UnlinkSubsystem{.port = port, .nqn = nqn});
+/// Whether it is a front that goes, whatever it has in flight.
+bool Orderer::goes_undrained(const std::string& uuid) const {
+    return diff_.remove_dm.contains(uuid) && model::is_kind(uuid, {DmKind::front}) &&
+           !diff_.fence.contains(uuid);
+}
+
+/// Before anything that a connected host could notice or that waits for its I/O. The exports of
+/// fronts that go undrained, or the others.
+void Orderer::cut(bool of_undrained) {
+    const auto is_undrained = [this](const auto& ns) {
+        return goes_undrained(ns.second.device_uuid);
+    };
+    for (const auto& [port, nqn] : diff_.unlink) {
+        if (std::ranges::any_of(actual_.subsystems.at(nqn).namespaces, is_undrained) ==
+            of_undrained)
+            add(UnlinkSubsystem{.port = port, .nqn = nqn});
+    }
 }
 
 /// Behind the cut: no host hears of it, each retries elsewhere. And behind the end of all that
@@ -195,12 +210,10 @@ void Orderer::fail_late() {
 /// Whoever uses a leg that is a volume hears at once that it is not served here: what waits in a
 /// front without legs would wait for ever.
 void Orderer::shut_above(const std::string& front) {
-    for (const auto& [uuid, device] : actual_.dm) {
-        if (!model::is_kind(uuid, {DmKind::gate}) || !dm_devices_below(device).contains(front))
-            continue;
-        if (device.leg != DNVME_STATE_DEAD)
-            add(FailMember{.uuid = uuid});
-        shut_.insert(uuid);
+    for (const DmDevice* gate : devices_above(actual_, DmKind::gate, front)) {
+        if (gate->leg != DNVME_STATE_DEAD)
+            add(FailMember{.uuid = gate->uuid});
+        shut_.insert(gate->uuid);
     }
 }
 
@@ -236,8 +249,7 @@ std::set<std::string> Orderer::gates_that_hold() const {
 std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) const {
     std::set<std::string> beside;
     for (const std::string& uuid : diff_.remove_dm) {
-        const bool is_undrained =
-            model::is_kind(uuid, {DmKind::front}) && !diff_.fence.contains(uuid);
+        const bool is_undrained = goes_undrained(uuid);
         if (!is_undrained && !model::is_kind(uuid, {DmKind::raid}))
             continue;
         std::set<std::string> below = dm_devices_below(actual_.dm.at(uuid));

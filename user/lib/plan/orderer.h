@@ -35,7 +35,7 @@ class Orderer {
         shut_unserved();
         relocate();
         fence();
-        cut();
+        cut(/*of_undrained=*/false);
         fail_what_goes();
         hurry_heads();
         fail_held();
@@ -64,7 +64,8 @@ class Orderer {
     void shut_unserved();
     void relocate();
     void fence();
-    void cut();
+    [[nodiscard]] bool goes_undrained(const std::string& uuid) const;
+    void cut(bool of_undrained);
     void fail_held();
     void fail_what_goes();
     void hurry_heads();

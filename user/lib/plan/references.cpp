@@ -85,6 +85,19 @@ std::set<std::string> heads_below(const DmDevice& device) {
     return all_below(device, kHeadPrefix);
 }
 
+/// Devices are sorted by their kind.
+std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
+                                           std::string_view dm_uuid) {
+    const std::string prefix = model::dm_uuid(kind, "");
+    std::vector<const DmDevice*> above;
+    for (auto entry = state.dm.lower_bound(prefix);
+         entry != state.dm.end() && entry->first.starts_with(prefix); ++entry) {
+        if (names(entry->second, dm_uuid))
+            above.push_back(&entry->second);
+    }
+    return above;
+}
+
 bool is_array(const DmDevice& device) {
     return device.table.size() == 1 && device.table[0].type == "raid";
 }

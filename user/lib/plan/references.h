@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "model/names.h"
 #include "plan/kernel_state.h"
 
 /// How tables name devices, see DmTarget. Pure.
@@ -29,6 +30,10 @@ std::set<std::string> dm_devices_below(const DmDevice& device);
 std::set<std::string> logical_disks_below(const DmDevice& device);
 /// The same for the members whose heads it stands on.
 std::set<std::string> heads_below(const DmDevice& device);
+/// Those of @p kind that hold the device with this dm uuid open. Looks at no others: a plan may ask
+/// for each of its volumes.
+std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
+                                           std::string_view dm_uuid);
 
 /// Whether its table is one of dm-raid.
 bool is_array(const DmDevice& device);

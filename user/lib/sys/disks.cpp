@@ -164,11 +164,12 @@ bool is_part_of_another(const fs::path& entry) {
                                });
 }
 
+/// What rules out most comes first: a node may have hundreds of members elsewhere.
 bool may_be_labelled(const fs::path& entry) {
     const std::string name = entry.filename();
-    return text_of(entry / "size") != "0" && !name.starts_with("zram") &&
-           !name.starts_with("ram") && text_of(entry / "dm/suspended") != "1" &&
-           !waits_for_a_path(entry) && !is_part_of_another(entry);
+    return !name.starts_with("zram") && !name.starts_with("ram") && !waits_for_a_path(entry) &&
+           text_of(entry / "size") != "0" && text_of(entry / "dm/suspended") != "1" &&
+           !is_part_of_another(entry);
 }
 
 }  // namespace
@@ -220,7 +221,7 @@ void LinuxDisks::Trial::go_on(const std::string& path, Time::duration hung_after
     if (reading.valid() && reading.wait_until(now) == std::future_status::ready)
         trouble = reading.get();
     if (reading.valid() && now - began >= hung_after)
-        trouble = "it does not answer";
+        trouble = kDiskHangs;
     if (!reading.valid() && now - began >= kTrialPause) {
         reading = run_aside([path] { return try_disk(path); });
         began = now;

@@ -19,6 +19,9 @@
 
 namespace dnvme::sys {
 
+/// BlockDevice::trouble of one that does not answer. The leader acts on these words.
+inline constexpr const char* kDiskHangs = "it does not answer";
+
 /// The disks of this machine: labels, signatures, who uses what.
 class LinuxDisks final : public Disks {
   public:

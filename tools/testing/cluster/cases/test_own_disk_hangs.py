@@ -44,7 +44,8 @@ class OwnDiskHangsTest(Apart):
         No host reaches its standby, so it stays where it is."""
         first, second = self.nodes
         _, nqn = self.connected_mirror()
-        self.host.machine.run(f"echo 1 >{self.host.controller_to(second.machine)}/delete_controller")
+        standby = self.host.controller_to(second.machine)
+        self.host.machine.run(f"echo 1 >{standby}/delete_controller")
         first.machine.stall_disk("disk1")
         wait_until("the volume is down", lambda: second.health("v1") == "down")
         wait_until("the disk is named", lambda: "it does not answer" in
@@ -77,7 +78,7 @@ class OwnDiskHangsTest(Apart):
 
 @soak_only
 class OwnerIsStuckTest(Apart):
-    """A disk of the owner's node answers nothing, under load. The mirrors have another half."""
+    """A disk of the owner's node answers nothing. The mirrors have another half."""
 
     leaves_guests = False
     further_disks = []
@@ -85,18 +86,38 @@ class OwnerIsStuckTest(Apart):
     def test_mirror_goes_on_elsewhere(self) -> None:
         self.hang_under_load(*self.connected_mirror())
 
+    def test_change_that_was_asked_for_goes_on(self) -> None:
+        """As a head asks whose I/O has timed out: the owner can never let go."""
+        self.hang_under_load(*self.connected_mirror(), asks=True)
+
+    def test_idle_host_is_sent_away(self) -> None:
+        """Else its next write would wait at the old owner, until it times out."""
+        first = self.nodes[0]
+        _, nqn = self.connected_mirror()
+        state = f"cat {self.host.controller_to(first.machine)}/state"
+        first.machine.stall_disk("disk1")
+        self.wait_served_by(1, "degraded")
+        wait_until("the host is cut off", lambda: self.host.machine.run(state).stdout != "live\n")
+        first.machine.stall_disk("disk1", stalls=False)
+        self.wait_served_by(1)
+        self.delete_leaves_nothing(nqn)
+
     def test_volume_goes_with_its_leg(self) -> None:
         """v1 and v1/0 are on store1; v1/1 is on store2, which gives its far member up."""
         self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
                           "--standbys 1 --node store1")
         self.hang_under_load(*self.connected_volume())
 
-    def hang_under_load(self, device: str, nqn: str) -> None:
+    def hang_under_load(self, device: str, nqn: str, asks: bool = False) -> None:
         """What the disk has kept lands when much was written over it, and is not read."""
         first, second = self.nodes
         load = Load(self.host, device)
         first.machine.stall_disk("disk1")
+        if asks:
+            second.ctl("volume activate v1 --controller 1", check=False)
         self.wait_served_by(1, "degraded")
+        volume = second.ctl_json("volume show v1")["volume"]
+        self.assertEqual("own_moves" in volume, not asks, "whether the leader has begun it")
         load.wait_writes(share=1)
         self.assertIn("disk disk1 on node store1: it does not answer",
                       second.ctl("failover show v1").stdout)

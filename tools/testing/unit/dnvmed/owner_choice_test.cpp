@@ -8,6 +8,7 @@
 #include "model/handover.h"
 #include "plan/members.h"
 #include "planned_move.h"
+#include "sys/disks.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -125,15 +126,15 @@ TEST_F(SitesApartTest, NotIfItsDiskIsGone) {
 }
 
 /// The disk of n1 does not answer, and the lease of the mirror has run out over it.
-struct HungDiskTest : OwnerChoiceTest {
-    HungDiskTest() {
+struct StuckOwnerTest : OwnerChoiceTest {
+    StuckOwnerTest() {
         hang("n1");
         told().set_uuid("uuid-v");
         told().set_built(true);
         told().set_health(v1::HEALTH_DOWN);
     }
     void hang(const std::string& node) {
-        statuses.online[node].mutable_disks(0)->set_problem("it does not answer");
+        statuses.online[node].mutable_disks(0)->set_problem(sys::kDiskHangs);
     }
     v1::VolumeStatus& told() {
         auto& volumes = *statuses.online["n1"].mutable_volumes();
@@ -141,7 +142,7 @@ struct HungDiskTest : OwnerChoiceTest {
     }
 };
 
-TEST_F(HungDiskTest, VolumeIsTakenFromItsOwner) {
+TEST_F(StuckOwnerTest, VolumeIsTakenFromItsOwner) {
     model::note_own_move(volume(), std::chrono::milliseconds(time).count());
     EXPECT_FALSE(moves_within(OwnerChoice::kStuck)) << "it may be about to give the member up";
     ASSERT_TRUE(moves_within(seconds(1)));
@@ -150,34 +151,46 @@ TEST_F(HungDiskTest, VolumeIsTakenFromItsOwner) {
     EXPECT_EQ(moved.handover().reason(), "disk d-n1 on node n1: it does not answer");
 }
 
-TEST_F(HungDiskTest, NotWhileItServes) {
+TEST_F(StuckOwnerTest, NotWhileItServes) {
     told().set_health(v1::HEALTH_DEGRADED);
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
-TEST_F(HungDiskTest, NotIfTheOtherCopyIsOld) {
+/// That member is given up by its owner.
+TEST_F(StuckOwnerTest, NotForErrors) {
+    statuses.online["n1"].mutable_disks(0)->set_problem("it answers with errors");
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(StuckOwnerTest, AlsoIfItHasNotServedSinceAChangeWasTakenBack) {
+    volume().mutable_handover()->set_released(true);
+    ASSERT_TRUE(model::lacks_served(volume()));
+    EXPECT_TRUE(moves_within(seconds(60)));
+}
+
+TEST_F(StuckOwnerTest, NotIfTheOtherCopyIsOld) {
     member(1).set_sync(v1::LogicalDisk::STALE);
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
-TEST_F(HungDiskTest, NotIfTheOtherCopyHangsToo) {
+TEST_F(StuckOwnerTest, NotIfTheOtherCopyHangsToo) {
     hang("n2");
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
-TEST_F(HungDiskTest, NotWithParity) {
+TEST_F(StuckOwnerTest, NotWithParity) {
     volume().set_redundancy(v1::REDUNDANCY_RAID5);
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
 /// Its owner gives that member up, with the connection.
-TEST_F(HungDiskTest, NotForTheDiskOfAnotherNode) {
+TEST_F(StuckOwnerTest, NotForTheDiskOfAnotherNode) {
     statuses.online["n1"].mutable_disks(0)->clear_problem();
     hang("n2");
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
-TEST_F(HungDiskTest, OnlyToWhereSomeHostIs) {
+TEST_F(StuckOwnerTest, OnlyToWhereSomeHostIs) {
     volume().add_hosts("h1");
     see("n2", {});
     EXPECT_FALSE(moves_within(seconds(60)));
@@ -186,7 +199,7 @@ TEST_F(HungDiskTest, OnlyToWhereSomeHostIs) {
     EXPECT_EQ(moved.owner(), 2U);
 }
 
-TEST_F(HungDiskTest, NotToANodeWhoseDiskHangsToo) {
+TEST_F(StuckOwnerTest, NotToANodeWhoseDiskHangsToo) {
     v1::LogicalDisk& third = *volume().mutable_legs(0)->add_members() = member(1);
     third.set_uuid("member-n3");
     third.set_disk_uuid("uuid-n3");
@@ -196,22 +209,82 @@ TEST_F(HungDiskTest, NotToANodeWhoseDiskHangsToo) {
     EXPECT_EQ(moved.owner(), 2U);
 }
 
-/// What the volume on top has sent to a leg on its own node is as stuck as the leg.
-TEST_F(HungDiskTest, VolumeOnTopFollowsItsLeg) {
-    v1::Volume& top = cluster.volumes["top"] = volume();
-    top.set_name("top");
-    top.set_uuid("uuid-top");
-    top.set_redundancy(v1::REDUNDANCY_SPREAD);
-    top.mutable_legs(0)->mutable_members()->RemoveLast();
-    top.mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
-    volume().set_leg_of("uuid-top");
-    ASSERT_TRUE(moves_within(seconds(60)));
-    EXPECT_EQ(moved.name(), "v");
+TEST_F(StuckOwnerTest, AlsoForAMemberThatIsBeingRebuilt) {
+    member(0).set_sync(v1::LogicalDisk::REBUILDING);
+    EXPECT_TRUE(moves_within(seconds(60)));
+}
+
+TEST_F(StuckOwnerTest, NotIfTheOtherCopyIsOnThatNodeToo) {
+    cluster.disks["d-n2"].set_node("n1");
+    *statuses.online["n1"].add_disks() = statuses.online["n2"].disks(0);
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+/// As by a head whose I/O has timed out: n1 would never let go.
+TEST_F(StuckOwnerTest, ChangeThatWasAskedForIsForced) {
+    model::change_owner(volume(), 2);
+    statuses.online["n1"].clear_volumes();
+    EXPECT_FALSE(moves_within(OwnerChoice::kStuck));
+    ASSERT_TRUE(moves_within(seconds(1)));
+    EXPECT_EQ(moved.owner(), 2U);
+    EXPECT_EQ(moved.epoch(), volume().epoch());
+    EXPECT_TRUE(moved.handover().forced());
     volume() = moved;
-    member(0).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+/// The mirror is the leg of another volume, which is on n1, too.
+struct HungLegTest : StuckOwnerTest {
+    HungLegTest() {
+        top() = volume();
+        top().set_name("top");
+        top().set_uuid("uuid-top");
+        top().set_redundancy(v1::REDUNDANCY_SPREAD);
+        top().mutable_legs(0)->mutable_members()->RemoveLast();
+        top().mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
+        volume().set_leg_of("uuid-top");
+    }
+    v1::Volume& top() { return cluster.volumes["top"]; }
+    void move_leg() {
+        ASSERT_TRUE(moves_within(seconds(60)));
+        ASSERT_EQ(moved.name(), "v");
+        volume() = moved;
+        member(0).set_sync(v1::LogicalDisk::STALE);
+    }
+};
+
+/// What it has sent there is as stuck as the leg.
+TEST_F(HungLegTest, VolumeOnTopFollows) {
+    move_leg();
     ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
     EXPECT_EQ(moved.name(), "top");
     EXPECT_TRUE(moved.handover().forced());
+}
+
+TEST_F(HungLegTest, VolumeOnTopStaysIfItHasComeLater) {
+    move_leg();
+    v1::Handover& handover = *top().mutable_handover();
+    handover.set_released(true);
+    handover.set_decided_unix_ms(volume().handover().decided_unix_ms() + 1);
+    handover.set_served_unix_ms(handover.decided_unix_ms());
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungLegTest, VolumeOnTopStaysWithAnotherLeg) {
+    move_leg();
+    v1::Volume& other = cluster.volumes["w"];
+    other.set_uuid("uuid-w");
+    other.set_node("n1");
+    other.set_leg_of("uuid-top");
+    v1::Leg& second = *top().add_legs() = top().legs(0);
+    second.mutable_members(0)->set_disk_uuid("uuid-w");
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+TEST_F(HungLegTest, LegStaysWhereNobodyCouldFollowIt) {
+    top().set_node("n3");
+    lose("n3", {});
+    EXPECT_FALSE(moves_within(seconds(60)));
 }
 
 /// Of hosts with different views the majority decides, and only a strict one moves anything.

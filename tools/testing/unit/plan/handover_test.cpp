@@ -149,6 +149,8 @@ TEST(Apart, AnOwnerThatIsGoneIsNotWaitedFor) {
                             [&](const auto& sentence) { return sentence.starts_with(what); });
     };
     EXPECT_LT(at("unlink nvmet subsystem"), at("fail member"));
+    EXPECT_NE(at("fence dm device dnvme-gate-"), plan.end());
+    EXPECT_LT(at("unlink nvmet subsystem"), at("fence dm device dnvme-gate-")) << "a disk may hang";
     world.settle();
     EXPECT_FALSE(world.has_legs("n1", 0));
     EXPECT_TRUE(world.volume().handover().released());
