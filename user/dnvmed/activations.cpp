@@ -212,9 +212,9 @@ std::vector<Activations::Received> Activations::take() {
 }
 
 void Activations::take_up(const std::vector<Received>& commands, std::vector<Group>& groups) {
-    std::set<std::string> touched;
+    plan::Readiness ready = readiness();
     for (const Received& received : commands) {
-        const auto verdict = plan::decide(received.command, records_.cluster, readiness(touched));
+        const auto verdict = plan::decide(received.command, records_.cluster, ready);
         if (verdict.changes.empty()) {
             if (is_on_its_way(verdict.answer) && patience_.count() != 0) {
                 waiting_.push_back(wait_for(received));
@@ -228,7 +228,7 @@ void Activations::take_up(const std::vector<Received>& commands, std::vector<Gro
         }
         groups.back().add(received, verdict.changes, records_);
         for (const v1::Volume& volume : verdict.changes) {
-            touched.insert(volume.uuid());
+            ready.busy.insert(volume.uuid());
         }
     }
 }
@@ -254,13 +254,14 @@ std::vector<Activations::Waiting> Activations::record(std::vector<Group>& groups
 void Activations::finish(std::vector<Waiting> waiting) {
     const auto looked = look_at_records();
     const Clock::time_point now = Clock::now();
+    const plan::Readiness ready = readiness();
     for (Waiting& one : waiting) {
         const Received& received = one.received;
         if (!looked) {
             answer_all({received}, looked.error());
             continue;
         }
-        const auto done = plan::conclude(received.command, records_.cluster, readiness({}));
+        const auto done = plan::conclude(received.command, records_.cluster, ready);
         if (is_on_its_way(done) && now < one.until) {
             waiting_.push_back(std::move(one));
             continue;
@@ -305,8 +306,8 @@ void Activations::answer(const Received& received, const plan::ActivationAnswer&
     }
 }
 
-plan::Readiness Activations::readiness(const std::set<std::string>& busy) const {
-    plan::Readiness readiness{.down = {}, .failed = {}, .busy = busy, .node = agent_.node()};
+plan::Readiness Activations::readiness() const {
+    plan::Readiness readiness{.down = {}, .failed = {}, .busy = {}, .node = agent_.node()};
     readiness.kernel = &agent_.kernel();
     readiness.now_unix_ms = unix_now_ms();
     readiness.blind = agent_.last().broken.has_value();

@@ -3,8 +3,6 @@
 
 #include <chrono>
 #include <optional>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "agent.h"
@@ -69,7 +67,7 @@ class Activations {
     [[nodiscard]] Waiting wait_for(const Received& received) const {
         return {.received = received, .until = Clock::now() + patience_};
     }
-    [[nodiscard]] plan::Readiness readiness(const std::set<std::string>& busy) const;
+    [[nodiscard]] plan::Readiness readiness() const;
 
     store::Store& store_;
     sys::Kernel& kernel_;

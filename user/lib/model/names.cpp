@@ -125,8 +125,14 @@ std::optional<DmIdentity> parse_dm_uuid(std::string_view dm_uuid) {
 }
 
 bool is_kind(std::string_view dm_uuid, std::initializer_list<DmKind> kinds) {
-    const auto parts = split_dm_uuid(dm_uuid);
-    return parts && std::find(kinds.begin(), kinds.end(), parts->first) != kinds.end();
+    // Asked of all devices, again and again, and most are of another kind.
+    const std::string_view rest = dm_uuid.substr(std::min(kUuidPrefix.size(), dm_uuid.size()));
+    return std::ranges::any_of(kinds, [&](DmKind kind) {
+        if (!rest.starts_with(kDmKinds.at(static_cast<std::size_t>(kind))))
+            return false;
+        const auto parts = split_dm_uuid(dm_uuid);
+        return parts && parts->first == kind;
+    });
 }
 
 std::string subsystem_nqn(std::string_view controller_uuid) {

@@ -158,17 +158,10 @@ Status Checker::is_cut(const std::string& nqn) const {
 
 /// L3: whatever a front has below it, no other front has.
 Status Checker::is_only_front(const DmDevice& front) const {
-    const std::set<std::string> legs = dm_devices_below(front);
-    if (legs.empty())
-        return {};
-    // They are sorted by their kind.
-    const auto first = state_.dm.lower_bound(model::dm_uuid(model::DmKind::front, ""));
-    for (auto other = first; other != state_.dm.end() && is_front(other->first); ++other) {
-        if (other->first == front.uuid)
-            continue;
-        for (const std::string& leg : dm_devices_below(other->second)) {
-            if (legs.contains(leg))
-                return refuse(fmt::format("{} still has its legs", other->second.name));
+    for (const std::string& leg : dm_devices_below(front)) {
+        for (const DmDevice* other : devices_above(state_, model::DmKind::front, leg)) {
+            if (other->uuid != front.uuid)
+                return refuse(fmt::format("{} still has its legs", other->name));
         }
     }
     return {};

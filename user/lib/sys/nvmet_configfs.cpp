@@ -20,6 +20,9 @@
 namespace dnvme::sys {
 namespace {
 
+/// For hosts that are connecting.
+constexpr std::chrono::milliseconds kNextLook{20};
+
 /// configfs answers so where a directory is not as bare as the maker of it would have left it.
 tl::unexpected<Error> taken(const Path& dir) {
     return refused(EEXIST, dir.string() +
@@ -270,12 +273,20 @@ Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
     return log.explain(fs_.link(subsystem(nqn), change_port(port) / "subsystems" / nqn));
 }
 
+/// One look does for cuts that follow each other at once: it takes as long as many of them.
+Connecting NvmetConfigfs::connecting_to(std::uint16_t service) {
+    if (std::chrono::steady_clock::now() >= next_look_) {
+        connecting_ = hosts_connecting().value_or(std::map<std::uint16_t, Connecting>());
+        next_look_ = std::chrono::steady_clock::now() + kNextLook;
+    }
+    return connecting_[service];
+}
+
 void NvmetConfigfs::let_hosts_settle(std::uint16_t port) {
-    constexpr std::chrono::milliseconds kNextLook(20);
     const auto service = to_number<std::uint16_t>(text_of(port_dir(port) / "addr_trsvcid"));
     settling_.begin(std::chrono::steady_clock::now());
     while (service) {
-        const Connecting hosts = hosts_connecting(*service).value_or(Connecting());
+        const Connecting hosts = connecting_to(*service);
         if (!settling_.waits_for(hosts, std::chrono::steady_clock::now()))
             return;
         std::this_thread::sleep_for(kNextLook);

@@ -110,6 +110,7 @@ class NvmetConfigfs {
     Status remove_passing(const std::string& nqn);
     Status fill_port(const Path& dir, const plan::NvmetPort& port);
     Status can_change_ports();
+    Connecting connecting_to(std::uint16_t service);
     /// Not at all if the kernel does not tell who is connected.
     void let_hosts_settle(std::uint16_t port);
     /// Names of their directories. The kernel lets nobody list them while one is being removed.
@@ -131,7 +132,9 @@ class NvmetConfigfs {
     ConfigFs& fs_;
     Path root_;
     Settling settling_;
-    Mutex removing_;  ///< namespaces, from what is remembered
+    std::map<std::uint16_t, Connecting> connecting_;  ///< by TCP port, as of the last look
+    Settling::Time next_look_{};                      ///< from when on that is too old
+    Mutex removing_;                                  ///< namespaces, from what is remembered
     Memory<std::string, std::optional<plan::NvmetSubsystem>> known_subsystems_;
     Memory<std::uint16_t, KnownPort> known_ports_;
     std::map<Path, Announced> announced_;  ///< by directory of the namespace

@@ -140,6 +140,7 @@ Status NvmetConfigfs::probe_ports(NvmetState& state) {
 }
 
 Result<NvmetState> NvmetConfigfs::probe() {
+    next_look_ = {};  // the cuts of another plan
     NvmetState state;
     if (Status read = probe_subsystems(state); !read)
         return pass(read.error(), "probe nvmet");

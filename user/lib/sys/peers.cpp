@@ -35,7 +35,6 @@ constexpr std::uint64_t kGreetingBytes = 128;
 struct Search {
     const std::set<std::uint16_t>& ports;
     plan::Peers found{};
-    Connecting connecting{};
 };
 
 /// @p data: a tcp_info, left as it is by other attributes.
@@ -71,17 +70,26 @@ int note_peer(const nlmsghdr* header, void* data) {
     const std::string there = words_of(message->idiag_family, &message->id.idiag_dst[0]);
     if (there.empty())
         return MNL_CB_OK;
-    const tcp_info info = info_of(header);
-    const std::chrono::milliseconds silence(info.tcpi_last_data_recv);
-    if (info.tcpi_bytes_received <= kOpeningBytes) {
-        Connecting& connecting = search.connecting;
-        connecting.silence = std::min(connecting.silence, silence);
-        connecting.is_unanswered |=
-            info.tcpi_bytes_received > kGreetingBytes &&
-            info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
-    }
+    const std::chrono::milliseconds silence(info_of(header).tcpi_last_data_recv);
     auto& least = search.found[{here, port}].try_emplace(there, silence).first->second;
     least = std::min(least, silence);
+    return MNL_CB_OK;
+}
+
+/// @p data: a map by port.
+int note_connecting(const nlmsghdr* header, void* data) {
+    const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
+    if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
+        return MNL_CB_OK;
+    const tcp_info info = info_of(header);
+    if (info.tcpi_bytes_received > kOpeningBytes)
+        return MNL_CB_OK;
+    auto& ports = *static_cast<std::map<std::uint16_t, Connecting>*>(data);
+    Connecting& connecting = ports[ntohs(message->id.idiag_sport)];
+    connecting.silence =
+        std::min(connecting.silence, std::chrono::milliseconds(info.tcpi_last_data_recv));
+    connecting.is_unanswered |= info.tcpi_bytes_received > kGreetingBytes &&
+                                info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
     return MNL_CB_OK;
 }
 
@@ -133,10 +141,10 @@ Status ask_for_all(mnl_socket* socket, const std::set<std::uint16_t>& ports, mnl
     });
 }
 
-Status run_search(Search& search) {
-    const auto socket = open_socket();
-    return socket ? ask_for_all(socket->get(), search.ports, note_peer, &search)
-                  : Status(pass(socket.error()));
+/// The same on a socket of its own.
+Status ask_for_all(const std::set<std::uint16_t>& ports, mnl_cb_t note, void* data) {
+    return open_socket().and_then(
+        [&](const Socket& socket) { return ask_for_all(socket.get(), ports, note, data); });
 }
 
 struct Outgoing {
@@ -170,17 +178,16 @@ Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
     if (ports.empty())
         return plan::Peers();
     Search search{.ports = ports};
-    if (Status done = run_search(search); !done)
+    if (Status done = ask_for_all(ports, note_peer, &search); !done)
         return pass(done.error());
     return std::move(search.found);
 }
 
-Result<Connecting> hosts_connecting(std::uint16_t port) {
-    const std::set ports{port};
-    Search search{.ports = ports};
-    if (Status done = run_search(search); !done)
+Result<std::map<std::uint16_t, Connecting>> hosts_connecting() {
+    std::map<std::uint16_t, Connecting> ports;
+    if (Status done = ask_for_all({}, note_connecting, &ports); !done)
         return pass(done.error());
-    return search.connecting;
+    return ports;
 }
 
 /// One may take the others with it.

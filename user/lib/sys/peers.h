@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -27,8 +28,9 @@ struct Connecting {
     /// Whether one of them waits for the answer to it.
     bool is_unanswered = false;
 };
-/// Through the local @p port. Errors: as above.
-Result<Connecting> hosts_connecting(std::uint16_t port);
+/// By local port, of all that have any. The kernel goes through all its sockets, for one port as
+/// for all. Errors: as above.
+Result<std::map<std::uint16_t, Connecting>> hosts_connecting();
 
 /// Ends the TCP connections of this machine to @p there at once, as a reset from there would; also
 /// those of kernel modules. The same errors.

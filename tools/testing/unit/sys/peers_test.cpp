@@ -86,7 +86,9 @@ TEST(Peers, HostIsConnectingUntilAQueueHasItsFirstCommand) {
     constexpr std::chrono::milliseconds kLong = std::chrono::hours(1);
     Connection connection;
     const Connection to_another_port;
-    const auto seen = [&] { return hosts_connecting(connection.port()); };
+    const auto seen = [&] {
+        return hosts_connecting().map([&](auto ports) { return ports[connection.port()]; });
+    };
     if (!seen()) {
         GTEST_SKIP() << seen().error().message();
     }
