@@ -96,6 +96,7 @@ bench-failover: modules configure-user ## time failovers of one head and of 64 (
 
 bench-activation: modules programs ## time failovers of one head and of 64 with dnvmed (KERNEL=)
 	@$(crowded) tools/testing/bench/bench-activation $(bench-options)
+	@tools/testing/bench/bench-activation --counting $(bench-options)
 
 bench-cluster: modules programs ## time what people wait for in a cluster (KERNEL=)
 	@$(crowded) tools/testing/bench/bench-cluster $(bench-options)
