@@ -112,6 +112,7 @@ class SitesTest(Apart):
             failure()
             self.wait_served_by(0)
             print(f", well after {time.monotonic() - began:.0f} s", end="", flush=True)
+            self.load.go_on()
         self.assert_served_by(0)
         self.load.assert_verified()
         self.delete_leaves_nothing(nqn)

@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+import os
+import random
+import time
 from itertools import count
 
 from rig import Result
@@ -26,6 +29,10 @@ WHEREABOUTS = (
 # What it ends with where it finds something.
 VIOLATED = 3
 NUMBERS = count(1)
+# How often each case is run, with other pauses before its faults; 0: once, and without any.
+TIMINGS = int(os.environ.get("DNVME_TEST_TIMINGS", "0"))
+# At most: a fault then comes at any moment between two keep-alive commands or statuses of a node.
+PAUSE_S = 10
 
 
 class Load:
@@ -59,6 +66,14 @@ class Load:
             found = self.host.machine.run(WHEREABOUTS).stdout
             raise TimeoutError(f"{error}; the host has:\n{found}") from None
         assert not self.command.ended(), f"the load has ended: {self.command.wait()}"
+        self.go_on()
+
+    def go_on(self) -> None:
+        """For any time, if timings are to be varied."""
+        if TIMINGS:
+            pause = random.uniform(0, PAUSE_S)
+            print(f" [{pause:.2f} s]", end="", flush=True)
+            time.sleep(pause)
 
     def stop(self) -> None:
         """Send nothing more; what is under way may take as long as it likes."""
