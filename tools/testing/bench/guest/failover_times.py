@@ -30,6 +30,8 @@ PATIENCE_S = 600
 PAUSE_S = 0.05
 # The kernel has noted the times: a look at all heads is not to be a load of its own.
 POLL_S = 1.0
+# A head calls the path that it has left ready until a probe has met the cut there.
+NOTICED_S = 2.0
 
 
 class Head:
@@ -91,7 +93,7 @@ def choose(heads: list[Head]) -> Callable[[str], Callable[[], None]]:
         (other,) = set(PORTS) - {side}
         for head in heads:
             (head.config / "active_path").write_text(other)
-        return lambda: None
+        return lambda: time.sleep(NOTICED_S)
 
     return change
 
