@@ -99,10 +99,16 @@ def choose(heads: list[Head]) -> Callable[[str], Callable[[], None]]:
 
 
 def reset(heads: list[Head]) -> Callable[[str], Callable[[], None]]:
-    def lose(side: str) -> Callable[[], None]:
-        ports = ", ".join(head.port(side) for head in heads)
-        rule = f"type filter hook output priority 0; tcp dport {{ {ports} }} reject with tcp reset"
-        subprocess.run(["nft", f"table inet lost {{ chain ports {{ {rule}; }}; }}"], check=True)
+    """For one round. nft runs by then: its start is not to count."""
+    ports = ", ".join(head.port(head.active()) for head in heads)
+    rule = f"type filter hook output priority 0; tcp dport {{ {ports} }} reject with tcp reset"
+    nft = subprocess.Popen(["nft", "-f", "-"], stdin=subprocess.PIPE, text=True)
+    time.sleep(POLL_S)
+
+    def lose(_side: str) -> Callable[[], None]:
+        nft.communicate(f"table inet lost {{ chain ports {{ {rule}; }}; }}\n")
+        if nft.returncode:
+            sys.exit("nft has failed")
         return connect_again
 
     return lose
@@ -132,8 +138,8 @@ def main() -> None:
     await_all(heads, Head.is_written_to)
     for number in range(rounds + 1):
         await_all(heads, Head.is_well)
-        times = one(heads, {"cut": cut, "silent": silent, "chosen": choose(heads),
-                            "reset": reset(heads)}[way])
+        times = one(heads, reset(heads) if way == "reset" else
+                    {"cut": cut, "silent": silent, "chosen": choose(heads)}[way])
         if number > 0:
             print("failover", count, way, busy, *times, flush=True)
     await_all(heads, Head.is_well)
