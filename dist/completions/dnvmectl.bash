@@ -13,7 +13,7 @@ _dnvmectl_verbs() {
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
 	leg) echo "activate failover" ;;
-	failover) echo "show" ;;
+	failover) echo "list show" ;;
 	job) echo "list" ;;
 	cluster) echo "show backup restore migrate-store" ;;
 	esac
@@ -46,6 +46,7 @@ _dnvmectl_options() {
 	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
 	events) echo "--follow" ;;
+	failover\ show) echo "--epoch" ;;
 	host\ connect | host\ disconnect) echo "--all --dry-run" ;;
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
@@ -66,7 +67,7 @@ _dnvmectl_names() {
 _dnvmectl_arguments() {
 	case "$1 $2" in
 	*\ attach\ 0 | *\ detach\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
-		volume\ failover\ 0 | failover\ show\ 0) _dnvmectl_names volume ;;
+		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
 	node\ maintenance\ 0 | node\ drain\ 0 | node\ fill\ 0) _dnvmectl_names node ;;
 	node\ maintenance\ 1) echo "on off" ;;
@@ -104,7 +105,7 @@ _dnvmectl_takes_value() {
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
-		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size) return 0 ;;
+		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch) return 0 ;;
 	esac
 	return 1
 }

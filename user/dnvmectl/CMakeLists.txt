@@ -19,9 +19,10 @@ add_library(dnvmectl_core STATIC
     metrics.cpp progress.cpp run.cpp session.cpp streams.cpp table.cpp text.cpp timeline.cpp
     usage.cpp verb_cluster_backup.cpp verb_cluster_migrate_store.cpp verb_cluster_restore.cpp
     verb_cluster_show.cpp verb_delete.cpp verb_disk_create.cpp verb_disk_replace.cpp verb_events.cpp
-    verb_failover_show.cpp verb_head_create.cpp verb_head_set.cpp verb_host_connect.cpp
-    verb_host_create.cpp verb_info.cpp verb_job_list.cpp verb_list.cpp verb_metrics.cpp
-    verb_node_create.cpp verb_node_fill.cpp verb_node_leave.cpp verb_path_activate.cpp verb_path_create.cpp
+    verb_failover_list.cpp verb_failover_show.cpp verb_head_create.cpp verb_head_set.cpp
+    verb_host_connect.cpp verb_host_create.cpp verb_info.cpp verb_job_list.cpp verb_list.cpp
+    verb_metrics.cpp verb_node_create.cpp verb_node_fill.cpp verb_node_leave.cpp
+    verb_path_activate.cpp verb_path_create.cpp
     verb_path_delete.cpp verb_path_list.cpp verb_path_set.cpp verb_path_show.cpp verb_set_labels.cpp
     verb_show.cpp verb_status.cpp verb_volume_activate.cpp verb_volume_attach.cpp
     verb_volume_create.cpp verb_volume_detach.cpp verb_volume_rename.cpp verb_volume_resize.cpp

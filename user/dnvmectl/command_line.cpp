@@ -105,6 +105,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_path_activate(*app.get_subcommand("path"), line);
     add_path_delete(*app.get_subcommand("path"), line);
     add_leg_activate(*app.get_subcommand("leg"), line);
+    add_failover_list(*app.get_subcommand("failover"), line);
     add_failover_show(*app.get_subcommand("failover"), line);
     add_job_list(*app.get_subcommand("job"), line);
     add_cluster_show(*app.get_subcommand("cluster"), line);

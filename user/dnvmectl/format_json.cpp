@@ -11,6 +11,21 @@ namespace {
 
 using nlohmann::ordered_json;
 
+ordered_json summary(const v1::VolumeView& view, const v1::Failover& failover) {
+    const v1::Handover& handover = failover.handover();
+    ordered_json shown = {{"volume", view.volume().name()}, {"epoch", failover.epoch()},
+                          {"from", handover.from()},        {"from_node", handover.from_node()},
+                          {"owner", failover.owner()},      {"node", failover.node()},
+                          {"shuts", handover.shuts()},      {"why", cause_of(failover)}};
+    if (begin_of(handover) != 0) {
+        shown["at_unix_ms"] = begin_of(handover);
+    }
+    if (const auto took = duration_of(handover)) {
+        shown["took_ms"] = *took;
+    }
+    return shown;
+}
+
 ordered_json connection(const v1::Portal& portal, const v1::ControllerView& controller,
                         const Attachment& attachment) {
     const std::string& subsystem = controller.subsystem_nqn();
@@ -115,9 +130,19 @@ class JsonFormatter final : public Formatter {
     }
 
     void activated(const v1::VolumeView& view) override { print(to_json(view)); }
-    void failover(const v1::VolumeView& view, const DisksByUuid& disks) override {
+    void list_failovers(const v1::VolumeList& volumes) override {
+        ordered_json failovers = ordered_json::array();
+        for (const v1::VolumeView& view : volumes.volumes()) {
+            for (const v1::Failover& one : failovers_of(view)) {
+                failovers.push_back(summary(view, one));
+            }
+        }
+        print({{"failovers", std::move(failovers)}});
+    }
+    void failover(const v1::VolumeView& view, const v1::Failover& failover,
+                  const DisksByUuid& disks) override {
         ordered_json steps = ordered_json::array();
-        const auto moments = timeline(view, disks);
+        const auto moments = timeline(view, failover, disks);
         for (const Moment& moment : moments) {
             ordered_json step = {{"step", moment.what}};
             if (moment.at_unix_ms != 0) {
@@ -126,11 +151,9 @@ class JsonFormatter final : public Formatter {
             }
             steps.push_back(std::move(step));
         }
-        print({{"volume", view.volume().name()},
-               {"epoch", view.volume().epoch()},
-               {"from", view.volume().handover().from()},
-               {"owner", view.volume().owner()},
-               {"steps", steps}});
+        ordered_json shown = summary(view, failover);
+        shown["steps"] = std::move(steps);
+        print(shown);
     }
     void connections(const std::vector<ConnectionState>& states) override {
         ordered_json list = ordered_json::array();

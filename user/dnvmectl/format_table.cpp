@@ -697,9 +697,26 @@ class TableFormatter final : public Formatter {
             volume.epoch());
     }
 
-    void failover(const v1::VolumeView& view, const DisksByUuid& disks) override {
+    void list_failovers(const v1::VolumeList& volumes) override {
+        Table table({"VOLUME", "EPOCH", "TIME", "FROM", "TO", "TOOK", "WHY"});
+        for (const v1::VolumeView& view : volumes.volumes()) {
+            for (const v1::Failover& one : failovers_of(view)) {
+                const v1::Handover& handover = one.handover();
+                const std::int64_t begin = begin_of(handover);
+                const auto took = duration_of(handover);
+                table.row({view.volume().name(), std::to_string(one.epoch()),
+                           begin != 0 ? time_words(begin / 1000) : "-", handover.from_node(),
+                           handover.shuts() ? "-" : one.node(),
+                           took ? fmt::format("{} ms", *took) : "-", cause_of(one)});
+            }
+        }
+        print(table);
+    }
+
+    void failover(const v1::VolumeView& view, const v1::Failover& failover,
+                  const DisksByUuid& disks) override {
         Table table({"TIME", "AFTER", "STEP"});
-        const auto moments = timeline(view, disks);
+        const auto moments = timeline(view, failover, disks);
         for (const Moment& moment : moments) {
             const bool came = moment.at_unix_ms != 0;
             table.row({came ? time_words(moment.at_unix_ms / 1000) : "-",

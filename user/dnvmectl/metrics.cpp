@@ -88,8 +88,7 @@ std::map<v1::LogicalDisk::Sync, int> count_members(const v1::Volume& volume) {
 std::map<std::string, double> steps(const v1::VolumeView& view) {
     const v1::Handover& handover = view.volume().handover();
     const v1::Opening opening = opening_of(view);
-    const std::int64_t first =
-        handover.lost_unix_ms() != 0 ? handover.lost_unix_ms() : handover.decided_unix_ms();
+    const std::int64_t first = begin_of(handover);
     std::int64_t fenced = 0;
     std::int64_t receipts = 0;
     for (const v1::Receipt& receipt : handover.receipts()) {

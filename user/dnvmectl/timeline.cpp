@@ -9,9 +9,14 @@ namespace dnvme::ctl {
 
 namespace {
 
+/// As people know a controller of the record: a further front is the only one of its own record.
+std::uint32_t number_of(const v1::VolumeView& view, std::uint32_t controller) {
+    return view.volume().front() + controller;
+}
+
 std::string node_of(const v1::VolumeView& view, std::uint32_t controller) {
-    const auto found = std::ranges::find_if(
-        view.controllers(), [&](const auto& one) { return one.number() == controller; });
+    const auto found = std::ranges::find(view.controllers(), number_of(view, controller),
+                                         &v1::ControllerView::number);
     return found == view.controllers().end() ? "?" : found->node();
 }
 
@@ -29,19 +34,21 @@ std::string place_of(const v1::VolumeView& view, const DisksByUuid& disks,
     return fmt::format("member {}, which it has no more", member_uuid);
 }
 
-/// How it came to the change, and what the owner before did.
-std::vector<Moment> beginning(const v1::VolumeView& view, const std::string& owner) {
-    const v1::Volume& volume = view.volume();
-    const v1::Handover& handover = volume.handover();
-    const std::string before = node_of(view, handover.from());
-    if (handover.from() == volume.owner()) {
-        const std::string why = handover.reason().empty()
-                                    ? fmt::format("node {} had restarted", before)
-                                    : handover.reason();
+bool keeps_owner(const v1::Failover& failover) {
+    return failover.handover().from() == failover.owner() && !failover.handover().shuts();
+}
+
+/// How it came to the change, and what the owner before did. What an earlier change lacked when the
+/// next one came it lacks for ever.
+std::vector<Moment> beginning(const v1::Failover& failover, const std::string& owner,
+                              bool is_last) {
+    const v1::Handover& handover = failover.handover();
+    if (keeps_owner(failover)) {
         return {
-            {handover.decided_unix_ms(),
-             fmt::format("{}: {} is the owner again, under epoch {}", why, owner, volume.epoch())}};
+            {handover.decided_unix_ms(), fmt::format("{}: {} is the owner again, under epoch {}",
+                                                     cause_of(failover), owner, failover.epoch())}};
     }
+    const std::string& before = handover.from_node();
     std::vector<Moment> moments;
     if (handover.lost_unix_ms() != 0) {
         moments.push_back({handover.lost_unix_ms(), fmt::format("node {} was offline", before)});
@@ -50,12 +57,14 @@ std::vector<Moment> beginning(const v1::VolumeView& view, const std::string& own
         moments.push_back({handover.decided_unix_ms(), handover.reason()});
     }
     const bool asked = handover.lost_unix_ms() == 0 && handover.reason().empty();
-    moments.push_back({handover.decided_unix_ms(),
-                       fmt::format("{}: {} is the owner, under epoch {}",
-                                   asked ? "asked for" : "decided", owner, volume.epoch())});
+    moments.push_back(
+        {handover.decided_unix_ms(),
+         fmt::format("{}: {} is {}, under epoch {}", asked ? "asked for" : "decided", owner,
+                     handover.shuts() ? "shut" : "the owner", failover.epoch())});
+    const char* has_not = is_last ? "has yet to let go" : "had not let go";
     moments.push_back(
         {handover.released_unix_ms(),
-         fmt::format("node {} {}", before, handover.released() ? "let go" : "has yet to let go")});
+         fmt::format("node {} {}", before, handover.released() ? "let go" : has_not)});
     return moments;
 }
 
@@ -90,25 +99,69 @@ void add_opening(std::vector<Moment>& moments, const v1::Opening& opening,
 
 }  // namespace
 
-std::vector<Moment> timeline(const v1::VolumeView& view, const DisksByUuid& disks) {
+std::vector<v1::Failover> failovers_of(const v1::VolumeView& view) {
     const v1::Volume& volume = view.volume();
-    const v1::Handover& handover = volume.handover();
+    std::vector<v1::Failover> all(volume.past_failovers().begin(), volume.past_failovers().end());
+    if (volume.has_handover()) {
+        v1::Failover& last = all.emplace_back();
+        *last.mutable_handover() = volume.handover();
+        last.set_epoch(volume.epoch());
+        last.set_owner(volume.owner());
+        last.set_node(node_of(view, volume.owner()));
+    }
+    for (v1::Failover& one : all) {
+        if (one.handover().from_node().empty()) {
+            one.mutable_handover()->set_from_node(node_of(view, one.handover().from()));
+        }
+    }
+    return all;
+}
+
+std::vector<Moment> timeline(const v1::VolumeView& view, const v1::Failover& failover,
+                             const DisksByUuid& disks) {
+    const v1::Handover& handover = failover.handover();
+    const bool is_last = view.volume().has_handover() && failover.epoch() == view.volume().epoch();
     const std::string owner =
-        fmt::format("controller {} on node {}", volume.owner(), node_of(view, volume.owner()));
-    std::vector<Moment> moments = beginning(view, owner);
+        fmt::format("controller {} on node {}", number_of(view, failover.owner()), failover.node());
+    std::vector<Moment> moments = beginning(failover, owner, is_last);
     for (const v1::Receipt& receipt : handover.receipts()) {
         add_receipt(moments, receipt, place_of(view, disks, receipt.member()));
     }
-    add_opening(moments, opening_of(view), owner);
-    moments.push_back({handover.served_unix_ms(), handover.served_unix_ms() != 0
-                                                      ? owner + " served"
-                                                      : owner + " does not serve yet"});
+    if (is_last) {
+        add_opening(moments, opening_of(view), owner);
+    }
+    const char* has_not = is_last ? " does not serve yet" : " had not served";
+    moments.push_back({handover.served_unix_ms(),
+                       owner + (handover.served_unix_ms() != 0 ? " served" : has_not)});
     // What follows from the decision stands behind it, also by a clock that is slow.
     std::ranges::stable_sort(moments, {}, [&](const Moment& one) {
         return one.at_unix_ms == 0 ? INT64_MAX
                                    : std::max(one.at_unix_ms, handover.decided_unix_ms());
     });
     return moments;
+}
+
+std::string cause_of(const v1::Failover& failover) {
+    const v1::Handover& handover = failover.handover();
+    if (!handover.reason().empty()) {
+        return handover.reason();
+    }
+    if (handover.lost_unix_ms() != 0) {
+        return fmt::format("node {} was offline", handover.from_node());
+    }
+    return keeps_owner(failover) ? fmt::format("node {} had restarted", handover.from_node())
+                                 : "asked for";
+}
+
+std::int64_t begin_of(const v1::Handover& handover) {
+    return handover.lost_unix_ms() != 0 ? handover.lost_unix_ms() : handover.decided_unix_ms();
+}
+
+std::optional<std::int64_t> duration_of(const v1::Handover& handover) {
+    if (begin_of(handover) == 0 || handover.served_unix_ms() == 0) {
+        return std::nullopt;
+    }
+    return std::max<std::int64_t>(0, handover.served_unix_ms() - begin_of(handover));
 }
 
 /// What it says may be of an earlier time when that node was the owner.

@@ -1,39 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <optional>
+
 #include <fmt/format.h>
 
 #include "dnvmectl/arguments.h"
 #include "dnvmectl/nouns.h"
+#include "dnvmectl/timeline.h"
 #include "dnvmectl/verbs.h"
 
 namespace dnvme::ctl {
 
 namespace {
 
-Status show_failover(Session& session, const std::string& name) {
-    const auto view = find_view<VolumeNoun>(session.client, name);
+struct FailoverChoice {
+    std::string volume;
+    std::optional<std::uint64_t> epoch;  ///< none: the last one
+};
+
+Result<v1::Failover> find_failover(const v1::VolumeView& view, const FailoverChoice& choice) {
+    const std::vector<v1::Failover> all = failovers_of(view);
+    if (all.empty()) {
+        return fail(
+            Code::not_found,
+            fmt::format("volume '{}' has never moved from one node to another", choice.volume));
+    }
+    const auto found =
+        std::ranges::find(all, choice.epoch.value_or(all.back().epoch()), &v1::Failover::epoch);
+    if (found == all.end()) {
+        return fail(Code::not_found,
+                    fmt::format("volume '{0}' has no failover with that epoch on record: see "
+                                "'dnvmectl failover list {0}'",
+                                choice.volume));
+    }
+    return *found;
+}
+
+Status show_failover(Session& session, const FailoverChoice& choice) {
+    const auto view = find_view<VolumeNoun>(session.client, choice.volume);
     if (!view) {
         return tl::unexpected(view.error());
     }
-    if (!view->volume().has_handover()) {
-        return fail(Code::not_found,
-                    fmt::format("volume '{}' has never moved from one node to another", name));
+    const auto failover = find_failover(*view, choice);
+    if (!failover) {
+        return tl::unexpected(failover.error());
     }
     const auto disks = disks_by_uuid(session);
     if (!disks) {
         return tl::unexpected(disks.error());
     }
-    session.formatter.failover(*view, *disks);
+    session.formatter.failover(*view, *failover, *disks);
     return {};
 }
 
 }  // namespace
 
 void add_failover_show(CLI::App& failover, CommandLine& line) {
-    const auto name = std::make_shared<std::string>();
+    const auto choice = std::make_shared<FailoverChoice>();
     CLI::App* verb =
         add_verb(failover, line, "show", "Show how a volume came to the node that has it",
-                 [name](Session& session) { return show_failover(session, *name); });
-    add_name(*verb, *name, "Name of the volume");
+                 [choice](Session& session) { return show_failover(session, *choice); });
+    add_name(*verb, choice->volume, "Name of the volume");
+    add_number(
+        *verb, "--epoch", [choice](std::uint32_t epoch) { choice->epoch = epoch; },
+        "An earlier change, as 'failover list' names it");
 }
 
 }  // namespace dnvme::ctl

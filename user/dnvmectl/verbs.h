@@ -46,6 +46,7 @@ void add_cluster_backup(CLI::App& cluster, CommandLine& line);
 void add_cluster_restore(CLI::App& cluster, CommandLine& line);
 void add_cluster_migrate_store(CLI::App& cluster, CommandLine& line);
 
+void add_failover_list(CLI::App& failover, CommandLine& line);
 void add_failover_show(CLI::App& failover, CommandLine& line);
 
 void add_volume_attach(CLI::App& volume, CommandLine& line);

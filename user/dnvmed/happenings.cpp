@@ -221,8 +221,7 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
     compare_handovers(old, record);
 }
 
-/// The record has the last one only: this is what stays of it when the next one comes. Its
-/// times are by the clocks of two nodes. A front among several has no other owner, ever.
+/// Its times are by the clocks of two nodes. A front among several has no other owner, ever.
 void Comparison::compare_handovers(const v1::Volume& old, const v1::Volume& record) {
     const v1::Handover& handover = record.handover();
     if (model::is_active_active(record) || handover.served_unix_ms() == 0 ||

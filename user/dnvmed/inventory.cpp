@@ -45,6 +45,15 @@ Status for_each(const std::map<std::string, Record>& records, const char* noun,
     return {};
 }
 
+void add_parts(const Observation& seen, const v1::Volume& volume, v1::VolumeList& list) {
+    const std::string prefix = volume.name() + "/";
+    const auto& all = seen.cluster.volumes;
+    for (auto part = all.lower_bound(prefix); part != all.end() && part->first.starts_with(prefix);
+         ++part) {
+        *list.add_volumes() = view_volume(seen, part->second);
+    }
+}
+
 }  // namespace
 
 Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& request) {
@@ -67,8 +76,12 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
     v1::VolumeList list;
     auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
         // Legs are shown with their volume, unless they are asked for.
-        if (!model::is_part(volume) || !request.names().empty()) {
-            *list.add_volumes() = view_volume(seen, volume);
+        if (model::is_part(volume) && request.names().empty()) {
+            return;
+        }
+        *list.add_volumes() = view_volume(seen, volume);
+        if (request.with_parts()) {
+            add_parts(seen, volume, list);
         }
     });
     return listed.map([&] { return list; });

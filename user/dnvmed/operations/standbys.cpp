@@ -6,6 +6,7 @@
 #include "base/unix_time.h"
 #include "model/controller_nodes.h"
 #include "model/handover.h"
+#include "model/past_failovers.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "plan/stock.h"
@@ -69,6 +70,7 @@ Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count
         if (auto over = check_over(volume); !over) {
             return over;
         }
+        model::remember_handover(volume, model::Places(context.cluster).node_of(volume));
         volume.clear_handover();
     }
     if (volume.home() > count) {

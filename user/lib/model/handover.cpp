@@ -2,12 +2,12 @@
 #include "model/handover.h"
 
 #include <algorithm>
-#include <utility>
 
 #include <fmt/format.h>
 
 #include "model/controllers.h"
 #include "model/parity.h"
+#include "model/past_failovers.h"
 #include "model/redundancy.h"
 
 namespace dnvme::model {
@@ -54,15 +54,24 @@ void take_back(v1::Volume& volume) {
         volume.clear_handover();
 }
 
-void begin(v1::Volume& volume) {
+/// From the present owner, in the place of the last one.
+v1::Handover& new_handover(v1::Volume& volume) {
+    const std::string& node = node_of(volume, volume.owner());
+    remember_handover(volume, node);
     note_unreleased(volume);
-    v1::Handover handover;
+    v1::Handover& handover = *volume.mutable_handover();
+    handover.Clear();
     handover.set_from(volume.owner());
+    handover.set_from_node(node);
+    return handover;
+}
+
+void begin(v1::Volume& volume) {
+    v1::Handover& handover = new_handover(volume);
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members())
             handover.add_receipts()->set_member(member.uuid());
     }
-    *volume.mutable_handover() = handover;
 }
 
 }  // namespace
@@ -88,13 +97,12 @@ void gain_lease(v1::Volume& volume, std::int64_t now_unix_ms) {
         if (!leg.has_lease_ms())
             leg.set_lease_ms(kUsualLeaseMs);
     }
-    const v1::Handover before = std::exchange(*volume.mutable_handover(), {});
-    v1::Handover& handover = *volume.mutable_handover();
+    const v1::Handover before = volume.handover();
+    v1::Handover& handover = new_handover(volume);
     for (const v1::Receipt& receipt : before.receipts()) {
         if (!receipt.drained())
             *handover.add_receipts() = receipt;
     }
-    handover.set_from(volume.owner());
     handover.set_released(true);
     handover.set_gains_lease(true);
     handover.set_reason("it got a standby");
@@ -226,6 +234,7 @@ void shut(v1::Volume& volume) {
         record_let_go(volume);
     volume.set_epoch(next_epoch(volume.epoch()));
     volume.set_shut(true);
+    volume.mutable_handover()->set_shuts(true);
 }
 
 bool is_shut_off(const v1::Volume& volume) {

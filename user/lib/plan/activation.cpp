@@ -184,7 +184,11 @@ class JointDecision {
         for (const v1::Volume* front : fronts_) {
             if (is_own(*front) || front->shut())
                 continue;
-            model::shut(changes.emplace_back(*front));
+            v1::Volume& other = changes.emplace_back(*front);
+            model::shut(other);
+            other.mutable_handover()->set_reason("a host has lost a controller, and asked node " +
+                                                 readiness_.node);
+            model::record_decision(other, readiness_.now_unix_ms);
         }
         return changes;
     }

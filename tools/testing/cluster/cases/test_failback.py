@@ -15,7 +15,7 @@ class FailbackTest(Apart):
     timeouts = Timeouts(failback_s=5)
 
     def test_volume_goes_home_when_that_is_well(self) -> None:
-        """The events still tell of the failover then, though its record is overwritten."""
+        """The failover can still be explained then, also by the node that was lost."""
         first, second = self.nodes
         load, nqn = self.loaded_mirror()
         first.machine.power_cut()
@@ -29,5 +29,12 @@ class FailbackTest(Apart):
         self.assertRegex(second.ctl("events").stdout,
                          "(?s)is served under epoch 2, .*no receipt of disk disk1; receipt of disk "
                          "disk2.*where it belongs")
+        self.assertEqual([(one["epoch"], one["from_node"], one["node"])
+                          for one in first.ctl_json("failover list")["failovers"]],
+                         [(2, "store1", "store2"), (3, "store2", "store1")])
+        self.assertRegex(first.ctl("failover show v1 --epoch 2").stdout,
+                         "(?s)node store1 was offline.*receipt of disk disk2.*store2 served")
+        self.assertIn("see 'dnvmectl failover list v1'",
+                      first.ctl("failover show v1 --epoch 9", check=False).stderr)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)

@@ -125,6 +125,8 @@ class HandoverTest(Apart):
             grow(self.nodes[0], "v1", self.host, device, 16)
             fio_on_the_end(self.host, device, 2)
             load.wait_writes()
+        self.assertIn("controller 1 on node store2 served",
+                      self.nodes[0].ctl("failover show v1 --epoch 2").stdout)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 

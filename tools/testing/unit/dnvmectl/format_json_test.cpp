@@ -44,6 +44,23 @@ TEST(FormatJson, AttachmentIsTheSameAsTheCommands) {
     EXPECT_EQ(shown["connect"][1], expected);
 }
 
+TEST(FormatJson, FailoversSayHowLongTheyTook) {
+    v1::VolumeList list;
+    v1::Volume& volume = *list.add_volumes()->mutable_volume();
+    volume.set_name("v1");
+    v1::Failover& past = *volume.add_past_failovers();
+    past.set_epoch(2);
+    past.set_owner(1);
+    past.set_node("n2");
+    past.mutable_handover()->set_from_node("n1");
+    past.mutable_handover()->set_decided_unix_ms(1000);
+    past.mutable_handover()->set_served_unix_ms(1600);
+    EXPECT_EQ(document([&list](Formatter& f) { f.list_failovers(list); }),
+              R"({"failovers": [{"volume": "v1", "epoch": 2, "from": 0, "from_node": "n1",
+                  "owner": 1, "node": "n2", "shuts": false, "why": "asked for",
+                  "at_unix_ms": 1000, "took_ms": 600}]})"_json);
+}
+
 TEST(FormatJson, DeletedNamesKindAndName) {
     const auto shown = document([](Formatter& f) { f.deleted("disk", "d1"); });
     EXPECT_EQ(shown, R"({"deleted": {"kind": "disk", "name": "d1"}})"_json);

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "dnvmectl/formatter.h"
+#include "dnvmectl/timeline.h"
 #include "views.h"
 
 namespace dnvme::ctl {
@@ -25,6 +26,10 @@ class FormatTableTest : public testing::Test {
     template <class List>
     std::string listed(const List& list) {
         return text([&list](Formatter& formatter) { formatter.list(list); });
+    }
+
+    std::string last_failover(const v1::VolumeView& view, const DisksByUuid& disks = {}) {
+        return text([&](Formatter& to) { to.failover(view, failovers_of(view).back(), disks); });
     }
 
     GlobalOptions options;
@@ -99,7 +104,7 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
         disk.set_name(std::string("d") + number);
         disk.set_node(std::string("n") + number);
     }
-    EXPECT_EQ(text([&](Formatter& to) { to.failover(make_moved_view(), disks); }),
+    EXPECT_EQ(last_failover(make_moved_view(), disks),
               "TIME                     AFTER    STEP\n"
               "2027-01-15 08:00:00 UTC  0 ms     node n1 was offline\n"
               "2027-01-15 08:00:01 UTC  1500 ms  decided: controller 1 on node n2 is the owner, "
@@ -116,19 +121,18 @@ TEST_F(FormatTableTest, FailoverHasNoFenceBeforeItsDecision) {
     v1::VolumeView view = make_moved_view();
     v1::Handover& handover = *view.mutable_volume()->mutable_handover();
     handover.mutable_receipts(1)->set_fenced_unix_ms(handover.decided_unix_ms() - 100);
-    const std::string shown = text([&](Formatter& to) { to.failover(view, {}); });
+    const std::string shown = last_failover(view);
     EXPECT_LT(shown.find("decided"), shown.find("fence at"));
 }
 
 TEST_F(FormatTableTest, FailoverEndsWithTheFirstIo) {
     v1::VolumeView view = make_moved_view();
     view.mutable_opening()->set_assembled_unix_ms(1'800'000'009'000);
-    EXPECT_THAT(text([&](Formatter& to) { to.failover(view, {}); }),
-                testing::HasSubstr("-        no host has had an I/O done\n"));
+    EXPECT_THAT(last_failover(view), testing::HasSubstr("-        no host has had an I/O done\n"));
     view.mutable_opening()->set_optimized_unix_ms(1'800'000'009'100);
     view.mutable_opening()->set_first_io_unix_ms(1'800'000'010'100);
     EXPECT_THAT(
-        text([&](Formatter& to) { to.failover(view, {}); }),
+        last_failover(view),
         testing::HasSubstr(
             "2027-01-15 08:00:09 UTC  9000 ms   controller 1 on node n2 had assembled the legs\n"
             "2027-01-15 08:00:09 UTC  9100 ms   hosts were told: ANA state optimized\n"
@@ -136,8 +140,7 @@ TEST_F(FormatTableTest, FailoverEndsWithTheFirstIo) {
             "2027-01-15 08:00:10 UTC  10100 ms  the first I/O of a host was done\n"));
     // Of an earlier time when it was the owner.
     view.mutable_opening()->set_assembled_unix_ms(1'700'000'000'000);
-    EXPECT_THAT(text([&](Formatter& to) { to.failover(view, {}); }),
-                testing::Not(testing::HasSubstr("assembled")));
+    EXPECT_THAT(last_failover(view), testing::Not(testing::HasSubstr("assembled")));
 }
 
 TEST_F(FormatTableTest, ANodeThatRestartedTakesOverFromItself) {
@@ -146,7 +149,7 @@ TEST_F(FormatTableTest, ANodeThatRestartedTakesOverFromItself) {
     handover.set_from(view.volume().owner());
     handover.clear_receipts();
     handover.clear_lost_unix_ms();
-    EXPECT_EQ(text([&](Formatter& to) { to.failover(view, {}); }),
+    EXPECT_EQ(last_failover(view),
               "TIME                     AFTER    STEP\n"
               "2027-01-15 08:00:01 UTC  0 ms     node n2 had restarted: controller 1 on node n2 is "
               "the owner again, under epoch 2\n"
@@ -157,9 +160,55 @@ TEST_F(FormatTableTest, FailoverWithItsReason) {
     v1::VolumeView view = make_moved_view();
     view.mutable_volume()->mutable_handover()->clear_lost_unix_ms();
     view.mutable_volume()->mutable_handover()->set_reason("hosts connected: 1 to node n2");
-    EXPECT_THAT(text([&](Formatter& to) { to.failover(view, {}); }),
+    EXPECT_THAT(last_failover(view),
                 HasSubstr("2027-01-15 08:00:01 UTC  0 ms     hosts connected: 1 to node n2\n"
                           "2027-01-15 08:00:01 UTC  0 ms     decided: controller 1"));
+}
+
+/// It has gone back, and its standby to node n3.
+v1::VolumeView make_returned_view() {
+    v1::VolumeView view = make_moved_view();
+    const v1::Failover first = failovers_of(view).back();
+    v1::Volume& volume = *view.mutable_volume();
+    *volume.add_past_failovers() = first;
+    volume.set_owner(0);
+    volume.set_epoch(3);
+    volume.clear_handover();
+    volume.mutable_handover()->set_from(1);
+    volume.mutable_handover()->set_from_node("n2");
+    volume.mutable_handover()->set_decided_unix_ms(1'800'000'060'000);
+    view.mutable_opening()->set_assembled_unix_ms(1'800'000'061'000);
+    view.mutable_controllers(1)->set_node("n3");
+    return view;
+}
+
+TEST_F(FormatTableTest, FailoversWithTheNodesOfTheirTime) {
+    v1::VolumeList list;
+    *list.add_volumes() = make_returned_view();
+    *list.add_volumes() = make_volume_view();
+    EXPECT_EQ(text([&](Formatter& to) { to.list_failovers(list); }),
+              "VOLUME  EPOCH  TIME                     FROM  TO  TOOK     WHY\n"
+              "v1      2      2027-01-15 08:00:00 UTC  n1    n2  9250 ms  node n1 was offline\n"
+              "v1      3      2027-01-15 08:01:00 UTC  n2    n1  -        asked for\n");
+}
+
+TEST_F(FormatTableTest, EarlierFailoverHasNothingOfTheLastOne) {
+    const v1::VolumeView view = make_returned_view();
+    const std::string shown =
+        text([&](Formatter& to) { to.failover(view, failovers_of(view).front(), {}); });
+    EXPECT_THAT(shown, HasSubstr("controller 1 on node n2 is the owner, under epoch 2\n"));
+    EXPECT_THAT(shown, HasSubstr("node n1 had not let go\n"));
+    EXPECT_THAT(shown, testing::Not(HasSubstr("assembled")));
+}
+
+TEST_F(FormatTableTest, FrontThatWasShutHasNotRestarted) {
+    v1::VolumeView view = make_moved_view();
+    view.mutable_volume()->set_owner(0);
+    view.mutable_volume()->set_front(1);
+    view.mutable_volume()->mutable_handover()->set_shuts(true);
+    const std::string shown = last_failover(view);
+    EXPECT_THAT(shown, HasSubstr("node n2 was offline\n"));
+    EXPECT_THAT(shown, HasSubstr("decided: controller 1 on node n2 is shut, under epoch 2\n"));
 }
 
 v1::ClusterStatus make_status() {

@@ -8,6 +8,7 @@
 #include "drain.h"
 #include "failover.h"
 #include "front_choice.h"
+#include "inventory.h"
 #include "machine.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -93,6 +94,19 @@ class FrontsTest : public ThreeNodes {
         return wires_.during([&] { return node("n3").run(daemon::set_maintenance, request); });
     }
 };
+
+TEST_F(FrontsTest, IsListedWithItsPartsIfTheseAreWanted) {
+    v1::ListRequest request;
+    request.add_names("joint");
+    request.set_with_parts(true);
+    const auto list = list_volumes(node("n1").observe(), request);
+    ASSERT_TRUE(list);
+    std::vector<std::string> names;
+    for (const v1::VolumeView& view : list->volumes()) {
+        names.push_back(view.volume().name());
+    }
+    EXPECT_THAT(names, testing::ElementsAre("joint", "joint/0", "joint/1", "joint/front1"));
+}
 
 TEST_F(FrontsTest, HostsUseAllOfItsControllers) {
     ASSERT_THAT(served_by(), SizeIs(2));

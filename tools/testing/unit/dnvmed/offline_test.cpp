@@ -268,6 +268,15 @@ class RescueTest : public OfflineTest {
     }
 };
 
+TEST_F(RescueTest, WhatItsStandbyDidIsRememberedWithoutIt) {
+    ASSERT_DONE(set_standbys(0));
+    ASSERT_DONE(set_standbys(1));
+    ASSERT_TRUE(wires_.eventually([&] { return model::has_served(volume()); }));
+    ASSERT_DONE(set_standbys(0));
+    ASSERT_EQ(volume().past_failovers_size(), 1);
+    EXPECT_EQ(volume().past_failovers(0).node(), "n1");
+}
+
 TEST_F(RescueTest, MirrorWithoutAStandbyOutlivesItsOwner) {
     ASSERT_NO_FATAL_FAILURE(lose_the_only_controller());
     EXPECT_REFUSED(node("n3").activate("v1", 1, true), Code::precondition,

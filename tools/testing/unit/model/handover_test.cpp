@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "model/controllers.h"
+#include "model/past_failovers.h"
 
 namespace dnvme::model {
 namespace {
@@ -37,6 +38,46 @@ TEST(Handover, IsNoneWhereTheOwnerStaysOnItsNode) {
     EXPECT_FALSE(volume.has_handover());
     EXPECT_TRUE(has_let_go(volume));
     EXPECT_TRUE(is_handed_over(volume));
+}
+
+void move_on(v1::Volume& volume) {
+    record_let_go(volume);
+    change_owner(volume, 1 - volume.owner());
+}
+
+TEST(Handover, IsRememberedAsItWasWhenTheNextOneComes) {
+    v1::Volume volume = changed();
+    EXPECT_EQ(volume.past_failovers_size(), 0);
+    force_handover(volume);
+    record_receipt(volume, "m1");
+    const std::string before = volume.handover().SerializeAsString();
+    volume.add_standbys()->set_node("n3");
+    change_owner(volume, 2);
+    ASSERT_EQ(volume.past_failovers_size(), 1);
+    const v1::Failover& past = volume.past_failovers(0);
+    EXPECT_EQ(past.handover().SerializeAsString(), before);
+    EXPECT_EQ(past.handover().from_node(), "n1");
+    EXPECT_EQ(past.node(), "n2");
+    EXPECT_EQ(past.owner(), 1U);
+    EXPECT_EQ(past.epoch(), 5U);
+}
+
+TEST(Handover, IsForgottenAfterSomeMore) {
+    v1::Volume volume = changed();
+    for (int i = 0; i < 2 * kPastFailovers; i++)
+        move_on(volume);
+    ASSERT_EQ(volume.past_failovers_size(), kPastFailovers);
+    EXPECT_EQ(volume.past_failovers(0).epoch(), volume.epoch() - kPastFailovers);
+}
+
+TEST(Handover, OfManyMembersIsForgottenAfterOneMore) {
+    v1::Volume volume = changed();
+    for (int i = 0; i < kPastReceipts; i++)
+        volume.mutable_legs(0)->add_members();
+    for (int i = 0; i < 3; i++)
+        move_on(volume);
+    ASSERT_EQ(volume.past_failovers_size(), 1);
+    EXPECT_EQ(volume.past_failovers(0).epoch(), volume.epoch() - 1);
 }
 
 TEST(Handover, WaitsUntilAnOwnerThatGotAStandbyHasItsLease) {

@@ -164,6 +164,7 @@ TEST_F(FrontsAsked, WhoHasLostOneHearsWhenNothingOfItCanLand) {
     EXPECT_EQ(verdict.changes[0].SerializeAsString(), world.top().SerializeAsString())
         << "whoever shuts this one meanwhile loses the race, or wins it";
     EXPECT_TRUE(verdict.changes[1].shut());
+    EXPECT_THAT(verdict.changes[1].handover().reason(), testing::StartsWith("a host has lost"));
     record(verdict);
     const auto waits = conclude(command(NVME_MPATH_EXT_ACTIVATE, 0), world.store, serving());
     EXPECT_EQ(waits.status, NVME_MPATH_EXT_SC_IN_PROGRESS);
