@@ -11,6 +11,12 @@ from stage.case import soak_only
 
 FRONT = "$(ls /dev/mapper/dnvme-front-*)"
 LEG_HOLDS = "dmsetup status /dev/mapper/dnvme-leg-* | grep -E ' E [0-9]+ [1-9]'"
+# The next owner goes on waiting for the lease that is on record, which is as good as not at all.
+STRETCH_LEASE = """
+name=$(dmsetup ls | grep -o '^dnvme-leg-[^[:space:]]*') &&
+dmsetup table $name | sed 's/lease_ms [0-9]*/lease_ms 600000/' | dmsetup load $name &&
+dmsetup resume $name
+"""
 READS = "/run/reads"
 # Block after block, a line in a file for each.
 READER = """
@@ -66,12 +72,21 @@ class PartitionTest(Apart):
 
     @soak_only
     def test_owner_without_a_member_does_not_read_zeros(self) -> None:
+        self.assertEqual(self.bytes_read_by_the_owner_before(lease_is_over=True), 0)
+
+    @soak_only
+    def test_owner_that_is_not_waited_for_reads_zeros(self) -> None:
+        self.assertEqual(self.bytes_read_by_the_owner_before(lease_is_over=False), 4096)
+
+    def bytes_read_by_the_owner_before(self, lease_is_over: bool) -> int:
         """All members give their receipts at once, and its pool knows a block as never written."""
         first, second = self.nodes
         self.trust_clock(first)
         first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
                   "--place 0.0=disk2 --place 0.1=disk2b --lease-ms 10000")
         first.stop_daemon("KILL")
+        if not lease_is_over:
+            first.machine.run(STRETCH_LEASE)
         wait_until("store1 is offline", lambda: self.presence("store1") == "offline")
         self.activate(second, 1, "--force")
         second.machine.run(f"yes | dd of={FRONT} bs=4k count=1 iflag=fullblock oflag=direct")
@@ -79,12 +94,13 @@ class PartitionTest(Apart):
         wait_until("it is answered, or held",
                    lambda: read.ended() or first.machine.run(LEG_HOLDS, check=False).ok)
         first.machine.run("dmsetup message /dev/mapper/dnvme-leg-* 0 leg 0 fail")
-        self.assertEqual(read.wait().stdout.strip(), "0")
+        answered = int(read.wait().stdout)
         first.start_daemon()
         wait_until("store1 has let go", lambda: self.has_let_go(second))
         second.ctl("volume delete v1 --yes")
         for node in self.nodes:
             self.wait_empty(node)
+        return answered
 
     def reader_on(self, node: StorageNode) -> Host:
         """A host on the node of controller 0, which knows no other."""
