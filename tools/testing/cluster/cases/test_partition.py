@@ -72,13 +72,13 @@ class PartitionTest(Apart):
 
     @soak_only
     def test_owner_without_a_member_does_not_read_zeros(self) -> None:
-        self.assertEqual(self.bytes_read_by_the_owner_before(lease_is_over=True), 0)
+        self.assertEqual(self.read_by_the_owner_before(lease_is_over=True), b"")
 
     @soak_only
     def test_owner_that_is_not_waited_for_reads_zeros(self) -> None:
-        self.assertEqual(self.bytes_read_by_the_owner_before(lease_is_over=False), 4096)
+        self.assertEqual(self.read_by_the_owner_before(lease_is_over=False), bytes(4096))
 
-    def bytes_read_by_the_owner_before(self, lease_is_over: bool) -> int:
+    def read_by_the_owner_before(self, lease_is_over: bool) -> bytes:
         """All members give their receipts at once, and its pool knows a block as never written."""
         first, second = self.nodes
         self.trust_clock(first)
@@ -90,11 +90,12 @@ class PartitionTest(Apart):
         wait_until("store1 is offline", lambda: self.presence("store1") == "offline")
         self.activate(second, 1, "--force")
         second.machine.run(f"yes | dd of={FRONT} bs=4k count=1 iflag=fullblock oflag=direct")
-        read = first.machine.start(f"dd if={FRONT} bs=4k count=1 iflag=direct status=none | wc -c")
+        read = first.machine.start(
+            f"dd if={FRONT} bs=4k count=1 iflag=direct status=none | od -An -v -tx1")
         wait_until("it is answered, or held",
                    lambda: read.ended() or first.machine.run(LEG_HOLDS, check=False).ok)
         first.machine.run("dmsetup message /dev/mapper/dnvme-leg-* 0 leg 0 fail")
-        answered = int(read.wait().stdout)
+        answered = bytes.fromhex(read.wait().stdout)
         first.start_daemon()
         wait_until("store1 has let go", lambda: self.has_let_go(second))
         second.ctl("volume delete v1 --yes")
