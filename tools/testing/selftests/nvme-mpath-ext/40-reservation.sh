@@ -119,6 +119,7 @@ users_head() {
 }
 
 users() { "$SELF/reservation.py" "$DISK" "$@"; }
+has_key() { [[ " $(registered) " == *" $1=$2 "* ]]; }
 
 check "a head without activation" users_head
 check "all of its paths are well" wait_for path_is u b ready
@@ -150,4 +151,17 @@ same "for the active path, and the stranger is out" "$(of u active_path) a=1 b=1
 same "reserves for one path alone" ok "$(users reserve 1 1)"
 same "and forgets it all" ok "$(users clear 1)"
 same "nobody is registered" "none " "$(holder) $(registered)"
+
+same "a stranger has it again" "ok ok" "$(pr c register 0 "$STRANGER") $(pr c reserve "$STRANGER" 5)"
+check "the standby falls silent" "$HERE/silence" "$(portal "$first" | cut -d : -f 2)"
+in_background users register 0 1 >"$TMP/registering"
+REGISTERING=${PIDS[-1]}
+check "the user's key gets no further than the active path" wait_for has_key "$second" 1
+same "the stranger preempts it there" ok "$(pr c preempt "$STRANGER" 1 5)"
+check "the standby speaks again" "$HERE/silence" end
+wait "$REGISTERING"
+like "the user hears of the conflict" "^status" "$(cat "$TMP/registering")"
+same "and the standby does not keep the key" "c=$(printf %x "$STRANGER")" "$(registered)"
+same "so it cannot write" "$CONFLICT" "$(write_error "$(disk_of "$first")" 3 y)"
+same "the stranger leaves" ok "$(pr c clear "$STRANGER")"
 end
