@@ -20,8 +20,6 @@ from stage.node import BIN
 
 COUNT = int(os.environ.get("DNVME_TEST_FAULTS", "4"))
 SEED = int(os.environ.get("DNVME_TEST_SEED", "1"))
-# How long they last at least: shorter and longer than leases and time-outs.
-SECONDS = (0.2, 1, 3, 8, 20)
 BEYOND_KEEP_ALIVE_S = 12
 # How much later a daemon can wake than its machine: a kernel connects again every two seconds.
 WAKES_S = 6
@@ -83,6 +81,8 @@ class Faults(Apart):
 
     # What somebody moves from one node to the other: a volume, or a leg of one.
     moved = "v1"
+    # How long faults last at least, in seconds: shorter and longer than leases and time-outs.
+    durations: tuple[float, ...] = (0.2, 1, 3, 8, 20)
 
     def setUp(self) -> None:
         super().setUp()
@@ -106,25 +106,29 @@ class Faults(Apart):
             yield from loads
 
     def hurt(self, numbers: range) -> None:
-        """A fault for each number, at most one at a time for a node; then all is well again."""
+        """A fault for each number, at most one at a time for a victim; then all is well again."""
         chance = self.chance
         began = time.monotonic()
-        under_way: dict[StorageNode, UnderWay] = {}
+        under_way: dict[str, UnderWay] = {}
         for number in numbers:
-            for free in [node for node, fault in under_way.items() if fault.is_over()]:
+            for free in [victim for victim, fault in under_way.items() if fault.is_over()]:
                 under_way.pop(free).end()
             node, fault = chance.choice(self.nodes), chance.choice(self.faults())
-            seconds = chance.choice(SECONDS)
-            if node in under_way:
-                under_way.pop(node).end()
-            print(f"\n    {number}: {node.machine.name} {fault.__name__.replace('_', ' ')} for "
-                  f"{seconds} s", end="", flush=True)
-            under_way[node] = UnderWay(fault(node), seconds)
+            victim, seconds = self.victim(node, fault), chance.choice(self.durations)
+            if victim in under_way:
+                under_way.pop(victim).end()
+            print(f"\n    {number}: {victim} {fault.__name__.replace('_', ' ')} for {seconds} s",
+                  end="", flush=True)
+            under_way[victim] = UnderWay(fault(node), seconds)
             time.sleep(chance.choice(APART_S))
         for fault_under_way in under_way.values():
             fault_under_way.end()
         wait_until("all is well again", self.is_well, WELL_S)
         print(f", well after {time.monotonic() - began:.0f} s", end="", flush=True)
+
+    def victim(self, node: StorageNode, _fault: Fault) -> str:
+        """The name of whom a fault hits that was drawn for this node."""
+        return node.machine.name
 
     @contextmanager
     def states_if_it_fails(self) -> Iterator[None]:
@@ -154,6 +158,10 @@ class Faults(Apart):
     def next_to(self, node: StorageNode) -> StorageNode:
         """The other one; of three, the one after it."""
         return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+
+    def disk_of(self, node: StorageNode) -> str:
+        """Its first one."""
+        return f"disk{self.nodes.index(node) + 1}"
 
     # --- what can happen to a node ---
 
@@ -239,10 +247,9 @@ class Faults(Apart):
     @contextmanager
     def has_a_disk_that_hangs(self, node: StorageNode) -> Iterator[None]:
         """None of the usual ones."""
-        disk = f"disk{self.nodes.index(node) + 1}"
-        node.machine.hold_next_write(disk)
+        node.machine.hold_next_write(self.disk_of(node))
         yield
-        node.machine.release_write(disk)
+        node.machine.release_write(self.disk_of(node))
 
     def gets_the_volume(self, node: StorageNode) -> AbstractContextManager[None]:
         return asked(node, f"volume activate {self.moved} --controller {self.nodes.index(node)}")

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random faults of disks and of the store, among those of nodes and links."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from typing import Iterator
+
+from cases.test_faults import Fault, Faults
+from stage import StorageNode
+from stage.case import soak_only
+
+
+@soak_only
+class FaultsOfPartsTest(Faults):
+    """A mirror over both nodes. Half of its faults are those of a disk or of the store."""
+
+    further_disks = []
+    # The longest outlast what a disk is waited for, and the host's time-out for an I/O.
+    durations = (0.2, 1, 3, 8, 20, 45, 70)
+
+    def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
+        device, nqn = self.connected_mirror()
+        self.endure(device)
+        self.delete_leaves_nothing(nqn)
+
+    def faults(self) -> list[Fault]:
+        of_disks: list[Fault] = [self.has_a_disk_that_hangs, self.has_a_disk_that_stalls]
+        return super().faults() + 3 * (of_disks + self.faults_of_the_store())
+
+    def faults_of_the_store(self) -> list[Fault]:
+        return [self.answers_nobody, self.crashes]
+
+    def victim(self, node: StorageNode, fault: Fault) -> str:
+        return "etcd" if fault in self.faults_of_the_store() else node.machine.name
+
+    @contextmanager
+    def has_a_disk_that_stalls(self, node: StorageNode) -> Iterator[None]:
+        node.machine.stall_disk(self.disk_of(node))
+        yield
+        node.machine.stall_disk(self.disk_of(node), stalls=False)
+
+    @contextmanager
+    def answers_nobody(self, _node: StorageNode) -> Iterator[None]:
+        self.etcd.stop()
+        yield
+        self.etcd.resume()
+
+    @contextmanager
+    def crashes(self, _node: StorageNode) -> Iterator[None]:
+        self.etcd.kill(0)
+        yield
+        self.etcd.members[0] = self.etcd.start(0)
