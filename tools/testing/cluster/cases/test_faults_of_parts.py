@@ -6,23 +6,18 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import Iterator
 
+from cases import test_faults, test_faults_of_many
 from cases.test_faults import Fault, Faults
 from stage import StorageNode
 from stage.case import soak_only
 
 
-@soak_only
-class FaultsOfPartsTest(Faults):
-    """A mirror over both nodes. Half of its faults are those of a disk or of the store."""
+class FaultsOfParts(Faults):
+    """Twelve in addition to the usual ones: so about every other hits a disk or the store."""
 
     further_disks = []
     # The longest outlast what a disk is waited for, and the host's time-out for an I/O.
     durations = (0.2, 1, 3, 8, 20, 45, 70)
-
-    def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
-        device, nqn = self.connected_mirror()
-        self.endure(device)
-        self.delete_leaves_nothing(nqn)
 
     def faults(self) -> list[Fault]:
         of_disks: list[Fault] = [self.has_a_disk_that_hangs, self.has_a_disk_that_stalls]
@@ -51,3 +46,22 @@ class FaultsOfPartsTest(Faults):
         self.etcd.kill(0)
         yield
         self.etcd.members[0] = self.etcd.start(0)
+
+
+@soak_only
+class FaultsOfPartsTest(FaultsOfParts, test_faults.FaultsTest):
+    """A mirror over both nodes."""
+
+
+@soak_only
+class FaultsOfPartsOfFrontsTest(FaultsOfParts, test_faults.FaultsOfFrontsTest):
+    """Both nodes serve a host that has a head."""
+
+
+@soak_only
+class FaultsOfPartsOfManyTest(FaultsOfParts, test_faults_of_many.FaultsWithHeadsTest):
+    """Three nodes with volumes of several kinds, and requests meanwhile."""
+
+    def faults(self) -> list[Fault]:
+        """The end of a maintenance would wait for the store, whose fault is ended after it."""
+        return [fault for fault in super().faults() if fault != self.is_in_maintenance]
