@@ -247,11 +247,12 @@ std::optional<Aim> Look::go_back(const v1::Volume& volume, const OwnerChoice::Vi
                .reason = fmt::format("node {} could not serve it", places_.node_of(volume))};
 }
 
-/// How long its home has to be well before; 0: it stays.
+/// How long its home has to be well before; 0: it stays. The legs of a volume are meant to be
+/// apart.
 std::chrono::seconds Look::time_to_go_home(const v1::Volume& volume) const {
     const bool here = places_.is_preferred(volume, places_.node_of(volume));
     const bool there = places_.is_preferred(volume, places_.node_of(volume, volume.home()));
-    if (here == there) {
+    if (here == there || (here && !volume.leg_of().empty())) {
         return failback_;
     }
     const bool is_set = failback_ != std::chrono::seconds(0);

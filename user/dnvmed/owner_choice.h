@@ -24,7 +24,7 @@ namespace dnvme::daemon {
 /// just lost somebody that is believed soon, else much later.
 ///
 /// A volume that the leader took from its owner goes back there, if that is wanted: by everybody,
-/// or by a volume that prefers the site. It never leaves that for a home elsewhere.
+/// or by a volume that prefers the site. Only a leg leaves that for a home elsewhere.
 ///
 /// An owner outside the preferred site that does not reach the members in there loses the volume to
 /// that site, if it could go on alone and some host reaches it: see plan::kHeadStart. So does one

@@ -11,6 +11,7 @@
 #include "model/controller_nodes.h"
 #include "model/fronts.h"
 #include "model/places.h"
+#include "model/preferred_site.h"
 #include "model/spread.h"
 #include "operations/volumes.h"
 
@@ -26,14 +27,15 @@ class Spread {
         : cluster_(std::move(cluster)), request_(request), whole_(std::move(whole)) {}
 
     /// The volume that was asked for, then its further fronts and its legs.
-    Result<std::vector<v1::Volume>> make(std::uint32_t standbys);
+    Result<std::vector<v1::Volume>> make(const std::string& home, std::uint32_t standbys);
 
   private:
-    Status choose_nodes(std::uint32_t count);
+    Status choose_nodes(const std::string& home, std::uint32_t count);
     std::size_t choose_owner(const v1::Leg& leg);
     Result<v1::Volume> make_leg(int number, std::uint32_t standbys);
     Result<std::vector<v1::Volume>> make_top(std::vector<v1::Volume>& legs, std::uint32_t standbys);
     Result<std::vector<v1::Volume>> make_fronts(std::vector<v1::Volume>& legs);
+    [[nodiscard]] std::vector<std::string> behind(std::size_t owner, std::uint32_t count) const;
     Status settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t standbys);
 
     model::Cluster cluster_;  ///< with what was made so far
@@ -44,7 +46,7 @@ class Spread {
 };
 
 /// The first of them have the controllers of the volume.
-Status Spread::choose_nodes(std::uint32_t count) {
+Status Spread::choose_nodes(const std::string& home, std::uint32_t count) {
     const auto usable = static_cast<std::size_t>(std::ranges::count_if(
         cluster_.nodes, [](const auto& entry) { return !entry.second.has_leave(); }));
     if (usable < count) {
@@ -53,8 +55,8 @@ Status Spread::choose_nodes(std::uint32_t count) {
                                 "can take some",
                                 request_.actives(), count, usable));
     }
-    nodes_ = {request_.node().empty() ? model::first_node(cluster_, whole_) : request_.node()};
-    const auto others = model::standby_nodes(cluster_, whole_, nodes_[0], count - 1);
+    nodes_ = {home};
+    const auto others = model::standby_nodes(cluster_, whole_, home, count - 1);
     if (!others) {
         return pass(others.error());
     }
@@ -81,12 +83,24 @@ std::size_t Spread::choose_owner(const v1::Leg& leg) {
     return best;
 }
 
-/// Its standbys are on the nodes that follow, in turn.
-Status Spread::settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t standbys) {
+/// For standbys: the nodes that follow, in turn. If the preferred site has none of them, nor the
+/// owner, the last is the first node, which is there.
+std::vector<std::string> Spread::behind(std::size_t owner, std::uint32_t count) const {
+    const model::Places places(cluster_);
+    const auto is_preferred = [&](const auto& node) { return places.is_preferred(whole_, node); };
     std::vector<std::string> others;
-    for (std::size_t i = 1; i <= standbys; ++i) {
+    for (std::size_t i = 1; i <= count; ++i) {
         others.push_back(nodes_[(owner + i) % nodes_.size()]);
     }
+    if (!others.empty() && is_preferred(nodes_[0]) && !is_preferred(nodes_[owner]) &&
+        std::ranges::none_of(others, is_preferred)) {
+        others.back() = nodes_[0];
+    }
+    return others;
+}
+
+Status Spread::settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t standbys) {
+    const std::vector<std::string> others = behind(owner, standbys);
     if (auto added = model::add_controllers(cluster_, volume, nodes_[owner], standbys, others);
         !added) {
         return added;
@@ -110,12 +124,15 @@ Result<v1::Volume> Spread::make_leg(int number, std::uint32_t standbys) {
     if (auto settled = settle_at(volume, choose_owner(leg), standbys); !settled) {
         return pass(settled.error());
     }
+    if (auto can = model::check_controller_in_preferred(model::Places(cluster_), volume); !can) {
+        return pass(can.error());
+    }
     return volume;
 }
 
-Result<std::vector<v1::Volume>> Spread::make(std::uint32_t standbys) {
+Result<std::vector<v1::Volume>> Spread::make(const std::string& home, std::uint32_t standbys) {
     const std::uint32_t count = std::max(request_.actives(), standbys + 1);
-    if (auto chosen = choose_nodes(count); !chosen) {
+    if (auto chosen = choose_nodes(home, count); !chosen) {
         return pass(chosen.error());
     }
     std::vector<v1::Volume> legs;
@@ -170,8 +187,9 @@ Result<std::vector<v1::Volume>> Spread::make_fronts(std::vector<v1::Volume>& leg
 
 Result<std::vector<v1::Volume>> design_spread(const model::Cluster& cluster,
                                               const v1::CreateVolumeRequest& request,
-                                              v1::Volume whole, std::uint32_t standbys) {
-    return Spread(cluster, request, std::move(whole)).make(standbys);
+                                              v1::Volume whole, const std::string& home,
+                                              std::uint32_t standbys) {
+    return Spread(cluster, request, std::move(whole)).make(home, standbys);
 }
 
 }  // namespace dnvme::daemon

@@ -183,15 +183,8 @@ Status check_site(const model::Cluster& cluster, const v1::Volume& volume,
 }
 
 /// A volume that has its legs, as its only owner.
-Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequest& request,
-                              v1::Volume volume) {
-    const NewStandbys standbys = standbys_of(request);
-    const std::string home = request.node().empty()
-                                 ? model::first_node(for_controllers(context, volume), volume)
-                                 : request.node();
-    if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
-        return pass(preferred.error());
-    }
+Result<v1::Volume> finish_one(const Context& context, const NewStandbys& standbys,
+                              v1::Volume volume, const std::string& home) {
     const auto nodes = nodes_of_standbys(context, volume, home, standbys);
     if (!nodes) {
         return pass(nodes.error());
@@ -207,11 +200,17 @@ Result<v1::Volume> finish_one(const Context& context, const v1::CreateVolumeRequ
 Result<std::vector<v1::Volume>> with_controllers(const Context& context,
                                                  const v1::CreateVolumeRequest& request,
                                                  v1::Volume volume) {
-    if (request.actives() > 1) {
-        const model::Cluster cluster = for_controllers(context, volume);
-        return design_spread(cluster, request, std::move(volume), standbys_of(request).count);
+    const model::Cluster cluster = for_controllers(context, volume);
+    const std::string home =
+        request.node().empty() ? model::first_node(cluster, volume) : request.node();
+    if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
+        return pass(preferred.error());
     }
-    return finish_one(context, request, std::move(volume)).map([](v1::Volume made) {
+    const NewStandbys standbys = standbys_of(request);
+    if (request.actives() > 1) {
+        return design_spread(cluster, request, std::move(volume), home, standbys.count);
+    }
+    return finish_one(context, standbys, std::move(volume), home).map([](v1::Volume made) {
         return std::vector{std::move(made)};
     });
 }
@@ -224,11 +223,6 @@ Status check_actives(const v1::CreateVolumeRequest& request) {
     }
     if (request.mode() == v1::MODE_ACTIVE_ACTIVE && request.actives() < 2) {
         return fail(Code::invalid, "active-active needs at least 2 active controllers");
-    }
-    if (request.actives() > 1 && !request.placement().preferred_site().empty()) {
-        return fail(Code::invalid,
-                    "a preferred site is not possible with several active controllers: each of "
-                    "them serves some of the legs");
     }
     if (request.actives() > 1 && !request.standby_nodes().empty()) {
         return fail(Code::invalid,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/preferred_site.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"
@@ -20,36 +20,34 @@ namespace {
 
 /// As if the first controller there had lost the volume: the leader will take it back
 /// (owner_choice.h).
-Status send_home(const model::Places& places, v1::Volume& volume) {
+void send_home(const model::Places& places, v1::Volume& volume) {
     std::vector<std::uint32_t> numbers;
-    std::vector<std::string> nodes;
     for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
         numbers.push_back(number);
-        nodes.push_back(places.node_of(volume, number));
-    }
-    const std::uint32_t home = *places.first_choice(volume, numbers);
-    if (!places.is_preferred(volume, nodes.at(home))) {
-        return fail(Code::precondition,
-                    fmt::format("volume '{}' has no controller on a node with the label site={}; "
-                                "those that it has are on {}",
-                                volume.name(), volume.placement().preferred_site(),
-                                fmt::join(nodes, ", ")));
     }
     if (places.is_preferred(volume, places.node_of(volume))) {
         volume.clear_home();
     } else {
-        volume.set_home(home);
+        volume.set_home(*places.first_choice(volume, numbers));
+    }
+}
+
+/// They stay where they are, until the sites do not reach each other.
+Status prefer_for_legs(const model::Cluster& cluster, const std::string& site,
+                       const v1::Volume& volume, Intent& intent) {
+    const model::Places places(cluster);
+    for (const v1::Volume* before : model::legs_of(cluster, volume)) {
+        v1::Volume leg = *before;
+        leg.mutable_placement()->set_preferred_site(site);
+        if (auto possible = model::check_controller_in_preferred(places, leg); !possible) {
+            return possible;
+        }
+        intent.edits.emplace_back(std::move(leg));
     }
     return {};
 }
 
 Status prefer(const model::Cluster& cluster, const std::string& site, v1::Volume& volume) {
-    if (model::is_spread(volume)) {
-        return fail(Code::precondition,
-                    fmt::format("volume '{}' has several active controllers: a preferred site is "
-                                "for volumes with one",
-                                volume.name()));
-    }
     const model::Places places(cluster);
     // It stays where it is, and does not go where only the preference wanted it.
     if (site.empty() && volume.has_home() &&
@@ -57,15 +55,23 @@ Status prefer(const model::Cluster& cluster, const std::string& site, v1::Volume
         volume.clear_home();
     }
     volume.mutable_placement()->set_preferred_site(site);
-    return site.empty() ? Status() : send_home(places, volume);
+    if (site.empty() || model::is_active_active(volume)) {
+        return {};
+    }
+    return model::check_controller_in_preferred(places, volume).map([&] {
+        send_home(places, volume);
+    });
 }
 
-Status check(const v1::SetVolumeRequest& request) {
+Status check(const v1::SetVolumeRequest& request, const v1::Volume& volume) {
     if (!request.has_standbys() && !request.standby_nodes().empty()) {
         return fail(Code::invalid, "nodes are named for standbys: say how many it is to have");
     }
     if (request.has_standbys() && request.has_controllers()) {
         return fail(Code::invalid, "change standbys and controllers one after the other");
+    }
+    if (request.has_standbys() && request.has_preferred_site() && model::is_spread(volume)) {
+        return fail(Code::invalid, "change the standbys of legs and the site one after the other");
     }
     if (!request.has_standbys() && !request.has_controllers() && !request.has_preferred_site() &&
         request.labels().empty() && request.remove().empty()) {
@@ -77,9 +83,13 @@ Status check(const v1::SetVolumeRequest& request) {
 }
 
 Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
-              v1::Volume& volume) {
+              v1::Volume& volume, Intent& intent) {
     if (request.has_preferred_site()) {
-        if (auto possible = prefer(cluster, request.preferred_site(), volume); !possible) {
+        const std::string& site = request.preferred_site();
+        const Status possible = prefer(cluster, site, volume).and_then([&] {
+            return prefer_for_legs(cluster, site, volume, intent);
+        });
+        if (!possible) {
             return possible;
         }
     }
@@ -170,7 +180,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (!volume) {
         return pass(volume.error());
     }
-    if (auto sound = check(request); !sound) {
+    if (auto sound = check(request, *volume); !sound) {
         return pass(sound.error());
     }
     Intent intent;
@@ -179,7 +189,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (auto set = set_numbers(context, *volume, request, intent); !set) {
         return pass(set.error());
     }
-    if (auto possible = change(context.cluster, request, *volume); !possible) {
+    if (auto possible = change(context.cluster, request, *volume, intent); !possible) {
         return pass(possible.error());
     }
     intent.what = fmt::format("change volume '{}'", volume->name());

@@ -24,7 +24,10 @@ std::string leg_name(const std::string& volume, int number) {
 void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
     volume.set_redundancy(v1::REDUNDANCY_SPREAD);
     volume.clear_members();
+    const std::string site = volume.placement().preferred_site();
     volume.clear_placement();
+    if (!site.empty())
+        volume.mutable_placement()->set_preferred_site(site);
     volume.clear_legs();
     for (v1::Volume& below : legs) {
         if (below.leg_of().empty())

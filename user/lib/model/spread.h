@@ -17,7 +17,7 @@ namespace dnvme::model {
 std::string leg_name(const std::string& volume, int number);
 
 /// Makes @p volume, which has no controllers yet, one that stands on @p legs. New uuids. They are
-/// the legs of whichever stood on them first.
+/// the legs of whichever stood on them first. Of its rules only the preferred site stays.
 void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs);
 
 /// The legs of @p volume that are volumes, in their order; none if it owns them itself.

@@ -11,6 +11,7 @@
 #include "model/names.h"
 #include "model/parity.h"
 #include "model/places.h"
+#include "model/preferred_site.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "plan/reach.h"
@@ -47,7 +48,7 @@ class LegDecision {
         if (readiness_.busy.contains(leg_.uuid()))
             return {kOnItsWay};
         const auto number = own_controller();
-        if (!number || !has_lost_the_owner() || !may_go_to(*number))
+        if (!number || !has_lost_the_owner() || !may_go_to(*number) || stays_in_site(asker))
             return {answer};
         return {kOnItsWay, {moved(*number, asker)}};
     }
@@ -81,7 +82,7 @@ class LegDecision {
         return command_.epoch == leg_.epoch() && command_.flags != NVME_MPATH_EXT_PLANNED &&
                model::has_let_go(top_) && !top_.shut() && !top_.deleting();
     }
-    /// By a change for which the owner lets go. What is to be done without a node, the leader
+    /// By a change in which the owner takes part. What is to be done without a node, the leader
     /// decides.
     [[nodiscard]] bool may_go_to(std::uint32_t number) const {
         const auto is_at_hand = [this](const v1::LogicalDisk& member) {
@@ -94,10 +95,25 @@ class LegDecision {
                model::outlives_its_owner(leg_) &&
                model::may_move_again(leg_, readiness_.now_unix_ms);
     }
+    [[nodiscard]] bool is_preferred(const std::string& node) const {
+        return places_.is_preferred(leg_, node);
+    }
+    /// Whoever has lost the preferred site takes no leg out of it: the leader moves the volume.
+    [[nodiscard]] bool stays_in_site(const std::string& asker) const {
+        return is_preferred(places_.node_of(leg_)) && !is_preferred(readiness_.node) &&
+               !is_preferred(asker);
+    }
+    /// An owner outside that is cut off could let go only by doing without the members in there.
+    [[nodiscard]] bool comes_to_site() const {
+        return is_preferred(readiness_.node) && !is_preferred(places_.node_of(leg_)) &&
+               model::has_all_in_preferred(places_, leg_, [](const auto&) { return true; });
+    }
     /// As one of the leader's own moves, which it takes back if the leg is not served here.
     [[nodiscard]] v1::Volume moved(std::uint32_t number, const std::string& asker) const {
         v1::Volume leg = leg_;
         model::change_owner(leg, number);
+        if (comes_to_site())
+            model::force_handover(leg);
         leg.mutable_handover()->set_reason(
             fmt::format("node {} has lost its path to node {}", asker, places_.node_of(leg_)));
         model::note_own_move(leg, readiness_.now_unix_ms);

@@ -125,6 +125,17 @@ TEST_F(SitesApartTest, NotIfItsDiskIsGone) {
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
+/// Its other leg is still owned outside.
+TEST_F(SitesApartTest, VolumeOnTopGoesWhereItsLegIs) {
+    volume().set_redundancy(v1::REDUNDANCY_SPREAD);
+    volume().mutable_legs(0)->mutable_members()->SwapElements(0, 1);
+    v1::Leg& other = *volume().add_legs() = volume().legs(0);
+    other.mutable_members()->DeleteSubrange(0, 1);
+    volume().mutable_legs(0)->mutable_members()->RemoveLast();
+    ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
+    EXPECT_EQ(moved.owner(), 1U);
+}
+
 /// The disk of n1 does not answer, and the lease of the mirror has run out over it.
 struct StuckOwnerTest : OwnerChoiceTest {
     StuckOwnerTest() {
@@ -430,6 +441,16 @@ TEST_F(FailbackTest, VolumeDoesNotLeaveItsPreferredSite) {
     (*cluster.nodes["n2"].mutable_labels())["site"] = "a";
     volume().mutable_placement()->set_preferred_site("a");
     EXPECT_FALSE(moves_within(kFailback * 2));
+}
+
+TEST_F(FailbackTest, LegLeavesItsPreferredSiteIfAllGoBack) {
+    (*cluster.nodes["n2"].mutable_labels())["site"] = "a";
+    volume().mutable_placement()->set_preferred_site("a");
+    volume().set_leg_of("uuid-top");
+    choice = OwnerChoice(seconds(0));
+    EXPECT_FALSE(moves_within(kFailback * 2));
+    choice = OwnerChoice(kFailback);
+    EXPECT_TRUE(moves_within(kFailback * 2));
 }
 
 TEST_F(FailbackTest, VolumeStaysWhereItWasToldToBe) {

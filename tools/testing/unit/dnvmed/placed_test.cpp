@@ -104,9 +104,6 @@ TEST_F(Placed, PreferredSiteHasToExist) {
     (*labels.mutable_labels())["site"] = "a";
     ASSERT_DONE(run(daemon::set_node, labels));
     ASSERT_DONE(run(daemon::create_volume, request));
-    request.set_name("v2");
-    request.set_actives(2);
-    EXPECT_REFUSED(run(daemon::create_volume, request), Code::invalid, "several active");
 }
 
 TEST_F(Placed, DisksChosenByHandAreTaken) {

@@ -187,6 +187,33 @@ TEST_F(HeadOverLeg, MovesNothingUnlessThisOwnerHasServedIt) {
     EXPECT_EQ(ask("n2", 2).changes.size(), 1U);
 }
 
+/// Leg 1 prefers site a.
+class HeadOverLegInSites : public HeadOverLeg {
+  protected:
+    void put_into_site(std::initializer_list<const char*> nodes) {
+        world.leg(1).mutable_placement()->set_preferred_site("a");
+        for (const char* node : nodes)
+            (*world.store.nodes.at(node).mutable_labels())["site"] = "a";
+    }
+};
+
+/// The owner would record the members in there stale, so as to have its I/O done.
+TEST_F(HeadOverLegInSites, GetsItIntoThePreferredOneByForce) {
+    EXPECT_FALSE(ask("n3", 1).changes.at(0).handover().forced());
+    put_into_site({"n1", "n3"});
+    world.leg(1) = ask("n3", 1).changes.at(0);
+    EXPECT_TRUE(world.leg(1).handover().forced());
+    world.settle();
+    EXPECT_TRUE(leads_to_the_leg("n3"));
+}
+
+TEST_F(HeadOverLegInSites, TakesItOutOfThatOnlyFromInside) {
+    put_into_site({"n2"});
+    expect_refusal(ask("n3", 1));
+    put_into_site({"n1"});
+    EXPECT_FALSE(ask("n3", 1).changes.at(0).handover().forced());
+}
+
 /// As it would if the pool of the leg fails every write, wherever it is.
 TEST_F(HeadOverLeg, DoesNotMoveItBackAndForth) {
     readiness.now_unix_ms = 1;

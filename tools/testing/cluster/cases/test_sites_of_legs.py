@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Two sites own legs of one volume, and do not reach each other. Both reach host and store."""
+
+from __future__ import annotations
+
+from cases.test_fronts import REMOVE_HEAD, AskedFronts
+from cases.test_handover import Apart
+from cases.test_leg_heads import paths_of
+from stage import wait_until
+from stage.case import soak_only
+from stage.cluster import TAKES_HEADS
+from stage.load import Load
+
+LEGS = ("v1/0", "v1/1")
+
+
+class SitesOfLegs(Apart):
+    """store2 is site b, and owns one of the legs; all other nodes are site a."""
+
+    further_disks = []
+    leaves_guests = False
+
+    def create_in_sites(self, options: str) -> None:
+        first = self.nodes[0]
+        for node in self.nodes:
+            name = node.machine.name
+            first.ctl(f"node set {name} --label site={'b' if name == 'store2' else 'a'}")
+        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                  f"--standbys {len(self.nodes) - 1} --node store1 --place 0.0=disk1 "
+                  f"--place 0.1=disk2 --place 1.0=disk{3 if len(self.nodes) > 2 else 1} "
+                  f"--place 1.1=disk2 {options}")
+        self.wait_whole()
+        self.assertEqual(sorted(self.owner_of(leg) for leg in LEGS), ["store1", "store2"])
+
+    def owner_of(self, name: str) -> str:
+        view = self.nodes[0].ctl_json(f"volume show {name}")
+        return str(view["controllers"][view["volume"].get("owner", 0)]["node"])
+
+    def give(self, name: str, node: str) -> None:
+        controllers = self.nodes[0].ctl_json(f"volume show {name}")["controllers"]
+        (number,) = [one.get("number", 0) for one in controllers if one["node"] == node]
+        self.nodes[0].ctl(f"volume activate {name} --controller {number}", check=False)
+        self.wait_whole()
+        self.assertEqual(self.owner_of(name), node)
+
+    def wait_whole(self) -> None:
+        wait_until("it is whole", lambda: self.nodes[0].health("v1") == "ok" and not self.jobs())
+
+    def stale_disks(self) -> list[str]:
+        """Their names, of all legs."""
+        first = self.nodes[0]
+        names = {view["disk"]["uuid"]: view["disk"]["name"]
+                 for view in first.ctl_json("disk list")["disks"]}
+        return sorted(names[member["disk_uuid"]] for leg in LEGS for member in
+                      first.ctl_json(f"volume show {leg}")["volume"]["legs"][0]["members"]
+                      if member["sync"] == "stale")
+
+    def part(self) -> list[str]:
+        """Returns the disks without which the legs go on."""
+        second = self.nodes[1]
+        others = [node.machine for node in self.nodes if node is not second]
+        second.machine.cut_off_from(others)
+        wait_until("each leg goes on with one copy", lambda: len(self.stale_disks()) == len(LEGS))
+        return self.stale_disks()
+
+    def heal(self) -> None:
+        self.nodes[1].machine.cut_off_from([])
+        self.wait_whole()
+
+    def assert_site_a_goes_on(self, load: Load) -> None:
+        self.assertEqual(self.part(), ["disk2", "disk2"])
+        load.wait_writes()
+        self.assertNotIn("store2", [self.owner_of(name) for name in ("v1", *LEGS)])
+        self.heal()
+        load.wait_writes()
+
+    def endure_with_either_owner(self) -> None:
+        """Of the volume on top."""
+        self.create_in_sites("--preferred-site a")
+        device, nqn = self.attached("v1", controllers=len(self.nodes))
+        (outside,) = [leg for leg in LEGS if self.owner_of(leg) == "store2"]
+        load = Load(self.host, device)
+        self.assert_site_a_goes_on(load)
+        self.give(outside, "store2")
+        self.give("v1", "store2")
+        self.assert_site_a_goes_on(load)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class SitesOfLegsTest(SitesOfLegs):
+    """The leader moves what there is to move."""
+
+    def test_preferred_site_gets_all_of_the_volume(self) -> None:
+        self.endure_with_either_owner()
+
+    def test_without_one_each_site_keeps_its_leg(self) -> None:
+        """So nobody has all of the volume. It loses nothing for that."""
+        self.create_in_sites("")
+        device, nqn = self.attached("v1")
+        load = Load(self.host, device)
+        self.assertEqual(self.part(), ["disk1", "disk2"])
+        wait_until("it is down", lambda: self.nodes[0].health("v1") == "down")
+        self.heal()
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class SitesOfLegsWithHeadsTest(SitesOfLegs):
+    """A head that has lost the owner of a leg asks before the leader has decided."""
+
+    storage_nodes = 3
+    kernel_arguments = TAKES_HEADS
+
+    def test_preferred_site_gets_all_of_the_volume(self) -> None:
+        self.endure_with_either_owner()
+
+    def part(self) -> list[str]:
+        (owner,) = [node for node in self.nodes if node.machine.name == self.owner_of("v1")]
+        wait_until("it has a head", lambda: sorted(paths_of(owner).values()) == ["active", "ready"])
+        return super().part()
+
+
+@soak_only
+class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
+    """Both sites serve the host."""
+
+    def test_preferred_site_goes_on(self) -> None:
+        self.create_in_sites("--mode active-active --preferred-site a")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        self.assert_site_a_goes_on(load)
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
