@@ -384,6 +384,8 @@ void Daemon::after_run(const Outcome& outcome) {
     const bool is_calm = outcome.settled() && !tells_of_want(told_);
     if (awaited_ == Concern::part && is_calm && told_.revision() != 0) {
         tell_revision(outcome.revision);
+    } else if (!is_calm && std::chrono::steady_clock::now() > told_at_ + kTellLater) {
+        tell();  // runs that wait for a drain leave no idle moment, and the leader may have to act
     } else if (awaited_ >= Concern::part || !is_calm) {
         tell_in(std::chrono::milliseconds(0));
     } else {
@@ -446,6 +448,7 @@ void Daemon::tell(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, told_, unix_now());
     silence_.tell(seen.cluster, seen.statuses, seen.kernel.peers, status);
     look_failed_ = false;
+    told_at_ = std::chrono::steady_clock::now();
     next_tell_.clear();
     tell_in(std::clamp(kLookPart * look_took_, kTellAgain, kTellLatest));
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&

@@ -105,6 +105,7 @@ class Daemon {
     Alarm retry_;
     Alarm next_tell_;
     std::chrono::steady_clock::time_point tell_at_;  ///< while that is set
+    std::chrono::steady_clock::time_point told_at_;  ///< when it had last looked at all
     Alarm next_look_;
     Alarm next_portals_;
     Alarm next_listen_;
