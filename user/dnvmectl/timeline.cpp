@@ -20,14 +20,20 @@ std::string node_of(const v1::VolumeView& view, std::uint32_t controller) {
     return found == view.controllers().end() ? "?" : found->node();
 }
 
-/// "disk d2 on node n1"
+/// "disk d2 on node n1", or "leg v1/0" where that is a volume.
 std::string place_of(const v1::VolumeView& view, const DisksByUuid& disks,
                      const std::string& member_uuid) {
     for (const auto& leg : view.volume().legs()) {
-        for (const auto& member : leg.members()) {
-            const auto disk = disks.find(member.disk_uuid());
-            if (member.uuid() == member_uuid && disk != disks.end()) {
-                return fmt::format("disk {} on node {}", disk->second.name(), disk->second.node());
+        const auto member = std::ranges::find(leg.members(), member_uuid, &v1::LogicalDisk::uuid);
+        if (member == leg.members().end()) {
+            continue;
+        }
+        if (const auto disk = disks.find(member->disk_uuid()); disk != disks.end()) {
+            return fmt::format("disk {} on node {}", disk->second.name(), disk->second.node());
+        }
+        for (const v1::VolumeView& below : view.legs()) {
+            if (below.volume().uuid() == member->disk_uuid()) {
+                return "leg " + below.volume().name();
             }
         }
     }

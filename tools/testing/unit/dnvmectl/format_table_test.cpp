@@ -117,6 +117,14 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
               "-                        -        no receipt of disk d1 on node n1\n");
 }
 
+TEST_F(FormatTableTest, FailoverNamesLegsThatAreVolumes) {
+    v1::VolumeView view = make_moved_view();
+    v1::Volume& leg = *view.add_legs()->mutable_volume();
+    leg.set_uuid("disk-uuid-2");
+    leg.set_name("v1/1");
+    EXPECT_THAT(last_failover(view), testing::HasSubstr("receipt of leg v1/1, idle"));
+}
+
 TEST_F(FormatTableTest, FailoverHasNoFenceBeforeItsDecision) {
     v1::VolumeView view = make_moved_view();
     v1::Handover& handover = *view.mutable_volume()->mutable_handover();
