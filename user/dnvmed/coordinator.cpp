@@ -289,8 +289,10 @@ Status Coordinator::move_volumes(const store::Election& election) {
         return recorded;
     }
     for (const v1::Volume& volume : found) {
-        spdlog::warn("volume {} goes to controller {} under epoch {}: {}", volume.name(),
-                     volume.owner(), volume.epoch(), volume.handover().reason());
+        spdlog::warn(
+            "volume {} {} under epoch {}: {}", volume.name(),
+            volume.shut() ? "is shut" : fmt::format("goes to controller {}", volume.owner()),
+            volume.epoch(), volume.handover().reason());
     }
     return {};
 }

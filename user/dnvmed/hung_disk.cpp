@@ -115,7 +115,7 @@ bool has_hung_member(const model::Places& places, const store::Statuses& statuse
 
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume) {
-    if (model::is_active_active(volume)) {
+    if (volume.shut() && model::has_let_go(volume)) {
         return std::nullopt;
     }
     const std::string node = places.node_of(

@@ -19,7 +19,7 @@ bool has_hung_member(const model::Places& places, const store::Statuses& statuse
 /// Why the node that has the legs of @p volume can neither serve it nor let go of it, while another
 /// one could serve, as v1::Handover.reason: it waits for such a member, and all data is on other
 /// nodes; or a leg was taken from it for that reason, and what it has sent there does not come
-/// back. Nothing: it is not so, or it is one of several fronts, which has no other owner.
+/// back. Nothing: it is not so.
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume);
 

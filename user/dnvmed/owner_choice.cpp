@@ -45,6 +45,22 @@ struct Aim {
     bool is_forced = false;  ///< the owner could not let go
 };
 
+/// Whether force alone takes the legs from whoever has them: a head has asked for a change already,
+/// or somebody else; or it is one of several fronts, whose hosts go on through the others.
+bool needs_no_other(const v1::Volume& volume) {
+    return !model::has_let_go(volume) || model::is_active_active(volume);
+}
+
+v1::Volume forced(v1::Volume volume, const std::string& reason, std::int64_t now_unix_ms) {
+    if (model::is_active_active(volume) && !volume.shut()) {
+        model::shut(volume);
+        model::record_decision(volume, now_unix_ms);
+    }
+    model::force_handover(volume);
+    volume.mutable_handover()->set_reason(reason);
+    return volume;
+}
+
 /// What there is to say of all volumes at one moment.
 class Look {
   public:
@@ -164,7 +180,7 @@ std::optional<Aim> Look::leave_hung_disk(const v1::Volume& volume) const {
     if (!why) {
         return std::nullopt;
     }
-    if (!model::has_let_go(volume)) {  // a head has asked first, or somebody else
+    if (needs_no_other(volume)) {
         return Aim{.owner = volume.owner(), .reason = *why, .is_forced = true};
     }
     std::vector<std::uint32_t> able = open_to_hosts(volume);
@@ -289,11 +305,8 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
     if (!next) {
         return std::nullopt;
     }
-    if (next->owner == volume.owner() && !model::has_let_go(volume)) {
-        v1::Volume forced = volume;
-        model::force_handover(forced);
-        forced.mutable_handover()->set_reason(next->reason);
-        return forced;
+    if (next->is_forced && needs_no_other(volume) && next->owner == volume.owner()) {
+        return forced(volume, next->reason, now_unix_ms_);
     }
     const bool is_well = !model::lacks_served(volume) && !next->is_forced;
     if (is_well && !can_be_followed(places_, statuses_, volume)) {

@@ -28,7 +28,8 @@ namespace dnvme::daemon {
 ///
 /// An owner outside the preferred site that does not reach the members in there loses the volume to
 /// that site, if it could go on alone and some host reaches it: see plan::kHeadStart. So does one
-/// that waits for a disk of its own node, to any standby that some host reaches: see hung_disk.h.
+/// that waits for a disk of its own node, to any standby that some host reaches, and one of several
+/// fronts is shut then: see hung_disk.h.
 class OwnerChoice {
   public:
     using Time = std::chrono::steady_clock::time_point;

@@ -57,9 +57,9 @@ class Fronts(Apart):
 
     further_disks = []
 
-    def create(self) -> None:
+    def create(self, options: str = "") -> None:
         self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
-                          "--standbys 1 --mode active-active --node store1")
+                          f"--standbys 1 --mode active-active --node store1 {options}")
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
 
     def connect_through_both(self, retries: str, more: str = "") -> str:

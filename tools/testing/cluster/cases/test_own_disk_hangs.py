@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from cases.test_fronts import REMOVE_HEAD, AskedFronts
 from cases.test_handover import Apart
 from stage import wait_until
 from stage.case import soak_only
@@ -127,4 +128,33 @@ class OwnerIsStuckTest(Apart):
         self.activate(second, 0)
         load.wait_writes()
         load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class FrontIsStuckTest(AskedFronts):
+    """The same where both nodes serve the host. Only the leg of store1 has the disk: so all that
+    the load has under way comes to wait there, half of it through the front of store1."""
+
+    leaves_guests = False
+    further_disks = ["b"]
+
+    def test_host_goes_on_through_the_other(self) -> None:
+        first, second = self.nodes
+        self.create("--place 0.0=disk1 --place 0.1=disk2 --place 1.0=disk2b --place 1.1=disk1b "
+                    "--lease-ms 5000")
+        device, nqn = self.make_head()
+        load = Load(self.host, device, depth=32)
+        first.machine.stall_disk("disk1")
+        self.wait_serving("store2")
+        load.wait_writes(share=1)
+        # New writes would go on anyway. Now those have their answers, too, that store1 had.
+        load.end()
+        self.assertIn("disk disk1 on node store1: it does not answer",
+                      second.ctl("failover show v1").stdout)
+        first.machine.stall_disk("disk1", stalls=False)
+        self.wait_serving("store1", "store2")
+        wait_until("it is whole", lambda: second.health("v1") == "ok" and not self.jobs())
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)

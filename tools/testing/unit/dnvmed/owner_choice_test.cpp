@@ -272,6 +272,30 @@ TEST_F(HungLegTest, VolumeOnTopFollows) {
     EXPECT_TRUE(moved.handover().forced());
 }
 
+TEST_F(HungLegTest, OneOfSeveralFrontsIsShut) {
+    top().set_mode(v1::MODE_ACTIVE_ACTIVE);
+    top().clear_standbys();
+    move_leg();
+    ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
+    EXPECT_EQ(moved.name(), "top");
+    EXPECT_TRUE(moved.shut());
+    EXPECT_TRUE(moved.handover().forced());
+    EXPECT_GT(moved.epoch(), top().epoch());
+    EXPECT_FALSE(model::is_shut_off(moved)) << "no host sends anything again without the receipts";
+}
+
+TEST_F(HungLegTest, FrontThatAHostHasHadShutIsForcedOnce) {
+    top().set_mode(v1::MODE_ACTIVE_ACTIVE);
+    top().clear_standbys();
+    model::shut(top());
+    move_leg();
+    ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
+    EXPECT_TRUE(moved.handover().forced());
+    EXPECT_EQ(moved.epoch(), top().epoch());
+    top() = moved;
+    EXPECT_FALSE(moves_within(seconds(60)));
+}
+
 TEST_F(HungLegTest, VolumeOnTopStaysIfItHasComeLater) {
     move_leg();
     v1::Handover& handover = *top().mutable_handover();
