@@ -152,7 +152,9 @@ same "reserves for one path alone" ok "$(users reserve 1 1)"
 same "and forgets it all" ok "$(users clear 1)"
 same "nobody is registered" "none " "$(holder) $(registered)"
 
-same "a stranger has it again" "ok ok" "$(pr c register 0 "$STRANGER") $(pr c reserve "$STRANGER" 5)"
+# A read takes the news that it was preempted, which on 6.1 would fail its next reservation call.
+same "the stranger reads" x "$(read_letter "$(disk_of c)" 3)"
+same "and has it again" "ok ok" "$(pr c register 0 "$STRANGER") $(pr c reserve "$STRANGER" 5)"
 check "the standby falls silent" "$HERE/silence" "$(portal "$first" | cut -d : -f 2)"
 in_background users register 0 1 >"$TMP/registering"
 REGISTERING=${PIDS[-1]}
