@@ -72,6 +72,9 @@ class Apart(ClusterCase):
                         and view["health"] in (health or ("ok",)))
         wait_until(f"controller {controller} serves", is_served)
 
+    def wait_whole(self) -> None:
+        wait_until("it is whole", lambda: self.nodes[1].health("v1") == "ok" and not self.jobs(1))
+
     def activate(self, asked: StorageNode, controller: int, *more: str) -> None:
         words = ["volume activate v1 --controller", str(controller), *more]
         activated = asked.ctl(" ".join(words), check=False)

@@ -62,9 +62,6 @@ class LegHeads(Apart):
         done = asked.ctl(f"leg failover v1/1 --controller {there.get('number', 0)}", check=False)
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
 
-    def wait_whole(self) -> None:
-        wait_until("it is whole", lambda: self.nodes[1].health("v1") == "ok" and not self.jobs(1))
-
 
 class LegHeadsTest(LegHeads):
     """No node is taken for lost, however slow."""

@@ -154,7 +154,7 @@ class FrontIsStuckTest(AskedFronts):
                       second.ctl("failover show v1").stdout)
         first.machine.stall_disk("disk1", stalls=False)
         self.wait_serving("store1", "store2")
-        wait_until("it is whole", lambda: second.health("v1") == "ok" and not self.jobs())
+        self.wait_whole()
         load.assert_verified()
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)

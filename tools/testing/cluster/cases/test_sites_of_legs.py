@@ -43,9 +43,6 @@ class SitesOfLegs(Apart):
         self.wait_whole()
         self.assertEqual(self.owner_of(name), node)
 
-    def wait_whole(self) -> None:
-        wait_until("it is whole", lambda: self.nodes[0].health("v1") == "ok" and not self.jobs())
-
     def stale_disks(self) -> list[str]:
         """Their names, of all legs."""
         first = self.nodes[0]
@@ -110,7 +107,7 @@ class SitesOfLegsTest(SitesOfLegs):
 
 @soak_only
 class SitesOfLegsWithHeadsTest(SitesOfLegs):
-    """A head that has lost the owner of a leg asks before the leader has decided."""
+    """A head that has lost the owner of a leg asks for it, and may come before the leader."""
 
     storage_nodes = 3
     kernel_arguments = TAKES_HEADS
