@@ -30,7 +30,7 @@ class Disk:
     """One disk. The serial names it in the guest and its file outside; kind is virtio or nvme.
     QEMU 7.2 may lose a doorbell of an nvme one, and each I/O after it takes a minute.
     A path makes it an existing raw file that outlives the rig. One that can hold does as
-    Machine.hold_next_write() says. A volatile one loses with the power what it was not told to
+    Machine.hold_next_write() and fail_disk() say. A volatile one loses with the power what it was not told to
     flush: it has a server of its own, which keeps the disk's cache. An nvme one may have an
     EUI-64 (16 hex digits), and several controllers that lead to it."""
 
@@ -99,7 +99,8 @@ class Disk:
         cache = "unsafe" if self.image_format == "raw" else "writeback"
         image = f"file={self.path},format={self.image_format}"
         if self.can_hold:
-            image = (f"driver={self.image_format},file.driver=blkdebug,file.image.driver=file,"
+            image = (f"driver={self.image_format},node-name={name}-top,file.driver=blkdebug,"
+                     f"file.node-name={name}-sound,file.image.driver=file,"
                      f"file.image.filename={self.path}")
         if self.volatile:
             image, cache = f"driver=nbd,server.type=unix,server.path={self.socket}", "writeback"

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import errno
 import os
 import shlex
 import shutil
@@ -181,6 +182,22 @@ class Machine:
         self.monitor.call("block_set_io_throttle", device=self._drive(serial), bps=int(stalls),
                           **unlimited)
 
+    def fail_disk(self, serial: str, reads: bool = True, writes: bool = True) -> None:
+        """The disk, which can hold, answers these with an error, until it is mended or the power
+        is cut. No flush fails: QEMU would not mend such a disk."""
+        kinds = ["read"] * reads + ["write", "write-zeroes", "discard"] * writes
+        drive = self._drive(serial)
+        rules = [{"event": "none", "iotype": kind, "errno": errno.EIO} for kind in kinds]
+        self.monitor.call("blockdev-add", driver="blkdebug", image=f"{drive}-sound",
+                          **{"node-name": f"{drive}-failing", "inject-error": rules})
+        self._lead_disk(drive, "failing")
+
+    def mend_disk(self, serial: str) -> None:
+        """It has what it had before it failed, and what it did not refuse since."""
+        drive = self._drive(serial)
+        self._lead_disk(drive, "sound")
+        self.monitor.call("blockdev-del", **{"node-name": f"{drive}-failing"})
+
     # --- logs ---
 
     def allow(self, pattern: str, reason: str) -> None:
@@ -222,6 +239,11 @@ class Machine:
     def _drive(self, serial: str) -> str:
         """What QEMU calls the disk."""
         return f"disk{[disk.serial for disk in self.hardware.disks].index(serial)}"
+
+    def _lead_disk(self, drive: str, node: str) -> None:
+        self.monitor.call("blockdev-reopen", options=[{
+            "driver": "raw", "node-name": f"{drive}-top", "file": f"{drive}-{node}",
+            "discard": "unmap", "cache": {"no-flush": True}}])
 
     def _tell_disk(self, serial: str, command: str) -> None:
         self.monitor.call("human-monitor-command",

@@ -53,7 +53,8 @@ class TwoGuests(unittest.TestCase):
         cls.addClassCleanup(cls.rig.close)
         cls.old = cls.rig.machine("old", kernel="6.1", disks=[Disk("disk0", "64M")],
                                   keep_state=True)
-        cls.new = cls.rig.machine("new", kernel="6.12", disks=[Disk("disk0", "64M")])
+        cls.new = cls.rig.machine("new", kernel="6.12",
+                                  disks=[Disk("disk0", "64M", can_hold=True)])
         cls.rig.boot()
 
     def tearDown(self) -> None:
@@ -124,6 +125,17 @@ class TwoGuests(unittest.TestCase):
         time.sleep(PAUSE)
         self.old.thaw()
         self.assertGreaterEqual(uptime(self.old) - before, PAUSE)
+
+    def test_a_disk_fails_what_it_is_told_to_until_it_is_mended(self) -> None:
+        def answers() -> list[bool]:
+            return [self.new.run(f"dd {what} bs=4k count=1", check=False).ok for what in (
+                "if=/dev/vda of=/dev/null iflag=direct", "if=/dev/zero of=/dev/vda oflag=direct")]
+
+        for reads, writes in ((True, False), (False, True), (True, True)):
+            self.new.fail_disk("disk0", reads, writes)
+            self.assertEqual(answers(), [not reads, not writes])
+            self.new.mend_disk("disk0")
+            self.assertEqual(answers(), [True, True])
 
     def test_a_power_cut_keeps_state_and_disks_and_nothing_else(self) -> None:
         self.old.run("echo kept | tee /var/lib/dnvme/a /etc/dnvme/b /var/lib/lost; sync;"
