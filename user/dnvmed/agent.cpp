@@ -341,8 +341,8 @@ Status Agent::decide(Round& round) {
     for (const auto& [node, status] : round.records.statuses.online) {
         history.online.insert(node);
     }
-    round.decisions =
-        plan::decide_members(round.cluster, settings_.node, reach, history, unix_now());
+    history.rested_unix_s = unix_now() - settings_.retry.count();
+    round.decisions = plan::decide_members(round.cluster, settings_.node, reach, history);
     if (!round.decisions.records.empty()) {
         round.later = plan::with_records(round.cluster, round.decisions.records, unix_now());
     }
@@ -389,10 +389,10 @@ Status Agent::check(Round& round) {
         }
         parts[part->second].push_back(action);
     }
-    const std::vector<Status> checked = plan::check_parts(parts, round.actual);
+    const std::vector<plan::Checked> checked = plan::check_parts(parts, round.actual);
     for (const auto& [owner, number] : numbers) {
-        if (!checked[number]) {
-            round.fail(owner, checked[number].error());
+        if (!checked[number].verdict) {
+            round.refuse(owner, checked[number]);
         }
     }
     return {};
@@ -403,7 +403,8 @@ std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) co
     if (!round.decisions.pending() && !round.decisions.degraded) {
         return std::nullopt;
     }
-    const auto latest = round.decisions.pending() || !round.done.empty() ? kLookSoon : kLookLater;
+    const auto later = std::min<std::chrono::milliseconds>(kLookLater, settings_.retry);
+    const auto latest = round.decisions.pending() || !round.done.empty() ? kLookSoon : later;
     return std::min(latest, members_.due(round.decided_at).value_or(latest));
 }
 

@@ -161,6 +161,8 @@ class Agent {
     [[nodiscard]] const store::Loaded& records() const { return records_; }
     /// The kernel as that run has left it.
     [[nodiscard]] const plan::KernelState& kernel() const { return seen_.kernel; }
+    /// The disks that it has found.
+    [[nodiscard]] const FoundDisks& disks() const { return seen_.disks; }
 
   private:
     struct Round;

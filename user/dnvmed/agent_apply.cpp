@@ -86,6 +86,23 @@ void Agent::Round::note_fenced_legs() {
     }
 }
 
+void Agent::Round::refuse(const std::string& owner, const plan::Checked& checked) {
+    const bool was_well = may_go_on(owner);
+    fail(owner, checked.verdict.error());
+    if (!was_well || checked.urgent == 0) {
+        return;
+    }
+    urgent.insert(owner);
+    std::vector<plan::Action> kept;
+    std::size_t steps = 0;
+    for (plan::Action& action : plan) {
+        if (owners->of(action) != owner || steps++ < checked.urgent) {
+            kept.push_back(std::move(action));
+        }
+    }
+    plan = std::move(kept);
+}
+
 void Agent::Round::note_receipt(const std::string& gate, const v1::Receipt& said) {
     for (plan::Action& action : plan) {
         auto* record = std::get_if<plan::RecordReceipt>(&action);

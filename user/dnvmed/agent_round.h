@@ -35,6 +35,7 @@ struct Agent::Round {
     Outcome outcome{};
     std::set<std::string> connecting{};  ///< uuids of volumes: see plan::Desired::connecting
     std::set<std::string> refused{};     ///< those of them that did not get a connection
+    std::set<std::string> urgent{};      ///< have failed the check, and take some steps: refuse()
     std::vector<std::size_t> done{};     ///< numbers of actions in the plan
     std::set<std::string> in_the_way{};  ///< dm uuids: see plan/slices.h
     bool has_let_go = false;             ///< of a volume's legs
@@ -44,13 +45,18 @@ struct Agent::Round {
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {
         outcome.failed.try_emplace(owner, error);
+        urgent.erase(owner);
         const auto [first, last] = stand_on_fenced.equal_range(owner);
         for (auto above = first; above != last; ++above) {
             outcome.failed.try_emplace(above->second, error);
+            urgent.erase(above->second);
         }
     }
+    /// Fails an owner before the plan runs. Its urgent steps stay in it, and are taken.
+    void refuse(const std::string& owner, const plan::Checked& checked);
     [[nodiscard]] bool may_go_on(const std::string& owner) const {
-        return !outcome.failed.contains(owner) && !refused.contains(owner);
+        return (!outcome.failed.contains(owner) || urgent.contains(owner)) &&
+               !refused.contains(owner);
     }
     /// The same for a step that is about to be taken. Without what everything needs there is no use
     /// in trying the rest.

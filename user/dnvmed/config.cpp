@@ -28,6 +28,8 @@ constexpr std::array kStoreKinds = {"sqlite", "etcd"};
 // Three portals a node, 16384 ids each, below 65536: see plan::Settings::port_id.
 constexpr std::int64_t kMaxFirstPortId = 16384;
 constexpr std::int64_t kMaxDrainMs = 60000;
+// Each attempt holds up the leg's I/O for a moment.
+constexpr std::int64_t kMinRetry = 10;
 // A shorter one would end with every short pause of the machine or of etcd.
 constexpr std::int64_t kMinLease = 2;
 constexpr std::int64_t kMaxLease = 600;
@@ -120,6 +122,7 @@ const std::vector<Key>& keys() {
         {"gate", "drain_ms", number(&Config::drain_ms, 1, kMaxDrainMs)},
         {"gate", "confirm_reads", yes_or_no(&Config::confirm_reads)},
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},
+        {"member", "retry_s", number(&Config::retry_s, kMinRetry, kMaxPatience)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
         {"failover", "failback_s", number(&Config::failback_s, 0, kMaxFailback)},
         {"failover", "roll_call_ms", number(&Config::roll_call_ms, 0, kMaxRollCallMs)},

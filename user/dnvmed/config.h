@@ -34,6 +34,7 @@ struct Config {
     std::uint16_t first_port_id = 1;
     std::uint32_t drain_ms = 3000;
     std::uint32_t patience_s = 30;
+    std::uint32_t retry_s = 600;
     bool automatic = true;                ///< as leader, give volumes another owner by itself
     std::uint32_t failback_s = 0;         ///< the same for volumes that can go home; 0: never
     std::uint32_t roll_call_ms = 500;     ///< patience of a RollCall; 0: nobody is called

@@ -28,7 +28,8 @@ plan::Settings settings_of(const Config& config, const Identity& identity) {
             .port_id = config.first_port_id,
             .drain_ms = config.drain_ms,
             .confirm_reads = config.confirm_reads.value_or(identity.can_be_paused),
-            .patience = std::chrono::seconds(config.patience_s)};
+            .patience = std::chrono::seconds(config.patience_s),
+            .retry = std::chrono::seconds(config.retry_s)};
 }
 
 /// How long other nodes may take for their part of a request.
@@ -427,12 +428,20 @@ void Daemon::tell() {
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
     if (seen) {
         tell(*seen);
+        follow_disks(seen->disks);
         return;
     }
     tell_in(kTellAgain);
     // Once may be chance. And what is said during an outage arrives when it is no longer true.
     if (std::exchange(look_failed_, true) && !health_.outage()) {
         publish(blind_status(told_, node(), seen.error(), unix_now()));
+    }
+}
+
+/// No event tells of a disk whose label can be read again, or no more.
+void Daemon::follow_disks(const FoundDisks& found) {
+    if (in_place_ && agent_.last().settled() && found.uuids() != agent_.disks().uuids()) {
+        reconcile_in(std::chrono::milliseconds(0));
     }
 }
 
@@ -527,6 +536,10 @@ void Daemon::schedule(const Outcome& outcome) {
     if (!outcome.settled()) {
         spdlog::warn("not everything is as it should be: next attempt in {} ms", delay.count());
     }
+    reconcile_in(delay);
+}
+
+void Daemon::reconcile_in(std::chrono::milliseconds delay) {
     if (auto set = retry_.set(delay, [this] { agent_.reconcile(); }); !set) {
         spdlog::error("{}", set.error().message());
     }

@@ -79,6 +79,8 @@ class Daemon {
 
     void after_run(const Outcome& outcome);
     void schedule(const Outcome& outcome);
+    void reconcile_in(std::chrono::milliseconds delay);
+    void follow_disks(const FoundDisks& found);
     void tell();
     void tell(const Observation& seen);
     void publish(v1::NodeStatus status, bool is_awaited = false);

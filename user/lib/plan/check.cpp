@@ -38,6 +38,12 @@ bool is_number(const std::string& word) {
     return word.find(':') != std::string::npos && !word.starts_with('{');
 }
 
+bool is_about_member(const Action& action) {
+    return std::holds_alternative<RecordMember>(action) ||
+           std::holds_alternative<ReleaseMember>(action) ||
+           std::holds_alternative<FailMember>(action);
+}
+
 template <class A>
 concept OnHead = requires(const A& a) {
     a.head;
@@ -48,11 +54,16 @@ class Checker {
   public:
     explicit Checker(const KernelState& actual) : actual_(actual), state_(actual) {}
 
-    Status check(const std::vector<Action>& plan) {
-        for (const Action& action : plan) {
+    Checked check(const std::vector<Action>& plan) {
+        std::size_t urgent = 0;
+        for (std::size_t i = 0; i < plan.size(); i++) {
+            const Action& action = plan[i];
             if (Status ok = std::visit([this](const auto& a) { return (*this)(a); }, action); !ok)
-                return pass(ok.error(), describe(action));
+                return {.verdict = pass(ok.error(), describe(action)), .urgent = urgent};
             apply_to(state_, action);
+            const bool follows = urgent != 0 && urgent == i;
+            if (is_about_member(action) || (follows && std::holds_alternative<ReloadDm>(action)))
+                urgent = i + 1;
         }
         return {};
     }
@@ -341,12 +352,12 @@ std::set<std::string> must_be_free(const std::vector<Action>& plan) {
 }
 
 Status check_plan(const std::vector<Action>& plan, const KernelState& actual) {
-    return Checker(actual).check(plan);
+    return Checker(actual).check(plan).verdict;
 }
 
-std::vector<Status> check_parts(const std::vector<std::vector<Action>>& parts,
-                                const KernelState& actual) {
-    std::vector<Status> checked;
+std::vector<Checked> check_parts(const std::vector<std::vector<Action>>& parts,
+                                 const KernelState& actual) {
+    std::vector<Checked> checked;
     if (parts.empty())
         return checked;
     Checker checker(actual);

@@ -28,7 +28,7 @@ bool may_be_used(const v1::Volume& volume) {
 
 /// The members on this node's disks for the owner on @p node, also while the volume is being
 /// deleted: its record goes when that node has let go of them. On the very node of an owner that
-/// has yet to let go there is nothing to export.
+/// has yet to let go there is nothing to export. Nobody waits for a member that is not in sync.
 void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& node) {
     const auto client = cluster_.nodes.find(node);
     if (client == cluster_.nodes.end() && volume.deleting()) {
@@ -47,9 +47,9 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
                 need({model::witness_module});
             std::string why =
                 is_path ? why_not_served(member.port_offset()) : why_not_exported(member);
-            if (!why.empty())
+            if (!why.empty() && member.sync() == v1::LogicalDisk::IN_SYNC)
                 missing.insert(std::move(why));
-            else if (client == cluster_.nodes.end())
+            else if (!why.empty() || client == cluster_.nodes.end())
                 continue;
             else if (is_path)
                 export_path(leg, client->second);

@@ -24,12 +24,11 @@ constexpr char kInSync = 'A';
 class LegJudge {
   public:
     LegJudge(const v1::Volume& volume, const v1::Leg& leg, const Reach& reach,
-             const MemberHistory& history, std::int64_t now_unix_s, MemberDecisions& decisions)
+             const MemberHistory& history, MemberDecisions& decisions)
         : volume_(volume),
           leg_(leg),
           reach_(reach),
           history_(history),
-          now_(now_unix_s),
           decisions_(decisions),
           sound_(static_cast<std::size_t>(leg.members_size())) {}
 
@@ -70,7 +69,6 @@ class LegJudge {
     const v1::Leg& leg_;
     const Reach& reach_;
     const MemberHistory& history_;
-    const std::int64_t now_;
     MemberDecisions& decisions_;
     std::vector<bool> sound_;  ///< members that the leg can go on with
 };
@@ -214,7 +212,7 @@ void LegJudge::judge_rebuilding(int index) {
 
 bool LegJudge::may_take_back(const LogicalDisk& member) const {
     const bool rested = member.trouble() != LogicalDisk::ERRORS ||
-                        now_ - member.sync_since_unix_s() >= kErrorsPause;
+                        member.sync_since_unix_s() <= history_.rested_unix_s;
     return rested && reach_.runs(leg_) && reach_.is_there(member) && reach_.has_grown(member) &&
            !reach_.is_in_array(leg_, member);
 }
@@ -353,8 +351,7 @@ void judge_only_members(const v1::Volume& volume, const Reach& reach, const Memb
 }  // namespace
 
 MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
-                               const Reach& reach, const MemberHistory& history,
-                               std::int64_t now_unix_s) {
+                               const Reach& reach, const MemberHistory& history) {
     MemberDecisions decisions;
     for (const auto& [name, volume] : cluster.volumes) {
         if (volume.deleting() || !reach.places().has_legs_on(volume, node))
@@ -372,9 +369,9 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
             if (!leg.formatted() || (lets_go && !reach.runs(leg)))
                 continue;
             if (has_raid)
-                LegJudge(volume, leg, reach, history, now_unix_s, decisions).judge();
+                LegJudge(volume, leg, reach, history, decisions).judge();
             else if (model::is_moving(volume, leg))
-                LegJudge(volume, leg, reach, history, now_unix_s, decisions).judge_move();
+                LegJudge(volume, leg, reach, history, decisions).judge_move();
         }
     }
     return decisions;

@@ -48,6 +48,9 @@ struct MemberHistory {
     std::set<std::string> outwaited{};
     /// Names of the nodes whose daemons run now.
     std::set<std::string> online{};
+    /// Those that are stale for their errors since then or longer have rested: as
+    /// v1::LogicalDisk's times.
+    std::int64_t rested_unix_s = 0;
 };
 
 /// By uuid of the member, but for the records.
@@ -82,13 +85,9 @@ struct MemberDecisions {
     }
 };
 
-/// After so many seconds a member that answered with errors is tried once more.
-inline constexpr std::int64_t kErrorsPause = 600;
-
-/// Of the volumes whose legs are those of @p node. @p now_unix_s: as v1::LogicalDisk's times.
+/// Of the volumes whose legs are those of @p node.
 MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
-                               const Reach& reach, const MemberHistory& history,
-                               std::int64_t now_unix_s);
+                               const Reach& reach, const MemberHistory& history);
 
 /// Where gates and arrays show that not all is well with their members, by dm uuid; and which thin
 /// pools run full.

@@ -26,6 +26,8 @@ struct Settings {
     /// How long a leg that does not run waits for a member before it starts without it, if its
     /// redundancy allows that.
     std::chrono::milliseconds patience{30000};
+    /// After how long a member that answered with errors is tried once more.
+    std::chrono::seconds retry{600};
 };
 
 /// What the store wants of this node's kernel, plus what is only done on the way there.
@@ -100,9 +102,19 @@ std::set<std::string> must_be_free(const std::vector<Action>& plan);
 /// Pure: refuses a plan that would hurt, e.g. removes a device that somebody outside the plan has
 /// open, or touches a device that is not ours.
 Status check_plan(const std::vector<Action>& plan, const KernelState& actual);
-/// The same for parts that have nothing to do with each other, each on its own. One result per
-/// part, in order.
-std::vector<Status> check_parts(const std::vector<std::vector<Action>>& parts,
-                                const KernelState& actual);
+
+/// What came of the check of one part of a plan.
+struct Checked {
+    Status verdict;
+    /// So many of its first steps are taken though it is refused: up to the last decision about a
+    /// member before the step at fault, and the tables right behind that. Held I/O waits for them,
+    /// and whoever has a device open may wait for that I/O.
+    std::size_t urgent = 0;
+};
+
+/// As check_plan(), for parts that have nothing to do with each other, each on its own. One result
+/// per part, in order.
+std::vector<Checked> check_parts(const std::vector<std::vector<Action>>& parts,
+                                 const KernelState& actual);
 
 }  // namespace dnvme::plan

@@ -30,6 +30,7 @@ TEST(Config, EmptyFileMeansDefaults) {
     EXPECT_EQ(config->drain_ms, 3000U);
     EXPECT_EQ(config->confirm_reads, std::nullopt);
     EXPECT_EQ(config->patience_s, 30U);
+    EXPECT_EQ(config->retry_s, 600U);
     EXPECT_EQ(config->failback_s, 0U);
     EXPECT_EQ(config->log_level, "info");
 }
@@ -49,6 +50,7 @@ TEST(Config, EveryKeyIsTaken) {
         confirm_reads = false
         [member]
         patience_s = 0
+        retry_s = 20
         [failover]
         automatic = false
         failback_s = 300
@@ -65,6 +67,7 @@ TEST(Config, EveryKeyIsTaken) {
     EXPECT_EQ(config->drain_ms, 500U);
     EXPECT_EQ(config->confirm_reads, false);
     EXPECT_EQ(config->patience_s, 0U);
+    EXPECT_EQ(config->retry_s, 20U);
     EXPECT_FALSE(config->automatic);
     EXPECT_EQ(config->failback_s, 300U);
     EXPECT_EQ(config->roll_call_ms, 250U);

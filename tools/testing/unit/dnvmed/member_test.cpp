@@ -124,6 +124,26 @@ TEST_F(MemberLoss, TheStoreHasItBeforeTheKernelDoes) {
     EXPECT_EQ(letters(), "AA");
 }
 
+/// Whoever has it open may wait for what it holds: a scanner, or a table that is being loaded.
+TEST_F(MemberLoss, TheLegGoesOnThoughAGateCannotBeRemoved) {
+    furnish_mirror();
+    const std::string open = model::dm_uuid(model::DmKind::rdata, member(1).uuid());
+    sim_.open_device(open);
+    lose(1);
+    MuteStore store(*store_);
+    store.mute = true;
+    EXPECT_FALSE(Agent(store, sim_, {.node = "n1"}).reconcile().settled());
+    EXPECT_EQ(gate(1), 'H') << "commit before degrade";
+
+    EXPECT_FALSE(agent_->reconcile().settled());
+    EXPECT_EQ(sync(1), v1::LogicalDisk::STALE);
+    EXPECT_EQ(letters(), "A-");
+    EXPECT_THAT(sim_.history(), Not(Contains(StartsWith("remove"))));
+    sim_.open_device(open, -1);
+    EXPECT_TRUE(agent_->reconcile().settled());
+    EXPECT_EQ(gate(1), '-');
+}
+
 TEST_F(MemberLoss, TheLastMemberIsWaitedFor) {
     furnish_mirror();
     lose(1);

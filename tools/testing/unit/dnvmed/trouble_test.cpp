@@ -57,6 +57,17 @@ TEST_F(TroubleTest, DiskThatDoesNotAnswerIsNamedAndGetsNothingNew) {
     EXPECT_THAT(only.problem(), HasSubstr("waits for disk d1 on node n1: it answers with errors"));
 }
 
+TEST_F(TroubleTest, DiskThatCanBeReadAgainIsUsedWithoutAnyEvent) {
+    const std::string nqn = model::logical_disk_nqn(make_stale(v1::LogicalDisk::ERRORS));
+    const auto is_exported = [&] { return node("n2").observe().kernel.subsystems.contains(nqn); };
+    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n2").reconcile();
+    ASSERT_FALSE(is_exported());
+    ASSERT_TRUE(eventually([&] { return disk("d2", "n1").health() != v1::HEALTH_OK; }));
+    node("n2").hurt([](sys::Simulator& sim) { sim.plug("/dev/sim0"); });
+    EXPECT_TRUE(eventually(is_exported));
+}
+
 TEST_F(TroubleTest, VolumeIsDownWhileItsLeaseIsNotRenewed) {
     const std::string gate = model::dm_uuid(model::DmKind::leg, volume().legs(0).uuid());
     node("n1").hurt([&](sys::Simulator& sim) { sim.expire_lease(gate); });

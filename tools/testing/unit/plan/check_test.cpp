@@ -55,10 +55,26 @@ TEST(Check, PartsDoNotSeeEachOther) {
     const std::vector<Action> plan = delete_plan(one_volume(), actual);
     const auto checked = check_parts({plan, plan, {RemoveHead{"somebodys"}}, plan}, actual);
     ASSERT_EQ(checked.size(), 4U);
-    EXPECT_TRUE(checked[0]);
-    EXPECT_TRUE(checked[1]);
-    EXPECT_FALSE(checked[2]);
-    EXPECT_TRUE(checked[3]);
+    EXPECT_TRUE(checked[0].verdict);
+    EXPECT_TRUE(checked[1].verdict);
+    EXPECT_FALSE(checked[2].verdict);
+    EXPECT_TRUE(checked[3].verdict);
+}
+
+TEST(Check, DecisionsAboutMembersAreUrgent) {
+    const KernelState actual = built(one_volume());
+    const v1::Leg leg = one_volume().volumes.begin()->second.legs(0);
+    const std::string gate = model::dm_uuid(model::DmKind::gate, leg.members(0).uuid());
+    const Action reload = ReloadDm{.device = actual.dm.at(gate)};
+    const Action other = LoadModule{"raid1"};
+    const auto urgent = [&](std::vector<Action> plan) {
+        plan.emplace_back(RemoveHead{"somebodys"});
+        plan.emplace_back(FailMember{gate});
+        return check_parts({plan}, actual).front().urgent;
+    };
+    EXPECT_EQ(urgent({reload, other}), 0U);
+    EXPECT_EQ(urgent({other, ReleaseMember{gate}, other, reload}), 2U);
+    EXPECT_EQ(urgent({RecordMember{}, other, FailMember{gate}, reload, reload, other}), 5U);
 }
 
 TEST(Check, WhatAPlanDoesCanBeTakenBack) {

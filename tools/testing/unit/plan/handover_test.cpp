@@ -90,6 +90,23 @@ TEST(Apart, TheOwnerChangesStepByStep) {
     expect_one_client(world);
 }
 
+/// A node for which a volume is down tells a head that it cannot have it.
+TEST(Apart, AStandbyWaitsForNoDiskOfAMemberThatIsStale) {
+    Apart world;
+    std::set<std::string> disks = all_disks(world.store);
+    disks.erase(world.member(1).disk_uuid());
+    Settings settings = sample_settings();
+    settings.node = "n2";
+    const auto desire = [&] {
+        return build_desired(world.store, disks, settings, {}, world.probe("n2"));
+    };
+    EXPECT_EQ(desire().down[world.volume().uuid()], "waits for disk d1 on node n2");
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_THAT(desire().down, IsEmpty());
+    EXPECT_FALSE(
+        desire().kernel.subsystems.contains(model::logical_disk_nqn(world.member(1).uuid())));
+}
+
 /// The rules that all these tests stand on notice what the planner must never do.
 TEST(Apart, AStepThatIsRecordedTooEarlyIsNoticed) {
     Apart world;

@@ -63,7 +63,7 @@ class Members : public testing::Test {
     void plug(int index) { disks_.insert(member(index).disk_uuid()); }
     MemberDecisions decide() {
         const Reach reach(cluster_, disks_, "n1", kernel_);
-        return decide_members(cluster_, "n1", reach, history_, now_);
+        return decide_members(cluster_, "n1", reach, history_);
     }
     /// "1 STALE ABSENT", one a record.
     std::vector<std::string> recorded() {
@@ -99,7 +99,7 @@ class Members : public testing::Test {
     std::set<std::string> disks_;
     KernelState kernel_;
     MemberHistory history_;
-    std::int64_t now_ = 1000;
+    const std::int64_t now_ = 1000;
 };
 
 TEST_F(Members, NothingIsDecidedWhileAllIsWell) {
@@ -411,7 +411,7 @@ TEST_F(Members, AMemberThatAnsweredWithErrorsGetsAllOfIt) {
     carry_out();
     EXPECT_FALSE(member(1).bitmap_covers());
     raid().raid = RaidHealth{.letters = "A-", .idle = true};
-    now_ += kErrorsPause;
+    history_.rested_unix_s = now_;
     EXPECT_THAT(sentences(plan()), Contains(HasSubstr(" rebuild 1 ")));
     carry_out();
     EXPECT_FALSE(member(1).bitmap_covers());
@@ -533,9 +533,9 @@ TEST_F(Members, AMemberThatAnsweredWithErrorsRestsForAWhile) {
     member(1).set_trouble(LogicalDisk::ERRORS);
     member(1).set_sync_since_unix_s(now_);
     run();
-    now_ += kErrorsPause - 1;
+    history_.rested_unix_s = now_ - 1;
     EXPECT_THAT(recorded(), IsEmpty());
-    now_++;
+    history_.rested_unix_s = now_;
     EXPECT_THAT(recorded(), ElementsAre("1 REBUILDING"));
 }
 

@@ -25,7 +25,7 @@ constexpr v1::Redundancy kRedundancies[] = {v1::REDUNDANCY_NONE, v1::REDUNDANCY_
 std::vector<Action> plan_of(const StrictMachine& machine) {
     const std::set<std::string> disks = all_disks(machine.cluster());
     const Reach reach(machine.cluster(), disks, "n1", machine.kernel());
-    const MemberDecisions decisions = decide_members(machine.cluster(), "n1", reach, {}, 0);
+    const MemberDecisions decisions = decide_members(machine.cluster(), "n1", reach, {});
     const model::Cluster cluster = with_records(machine.cluster(), decisions.records, 0);
     return make_plan(cluster, desire(cluster, machine.kernel()), machine.kernel(), decisions);
 }

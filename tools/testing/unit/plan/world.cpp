@@ -170,7 +170,7 @@ Desired World::desire(const std::string& node) const {
 MemberDecisions World::decide(const std::string& node, const MemberHistory& history) const {
     const std::set<std::string> disks = disks_of(store, node);
     const KernelState kernel = probe(node);
-    return decide_members(store, node, Reach(store, disks, node, kernel), history, 0);
+    return decide_members(store, node, Reach(store, disks, node, kernel), history);
 }
 
 std::vector<Action> World::plan(const std::string& node) const {
