@@ -59,7 +59,7 @@ class MemberTest(ClusterCase):
         self.lose_member_without_gates(far, load)
         self.second_comes_back(far)
 
-        self.pull_disk()
+        self.nodes[0].pull_disk("disk1")
         wait_until("the other half is stale", lambda: self.sync(near) == "stale")
         load.wait_writes()
         load.assert_verified()
@@ -129,8 +129,3 @@ class MemberTest(ClusterCase):
         done = self.host.writes_done(device)
         time.sleep(A_WHILE)
         self.assertEqual(self.host.writes_done(device), done)
-
-    def pull_disk(self) -> None:
-        """The disk of store1 goes as if it had been pulled out."""
-        self.nodes[0].machine.run("echo 1 > $(readlink -f $(dirname $(grep -lx disk1 "
-                                  "/sys/block/*/serial)))/device/../remove")

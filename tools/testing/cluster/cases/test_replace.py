@@ -26,7 +26,7 @@ class ReplaceTest(NodeCase):
 
         self.node.ctl(f"disk replace {first} {spare}")
         wait_until("the first is rebuilt", lambda: self.node.health("v1") == "ok")
-        self.pull_disk(second)
+        self.node.pull_disk(f"disk{second[1:]}")
         wait_until("the second is stale", lambda: "stale" in self.problem())
         self.node.ctl(f"disk replace {second} {other}")
         wait_until("the second is rebuilt", lambda: self.node.health("v1") == "ok")
@@ -48,8 +48,3 @@ class ReplaceTest(NodeCase):
 
     def problem(self) -> str:
         return str(self.node.ctl_json("volume show v1")["problem"])
-
-    def pull_disk(self, name: str) -> None:
-        """It goes as if it had been pulled out; its serial number is as its name."""
-        device = self.device_of(f"disk{name[1:]}").removeprefix("/dev/")
-        self.node.machine.run(f"echo 1 > $(readlink -f /sys/block/{device}/device/..)/remove")

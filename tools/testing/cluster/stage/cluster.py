@@ -20,6 +20,8 @@ lease_s = {lease_s}
 [store]
 kind = "etcd"
 endpoints = {endpoints}
+[member]
+retry_s = {retry_s}
 [failover]
 automatic = {automatic}
 roll_call_ms = {roll_call_ms}
@@ -41,6 +43,7 @@ class Timeouts(NamedTuple):
     lease_s: int = 5
     roll_call_ms: int = 5000
     failback_s: int = 0
+    retry_s: int = 600
 
 
 # As long as a test waits for anything.
@@ -120,7 +123,7 @@ class ClusterCase(SharedCase):
         cls.rig.boot()
         cls.nodes = [StorageNode(machine, cls.program) for machine in machines]
         cls.host = Host(guest)
-        cls.etcd = Etcd(cls.etcd_machines(), patient=cls.timeouts == Timeouts())
+        cls.etcd = Etcd(cls.etcd_machines(), patient=cls.timeouts.lease_s == Timeouts().lease_s)
         for node, names in zip(cls.nodes, disks):
             join(node, cls.etcd.endpoints, *names, automatic=cls.automatic, asked=cls.nodes[0],
                  timeouts=cls.timeouts)

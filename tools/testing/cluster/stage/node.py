@@ -54,6 +54,15 @@ class StorageNode:
         daemon.kill(signal)
         wait_until("dnvmed is gone", daemon.ended)
 
+    def pull_disk(self, serial: str) -> None:
+        """It goes as if it had been pulled out."""
+        self.machine.run(f"echo 1 > $(readlink -f $(dirname $(grep -lx {serial} "
+                         "/sys/block/*/serial)))/device/../remove")
+
+    def plug_disks(self) -> None:
+        """Those that were pulled are back, perhaps under other names."""
+        self.machine.run("echo 1 > /sys/bus/pci/rescan")
+
     def forget(self) -> None:
         """Lose all that dnvmed keeps on the machine, while it does not run."""
         self.machine.run("rm -r /run/dnvme && find /var/lib/dnvme -mindepth 1 -delete")
