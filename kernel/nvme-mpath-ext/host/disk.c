@@ -7,6 +7,7 @@
 #include <linux/pr.h>
 
 #include "activate_reservation.h"
+#include "break.h"
 #include "disk.h"
 #include "io.h"
 #include "path.h"
@@ -148,7 +149,7 @@ static int spread_key(const struct mp_path *first, u64 key)
 /* Whoever has preempted the key while it was spread meant all paths. */
 static int confirm_key(const struct mp_path *first, u64 key)
 {
-	int r = key ? reservation_register(first->dev.bdev, key, key, 0) : 0;
+	int r = key && !mp_break_key() ? reservation_register(first->dev.bdev, key, key, 0) : 0;
 
 	if (reservation_is_conflict(r))
 		spread_key(first, 0);

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # With the wait for the acknowledgement switched off, the test of the order of reservation and writes
-# must fail.
+# must fail; and without the second look at a user's key, the test that preempts it.
 
 HERE=$(dirname "$(readlink -f "$0")")
 # shellcheck source=tools/testing/selftests/negative.sh
@@ -14,4 +14,5 @@ MAY_SKIP=yes
 begin_negative
 must_fail nvme-mpath-ext activation "$HERE/41-reservation-order.sh" \
 	"no write comes before the reservation" "# but got: *early: "
+must_fail nvme-mpath-ext key "$HERE/40-reservation.sh" "the standby does not keep the key"
 end_negative
