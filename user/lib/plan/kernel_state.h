@@ -49,6 +49,7 @@ struct DmDevice {
     // Actual state only, not compared:
     std::int32_t opens = 0;            ///< open count
     char leg = 0;                      ///< of a dnvme target with one leg: L, H, F, E or D
+    bool has_erred = false;            ///< that leg, since the device has this table
     std::optional<RaidHealth> raid{};  ///< of an array
     bool is_low = false;        ///< of a pool: no more is free than the low-water mark of its table
     bool is_exhausted = false;  ///< of a pool: a write has found no block

@@ -48,6 +48,7 @@ class LegJudge {
     void ask_once_more(const LogicalDisk& member);
     [[nodiscard]] bool is_sound(int index) const;
     [[nodiscard]] bool is_failed(int index) const;
+    [[nodiscard]] bool errs_on_entry(const LogicalDisk& member) const;
     [[nodiscard]] bool is_lost(int index) const;
     [[nodiscard]] bool has_head_start(int index) const;
     [[nodiscard]] bool waits_for(const LogicalDisk& member) const;
@@ -87,10 +88,16 @@ bool LegJudge::is_failed(int index) const {
     return reach_.has_failed(leg_, index) || is_dead(member);
 }
 
+/// The array was to get it, and that has failed for what it answered. No gate holds for that.
+bool LegJudge::errs_on_entry(const LogicalDisk& member) const {
+    return reach_.has_passed_error(member) && reach_.is_there(member) &&
+           !reach_.is_in_array(leg_, member);
+}
+
 bool LegJudge::is_sound(int index) const {
     const LogicalDisk& member = leg_.members(index);
     return member.sync() == LogicalDisk::IN_SYNC && reach_.is_there(member) && !holds(member) &&
-           !is_failed(index);
+           !is_failed(index) && !errs_on_entry(member);
 }
 
 bool LegJudge::goes_on_without(int index) const {
@@ -146,7 +153,7 @@ void LegJudge::judge_in_sync(int index) {
             record(member, LogicalDisk::STALE, trouble_of(member));
         return;
     }
-    if (reach_.is_there(member) && (holds(member) || is_dead(member)))
+    if (reach_.is_there(member) && (holds(member) || is_dead(member) || errs_on_entry(member)))
         ask_once_more(member);
 }
 
@@ -183,6 +190,8 @@ bool LegJudge::is_lost(int index) const {
         return true;
     if (holds(member))
         return !reach_.is_there(member) || history_.released.contains(member.uuid());
+    if (errs_on_entry(member))
+        return model::may_start_degraded(volume_) && history_.released.contains(member.uuid());
     return waits_for(member) && history_.given_up.contains(member.uuid());
 }
 
@@ -190,14 +199,15 @@ bool LegJudge::is_lost(int index) const {
 void LegJudge::judge_rebuilding(int index) {
     const LogicalDisk& member = leg_.members(index);
     const bool begun = reach_.is_in_array(leg_, member);
-    const bool fails = begun && is_lost(index);
+    const bool fails =
+        begun ? is_lost(index) : errs_on_entry(member) && history_.released.contains(member.uuid());
     const bool gone = !begun && !reach_.is_there(member);
     if (!reach_.runs(leg_) || fails || gone) {
         record(member, LogicalDisk::STALE,
                fails || gone ? trouble_of(member) : LogicalDisk::TROUBLE_UNSPECIFIED);
         return;
     }
-    if (begun && holds(member))
+    if ((begun && holds(member)) || errs_on_entry(member))
         return ask_once_more(member);
     const RaidHealth* raid = reach_.raid(leg_);
     if (!begun || raid == nullptr || !raid->idle || letter(index) != kInSync)

@@ -56,7 +56,7 @@ struct MemberHistory {
 /// By uuid of the member, but for the records.
 struct MemberDecisions {
     std::vector<RecordMember> records;
-    /// Their gates hold after an error, and they are there: what is held is sent once more.
+    /// Have answered with an error, and are there: what is held, or has failed, is sent once more.
     std::set<std::string> release;
     /// Their legs wait for them; others would do after a while.
     std::set<std::string> absent;

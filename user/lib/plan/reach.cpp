@@ -176,6 +176,14 @@ bool Reach::passes_errors(const v1::LogicalDisk& member) const {
     });
 }
 
+bool Reach::has_passed_error(const v1::LogicalDisk& member) const {
+    return std::ranges::any_of(member_gates(member), [this](const std::string& uuid) {
+        const auto gate = actual_.dm.find(uuid);
+        return gate != actual_.dm.end() && gate->second.has_erred &&
+               as_assembled(gate->second) != gate->second;
+    });
+}
+
 bool Reach::has_failed(const v1::Leg& leg, int index) const {
     const RaidHealth* health = raid(leg);
     return health != nullptr && index < std::ssize(health->letters) &&

@@ -81,6 +81,8 @@ class Reach {
     /// Whether a member gate is still as for_assembly() has made it: dm-raid would go on without
     /// that member before anybody has recorded it (L2).
     [[nodiscard]] bool passes_errors(const v1::LogicalDisk& member) const;
+    /// Whether such a gate has passed one.
+    [[nodiscard]] bool has_passed_error(const v1::LogicalDisk& member) const;
     /// Whether dm-raid goes on without member @p index, which is in its table.
     [[nodiscard]] bool has_failed(const v1::Leg& leg, int index) const;
     /// Of the array of a leg; null if there is none.

@@ -119,6 +119,7 @@ Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
         if (!status)
             return pass(status.error(), device.name);
         device.leg = status->legs.size() == 1 ? status->legs[0].state : '\0';
+        device.has_erred = status->legs.size() == 1 && status->legs[0].errors != 0;
     }
     return {};
 }

@@ -59,6 +59,17 @@ class Members : public testing::Test {
     void letter(int index, char letter) {
         raid().raid->letters[static_cast<std::size_t>(index)] = letter;
     }
+    /// As when the leg starts, before there is an array.
+    void stop_at_gates() {
+        std::erase_if(kernel_.dm, [](const auto& entry) {
+            return !model::is_kind(entry.first,
+                                   {DmKind::ld, DmKind::gate, DmKind::rmeta, DmKind::rdata});
+        });
+        for (auto& [uuid, device] : kernel_.dm) {
+            if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata}))
+                device = for_assembly(device);
+        }
+    }
     void unplug(int index) { disks_.erase(member(index).disk_uuid()); }
     void plug(int index) { disks_.insert(member(index).disk_uuid()); }
     MemberDecisions decide() {
@@ -415,6 +426,40 @@ TEST_F(Members, AMemberThatAnsweredWithErrorsGetsAllOfIt) {
     EXPECT_THAT(sentences(plan()), Contains(HasSubstr(" rebuild 1 ")));
     carry_out();
     EXPECT_FALSE(member(1).bitmap_covers());
+}
+
+/// As a disk that is worn out takes no more writes.
+TEST_F(Members, AMemberThatCannotBeTakenInIsStaleAgain) {
+    member(1).set_sync(LogicalDisk::STALE);
+    const DmDevice meta = for_assembly(gate(1, DmKind::rmeta));
+    run();
+    member(1).set_sync(LogicalDisk::REBUILDING);
+    kernel_.dm[meta.uuid] = meta;
+    EXPECT_THAT(decide().release, IsEmpty());
+    gate(1, DmKind::rmeta).has_erred = true;
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_THAT(decide().release, ElementsAre(member(1).uuid()));
+    history_.released.insert(member(1).uuid());
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ERRORS"));
+}
+
+TEST_F(Members, ALegStartsWithoutAMemberThatAnswersWithErrors) {
+    stop_at_gates();
+    gate(1, DmKind::rmeta).has_erred = true;
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_THAT(decide().release, ElementsAre(member(1).uuid()));
+    history_.released = {member(0).uuid(), member(1).uuid()};
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ERRORS"));
+    gate(0, DmKind::rmeta).has_erred = true;
+    EXPECT_THAT(recorded(), IsEmpty()) << "none is better than the other";
+}
+
+TEST_F(Members, ALegWithParityKeepsTryingSuchAMember) {
+    make(v1::REDUNDANCY_RAID5);
+    stop_at_gates();
+    gate(1, DmKind::rmeta).has_erred = true;
+    history_.released.insert(member(1).uuid());
+    EXPECT_THAT(recorded(), IsEmpty());
 }
 
 /// While an array reads superblocks its gates pass errors up, and still write through.
