@@ -30,9 +30,9 @@ class Disk:
     """One disk. The serial names it in the guest and its file outside; kind is virtio or nvme.
     QEMU 7.2 may lose a doorbell of an nvme one, and each I/O after it takes a minute.
     A path makes it an existing raw file that outlives the rig. One that can hold does as
-    Machine.hold_next_write() and fail_disk() say. A volatile one loses with the power what it was not told to
-    flush: it has a server of its own, which keeps the disk's cache. An nvme one may have an
-    EUI-64 (16 hex digits), and several controllers that lead to it."""
+    Machine.hold_next_write() and fail_disk() say. A volatile one loses with the power what it was
+    not told to flush: it has a server of its own, which keeps the disk's cache. An nvme one may
+    have an EUI-64 (16 hex digits), and several controllers that lead to it."""
 
     serial: str
     size: str | int = "2G"
