@@ -55,6 +55,12 @@ class Apart(ClusterCase):
                           f"--standbys 1 --place 0.0=disk1 --place 0.1=disk2 {options}")
         return self.connected_volume()
 
+    def connected_far_mirror(self) -> tuple[str, str]:
+        """The same with both members on store2: it is whole without store1, which owns it."""
+        self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+                          "--standbys 1 --place 0.0=disk2 --place 0.1=disk2b")
+        return self.connected_volume()
+
     def loaded_mirror(self) -> tuple[Load, str]:
         """On the host, a load; and the subsystem's NQN."""
         device, nqn = self.connected_mirror()
@@ -140,9 +146,7 @@ class HandoverTest(Apart):
         the old owner still believes that it serves, and the host is to see no error.
         """
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
-                  "--place 0.0=disk2 --place 0.1=disk2b")
-        device, nqn = self.connected_volume()
+        device, nqn = self.connected_far_mirror()
         load = Load(self.host, device)
         first.machine.pause()
         wait_until("store1 is offline", lambda: self.presence("store1") == "offline")
@@ -179,9 +183,7 @@ class DaemonLossTest(Apart):
     def test_owner_is_replaced_while_it_writes(self) -> None:
         """What it writes meanwhile meets gates that are shut, and holds up nobody."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
-                  "--place 0.0=disk2 --place 0.1=disk2b")
-        device, nqn = self.connected_volume()
+        device, nqn = self.connected_far_mirror()
         load = Load(self.host, device)
         first.stop_daemon("KILL")
         wait_until("store1 is offline", lambda: self.presence("store1") == "offline")

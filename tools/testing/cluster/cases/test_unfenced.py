@@ -51,9 +51,7 @@ class Returns(Apart):
     def returned(self) -> Load:
         """Some had got no answer: they are sent again. The host has overwritten them meanwhile."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
-                  "--place 0.0=disk2 --place 0.1=disk2b")
-        device, _ = self.connected_volume()
+        device, _ = self.connected_far_mirror()
         load = Load(self.host, device, size=SIZE)
         lose_answers(second, to=first)
         wait_until("writes wait for an answer", lambda: self.under_way() > 1)

@@ -38,9 +38,7 @@ class WornDiskTest(Apart):
 
     def test_next_owner_does_without_it(self) -> None:
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
-                  "--place 0.0=disk2 --place 0.1=disk2b")
-        device, nqn = self.connected_volume()
+        device, nqn = self.connected_far_mirror()
         load = Load(self.host, device)
         # In this order, so that nobody has heard of it.
         first.machine.power_cut()

@@ -4,8 +4,8 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import errno
+import itertools
 import os
 import shlex
 import shutil
