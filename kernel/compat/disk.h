@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * A bio-based disk over other block devices, and its limits.
+ *
+ * It always has a write cache and FUA: a device below may get a cache at any time,
+ * and no flush must be dropped until that is noticed. One without drops them itself.
  */
 #ifndef DNVME_COMPAT_DISK_H
 #define DNVME_COMPAT_DISK_H
@@ -21,7 +24,8 @@ struct compat_limits {
 static inline void compat_limits_init(struct compat_limits *limits)
 {
 	blk_set_stacking_limits(&limits->lim);
-	limits->lim.features = BLK_FEAT_IO_STAT | BLK_FEAT_NOWAIT;
+	limits->lim.features = BLK_FEAT_IO_STAT | BLK_FEAT_NOWAIT | BLK_FEAT_WRITE_CACHE |
+			       BLK_FEAT_FUA;
 }
 
 static inline void compat_limits_stack(struct compat_limits *limits, struct block_device *bdev,
@@ -55,8 +59,6 @@ static inline int compat_limits_follow(struct gendisk *disk, const struct compat
 
 struct compat_limits {
 	struct queue_limits lim;
-	bool write_cache;
-	bool fua;
 	bool rotational;
 	bool stable_writes;
 	bool nowait;
@@ -76,8 +78,6 @@ static inline void compat_limits_stack(struct compat_limits *limits, struct bloc
 
 	if (blk_stack_limits(&limits->lim, &q->limits, get_start_sect(bdev)) < 0)
 		pr_notice("%s: Warning: Device %pg is misaligned\n", name, bdev);
-	limits->write_cache |= test_bit(QUEUE_FLAG_WC, &q->queue_flags);
-	limits->fua |= test_bit(QUEUE_FLAG_FUA, &q->queue_flags);
 	limits->rotational |= !blk_queue_nonrot(q);
 	limits->stable_writes |= blk_queue_stable_writes(q);
 	limits->nowait &= test_bit(QUEUE_FLAG_NOWAIT, &q->queue_flags);
@@ -96,7 +96,7 @@ static inline void compat_limits_put(struct gendisk *disk, const struct compat_l
 	struct request_queue *q = disk->queue;
 
 	q->limits = limits->lim;
-	blk_queue_write_cache(q, limits->write_cache, limits->fua);
+	blk_queue_write_cache(q, true, true);
 	compat_queue_flag(q, QUEUE_FLAG_NONROT, !limits->rotational);
 	compat_queue_flag(q, QUEUE_FLAG_STABLE_WRITES, limits->stable_writes);
 	compat_queue_flag(q, QUEUE_FLAG_NOWAIT, limits->nowait);

@@ -9,8 +9,6 @@
 limit() { cat "/sys/block/$(basename "$DISK")/queue/$1"; }
 lower() { cat "/sys/block/nullb0/queue/$1"; }
 stat_of() { read -ra words <"/sys/block/$(basename "$DISK")/stat" && echo "${words[$1]}"; }
-# kinds DEVICE: the flags of what has been sent there since trace_start.
-kinds() { trace_stop | awk '{ print $2 }' | paste -sd ' '; }
 reservation() { "$HERE/../dnvme/reservation.py" "$@"; }
 
 # partition_table DEVICE: an MBR with two partitions of 16 MiB.

@@ -37,6 +37,13 @@ check "the head's limit falls with it" wait_for takes_at_most 8
 check "the path moves back" replace a "$(table 81920)"
 check "the limit grows again" wait_for takes_at_most "$(queue_limit b max_hw_sectors_kb)"
 
+check "a disk with a write cache, which no path had" leg 2 "$SIZE_MIB" cache_size=1
+same "the head is ready for that" "write back" "$(cat "/sys/block/${DISK##*/}/queue/write_cache")"
+check "the active path moves there" replace "$(of h active_path)" "0 81920 linear /dev/nullb2 0"
+trace_start /dev/nullb2
+dd if=/dev/zero of="$DISK" bs=4096 count=1 oflag=direct conv=notrunc,fsync status=none
+like "the very next flush arrives" "(^| )WS .*FW" "$(kinds)"
+
 check "a change of path is told too" put h active_path=b
 wait_for is_active h b
 check "with the path" wait_for told b path-active

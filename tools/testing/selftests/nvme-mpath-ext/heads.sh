@@ -204,6 +204,9 @@ each_writer_has_failed() { [ "$(grep -c ^error "$TMP/stamper")" = "$NR_WRITERS" 
 # writers_errors: their names, each once.
 writers_errors() { sed -n 's/^error //p' "$TMP/stamper" | sort -u | paste -sd ' '; }
 
+# kinds: the flags of what has been sent to the device of trace_start.
+kinds() { trace_stop | awk '{ print $2 }' | paste -sd ' '; }
+
 # path_is HEAD PATH STATE
 path_is() { [ "$(path_state "$1/paths/$2")" = "$3" ]; }
 is_active() { [ "$(of "$1" active_path)" = "$2" ]; }
