@@ -22,6 +22,19 @@ using model::DmKind;
 
 namespace {
 
+/// Whether @p is_so of one of its member gates.
+template <class Test>
+bool any_gate(const KernelState& actual, const v1::LogicalDisk& member, Test is_so) {
+    return std::ranges::any_of(member_gates(member), [&](const std::string& uuid) {
+        const auto gate = actual.dm.find(uuid);
+        return gate != actual.dm.end() && is_so(gate->second);
+    });
+}
+
+bool is_passing(const DmDevice& gate) {
+    return as_assembled(gate) != gate;
+}
+
 /// That of its owner, with its legs, under whatever epoch; null if there is none.
 const DmDevice* built_front(const v1::Volume& volume, const KernelState& actual) {
     if (!model::has_controller(volume, volume.owner()))
@@ -162,26 +175,16 @@ bool Reach::is_below(DmKind kind, const v1::Leg& leg, const v1::LogicalDisk& mem
 }
 
 bool Reach::has_gate(const v1::LogicalDisk& member, char state) const {
-    const auto gates = member_gates(member);
-    return std::any_of(gates.begin(), gates.end(), [&](const std::string& uuid) {
-        const auto gate = actual_.dm.find(uuid);
-        return gate != actual_.dm.end() && gate->second.leg == state;
-    });
+    return any_gate(actual_, member, [state](const DmDevice& gate) { return gate.leg == state; });
 }
 
 bool Reach::passes_errors(const v1::LogicalDisk& member) const {
-    return std::ranges::any_of(member_gates(member), [this](const std::string& uuid) {
-        const auto gate = actual_.dm.find(uuid);
-        return gate != actual_.dm.end() && as_assembled(gate->second) != gate->second;
-    });
+    return any_gate(actual_, member, is_passing);
 }
 
 bool Reach::has_passed_error(const v1::LogicalDisk& member) const {
-    return std::ranges::any_of(member_gates(member), [this](const std::string& uuid) {
-        const auto gate = actual_.dm.find(uuid);
-        return gate != actual_.dm.end() && gate->second.has_erred &&
-               as_assembled(gate->second) != gate->second;
-    });
+    return any_gate(actual_, member,
+                    [](const DmDevice& gate) { return gate.has_erred && is_passing(gate); });
 }
 
 bool Reach::has_failed(const v1::Leg& leg, int index) const {
