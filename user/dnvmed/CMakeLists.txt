@@ -9,12 +9,12 @@ dnvme_add_library(dnvme_daemon
     SOURCES activations.cpp agent.cpp agent_apply.cpp archive.cpp backoff.cpp clocks.cpp
             cluster_status.cpp concerns.cpp config.cpp coordinator.cpp daemon.cpp departure.cpp device_watch.cpp
             dm_watch.cpp drain.cpp elsewhere.cpp event_log.cpp event_sources.cpp events.cpp
-            failover.cpp fill.cpp found_disks.cpp front_choice.cpp happenings.cpp hung_disk.cpp identity.cpp
+            failover.cpp fill.cpp found_disks.cpp front_choice.cpp happenings.cpp identity.cpp
             instance_lock.cpp inventory.cpp jobs.cpp member_watch.cpp node_status.cpp open_store.cpp
             openings.cpp options.cpp owner_choice.cpp owners.cpp planned_move.cpp presence.cpp
             rebuilds.cpp relay.cpp relayed.cpp roll_call.cpp service.cpp service_cluster.cpp
             silence.cpp start.cpp state_thread.cpp status_code.cpp store_actions.cpp
-            store_health.cpp store_watch.cpp view.cpp volume_health.cpp
+            store_health.cpp store_watch.cpp stuck_owner.cpp view.cpp volume_health.cpp
             operations/afterwards.cpp operations/controllers.cpp operations/disk.cpp
             operations/disk_checks.cpp operations/disk_replace.cpp operations/edit.cpp
             operations/head.cpp operations/head_set.cpp operations/heads.cpp operations/host.cpp

@@ -34,7 +34,7 @@ constexpr std::int64_t kMinRetry = 10;
 constexpr std::int64_t kMinLease = 2;
 constexpr std::int64_t kMaxLease = 600;
 constexpr std::int64_t kMaxPatience = 86400;
-constexpr std::int64_t kMaxFailback = 86400;
+constexpr std::int64_t kDayS = 86400;
 constexpr std::int64_t kMaxRollCallMs = 60000;
 
 /// Takes one value into the configuration; says what it expected, or nothing if it was that.
@@ -124,7 +124,8 @@ const std::vector<Key>& keys() {
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},
         {"member", "retry_s", number(&Config::retry_s, kMinRetry, kMaxPatience)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
-        {"failover", "failback_s", number(&Config::failback_s, 0, kMaxFailback)},
+        {"failover", "failback_s", number(&Config::failback_s, 0, kDayS)},
+        {"failover", "offline_s", number(&Config::offline_s, 0, kDayS)},
         {"failover", "roll_call_ms", number(&Config::roll_call_ms, 0, kMaxRollCallMs)},
         {"log", "level", text(&Config::log_level)},
     };

@@ -199,7 +199,9 @@ Status Coordinator::judge(const store::Election& election, Clocks& clocks, bool 
 /// One kind of change at a time: the next one is judged by what came of it.
 Status Coordinator::change_volumes(const store::Election& election, bool has_changed) {
     if (replaces_owners_) {
-        auto lost = takeovers(records_.cluster, records_.statuses);
+        auto lost = takeovers(
+            records_.cluster, records_.statuses,
+            offline_.count() == 0 ? std::nullopt : std::optional(unix_now() - offline_.count()));
         if (!lost.empty()) {
             return replace_lost(election, std::move(lost));
         }

@@ -35,13 +35,15 @@ std::vector<store::Write> note_absences(const std::set<std::string>& nodes,
 class Coordinator {
   public:
     /// @p presence holds the lease under which this leads. @p replaces_owners: by itself. @p
-    /// failback: as OwnerChoice.
+    /// failback: as OwnerChoice. @p offline: after how long a node is lost for that alone; 0:
+    /// never.
     Coordinator(store::Store& store, Presence& presence, std::string node, bool replaces_owners,
-                std::chrono::seconds failback)
+                std::chrono::seconds failback, std::chrono::seconds offline)
         : store_(store),
           presence_(presence),
           node_(std::move(node)),
           replaces_owners_(replaces_owners),
+          offline_(offline),
           choice_(failback) {}
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
@@ -71,6 +73,7 @@ class Coordinator {
     Presence& presence_;
     const std::string node_;
     const bool replaces_owners_;
+    const std::chrono::seconds offline_;
     /// Of the thread. The store answers, and this daemon cannot take its records: they are too new
     /// for it, say, or its own disk is full. Another one has to lead.
     bool is_blind_ = false;

@@ -104,7 +104,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       presence_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                 presence_listener()),
       coordinator_(observed_, presence_, config.node, config.automatic,
-                   std::chrono::seconds(config.failback_s)),
+                   std::chrono::seconds(config.failback_s), std::chrono::seconds(config.offline_s)),
       watch_(observed_, watch_listener()),
       relay_(observed_, presence_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {

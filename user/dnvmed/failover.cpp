@@ -2,7 +2,6 @@
 #include "failover.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -15,8 +14,12 @@ namespace {
 /// What there is to say about one volume.
 class Judge {
   public:
-    Judge(const model::Places& places, const store::Statuses& statuses, const v1::Volume& volume)
-        : places_(places), statuses_(statuses), volume_(volume) {}
+    Judge(const model::Places& places, const store::Statuses& statuses, const v1::Volume& volume,
+          std::optional<std::int64_t> given_up_unix_s)
+        : places_(places),
+          statuses_(statuses),
+          volume_(volume),
+          given_up_unix_s_(given_up_unix_s) {}
 
     [[nodiscard]] std::optional<Takeover> decide() const;
 
@@ -40,6 +43,7 @@ class Judge {
     const model::Places& places_;
     const store::Statuses& statuses_;
     const v1::Volume& volume_;
+    const std::optional<std::int64_t> given_up_unix_s_;
 };
 
 /// Somebody has to have looked: without a witness nothing is known.
@@ -85,8 +89,13 @@ bool Judge::waits_for_daemon(const std::string& node) const {
 
 /// A data path serves without its daemon, but takes no step of a handover.
 bool Judge::is_lost(const std::string& node) const {
-    return !is_online(node) && statuses_.absent.contains(node) &&
-           (waits_for_daemon(node) || is_silent(node));
+    const auto absence = statuses_.absent.find(node);
+    if (is_online(node) || absence == statuses_.absent.end()) {
+        return false;
+    }
+    const bool is_given_up =
+        given_up_unix_s_ && absence->second.since_unix_s() <= *given_up_unix_s_;
+    return is_given_up || waits_for_daemon(node) || is_silent(node);
 }
 
 /// Who gave the volume up last, if that one is still there: it has the legs. Else one that is, and
@@ -164,11 +173,12 @@ std::optional<Takeover> Judge::decide() const {
 
 }  // namespace
 
-std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses) {
+std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses,
+                                std::optional<std::int64_t> given_up_unix_s) {
     std::vector<Takeover> found;
     const model::Places places(cluster);
     for (const auto& [name, volume] : cluster.volumes) {
-        if (auto takeover = Judge(places, statuses, volume).decide()) {
+        if (auto takeover = Judge(places, statuses, volume, given_up_unix_s).decide()) {
             found.push_back(std::move(*takeover));
         }
     }

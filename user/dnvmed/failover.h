@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,7 +27,10 @@ struct Takeover {
     std::string owner;  ///< name of the node of its owner from now on; if shut, still @ref lost
 };
 
-std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses);
+/// @p given_up_unix_s: nodes that are offline since then, or longer, are lost whatever is heard of
+/// them; as v1::NodeAbsence's time.
+std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses,
+                                std::optional<std::int64_t> given_up_unix_s = std::nullopt);
 
 /// Nodes that are offline and have members of the volume that are in-sync, if without them the
 /// others are not enough for another owner; else none.

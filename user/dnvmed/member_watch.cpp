@@ -24,12 +24,22 @@ std::set<std::string> MemberWatch::older(const Times& since, std::chrono::millis
     return members;
 }
 
+std::set<std::string> MemberWatch::outwaited() const {
+    std::set<std::string> members;
+    for (const auto& [member, start] : head_starts_) {
+        if (clock_() - start.since >= start.length) {
+            members.insert(member);
+        }
+    }
+    return members;
+}
+
 plan::MemberHistory MemberWatch::history() const {
     plan::MemberHistory history{.given_up = older(absent_, patience_),
                                 .released = {},
                                 .synced = older(synced_, kSynced),
                                 .expired = older(unreceipted_, {}),
-                                .outwaited = older(preferred_, plan::kHeadStart)};
+                                .outwaited = outwaited()};
     for (const auto& [member, time] : released_) {
         if (clock_() - time < kReleased) {
             history.released.insert(member);
@@ -42,17 +52,21 @@ std::optional<std::chrono::milliseconds> MemberWatch::due(
     std::chrono::steady_clock::time_point judged) const {
     std::optional<std::chrono::milliseconds> first;
     const auto now = clock_();
-    const auto look = [&](const Times& since, std::chrono::milliseconds than) {
-        for (const auto& [member, time] : since) {
-            const auto left =
-                std::chrono::ceil<std::chrono::milliseconds>(std::max(time + than, now) - now);
-            if (time + than > judged && (!first || left < *first)) {
-                first = left;
-            }
+    const auto look_at = [&](std::chrono::steady_clock::time_point over) {
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(std::max(over, now) - now);
+        if (over > judged && (!first || left < *first)) {
+            first = left;
         }
     };
+    const auto look = [&](const Times& since, std::chrono::milliseconds than) {
+        for (const auto& [member, time] : since) {
+            look_at(time + than);
+        }
+    };
+    for (const auto& [member, start] : head_starts_) {
+        look_at(start.since + start.length);
+    }
     look(absent_, patience_);
-    look(preferred_, plan::kHeadStart);
     look(synced_, kSynced);
     look(unreceipted_, {});
     return first;
@@ -70,7 +84,12 @@ void MemberWatch::note_leases(const plan::KernelState& actual) {
 
 void MemberWatch::note(const plan::MemberDecisions& decisions) {
     follow(absent_, decisions.absent);
-    follow(preferred_, decisions.preferred);
+    std::erase_if(head_starts_,
+                  [&](const auto& entry) { return !decisions.head_starts.contains(entry.first); });
+    for (const auto& [member, length] : decisions.head_starts) {
+        head_starts_.try_emplace(member, HeadStart{.since = clock_()}).first->second.length =
+            length;
+    }
     follow(synced_, decisions.synced);
     auto waits = decisions.unreceipted;
     waits.insert(decisions.leases.begin(), decisions.leases.end());

@@ -44,16 +44,21 @@ class MemberWatch {
 
   private:
     using Times = std::map<std::string, std::chrono::steady_clock::time_point>;
+    struct HeadStart {
+        std::chrono::steady_clock::time_point since;
+        std::chrono::milliseconds length{};
+    };
 
     /// Keeps the times of those that are in @p now, and begins those of the others.
     void follow(Times& since, const std::set<std::string>& now) const;
     [[nodiscard]] std::set<std::string> older(const Times& since,
                                               std::chrono::milliseconds than) const;
+    [[nodiscard]] std::set<std::string> outwaited() const;
 
     const std::chrono::milliseconds patience_;
     const Clock clock_;
     Times absent_;
-    Times preferred_;
+    std::map<std::string, HeadStart> head_starts_;
     Times synced_;
     Times unreceipted_;  ///< when the lease is over, at the latest
     Times released_;     ///< the last time

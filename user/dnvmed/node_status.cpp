@@ -56,7 +56,9 @@ void add_volumes(const Observation& seen, const v1::NodeStatus& before, std::int
                  v1::NodeStatus& status) {
     const model::Places places(seen.cluster);
     for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (!places.is_served_by(volume, seen.node)) {
+        // Whoever is to let go may wait for members, too.
+        if (!places.is_served_by(volume, seen.node) &&
+            (!places.has_legs_on(volume, seen.node) || unreached_of(seen, volume).empty())) {
             continue;
         }
         v1::VolumeStatus& added = *status.add_volumes() = make_volume(seen, volume);

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "hung_disk.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -15,6 +14,7 @@
 #include "model/redundancy.h"
 #include "node_status.h"
 #include "planned_move.h"
+#include "stuck_owner.h"
 
 namespace dnvme::daemon {
 
@@ -42,7 +42,10 @@ std::map<std::string, std::map<std::string, Hosts>> read(const store::Statuses& 
 struct Aim {
     std::uint32_t owner = 0;
     std::string reason;
-    bool is_forced = false;  ///< the owner could not let go
+    /// For how long it has to be so, before the volume is taken by force from an owner that could
+    /// not let go; nothing: it is a planned change.
+    std::optional<std::chrono::seconds> forced_after{};
+    bool counts = true;  ///< as one of the leader's own moves, after which there is a pause
 };
 
 /// Whether force alone takes the legs from whoever has them: a head has asked for a change already,
@@ -82,13 +85,17 @@ class Look {
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
     [[nodiscard]] bool wins_in_preferred(const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
+    [[nodiscard]] std::vector<std::uint32_t> successors(const v1::Volume& volume) const;
+    [[nodiscard]] bool is_reached_elsewhere(const v1::Volume& volume) const;
+    [[nodiscard]] bool waits_in_vain(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> prefer_site(const v1::Volume& volume) const;
-    [[nodiscard]] std::optional<Aim> leave_hung_disk(const v1::Volume& volume) const;
+    [[nodiscard]] std::optional<Aim> leave(const v1::Volume& volume, const std::string& why,
+                                           std::chrono::seconds after) const;
     [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
-    [[nodiscard]] std::optional<Aim> go_back(const v1::Volume& volume,
-                                             const OwnerChoice::View& view) const;
+    [[nodiscard]] std::optional<Aim> try_another(const v1::Volume& volume,
+                                                 const OwnerChoice::View& view) const;
     [[nodiscard]] std::chrono::seconds time_to_go_home(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> go_home(const v1::Volume& volume,
                                              const OwnerChoice::View& view) const;
@@ -168,21 +175,14 @@ std::optional<Aim> Look::prefer_site(const v1::Volume& volume) const {
                 .owner = number,
                 .reason = fmt::format("node {} does not reach site {}, which is preferred",
                                       places_.node_of(volume), volume.placement().preferred_site()),
-                .is_forced = true};
+                .forced_after = OwnerChoice::kStuck};
         }
     }
     return std::nullopt;
 }
 
-/// Not for a node that has such a disk, too: it would come back.
-std::optional<Aim> Look::leave_hung_disk(const v1::Volume& volume) const {
-    const auto why = why_stuck(places_, statuses_, volume);
-    if (!why) {
-        return std::nullopt;
-    }
-    if (needs_no_other(volume)) {
-        return Aim{.owner = volume.owner(), .reason = *why, .is_forced = true};
-    }
+/// Not on a node that has a disk that hangs: the volume would come back.
+std::vector<std::uint32_t> Look::successors(const v1::Volume& volume) const {
     std::vector<std::uint32_t> able = open_to_hosts(volume);
     std::erase_if(able, [&](std::uint32_t number) {
         const std::string node = places_.node_of(volume, number);
@@ -190,22 +190,51 @@ std::optional<Aim> Look::leave_hung_disk(const v1::Volume& volume) const {
                places_.takes_leave(node) || !model::may_hand_over(volume, number) ||
                has_hung_member(places_, statuses_, volume, node);
     });
-    const auto next = places_.first_choice(volume, able);
+    return able;
+}
+
+/// Whether a host of it, or of what stands on it, is connected to a node that does not have its
+/// legs: then the network is not gone for all.
+bool Look::is_reached_elsewhere(const v1::Volume& volume) const {
+    std::vector<const v1::Volume*> used = places_.above(volume);
+    used.push_back(&volume);
+    return std::ranges::any_of(used, [&](const v1::Volume* one) {
+        const auto nodes = told_.find(one->uuid());
+        return nodes != told_.end() && std::ranges::any_of(nodes->second, [&](const auto& node) {
+                   return !node.second.empty() && !places_.has_legs_on(volume, node.first);
+               });
+    });
+}
+
+std::optional<Aim> Look::leave(const v1::Volume& volume, const std::string& why,
+                               std::chrono::seconds after) const {
+    const auto next = needs_no_other(volume) ? std::optional(volume.owner())
+                                             : places_.first_choice(volume, successors(volume));
     if (!next) {
         return std::nullopt;
     }
-    return Aim{.owner = *next, .reason = *why, .is_forced = true};
+    return Aim{.owner = *next, .reason = why, .forced_after = after};
 }
 
 std::optional<Aim> Look::by_force(const v1::Volume& volume) const {
-    auto site = prefer_site(volume);
-    return site ? site : leave_hung_disk(volume);
+    if (auto site = prefer_site(volume)) {
+        return site;
+    }
+    if (const auto why = why_stuck(places_, statuses_, volume)) {
+        return leave(volume, *why, OwnerChoice::kStuck);
+    }
+    const auto why = why_cut_off(places_, statuses_, volume);
+    return why && is_reached_elsewhere(volume) ? leave(volume, *why, OwnerChoice::kCutOff)
+                                               : std::nullopt;
 }
 
 /// While the node of the owner does not tell, what was seen before goes on to count.
 void Look::update(const v1::Volume& volume, OwnerChoice::View& view) const {
     if (view.epoch != volume.epoch()) {
         view = {.epoch = volume.epoch(), .since = now_};
+    }
+    if (!model::is_handed_over(volume)) {
+        view.since = now_;
     }
     if (!is_home_fit(volume)) {
         view.home_fit.reset();
@@ -252,15 +281,43 @@ std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
-/// A node that hosts reach may itself not reach the members.
-std::optional<Aim> Look::go_back(const v1::Volume& volume, const OwnerChoice::View& view) const {
-    const bool own = volume.has_own_moves() &&
-                     volume.own_moves().last_unix_ms() == volume.handover().decided_unix_ms();
-    if (!own || now_ - view.since < OwnerChoice::kServes) {
+/// Its owner says that it waits, though all that it needs is well by what the others say.
+bool Look::waits_in_vain(const v1::Volume& volume) const {
+    const auto is_at_hand = [&](const v1::LogicalDisk& member) {
+        const v1::Volume* leg = places_.leg(member);
+        const v1::FoundDisk* disk = find_disk(statuses_, places_.disk(member.disk_uuid()));
+        return member.sync() != v1::LogicalDisk::IN_SYNC ||
+               (leg != nullptr ? model::has_served(*leg) : disk != nullptr && is_sound(*disk));
+    };
+    const v1::VolumeStatus* told = find_volume(statuses_, places_.node_of(volume), volume.uuid());
+    return told != nullptr && !told->waits().empty() &&
+           std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+               return std::ranges::all_of(leg.members(), is_at_hand);
+           });
+}
+
+/// A new owner may not reach the members. The first attempt to mend a change, by taking it back if
+/// that can be, needs no pause; any further one is a move of the leader's own.
+std::optional<Aim> Look::try_another(const v1::Volume& volume,
+                                     const OwnerChoice::View& view) const {
+    const v1::Handover& last = volume.handover();
+    const bool own =
+        volume.has_own_moves() && volume.own_moves().last_unix_ms() == last.decided_unix_ms();
+    const bool is_first = own || last.reason().empty();
+    if (now_ - view.since < OwnerChoice::kServes || !(own || waits_in_vain(volume)) ||
+        !(is_first || model::may_move_again(volume, now_unix_ms_))) {
         return std::nullopt;
     }
-    return Aim{.owner = volume.handover().from(),
-               .reason = fmt::format("node {} could not serve it", places_.node_of(volume))};
+    const std::vector<std::uint32_t> able = successors(volume);
+    const auto next = std::ranges::count(able, last.from()) != 0
+                          ? std::optional(last.from())
+                          : places_.first_choice(volume, able);
+    if (!next) {
+        return std::nullopt;
+    }
+    return Aim{.owner = *next,
+               .reason = fmt::format("node {} could not serve it", places_.node_of(volume)),
+               .counts = !is_first};
 }
 
 /// How long its home has to be well before; 0: it stays. The legs of a volume are meant to be
@@ -286,11 +343,13 @@ std::optional<Aim> Look::go_home(const v1::Volume& volume, const OwnerChoice::Vi
 }
 
 std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& view) const {
-    if (view.stuck && now_ - *view.stuck >= OwnerChoice::kStuck) {
-        return by_force(volume);
+    if (auto forced = view.stuck ? by_force(volume) : std::nullopt;
+        forced && now_ - *view.stuck >= forced->forced_after) {
+        forced->counts = !model::lacks_served(volume);
+        return forced;
     }
     if (model::lacks_served(volume)) {
-        return go_back(volume, view);
+        return try_another(volume, view);
     }
     if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;
@@ -305,19 +364,19 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
     if (!next) {
         return std::nullopt;
     }
-    if (next->is_forced && needs_no_other(volume) && next->owner == volume.owner()) {
+    if (next->forced_after && needs_no_other(volume) && next->owner == volume.owner()) {
         return forced(volume, next->reason, now_unix_ms_);
     }
-    const bool is_well = !model::lacks_served(volume) && !next->is_forced;
+    const bool is_well = !model::lacks_served(volume) && !next->forced_after;
     if (is_well && !can_be_followed(places_, statuses_, volume)) {
         return std::nullopt;
     }
     auto moved = move_planned(places_, statuses_, volume, next->owner, next->reason);
     if (moved) {
-        if (next->is_forced) {
+        if (next->forced_after) {
             model::force_handover(*moved);
         }
-        if (!model::lacks_served(volume)) {  // from where it goes back to, it goes back no more
+        if (next->counts) {
             model::note_own_move(*moved, now_unix_ms_);
         }
         model::record_decision(*moved, now_unix_ms_);

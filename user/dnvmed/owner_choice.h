@@ -29,7 +29,10 @@ namespace dnvme::daemon {
 /// An owner outside the preferred site that does not reach the members in there loses the volume to
 /// that site, if it could go on alone and some host reaches it: see plan::kHeadStart. So does one
 /// that waits for a disk of its own node, to any standby that some host reaches, and one of several
-/// fronts is shut then: see hung_disk.h.
+/// fronts is shut then: see stuck_owner.h. And so does one that reaches no member elsewhere, and
+/// cannot do without them or is heard by nobody: see plan::kHeadStartOfOthers.
+///
+/// A new owner that does not come to serve a volume loses it, too.
 class OwnerChoice {
   public:
     using Time = std::chrono::steady_clock::time_point;
@@ -37,13 +40,16 @@ class OwnerChoice {
     static constexpr std::chrono::seconds kLost{30};
     /// For whoever connects a host by hand, to one controller after the other.
     static constexpr std::chrono::seconds kNeverThere{300};
-    /// What a new owner may take to serve, before the volume goes back to the one that did.
+    /// What a new owner may take to serve, before the volume goes to another.
     static constexpr std::chrono::seconds kServes{60};
     /// How long the first owner must have been well to get a volume back that prefers its site.
     static constexpr std::chrono::seconds kPreferred{60};
     /// How long an owner must have been unable to go on before the volume is taken from it by
     /// force: a node that has died is offline by then, and a member that fails is recorded stale.
     static constexpr std::chrono::seconds kStuck{5};
+    /// The same for one that is cut off. Where the network is gone for all, each node has given up
+    /// its hosts by then, and has said so.
+    static constexpr std::chrono::seconds kCutOff{15};
 
     /// @p failback: how long the first owner must have been well before it gets the volume back; 0:
     /// it does not, but for a preferred site.
@@ -59,7 +65,7 @@ class OwnerChoice {
     /// Of one volume, under one epoch.
     struct View {
         std::uint64_t epoch = 0;
-        Time since{};                         ///< when that epoch was seen first
+        Time since{};                         ///< when its owner could first have served
         std::set<std::string> at_owner{};     ///< hosts that were connected to it last
         std::map<std::uint32_t, Time> due{};  ///< by controller that more hosts have reached
         std::optional<Time> home_fit{};       ///< since when the first owner is as good as this one

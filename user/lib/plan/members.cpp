@@ -2,6 +2,7 @@
 #include "plan/members.h"
 
 #include <algorithm>
+#include <optional>
 
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
@@ -12,6 +13,7 @@
 #include "model/parity.h"
 #include "model/preferred_site.h"
 #include "model/redundancy.h"
+#include "plan/portals.h"
 
 namespace dnvme::plan {
 namespace {
@@ -50,7 +52,7 @@ class LegJudge {
     [[nodiscard]] bool is_failed(int index) const;
     [[nodiscard]] bool errs_on_entry(const LogicalDisk& member) const;
     [[nodiscard]] bool is_lost(int index) const;
-    [[nodiscard]] bool has_head_start(int index) const;
+    [[nodiscard]] std::optional<std::chrono::milliseconds> head_start(int index) const;
     [[nodiscard]] bool waits_for(const LogicalDisk& member) const;
     [[nodiscard]] bool goes_on_without(int index) const;
     [[nodiscard]] bool may_take_back(const LogicalDisk& member) const;
@@ -146,10 +148,10 @@ void LegJudge::judge_in_sync(int index) {
     if (waits_for(member))
         decisions_.absent.insert(member.uuid());
     if (is_lost(index) && goes_on_without(index)) {
-        const bool is_first = has_head_start(index);
-        if (is_first)
-            decisions_.preferred.insert(member.uuid());
-        if (!is_first || history_.outwaited.contains(member.uuid()))
+        const auto start = head_start(index);
+        if (start)
+            decisions_.head_starts.emplace(member.uuid(), *start);
+        if (!start || history_.outwaited.contains(member.uuid()))
             record(member, LogicalDisk::STALE, trouble_of(member));
         return;
     }
@@ -157,18 +159,25 @@ void LegJudge::judge_in_sync(int index) {
         ask_once_more(member);
 }
 
-/// It has missed nothing yet, and its site, from which the owner is cut off, could go on instead.
-bool LegJudge::has_head_start(int index) const {
+/// It has missed nothing yet, and another owner could go on with it instead.
+std::optional<std::chrono::milliseconds> LegJudge::head_start(int index) const {
     const LogicalDisk& member = leg_.members(index);
     const model::Places& places = reach_.places();
     const auto is_reached = [&](const LogicalDisk& other) { return reach_.is_there(other); };
     const auto is_online = [&](const LogicalDisk& other) {
         return history_.online.contains(places.node_of(other));
     };
-    return places.is_preferred(volume_, places.node_of(member)) && model::are_apart(volume_) &&
-           is_online(member) && holds(member) && !is_failed(index) &&
-           model::is_cut_off_from_preferred(places, volume_, is_reached) &&
-           model::has_all_in_preferred(places, volume_, is_online);
+    if (!model::are_apart(volume_) || !is_online(member) || !holds(member) || is_failed(index))
+        return std::nullopt;
+    const bool is_used = !volume_.hosts().empty() || !volume_.leg_of().empty();
+    if (is_used && !is_reached(member) && !places.has_legs_on(volume_, places.node_of(member)) &&
+        hears_nobody(reach_.actual()))
+        return kHeadStartOfOthers;
+    if (places.is_preferred(volume_, places.node_of(member)) &&
+        model::is_cut_off_from_preferred(places, volume_, is_reached) &&
+        model::has_all_in_preferred(places, volume_, is_online))
+        return kHeadStart;
+    return std::nullopt;
 }
 
 /// It may only have been away, and be back by the time that anybody looks.

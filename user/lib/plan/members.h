@@ -34,6 +34,10 @@ inline constexpr std::chrono::milliseconds kReceiptPatience{10000};
 /// in there whose node is online: the leader may give the volume to that site meanwhile.
 inline constexpr std::chrono::milliseconds kHeadStart{15000};
 
+/// The same of an owner from which no host and no node is heard any more, for any member elsewhere:
+/// it may be the one that has lost the network.
+inline constexpr std::chrono::milliseconds kHeadStartOfOthers{30000};
+
 /// What the agent knows of members from earlier runs. By uuid of the member.
 struct MemberHistory {
     /// Their legs wait for them, and have for longer than the patience of the settings.
@@ -60,8 +64,8 @@ struct MemberDecisions {
     std::set<std::string> release;
     /// Their legs wait for them; others would do after a while.
     std::set<std::string> absent;
-    /// Would be stale by now, but for the head start of their site.
-    std::set<std::string> preferred;
+    /// Would be stale by now, but for their head start, which is so long.
+    std::map<std::string, std::chrono::milliseconds> head_starts;
     /// Are in sync, and not recorded so yet.
     std::set<std::string> synced;
     /// "<member uuid> <epoch of the volume>". Have no receipt, and are not waited for once the
@@ -80,7 +84,7 @@ struct MemberDecisions {
 
     /// Something is to be looked at again soon.
     [[nodiscard]] bool pending() const {
-        return holds || !release.empty() || !absent.empty() || !preferred.empty() ||
+        return holds || !release.empty() || !absent.empty() || !head_starts.empty() ||
                !synced.empty() || !unreceipted.empty() || !leased.empty();
     }
 };

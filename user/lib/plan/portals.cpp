@@ -2,6 +2,7 @@
 #include "plan/portals.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -11,6 +12,9 @@
 
 namespace dnvme::plan {
 namespace {
+
+/// Who has the usual keep-alive time-out of five seconds sends something more often.
+constexpr std::chrono::seconds kSilent{4};
 
 bool is_open(const NvmetPort& port, const KernelState& actual) {
     const auto there = actual.ports.find(port.id);
@@ -39,6 +43,13 @@ std::set<std::string> hosts_at(const NvmetPort& port, const KernelState& actual)
             hosts.insert(address);
     }
     return hosts;
+}
+
+bool hears_nobody(const KernelState& actual) {
+    const auto is_silent = [](const auto& peer) { return peer.second >= kSilent; };
+    return actual.peers && std::ranges::all_of(*actual.peers, [&](const auto& port) {
+               return std::ranges::all_of(port.second, is_silent);
+           });
 }
 
 std::size_t open_portal(const std::vector<NvmetPort>& ports, const KernelState& actual) {

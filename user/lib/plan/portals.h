@@ -23,6 +23,9 @@ bool has_address(const NvmetPort& port, const KernelState& actual);
 /// Addresses from where somebody is connected to the port; none, too, if that is not known.
 std::set<std::string> hosts_at(const NvmetPort& port, const KernelState& actual);
 
+/// Whether nothing has come to any port for some seconds. False if that is not known.
+bool hears_nobody(const KernelState& actual);
+
 /// Which of the @p ports of one controller, one for each portal, is to be open: of those that have
 /// their address the one that is, or the first, unless strictly more hosts are connected through
 /// another. It does not change while holds_io(). Precondition: there is one.

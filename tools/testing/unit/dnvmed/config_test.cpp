@@ -32,6 +32,7 @@ TEST(Config, EmptyFileMeansDefaults) {
     EXPECT_EQ(config->patience_s, 30U);
     EXPECT_EQ(config->retry_s, 600U);
     EXPECT_EQ(config->failback_s, 0U);
+    EXPECT_EQ(config->offline_s, 0U);
     EXPECT_EQ(config->log_level, "info");
 }
 
@@ -54,6 +55,7 @@ TEST(Config, EveryKeyIsTaken) {
         [failover]
         automatic = false
         failback_s = 300
+        offline_s = 120
         roll_call_ms = 250
         [log]
         level = "debug"
@@ -70,6 +72,7 @@ TEST(Config, EveryKeyIsTaken) {
     EXPECT_EQ(config->retry_s, 20U);
     EXPECT_FALSE(config->automatic);
     EXPECT_EQ(config->failback_s, 300U);
+    EXPECT_EQ(config->offline_s, 120U);
     EXPECT_EQ(config->roll_call_ms, 250U);
     EXPECT_EQ(config->log_level, "debug");
 }

@@ -42,6 +42,15 @@ TEST_F(FailoverTest, NodeThatIsHeardIsNotLost) {
     EXPECT_THAT(found(), SizeIs(1));
 }
 
+TEST_F(FailoverTest, UnlessItHasBeenOfflineForTooLong) {
+    lose("n1", {});
+    statuses.absent["n1"].set_since_unix_s(1000);
+    EXPECT_THAT(takeovers(cluster, statuses, 999), IsEmpty());
+    EXPECT_THAT(takeovers(cluster, statuses, 1000), SizeIs(1));
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_THAT(takeovers(cluster, statuses, 1000), IsEmpty()) << "nobody else has the data";
+}
+
 TEST_F(FailoverTest, NodeWithoutItsAbsenceOnRecordIsNotLost) {
     lose("n1", {"n2"});
     statuses.absent.clear();

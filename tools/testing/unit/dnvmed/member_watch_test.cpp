@@ -48,6 +48,20 @@ TEST_F(MemberWatchTest, WaitsForNoMoreThanAReceiptHasLeftOfTheLease) {
     EXPECT_THAT(expired(), ElementsAre("m 1"));
 }
 
+TEST_F(MemberWatchTest, AHeadStartCountsFromItsBeginningHoweverLongItBecomes) {
+    plan::MemberDecisions decisions;
+    decisions.head_starts["m"] = milliseconds(300);
+    watch.note(decisions);
+    now += milliseconds(200);
+    EXPECT_EQ(watch.due(now), milliseconds(100));
+    EXPECT_THAT(watch.history().outwaited, IsEmpty());
+    decisions.head_starts["m"] = milliseconds(200);
+    watch.note(decisions);
+    EXPECT_THAT(watch.history().outwaited, ElementsAre("m"));
+    watch.note({});
+    EXPECT_THAT(watch.history().outwaited, IsEmpty());
+}
+
 TEST_F(MemberWatchTest, ALeaseHasLapsedWhenItWasOutAllTheTime) {
     const auto look = [&](char state, milliseconds later) {
         plan::KernelState kernel;

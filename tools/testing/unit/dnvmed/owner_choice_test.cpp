@@ -136,6 +136,70 @@ TEST_F(SitesApartTest, VolumeOnTopGoesWhereItsLegIs) {
     EXPECT_EQ(moved.owner(), 1U);
 }
 
+/// n1 has lost the network, but for that to the store.
+struct CutOffTest : OwnerChoiceTest {
+    CutOffTest() {
+        volume().add_hosts("h1");
+        see("n1", {});
+        v1::VolumeStatus& told = *statuses.online["n1"].add_volumes();
+        told.set_uuid("uuid-v");
+        told.add_unreached("member-n2");
+    }
+};
+
+TEST_F(CutOffTest, VolumeIsTakenFromItsOwner) {
+    EXPECT_FALSE(moves_within(OwnerChoice::kCutOff)) << "it may be so with all nodes";
+    ASSERT_TRUE(moves_within(seconds(1)));
+    EXPECT_EQ(moved.owner(), 1U);
+    EXPECT_TRUE(moved.handover().forced());
+    EXPECT_EQ(moved.handover().reason(), "node n1 reaches no member on another node");
+    static_assert(OwnerChoice::kCutOff * 2 <= plan::kHeadStartOfOthers);
+}
+
+TEST_F(CutOffTest, NotIfHostsReachNobodyElse) {
+    see("n1", {"h1"});
+    see("n2", {});
+    EXPECT_FALSE(moves_within(seconds(600)));
+}
+
+TEST_F(CutOffTest, NotIfTheOtherCopyIsOld) {
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_FALSE(moves_within(OwnerChoice::kLost));
+}
+
+TEST_F(CutOffTest, NotIfItReachesAnother) {
+    v1::LogicalDisk& third = *volume().mutable_legs(0)->add_members() = member(1);
+    third.set_uuid("member-n3");
+    third.set_disk_uuid("uuid-n3");
+    EXPECT_FALSE(moves_within(OwnerChoice::kLost));
+}
+
+TEST_F(CutOffTest, ChangeThatWasAskedForIsForced) {
+    model::change_owner(volume(), 1);
+    ASSERT_TRUE(moves_within(OwnerChoice::kCutOff + seconds(1)));
+    EXPECT_EQ(moved.epoch(), volume().epoch());
+    EXPECT_TRUE(moved.handover().forced());
+}
+
+TEST_F(CutOffTest, LegGoesIfHostsReachWhatStandsOnItElsewhere) {
+    v1::Volume& top = cluster.volumes["top"] = volume();
+    top.set_name("top");
+    top.set_uuid("uuid-top");
+    top.set_node("n2");
+    top.clear_standbys();
+    top.set_redundancy(v1::REDUNDANCY_SPREAD);
+    top.mutable_legs(0)->mutable_members()->RemoveLast();
+    top.mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
+    volume().set_leg_of("uuid-top");
+    volume().clear_hosts();
+    see("n2", {});
+    EXPECT_FALSE(moves_within(seconds(60)));
+    see("n2", {"h1"});
+    statuses.online["n2"].mutable_connected(0)->set_volumes(0, "uuid-top");
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.name(), "v");
+}
+
 /// The disk of n1 does not answer, and the lease of the mirror has run out over it.
 struct StuckOwnerTest : OwnerChoiceTest {
     StuckOwnerTest() {
@@ -410,6 +474,62 @@ TEST_F(OwnerChoiceTest, VolumeGoesBackIfItIsNotServed) {
     EXPECT_EQ(moved.handover().reason(), "node n2 could not serve it");
     hand_over();
     EXPECT_FALSE(moves_within(2 * OwnerChoice::kServes)) << "it may just take long";
+}
+
+/// Somebody has given it to n3, which has all receipts and reaches no member.
+struct NotServedTest : OwnerChoiceTest {
+    NotServedTest() {
+        moved = volume();
+        model::change_owner(moved, 2);
+        model::record_decision(moved, 1);
+        hand_over();
+        for (const char* node : {"n1", "n2", "n3"}) {
+            v1::VolumeStatus& told = *statuses.online[node].add_volumes();
+            told.set_uuid("uuid-v");
+            told.set_waits("waits for a connection");
+        }
+    }
+};
+
+TEST_F(NotServedTest, VolumeGoesBack) {
+    model::note_own_move(volume(), std::chrono::milliseconds(time).count());
+    EXPECT_FALSE(moves_within(OwnerChoice::kServes));
+    ASSERT_TRUE(moves_within(seconds(2)));
+    EXPECT_EQ(moved.owner(), 0U);
+    EXPECT_FALSE(moved.handover().forced());
+    EXPECT_EQ(moved.handover().reason(), "node n3 could not serve it");
+}
+
+TEST_F(NotServedTest, OrToAnotherIfTheOwnerBeforeIsGone) {
+    member(0).set_sync(v1::LogicalDisk::STALE);
+    lose("n1", {});
+    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    EXPECT_EQ(moved.owner(), 1U);
+}
+
+TEST_F(NotServedTest, NotIfNobodyCouldServeIt) {
+    statuses.online["n2"].mutable_disks(0)->clear_path();
+    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+}
+
+TEST_F(NotServedTest, NotIfItsOwnerWaitsForNothing) {
+    statuses.online["n3"].clear_volumes();
+    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+}
+
+TEST_F(NotServedTest, TimeCountsFromTheLastReceipt) {
+    volume() = moved;
+    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+    hand_over();
+    EXPECT_FALSE(moves_within(OwnerChoice::kServes - seconds(1)));
+}
+
+TEST_F(NotServedTest, AttemptsBecomeRare) {
+    int moves = 0;
+    for (const seconds end = time + std::chrono::hours(4); moves_within(end - time); ++moves) {
+        hand_over();
+    }
+    EXPECT_EQ(moves, 15) << "back; then there and back, with pauses of 2 to 64 minutes";
 }
 
 /// Its first owner is lost, and comes back.

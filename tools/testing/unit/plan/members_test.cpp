@@ -129,6 +129,57 @@ TEST_F(Members, AMemberThatIsAwayStaysInSyncUntilItMissesSomething) {
     EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
 }
 
+/// Member 1 is on n2, which has a standby and is online; the connection there has broken.
+class FarMember : public Members {
+  protected:
+    FarMember() {
+        for (auto& [name, disk] : cluster_.disks) {
+            if (disk.uuid() == member(1).disk_uuid())
+                disk.set_node("n2");
+        }
+        volume().set_node("n1");
+        add_standby(volume(), "n2");
+        attach(volume(), "h0");
+        unplug(1);
+        gate(1).leg = 'H';
+        history_.online = {"n1", "n2"};
+        kernel_.peers.emplace();
+    }
+    void hear_host_after(int seconds) {
+        (*kernel_.peers)[{"192.0.2.1", 4420}]["192.0.2.9"] = std::chrono::seconds(seconds);
+    }
+};
+
+TEST_F(FarMember, AnOwnerThatHearsNobodyGivesTheOthersAHeadStart) {
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_EQ(decide().head_starts.at(member(1).uuid()), kHeadStartOfOthers);
+    EXPECT_TRUE(decide().pending());
+    history_.outwaited = {member(1).uuid()};
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
+}
+
+TEST_F(FarMember, NotWhileAHostIsHeard) {
+    hear_host_after(1);
+    EXPECT_THAT(recorded(), SizeIs(1));
+    hear_host_after(6);
+    EXPECT_THAT(recorded(), IsEmpty()) << "it stays connected until its keep-alive time-out";
+    kernel_.peers.reset();
+    EXPECT_THAT(recorded(), SizeIs(1)) << "nothing is known";
+}
+
+TEST_F(FarMember, NorIsANodeWaitedForThatIsOffline) {
+    history_.online.erase("n2");
+    EXPECT_THAT(recorded(), SizeIs(1));
+}
+
+TEST_F(FarMember, APreferredSiteHasOneThoughHostsWait) {
+    hear_host_after(1);
+    volume().mutable_placement()->set_preferred_site("a");
+    (*cluster_.nodes["n2"].mutable_labels())["site"] = "a";
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_EQ(decide().head_starts.at(member(1).uuid()), kHeadStart);
+}
+
 TEST_F(Members, EitherGateOfAMemberCounts) {
     unplug(0);
     gate(0, DmKind::rmeta).leg = 'H';

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "hung_disk.h"
+#include "stuck_owner.h"
 
 #include <algorithm>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -27,6 +29,7 @@ class Stuck {
     [[nodiscard]] std::optional<std::string> trouble(Members members) const;
     [[nodiscard]] std::optional<std::string> on_a_disk() const;
     [[nodiscard]] std::optional<std::string> on_a_leg() const;
+    [[nodiscard]] bool is_cut_off() const;
 
   private:
     [[nodiscard]] const v1::FoundDisk* disk_of(const v1::LogicalDisk& member) const {
@@ -106,6 +109,25 @@ std::optional<std::string> Stuck::on_a_leg() const {
     return why;
 }
 
+bool Stuck::is_cut_off() const {
+    const v1::VolumeStatus* told = find_volume(statuses_, node_, volume_.uuid());
+    if (told == nullptr) {
+        return false;
+    }
+    const auto may_be_reached = [&](const v1::LogicalDisk& member) {
+        return member.sync() == v1::LogicalDisk::IN_SYNC && places_.node_of(member) != node_ &&
+               std::ranges::count(told->unreached(), member.uuid()) == 0;
+    };
+    return has_all_elsewhere() && std::ranges::any_of(volume_.legs(), [&](const v1::Leg& leg) {
+               return std::ranges::none_of(leg.members(), may_be_reached);
+           });
+}
+
+std::string node_with_legs(const model::Places& places, const v1::Volume& volume) {
+    return places.node_of(volume,
+                          model::has_let_go(volume) ? volume.owner() : volume.handover().from());
+}
+
 }  // namespace
 
 bool has_hung_member(const model::Places& places, const store::Statuses& statuses,
@@ -118,11 +140,20 @@ std::optional<std::string> why_stuck(const model::Places& places, const store::S
     if (volume.shut() && model::has_let_go(volume)) {
         return std::nullopt;
     }
-    const std::string node = places.node_of(
-        volume, model::has_let_go(volume) ? volume.owner() : volume.handover().from());
+    const std::string node = node_with_legs(places, volume);
     const Stuck stuck(places, statuses, volume, node);
     auto why = model::is_spread(volume) ? stuck.on_a_leg() : stuck.on_a_disk();
     return why && can_be_followed(places, statuses, volume) ? why : std::nullopt;
+}
+
+std::optional<std::string> why_cut_off(const model::Places& places, const store::Statuses& statuses,
+                                       const v1::Volume& volume) {
+    const std::string node = node_with_legs(places, volume);
+    if (model::is_spread(volume) || !Stuck(places, statuses, volume, node).is_cut_off() ||
+        !can_be_followed(places, statuses, volume)) {
+        return std::nullopt;
+    }
+    return fmt::format("node {} reaches no member on another node", node);
 }
 
 }  // namespace dnvme::daemon

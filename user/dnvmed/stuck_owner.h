@@ -7,9 +7,9 @@
 #include "model/places.h"
 #include "store/statuses.h"
 
-/// Owners that wait for a disk of their own node. A member on another node is given up with the
-/// connection to it, but nothing calls back what a disk has: only another owner can go on without
-/// it. By what the nodes say. Pure.
+/// Owners whose daemons are well, and that cannot go on where another one could: they wait for a
+/// disk of their own node, from which nothing calls back what it has, or have lost the network to
+/// the members. By what the nodes say. Pure.
 namespace dnvme::daemon {
 
 /// Whether @p volume uses a member on a disk of @p node that does not answer.
@@ -22,5 +22,10 @@ bool has_hung_member(const model::Places& places, const store::Statuses& statuse
 /// back. Nothing: it is not so.
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume);
+
+/// The same of a node that reaches none of the members of some leg on other nodes, which have all
+/// the data. Nothing of a volume that stands on other volumes: that can always let go.
+std::optional<std::string> why_cut_off(const model::Places& places, const store::Statuses& statuses,
+                                       const v1::Volume& volume);
 
 }  // namespace dnvme::daemon
