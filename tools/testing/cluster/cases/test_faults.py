@@ -40,6 +40,15 @@ table inet mute {{
 }}
 END"""
 
+# No packet of NVMe/TCP goes either way; those to and from the store do.
+NO_STORAGE = """nft -f - <<END
+table inet storage {
+    chain lose { tcp dport 4420-5443 drop; tcp sport 4420-5443 drop; }
+    chain input { type filter hook input priority 0; jump lose; }
+    chain output { type filter hook output priority 0; jump lose; }
+}
+END"""
+
 STATE = f"""
 for what in status "job list" "-o json volume list"; do {BIN}/dnvmectl --timeout 30 $what; done
 dmsetup table; dmsetup status --noflush
@@ -250,6 +259,18 @@ class Faults(Apart):
         node.machine.hold_next_write(self.disk_of(node))
         yield
         node.machine.release_write(self.disk_of(node))
+
+    @contextmanager
+    def loses_the_storage_network(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(NO_STORAGE)
+        yield
+        node.machine.run("nft delete table inet storage")
+
+    @contextmanager
+    def has_a_disk_that_stalls(self, node: StorageNode) -> Iterator[None]:
+        node.machine.stall_disk(self.disk_of(node))
+        yield
+        node.machine.stall_disk(self.disk_of(node), stalls=False)
 
     def gets_the_volume(self, node: StorageNode) -> AbstractContextManager[None]:
         return asked(node, f"volume activate {self.moved} --controller {self.nodes.index(node)}")

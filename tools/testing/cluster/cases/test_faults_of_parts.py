@@ -30,12 +30,6 @@ class FaultsOfParts(Faults):
         return "etcd" if fault in self.faults_of_the_store() else node.machine.name
 
     @contextmanager
-    def has_a_disk_that_stalls(self, node: StorageNode) -> Iterator[None]:
-        node.machine.stall_disk(self.disk_of(node))
-        yield
-        node.machine.stall_disk(self.disk_of(node), stalls=False)
-
-    @contextmanager
     def answers_nobody(self, _node: StorageNode) -> Iterator[None]:
         self.etcd.stop()
         yield

@@ -26,6 +26,7 @@ retry_s = {retry_s}
 automatic = {automatic}
 roll_call_ms = {roll_call_ms}
 failback_s = {failback_s}
+offline_s = {offline_s}
 """
 # For the kernel of a node.
 TAKES_HEADS = ["nvme_core.multipath=N"]
@@ -43,6 +44,7 @@ class Timeouts(NamedTuple):
     lease_s: int = 5
     roll_call_ms: int = 5000
     failback_s: int = 0
+    offline_s: int = 0
     retry_s: int = 600
 
 

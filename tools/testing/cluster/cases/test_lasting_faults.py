@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One fault at a time, which does not end before the host has gone on in spite of it.
+
+Random faults all end by themselves, so they cannot show that a volume waits for one for ever."""
+
+from __future__ import annotations
+
+import os
+import time
+from itertools import product
+
+from cases.test_faults import BEYOND_KEEP_ALIVE_S, TAKE_PATHS, WELL_S, Fault, Faults, UnderWay
+from cases.test_faults_of_disks import FaultsOfDisks
+from cases.test_fronts import REMOVE_HEAD, AskedFronts
+from cases.test_leg_heads import LegHeads
+from stage import StorageNode, wait_until
+from stage.case import soak_only
+from stage.cluster import Timeouts
+from stage.load import Load
+from stage.node import BIN
+
+# Part of the names of those that are wanted, such as "store2 has a disk".
+ONLY = os.environ.get("DNVME_TEST_LASTING", "")
+
+
+class OwnerIsCutOffTest(Faults):
+    """store1 loses hosts and members, and goes on reaching the store. store2 has all members."""
+
+    def test_mirror_goes_where_they_are(self) -> None:
+        self.goes_to_store2(*self.connected_far_mirror())
+
+    @soak_only
+    def test_so_does_a_volume_without_redundancy(self) -> None:
+        self.nodes[0].ctl("volume create v1 --size 64M --node store1 --standbys 1 "
+                          "--place 0.0=disk2")
+        self.goes_to_store2(*self.connected_volume())
+
+    def goes_to_store2(self, device: str, nqn: str) -> None:
+        first, second = self.nodes
+        load = Load(self.host, device)
+        with self.states_if_it_fails(), self.loses_the_storage_network(first):
+            self.wait_served_by(1)
+            load.wait_writes()
+        self.assertIn("node store1 reaches no member", second.ctl("failover show v1").stdout)
+        wait_until("store1 has let go", lambda: self.has_let_go(second))
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+class LastingFaults(FaultsOfDisks):
+    """Each of them on each node. Meanwhile somebody asks for a change of owner, which may be
+    refused, and may be in vain."""
+
+    leaves_guests = False
+    timeouts = Timeouts(retry_s=10, offline_s=30)
+
+    def faults(self) -> list[Fault]:
+        return [self.loses_the_storage_network, self.loses_the_other_node,
+                self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
+                self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
+                self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still]
+
+    def outlast(self, load: Load) -> None:
+        for fault, node in product(self.faults(), self.nodes):
+            name = f"{node.machine.name} {fault.__name__.replace('_', ' ')}"
+            if ONLY not in name:
+                continue
+            print(f"\n    {name}", end="", flush=True)
+            under_way = UnderWay(fault(node), 0)
+            with self.subTest(name), self.states_if_it_fails():
+                self.go_on_and_move(load, asked=self.next_to(node))
+            under_way.end()
+            wait_until("all is well again", self.is_well, WELL_S)
+            self.move_back()
+        load.assert_verified()
+
+    def go_on_and_move(self, load: Load, asked: StorageNode) -> None:
+        time.sleep(BEYOND_KEEP_ALIVE_S)
+        load.wait_writes()
+        moved = asked.machine.run(f"{BIN}/dnvmectl --timeout 30 volume failover {self.moved}",
+                                  check=False)
+        print(f", a change ends with {moved.status}", end="", flush=True)
+        load.wait_writes()
+
+    def move_back(self) -> None:
+        def is_back() -> bool:
+            self.nodes[0].ctl(f"volume activate {self.moved} --controller 0", check=False)
+            volume = self.nodes[0].ctl_json(f"volume show {self.moved}")["volume"]
+            return not volume.get("owner", 0) and self.is_well()
+        wait_until("it has its first owner again", is_back, WELL_S)
+
+
+@soak_only
+class LastingFaultsTest(LastingFaults):
+    """A mirror over both nodes, with a stock host."""
+
+    def test_host_goes_on(self) -> None:
+        device, nqn = self.connected_mirror()
+        self.outlast(Load(self.host, device))
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LastingFaultsOfFrontsTest(LastingFaults, AskedFronts):
+    """Both nodes serve a host that has a head, and each owns a leg."""
+
+    moved = "v1/0"
+
+    def test_host_goes_on(self) -> None:
+        self.create()
+        device, nqn = self.make_head()
+        self.outlast(Load(self.host, device))
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
+
+    def faults(self) -> list[Fault]:
+        """Two nodes that both reach the host and not each other keep a leg each, and wait."""
+        apart = (self.loses_the_other_node, self.is_not_heard_by_the_other)
+        return [fault for fault in super().faults() if fault not in apart]
+
+    def is_well(self) -> bool:
+        self.host.machine.run(TAKE_PATHS, check=False)
+        return super().is_well() and self.are_paths_active()
+
+
+@soak_only
+class LastingFaultsOfLegsTest(LastingFaults, LegHeads):
+    """Three nodes; store1 serves a stock host, and has a head over the leg that is moved."""
+
+    moved = "v1/1"
+
+    def test_host_goes_on(self) -> None:
+        load, _, nqn = self.loaded_volume()
+        self.outlast(load)
+        self.delete_leaves_nothing(nqn)
