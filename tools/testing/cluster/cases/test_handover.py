@@ -88,6 +88,17 @@ class Apart(ClusterCase):
         self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
         self.wait_served_by(controller)
 
+    def owner_of(self, name: str) -> str:
+        view = self.nodes[0].ctl_json(f"volume show {name}")
+        return str(view["controllers"][view["volume"].get("owner", 0)]["node"])
+
+    def give(self, name: str, node: str) -> None:
+        controllers = self.nodes[0].ctl_json(f"volume show {name}")["controllers"]
+        (number,) = [one.get("number", 0) for one in controllers if one["node"] == node]
+        self.nodes[0].ctl(f"volume activate {name} --controller {number}", check=False)
+        self.wait_whole()
+        self.assertEqual(self.owner_of(name), node)
+
     def assert_served_by(self, controller: int) -> None:
         """The front of one has legs, the array is on its node, and nowhere else."""
         view = self.nodes[1].ctl_json("volume show v1")

@@ -32,17 +32,6 @@ class SitesOfLegs(Apart):
         self.wait_whole()
         self.assertEqual(sorted(self.owner_of(leg) for leg in LEGS), ["store1", "store2"])
 
-    def owner_of(self, name: str) -> str:
-        view = self.nodes[0].ctl_json(f"volume show {name}")
-        return str(view["controllers"][view["volume"].get("owner", 0)]["node"])
-
-    def give(self, name: str, node: str) -> None:
-        controllers = self.nodes[0].ctl_json(f"volume show {name}")["controllers"]
-        (number,) = [one.get("number", 0) for one in controllers if one["node"] == node]
-        self.nodes[0].ctl(f"volume activate {name} --controller {number}", check=False)
-        self.wait_whole()
-        self.assertEqual(self.owner_of(name), node)
-
     def stale_disks(self) -> list[str]:
         """Their names, of all legs."""
         first = self.nodes[0]

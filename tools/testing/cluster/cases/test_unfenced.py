@@ -5,8 +5,10 @@ from __future__ import annotations
 
 from cases.test_fronts import LOSE_ANSWERS
 from cases.test_handover import Apart
+from cases.test_leg_heads import paths_of
 from stage import StorageNode, wait_until
 from stage.case import soak_only
+from stage.cluster import TAKES_HEADS
 from stage.load import Load
 
 # Of the members, whatever their ports.
@@ -48,17 +50,23 @@ class Returns(Apart):
 
     leaves_guests = False
 
+    def make_volume(self) -> str:
+        """store1 owns a mirror of two disks of store2. Returns the host's device."""
+        return self.connected_far_mirror()[0]
+
+    def wait_replaced(self) -> None:
+        self.wait_served_by(1)
+
     def returned(self) -> Load:
         """Some had got no answer: they are sent again. The host has overwritten them meanwhile."""
-        first, second = self.nodes
-        device, _ = self.connected_far_mirror()
-        load = Load(self.host, device, size=SIZE)
+        first, second = self.nodes[:2]
+        load = Load(self.host, self.make_volume(), size=SIZE)
         lose_answers(second, to=first)
         wait_until("writes wait for an answer", lambda: self.under_way() > 1)
         first.stop_daemon("KILL")
         first.machine.run(WAIT_FOR_THE_CONNECTION)
         first.machine.pause()
-        self.wait_served_by(1)
+        self.wait_replaced()
         return_after_overwrite(first, second, load)
         wait_until("they were sent again, or refused", self.are_through)
         return load
@@ -90,3 +98,35 @@ class UnfencedTest(Returns):
 
     def test_old_writes_land(self) -> None:
         self.returned().assert_lost_writes()
+
+
+class ReturnsBelowHead(Returns):
+    """That mirror is a leg. store3 serves the host, and its head sends the writes again."""
+
+    storage_nodes = 3
+    kernel_arguments = TAKES_HEADS
+
+    def make_volume(self) -> str:
+        self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                          "--standbys 2 --node store3 --place 0.0=disk3 --place 0.1=disk3b "
+                          "--place 1.0=disk2 --place 1.1=disk2b")
+        self.give("v1/1", "store1")
+        self.wait_head_has(store1="active", store2="ready")
+        return self.attached("v1", controllers=3)[0]
+
+    def wait_replaced(self) -> None:
+        self.wait_head_has(store2="active")
+
+    def wait_head_has(self, **states: str) -> None:
+        wait_until(f"the head has {states}",
+                   lambda: states.items() <= paths_of(self.nodes[2]).items())
+
+
+@soak_only
+class FencedBelowHeadTest(ReturnsBelowHead, FencedTest):
+    """As it is."""
+
+
+@soak_only
+class UnfencedBelowHeadTest(ReturnsBelowHead, UnfencedTest):
+    """The head is acknowledged, though nobody was fenced."""
