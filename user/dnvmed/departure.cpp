@@ -13,6 +13,7 @@
 #include "model/redundancy.h"
 #include "node_status.h"
 #include "planned_move.h"
+#include "stuck_owner.h"
 
 namespace dnvme::daemon {
 
@@ -150,7 +151,9 @@ std::optional<std::uint32_t> Departure::successor(const v1::Volume& volume) cons
     }
     std::vector<std::uint32_t> able;
     for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
-        if (may_own(places_.node_of(volume, number)) && model::may_hand_over(volume, number)) {
+        const std::string node = places_.node_of(volume, number);
+        if (may_own(node) && model::may_hand_over(volume, number) &&
+            !why_unfit(places_, statuses_, volume, node)) {
             able.push_back(number);
         }
     }
@@ -181,7 +184,7 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return fmt::format("it has no standby: {} gives it one",
                            model::how_to_get_a_standby(volume));
     }
-    return is_whole(volume) ? "it has no standby on another node that is online and stays"
+    return is_whole(volume) ? "it has no standby on another node that is well and stays"
                             : "it cannot change its owner until all its members are there";
 }
 

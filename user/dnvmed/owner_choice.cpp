@@ -94,6 +94,8 @@ class Look {
     [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
+    [[nodiscard]] std::set<std::string> missed_by(const v1::Volume& leg) const;
+    [[nodiscard]] std::optional<Aim> follow_fronts(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> try_another(const v1::Volume& volume,
                                                  const OwnerChoice::View& view) const;
     [[nodiscard]] std::chrono::seconds time_to_go_home(const v1::Volume& volume) const;
@@ -129,7 +131,7 @@ Reached Look::reached(const v1::Volume& volume) const {
 bool Look::is_home_fit(const v1::Volume& volume) const {
     const std::string home = places_.node_of(volume, volume.home());
     if (!volume.has_home() || !model::is_in_sync(volume) || !statuses_.online.contains(home) ||
-        places_.takes_leave(home)) {
+        places_.takes_leave(home) || why_unfit(places_, statuses_, volume, home)) {
         return false;
     }
     const Reached all = reached(volume);
@@ -188,7 +190,7 @@ std::vector<std::uint32_t> Look::successors(const v1::Volume& volume) const {
         const std::string node = places_.node_of(volume, number);
         return number == volume.owner() || !statuses_.online.contains(node) ||
                places_.takes_leave(node) || !model::may_hand_over(volume, number) ||
-               has_hung_member(places_, statuses_, volume, node);
+               why_unfit(places_, statuses_, volume, node).has_value();
     });
     return able;
 }
@@ -236,12 +238,12 @@ void Look::update(const v1::Volume& volume, OwnerChoice::View& view) const {
     if (!model::is_handed_over(volume)) {
         view.since = now_;
     }
-    if (!is_home_fit(volume)) {
-        view.home_fit.reset();
-    } else if (!view.home_fit) {
-        view.home_fit = now_;
-    }
-    view.stuck = by_force(volume) ? std::optional(view.stuck.value_or(now_)) : std::nullopt;
+    const auto note = [this](std::optional<OwnerChoice::Time>& since, bool is_so) {
+        since = is_so ? std::optional(since.value_or(now_)) : std::nullopt;
+    };
+    note(view.home_fit, is_home_fit(volume));
+    note(view.stuck, by_force(volume).has_value());
+    note(view.missed, model::has_served(volume) && !missed_by(volume).empty());
     const Reached all = reached(volume);
     const auto owner = all.find(volume.owner());
     if (owner == all.end()) {
@@ -281,6 +283,45 @@ std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
+/// The nodes that serve hosts with a leg, if none of them reaches it.
+std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
+    std::set<std::string> nodes;
+    for (const v1::Volume* top : places_.above(leg)) {
+        if (top->shut()) {
+            continue;
+        }
+        if (!misses_leg(places_, statuses_, *top, leg)) {
+            return {};
+        }
+        nodes.insert(places_.node_of(*top));
+    }
+    return nodes;
+}
+
+/// Best to a third node, which may reach both sides. Those that miss the leg would have to do
+/// without the members of its owner, and may be who is cut off. It does not leave its preferred
+/// site: the volume goes there.
+std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
+    const std::set<std::string> missing = missed_by(leg);
+    const std::string owner = places_.node_of(leg);
+    std::vector<std::uint32_t> third;
+    std::vector<std::uint32_t> own;
+    for (const std::uint32_t number : successors(leg)) {
+        const std::string node = places_.node_of(leg, number);
+        if (!places_.is_preferred(leg, owner) || places_.is_preferred(leg, node)) {
+            (missing.contains(node) ? own : third).push_back(number);
+        }
+    }
+    const bool goes_to_them = third.empty() && has_all_without(places_, statuses_, leg, owner) &&
+                              !why_cut_off(places_, statuses_, leg);
+    const auto next = places_.first_choice(leg, goes_to_them ? own : third);
+    if (!next) {
+        return std::nullopt;
+    }
+    return Aim{.owner = *next,
+               .reason = fmt::format("node {} does not reach node {}", *missing.begin(), owner)};
+}
+
 /// Its owner says that it waits, though all that it needs is well by what the others say.
 bool Look::waits_in_vain(const v1::Volume& volume) const {
     const auto is_at_hand = [&](const v1::LogicalDisk& member) {
@@ -297,7 +338,8 @@ bool Look::waits_in_vain(const v1::Volume& volume) const {
 }
 
 /// A new owner may not reach the members. The first attempt to mend a change, by taking it back if
-/// that can be, needs no pause; any further one is a move of the leader's own.
+/// that can be, needs no pause; any further one is a move of the leader's own, to a third node if
+/// there is one.
 std::optional<Aim> Look::try_another(const v1::Volume& volume,
                                      const OwnerChoice::View& view) const {
     const v1::Handover& last = volume.handover();
@@ -308,8 +350,9 @@ std::optional<Aim> Look::try_another(const v1::Volume& volume,
         !(is_first || model::may_move_again(volume, now_unix_ms_))) {
         return std::nullopt;
     }
-    const std::vector<std::uint32_t> able = successors(volume);
-    const auto next = std::ranges::count(able, last.from()) != 0
+    std::vector<std::uint32_t> able = successors(volume);
+    const bool can_go_back = std::erase(able, last.from()) != 0;
+    const auto next = can_go_back && (is_first || able.empty())
                           ? std::optional(last.from())
                           : places_.first_choice(volume, able);
     if (!next) {
@@ -351,7 +394,13 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
     if (model::lacks_served(volume)) {
         return try_another(volume, view);
     }
-    if (!model::may_move_again(volume, now_unix_ms_)) {
+    const bool has_paused = model::may_move_again(volume, now_unix_ms_);
+    // A change without a reason was made by hand, or for a node that was lost: it is no flapping.
+    if (view.missed && now_ - *view.missed >= OwnerChoice::kLost &&
+        (has_paused || volume.handover().reason().empty())) {
+        return follow_fronts(volume);
+    }
+    if (!has_paused) {
         return std::nullopt;
     }
     const auto to_hosts = follow_hosts(volume, view);

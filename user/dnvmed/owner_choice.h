@@ -32,7 +32,8 @@ namespace dnvme::daemon {
 /// fronts is shut then: see stuck_owner.h. And so does one that reaches no member elsewhere, and
 /// cannot do without them or is heard by nobody: see plan::kHeadStartOfOthers.
 ///
-/// A new owner that does not come to serve a volume loses it, too.
+/// A new owner that does not come to serve a volume loses it, too; and so does that of a leg which
+/// none of those reaches who serve hosts with it.
 class OwnerChoice {
   public:
     using Time = std::chrono::steady_clock::time_point;
@@ -70,6 +71,7 @@ class OwnerChoice {
         std::map<std::uint32_t, Time> due{};  ///< by controller that more hosts have reached
         std::optional<Time> home_fit{};       ///< since when the first owner is as good as this one
         std::optional<Time> stuck{};          ///< since when another one could go on instead
+        std::optional<Time> missed{};         ///< of a leg: since when nobody above reaches it
     };
 
   private:

@@ -29,14 +29,17 @@ class Stuck {
     [[nodiscard]] std::optional<std::string> trouble(Members members) const;
     [[nodiscard]] std::optional<std::string> on_a_disk() const;
     [[nodiscard]] std::optional<std::string> on_a_leg() const;
+    [[nodiscard]] std::optional<std::string> beside_a_leg() const;
+    [[nodiscard]] std::optional<std::string> trouble_of_whole() const;
     [[nodiscard]] bool is_cut_off() const;
 
   private:
-    [[nodiscard]] const v1::FoundDisk* disk_of(const v1::LogicalDisk& member) const {
-        return find_disk(statuses_, places_.disk(member.disk_uuid()));
-    }
     [[nodiscard]] bool holds() const;
-    [[nodiscard]] bool has_all_elsewhere() const;
+    /// The node gives no receipt before it has taken all down, not for its other disks either.
+    [[nodiscard]] bool has_all_elsewhere() const {
+        return has_all_without(places_, statuses_, volume_, node_);
+    }
+    [[nodiscard]] std::optional<std::string> trouble_of_taken(const v1::Volume& leg) const;
     [[nodiscard]] bool has_stood_on(const v1::Volume& leg) const;
 
     const model::Places& places_;
@@ -49,7 +52,7 @@ class Stuck {
 std::optional<std::string> Stuck::trouble(Members members) const {
     for (const v1::Leg& leg : volume_.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            const v1::FoundDisk* disk = disk_of(member);
+            const v1::FoundDisk* disk = find_disk(statuses_, places_.disk(member.disk_uuid()));
             if (disk != nullptr && disk->problem() == sys::kDiskHangs &&
                 places_.node_of(member) == node_ &&
                 (members == Members::all || member.sync() != v1::LogicalDisk::STALE)) {
@@ -69,32 +72,52 @@ bool Stuck::holds() const {
     return told != nullptr && told->built() && told->health() == v1::HEALTH_DOWN;
 }
 
-/// The node gives no receipt before it has taken all down, not for its other disks either.
-bool Stuck::has_all_elsewhere() const {
-    return std::ranges::all_of(volume_.legs(), [&](const v1::Leg& leg) {
-        std::vector<bool> there;
-        for (const v1::LogicalDisk& member : leg.members()) {
-            const v1::FoundDisk* disk = disk_of(member);
-            there.push_back(disk != nullptr && is_sound(*disk) && places_.node_of(member) != node_);
-        }
-        return model::is_enough(volume_, leg, there);
-    });
-}
-
 std::optional<std::string> Stuck::on_a_disk() const {
     auto why = trouble(Members::in_use);
     return why && holds() && has_all_elsewhere() ? why : std::nullopt;
 }
 
-/// Where the node cannot let go of it. A volume that has come there later has sent nothing into it.
-bool Stuck::has_stood_on(const v1::Volume& leg) const {
-    return model::has_let_go(leg) && model::has_to_let_go(leg, node_) &&
-           (!model::has_let_go(volume_) ||
-            volume_.handover().decided_unix_ms() <= leg.handover().decided_unix_ms());
+/// Why the node cannot let go of a leg that was taken from it. The next owner may have recorded the
+/// member stale by now.
+std::optional<std::string> Stuck::trouble_of_taken(const v1::Volume& leg) const {
+    if (!model::has_let_go(leg) || !model::has_to_let_go(leg, node_)) {
+        return std::nullopt;
+    }
+    return Stuck(places_, statuses_, leg, node_).trouble(Members::all);
 }
 
-/// Not while the node owns another leg, whose receipt would wait, too. The next owner of the one
-/// that has left may have recorded the member stale by now.
+/// The same of any leg below the volume, or beside it. The gates over all of them belong to the
+/// volume on top, whose plan on that node stops at the one that hangs.
+std::optional<std::string> Stuck::trouble_of_whole() const {
+    const std::vector<const v1::Volume*> tops = places_.above(volume_);
+    for (const v1::Leg& above : (tops.empty() ? volume_ : *tops.front()).legs()) {
+        const v1::Volume* leg = places_.below(above);
+        if (auto why = leg == nullptr ? std::nullopt : trouble_of_taken(*leg)) {
+            return why;
+        }
+    }
+    return std::nullopt;
+}
+
+/// A leg that is used from elsewhere as ever stays, and keeps its members.
+std::optional<std::string> Stuck::beside_a_leg() const {
+    const auto needs_node = [this](const v1::Volume* top) {
+        return !model::is_handed_over(*top) || (!top->shut() && places_.node_of(*top) == node_) ||
+               misses_leg(places_, statuses_, *top, volume_);
+    };
+    auto why = trouble_of_whole();
+    return why && std::ranges::any_of(places_.above(volume_), needs_node) && has_all_elsewhere()
+               ? why
+               : std::nullopt;
+}
+
+/// A volume that has come to the node after the leg had left has sent nothing into it.
+bool Stuck::has_stood_on(const v1::Volume& leg) const {
+    return !model::has_let_go(volume_) ||
+           volume_.handover().decided_unix_ms() <= leg.handover().decided_unix_ms();
+}
+
+/// Not while the node owns another leg, whose receipt would wait, too.
 std::optional<std::string> Stuck::on_a_leg() const {
     std::optional<std::string> why;
     for (const v1::Leg& above : volume_.legs()) {
@@ -103,7 +126,7 @@ std::optional<std::string> Stuck::on_a_leg() const {
             return std::nullopt;
         }
         if (!why && has_stood_on(*leg)) {
-            why = Stuck(places_, statuses_, *leg, node_).trouble(Members::all);
+            why = trouble_of_taken(*leg);
         }
     }
     return why;
@@ -130,9 +153,32 @@ std::string node_with_legs(const model::Places& places, const v1::Volume& volume
 
 }  // namespace
 
-bool has_hung_member(const model::Places& places, const store::Statuses& statuses,
+std::optional<std::string> why_unfit(const model::Places& places, const store::Statuses& statuses,
+                                     const v1::Volume& volume, const std::string& node) {
+    const Stuck stuck(places, statuses, volume, node);
+    auto why = stuck.trouble(Members::in_use);
+    return why ? why : stuck.trouble_of_whole();
+}
+
+bool has_all_without(const model::Places& places, const store::Statuses& statuses,
                      const v1::Volume& volume, const std::string& node) {
-    return Stuck(places, statuses, volume, node).trouble(Members::in_use).has_value();
+    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+        std::vector<bool> there;
+        for (const v1::LogicalDisk& member : leg.members()) {
+            const v1::FoundDisk* disk = find_disk(statuses, places.disk(member.disk_uuid()));
+            there.push_back(disk != nullptr && is_sound(*disk) && places.node_of(member) != node);
+        }
+        return model::is_enough(volume, leg, there);
+    });
+}
+
+bool misses_leg(const model::Places& places, const store::Statuses& statuses, const v1::Volume& top,
+                const v1::Volume& leg) {
+    const v1::VolumeStatus* told = find_volume(statuses, places.node_of(top), top.uuid());
+    return told != nullptr && std::ranges::any_of(top.legs(), [&](const v1::Leg& above) {
+               return places.below(above) == &leg &&
+                      std::ranges::count(told->unreached(), above.members(0).uuid()) != 0;
+           });
 }
 
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
@@ -143,6 +189,9 @@ std::optional<std::string> why_stuck(const model::Places& places, const store::S
     const std::string node = node_with_legs(places, volume);
     const Stuck stuck(places, statuses, volume, node);
     auto why = model::is_spread(volume) ? stuck.on_a_leg() : stuck.on_a_disk();
+    if (!why && !volume.leg_of().empty()) {
+        why = stuck.beside_a_leg();
+    }
     return why && can_be_followed(places, statuses, volume) ? why : std::nullopt;
 }
 

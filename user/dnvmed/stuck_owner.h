@@ -12,14 +12,24 @@
 /// the members. By what the nodes say. Pure.
 namespace dnvme::daemon {
 
-/// Whether @p volume uses a member on a disk of @p node that does not answer.
-bool has_hung_member(const model::Places& places, const store::Statuses& statuses,
+/// Which disk of @p node does not answer, so that it could not serve @p volume: that has a member
+/// in use there, or the node cannot let go of a leg of the same whole. Nothing: there is none.
+std::optional<std::string> why_unfit(const model::Places& places, const store::Statuses& statuses,
+                                     const v1::Volume& volume, const std::string& node);
+
+/// Whether sound disks of other nodes than @p node have all data of @p volume.
+bool has_all_without(const model::Places& places, const store::Statuses& statuses,
                      const v1::Volume& volume, const std::string& node);
+
+/// Whether the owner of @p top says that its I/O waits for @p leg, which it does not reach.
+bool misses_leg(const model::Places& places, const store::Statuses& statuses, const v1::Volume& top,
+                const v1::Volume& leg);
 
 /// Why the node that has the legs of @p volume can neither serve it nor let go of it, while another
 /// one could serve, as v1::Handover.reason: it waits for such a member, and all data is on other
 /// nodes; or a leg was taken from it for that reason, and what it has sent there does not come
-/// back. Nothing: it is not so.
+/// back; or this is another leg, and the volume on top needs a step of that node. Nothing: it is
+/// not so.
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume);
 

@@ -15,6 +15,7 @@
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
 #include "operations/volumes.h"
+#include "stuck_owner.h"
 
 namespace dnvme::daemon {
 
@@ -59,6 +60,18 @@ Status check_enough(const Context& context, const v1::Volume& volume) {
                             volume.name(), fmt::join(missed, ", "), way_out));
 }
 
+/// Hosts would wait until the leader has taken the volume away from there.
+Status check_fit(const Context& context, const v1::Volume& volume, const std::string& node) {
+    const auto why = why_unfit(model::Places(context.cluster), context.statuses, volume, node);
+    if (!why || !model::are_apart(volume)) {
+        return {};
+    }
+    return fail(Code::precondition,
+                fmt::format("node '{}' could not serve volume '{}' ({}): choose another "
+                            "controller, or take that disk out first",
+                            node, volume.name(), *why));
+}
+
 /// One change after the other.
 Status check_handover(const Context& context, const v1::Volume& volume,
                       const v1::ActivateVolumeRequest& request) {
@@ -93,7 +106,7 @@ Status check_handover(const Context& context, const v1::Volume& volume,
                                 "'dnvmectl volume show {}' tells what it waits for",
                                 volume.name(), volume.name()));
     }
-    return {};
+    return check_fit(context, volume, next);
 }
 
 /// Nobody may have its legs: what they hold would never get an answer.
@@ -342,7 +355,8 @@ Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& v
     for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
         const std::string node = places.node_of(volume, number);
         const bool is_well = !model::are_apart(volume) ||
-                             (context.statuses.online.contains(node) && !places.takes_leave(node));
+                             (context.statuses.online.contains(node) && !places.takes_leave(node) &&
+                              !why_unfit(places, context.statuses, volume, node));
         if (number != volume.owner() && is_well && model::may_hand_over(volume, number)) {
             able.push_back(number);
         }

@@ -12,7 +12,7 @@ from itertools import product
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, TAKE_PATHS, WELL_S, Fault, Faults, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import REMOVE_HEAD, AskedFronts
-from cases.test_leg_heads import LegHeads
+from cases.test_leg_heads import CREATE, LegHeads
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import Timeouts
@@ -43,6 +43,29 @@ class OwnerIsCutOffTest(Faults):
             load.wait_writes()
         self.assertIn("node store1 reaches no member", second.ctl("failover show v1").stdout)
         wait_until("store1 has let go", lambda: self.has_let_go(second))
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LegIsOutOfReachTest(Faults):
+    """Only store1, which serves the host, loses the owner of a leg. It has no head to ask."""
+
+    storage_nodes = 3
+    further_disks = []
+
+    def test_leg_goes_to_the_third_node(self) -> None:
+        first = self.nodes[0]
+        first.ctl(CREATE)
+        self.give("v1/1", "store2")
+        device, nqn = self.attached("v1", controllers=3)
+        load = Load(self.host, device)
+        with self.states_if_it_fails(), self.loses_the_other_node(first):
+            wait_until("the leg has moved", lambda: self.owner_of("v1/1") == "store3")
+            load.wait_writes()
+        self.assertIn("node store1 does not reach node store2",
+                      first.ctl("failover show v1/1").stdout)
+        self.wait_whole()
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 

@@ -15,6 +15,8 @@ from stage.host import argument_of
 from stage.load import Load
 from stage.node import GOES_ON
 
+CREATE = ("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 --standbys 2 "
+          "--node store1 --place 0.0=disk1 --place 0.1=disk2 --place 1.0=disk2 --place 1.1=disk3")
 # Of all heads over legs: each path, and its state.
 PATHS = """
 cd /sys/kernel/config/nvme_mpath_ext 2>/dev/null || exit 0
@@ -40,9 +42,7 @@ class LegHeads(Apart):
 
     def loaded_volume(self) -> tuple[Load, str, str]:
         """On the host a load, and the device; and the subsystem's NQN."""
-        self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
-                          "--standbys 2 --node store1 --place 0.0=disk1 --place 0.1=disk2 "
-                          "--place 1.0=disk2 --place 1.1=disk3")
+        self.nodes[0].ctl(CREATE)
         device, nqn = self.attached("v1", controllers=3)
         self.move_leg("store2")
         self.wait_head_uses("store2", "store3")

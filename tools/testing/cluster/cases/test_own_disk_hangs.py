@@ -82,7 +82,6 @@ class OwnerIsStuckTest(Apart):
     """A disk of the owner's node answers nothing. The mirrors have another half."""
 
     leaves_guests = False
-    further_disks = []
 
     def test_mirror_goes_on_elsewhere(self) -> None:
         self.hang_under_load(*self.connected_mirror())
@@ -106,7 +105,16 @@ class OwnerIsStuckTest(Apart):
     def test_volume_goes_with_its_leg(self) -> None:
         """v1 and v1/0 are on store1; v1/1 is on store2, which gives its far member up."""
         self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
-                          "--standbys 1 --node store1")
+                          "--standbys 1 --node store1 --place 0.0=disk1 --place 0.1=disk2 "
+                          "--place 1.0=disk2 --place 1.1=disk1")
+        self.hang_under_load(*self.connected_volume())
+
+    def test_and_with_a_leg_that_does_not_have_the_disk(self) -> None:
+        """store1 owns both."""
+        self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                          "--standbys 1 --node store1 --place 0.0=disk1 --place 0.1=disk2 "
+                          "--place 1.0=disk2b --place 1.1=disk1b")
+        self.give("v1/1", "store1")
         self.hang_under_load(*self.connected_volume())
 
     def hang_under_load(self, device: str, nqn: str, asks: bool = False) -> None:

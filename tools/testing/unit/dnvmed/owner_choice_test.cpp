@@ -6,9 +6,11 @@
 #include "mirror.h"
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "operations/volumes.h"
 #include "plan/members.h"
 #include "planned_move.h"
 #include "sys/disks.h"
+#include "sys/sim.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -59,6 +61,25 @@ struct OwnerChoiceTest : Mirror {
     void move_and_serve() {
         hand_over();
         model::record_served(volume(), 1);
+    }
+
+    /// The mirror becomes the leg of another volume, with the same controllers.
+    void put_volume_on_top() {
+        top() = volume();
+        top().set_name("top");
+        top().set_uuid("uuid-top");
+        top().set_redundancy(v1::REDUNDANCY_SPREAD);
+        top().mutable_legs(0)->mutable_members()->RemoveLast();
+        top().mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
+        volume().set_leg_of("uuid-top");
+        volume().clear_hosts();
+    }
+    v1::Volume& top() { return cluster.volumes["top"]; }
+    /// Its owner says that it does not reach that leg.
+    void miss_leg(int number) {
+        v1::VolumeStatus& told = *statuses.online[top().node()].add_volumes();
+        told.set_uuid("uuid-top");
+        told.add_unreached(top().legs(number).members(0).uuid());
     }
 
     seconds time{1'800'000'000};
@@ -182,16 +203,9 @@ TEST_F(CutOffTest, ChangeThatWasAskedForIsForced) {
 }
 
 TEST_F(CutOffTest, LegGoesIfHostsReachWhatStandsOnItElsewhere) {
-    v1::Volume& top = cluster.volumes["top"] = volume();
-    top.set_name("top");
-    top.set_uuid("uuid-top");
-    top.set_node("n2");
-    top.clear_standbys();
-    top.set_redundancy(v1::REDUNDANCY_SPREAD);
-    top.mutable_legs(0)->mutable_members()->RemoveLast();
-    top.mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
-    volume().set_leg_of("uuid-top");
-    volume().clear_hosts();
+    put_volume_on_top();
+    top().set_node("n2");
+    top().clear_standbys();
     see("n2", {});
     EXPECT_FALSE(moves_within(seconds(60)));
     see("n2", {"h1"});
@@ -310,16 +324,7 @@ TEST_F(StuckOwnerTest, ChangeThatWasAskedForIsForced) {
 
 /// The mirror is the leg of another volume, which is on n1, too.
 struct HungLegTest : StuckOwnerTest {
-    HungLegTest() {
-        top() = volume();
-        top().set_name("top");
-        top().set_uuid("uuid-top");
-        top().set_redundancy(v1::REDUNDANCY_SPREAD);
-        top().mutable_legs(0)->mutable_members()->RemoveLast();
-        top().mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
-        volume().set_leg_of("uuid-top");
-    }
-    v1::Volume& top() { return cluster.volumes["top"]; }
+    HungLegTest() { put_volume_on_top(); }
     void move_leg() {
         ASSERT_TRUE(moves_within(seconds(60)));
         ASSERT_EQ(moved.name(), "v");
@@ -369,7 +374,7 @@ TEST_F(HungLegTest, VolumeOnTopStaysIfItHasComeLater) {
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
-TEST_F(HungLegTest, VolumeOnTopStaysWithAnotherLeg) {
+TEST_F(HungLegTest, VolumeOnTopStaysWithALegThatCannotLeave) {
     move_leg();
     v1::Volume& other = cluster.volumes["w"];
     other.set_uuid("uuid-w");
@@ -384,6 +389,121 @@ TEST_F(HungLegTest, LegStaysWhereNobodyCouldFollowIt) {
     top().set_node("n3");
     lose("n3", {});
     EXPECT_FALSE(moves_within(seconds(60)));
+}
+
+/// n1 owns a second leg, on sound disks of n2 and n3. The first one has left.
+struct SecondLegTest : HungLegTest {
+    SecondLegTest() {
+        second() = volume();
+        second().set_name("w");
+        second().set_uuid("uuid-w");
+        second().mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-n3");
+        v1::Leg& above = *top().add_legs() = top().legs(0);
+        above.mutable_members(0)->set_uuid("member-w");
+        above.mutable_members(0)->set_disk_uuid("uuid-w");
+        move_leg();
+    }
+    v1::Volume& second() { return cluster.volumes["w"]; }
+    std::string next_to_move() { return moves_within(seconds(60)) ? moved.name() : ""; }
+};
+
+TEST_F(SecondLegTest, GoesTooAndThenTheVolumeOnTop) {
+    ASSERT_EQ(next_to_move(), "w");
+    EXPECT_TRUE(moved.handover().forced());
+    second() = moved;
+    EXPECT_EQ(next_to_move(), "top");
+}
+
+TEST_F(SecondLegTest, StaysWhileItIsUsedFromElsewhere) {
+    top().set_node("n3");
+    EXPECT_EQ(next_to_move(), "");
+    miss_leg(1);
+    EXPECT_EQ(next_to_move(), "w");
+}
+
+TEST_F(SecondLegTest, GoesIfItsReceiptIsWaitedFor) {
+    top().set_node("n3");
+    model::change_owner(top(), 1);
+    EXPECT_EQ(next_to_move(), "w");
+}
+
+TEST_F(SecondLegTest, NobodyCanSendItThere) {
+    second().set_owner(1);
+    sys::Simulator kernel;
+    const std::string asked = "n2";
+    const Context context{cluster, kernel.disks(), kernel.heads(), asked, statuses};
+    v1::ActivateVolumeRequest request;
+    request.set_volume("w");
+    const auto refused = activate_volume(context, request);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(),
+                testing::HasSubstr("disk d-n1 on node n1: it does not answer"));
+    request.set_any_standby(true);
+    EXPECT_EQ(activate_volume(context, request).value().what,
+              "activate controller 2 of volume 'w'");
+}
+
+/// The mirror is a leg of what n2 serves to a host, and only the link between n1 and n2 is broken.
+struct MissedLegTest : OwnerChoiceTest {
+    MissedLegTest() {
+        put_volume_on_top();
+        top().set_node("n2");
+        top().clear_standbys();
+        member(1).set_disk_uuid("uuid-n3");
+        miss_leg(0);
+    }
+};
+
+TEST_F(MissedLegTest, GoesToAThirdNode) {
+    EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a head may ask for it";
+    ASSERT_TRUE(moves_within(seconds(1)));
+    EXPECT_EQ(moved.owner(), 2U);
+    EXPECT_FALSE(moved.handover().forced());
+    EXPECT_EQ(moved.handover().reason(), "node n2 does not reach node n1");
+}
+
+TEST_F(MissedLegTest, OrToWhoMissesItIfThatNeedsNoMemberOfTheOwner) {
+    volume().mutable_standbys()->RemoveLast();
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_FALSE(moves_within(seconds(600)));
+    member(1).set_sync(v1::LogicalDisk::IN_SYNC);
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.owner(), 1U);
+}
+
+TEST_F(MissedLegTest, NotThereWhileItsOwnerIsAboutToGiveThatCopyUp) {
+    volume().mutable_standbys()->RemoveLast();
+    see("n2", {});
+    v1::VolumeStatus& told = *statuses.online["n1"].add_volumes();
+    told.set_uuid("uuid-v");
+    told.add_unreached(member(1).uuid());
+    EXPECT_FALSE(moves_within(seconds(600)));
+}
+
+TEST_F(MissedLegTest, NotWhileAnotherFrontReachesIt) {
+    v1::Volume& front = cluster.volumes["top/front1"] = top();
+    front.set_uuid("uuid-front");
+    front.set_front_of("uuid-top");
+    front.set_node("n3");
+    EXPECT_FALSE(moves_within(seconds(600)));
+    front.set_shut(true);
+    EXPECT_TRUE(moves_within(seconds(60)));
+}
+
+TEST_F(MissedLegTest, NotOutOfItsPreferredSite) {
+    volume().mutable_placement()->set_preferred_site("a");
+    (*cluster.nodes["n1"].mutable_labels())["site"] = "a";
+    EXPECT_FALSE(moves_within(seconds(600)));
+}
+
+TEST_F(MissedLegTest, OnlyAChangeByHandIsMendedWithoutAPause) {
+    ASSERT_TRUE(moves_within(seconds(60)));
+    move_and_serve();
+    EXPECT_FALSE(moves_within(seconds(60)));
+    moved = volume();
+    model::change_owner(moved, 0);
+    move_and_serve();
+    EXPECT_TRUE(moves_within(OwnerChoice::kLost + seconds(1)));
 }
 
 /// Of hosts with different views the majority decides, and only a strict one moves anything.
@@ -503,6 +623,14 @@ TEST_F(NotServedTest, VolumeGoesBack) {
 TEST_F(NotServedTest, OrToAnotherIfTheOwnerBeforeIsGone) {
     member(0).set_sync(v1::LogicalDisk::STALE);
     lose("n1", {});
+    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    EXPECT_EQ(moved.owner(), 1U);
+}
+
+TEST_F(NotServedTest, ThirdNodeIsTriedWhenTwoCouldNot) {
+    see("n3", {"h1"});
+    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    hand_over();
     ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
     EXPECT_EQ(moved.owner(), 1U);
 }
