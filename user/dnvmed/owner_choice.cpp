@@ -394,14 +394,11 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
     if (model::lacks_served(volume)) {
         return try_another(volume, view);
     }
-    const bool has_paused = model::may_move_again(volume, now_unix_ms_);
-    // A change without a reason was made by hand, or for a node that was lost: it is no flapping.
-    if (view.missed && now_ - *view.missed >= OwnerChoice::kLost &&
-        (has_paused || volume.handover().reason().empty())) {
-        return follow_fronts(volume);
-    }
-    if (!has_paused) {
+    if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;
+    }
+    if (view.missed && now_ - *view.missed >= OwnerChoice::kLost) {
+        return follow_fronts(volume);
     }
     const auto to_hosts = follow_hosts(volume, view);
     return to_hosts ? to_hosts : go_home(volume, view);

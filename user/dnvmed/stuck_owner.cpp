@@ -72,8 +72,9 @@ bool Stuck::holds() const {
     return told != nullptr && told->built() && told->health() == v1::HEALTH_DOWN;
 }
 
+/// To let go is to remove the gates of stale members, too.
 std::optional<std::string> Stuck::on_a_disk() const {
-    auto why = trouble(Members::in_use);
+    auto why = trouble(model::has_let_go(volume_) ? Members::in_use : Members::all);
     return why && holds() && has_all_elsewhere() ? why : std::nullopt;
 }
 

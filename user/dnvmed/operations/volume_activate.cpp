@@ -287,6 +287,7 @@ Result<Intent> give_to_another(const Context& context, v1::Volume volume,
         return pass(can.error());
     }
     model::change_owner(volume, request.controller());
+    volume.clear_own_moves();  // somebody has looked, and may have been wrong
     if (is_forced(request)) {
         model::force_handover(volume);
         intent.without = offline_nodes(context);

@@ -90,6 +90,21 @@ class OwnerIsStuckTest(Apart):
         """As a head asks whose I/O has timed out: the owner can never let go."""
         self.hang_under_load(*self.connected_mirror(), asks=True)
 
+    def test_owner_lets_go_of_a_stale_member_that_hangs(self) -> None:
+        """store2 gets the volume while its disk still has writes of store1, and gives it back."""
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        second.machine.stall_disk("disk2")
+        wait_until("its member is stale", lambda: bool(self.members(sync="stale")))
+        for controller in (1, 0):
+            first.ctl(f"volume activate v1 --controller {controller}", check=False)
+            self.wait_served_by(controller, "degraded")
+            load.wait_writes()
+        second.machine.stall_disk("disk2", stalls=False)
+        self.wait_whole()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
     def test_idle_host_is_sent_away(self) -> None:
         """Else its next write would wait at the old owner, until it times out."""
         first = self.nodes[0]

@@ -63,6 +63,10 @@ struct OwnerChoiceTest : Mirror {
         model::record_served(volume(), 1);
     }
 
+    Result<Intent> by_hand(const v1::ActivateVolumeRequest& request) {
+        sys::Simulator kernel;
+        return activate_volume({cluster, kernel.disks(), kernel.heads(), "n2", statuses}, request);
+    }
     /// The mirror becomes the leg of another volume, with the same controllers.
     void put_volume_on_top() {
         top() = volume();
@@ -322,6 +326,15 @@ TEST_F(StuckOwnerTest, ChangeThatWasAskedForIsForced) {
     EXPECT_FALSE(moves_within(seconds(60)));
 }
 
+/// Its gate may still have what an owner before had sent.
+TEST_F(StuckOwnerTest, StaleMemberCountsOnlyWhenItIsToLetGo) {
+    member(0).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_FALSE(moves_within(seconds(60)));
+    model::change_owner(volume(), 1);
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_TRUE(moved.handover().forced());
+}
+
 /// The mirror is the leg of another volume, which is on n1, too.
 struct HungLegTest : StuckOwnerTest {
     HungLegTest() { put_volume_on_top(); }
@@ -429,18 +442,14 @@ TEST_F(SecondLegTest, GoesIfItsReceiptIsWaitedFor) {
 
 TEST_F(SecondLegTest, NobodyCanSendItThere) {
     second().set_owner(1);
-    sys::Simulator kernel;
-    const std::string asked = "n2";
-    const Context context{cluster, kernel.disks(), kernel.heads(), asked, statuses};
     v1::ActivateVolumeRequest request;
     request.set_volume("w");
-    const auto refused = activate_volume(context, request);
+    const auto refused = by_hand(request);
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message(),
                 testing::HasSubstr("disk d-n1 on node n1: it does not answer"));
     request.set_any_standby(true);
-    EXPECT_EQ(activate_volume(context, request).value().what,
-              "activate controller 2 of volume 'w'");
+    EXPECT_EQ(by_hand(request).value().what, "activate controller 2 of volume 'w'");
 }
 
 /// The mirror is a leg of what n2 serves to a host, and only the link between n1 and n2 is broken.
@@ -500,8 +509,9 @@ TEST_F(MissedLegTest, OnlyAChangeByHandIsMendedWithoutAPause) {
     ASSERT_TRUE(moves_within(seconds(60)));
     move_and_serve();
     EXPECT_FALSE(moves_within(seconds(60)));
-    moved = volume();
-    model::change_owner(moved, 0);
+    v1::ActivateVolumeRequest request;
+    request.set_volume("v");
+    moved = std::get<v1::Volume>(by_hand(request).value().edits.at(0));
     move_and_serve();
     EXPECT_TRUE(moves_within(OwnerChoice::kLost + seconds(1)));
 }
