@@ -349,4 +349,4 @@ class FaultsOfFrontsTest(Faults, AskedFronts):
 
     def is_well(self) -> bool:
         self.host.machine.run(TAKE_PATHS, check=False)
-        return super().is_well() and self.are_paths_active()
+        return super().is_well() and self.are_paths_well()

@@ -24,7 +24,7 @@ MAKE_HEAD = f"""
 set -e
 modprobe nvme-mpath-ext
 mkdir {HEAD} && cd {HEAD}
-echo {{uuid}} > uuid; echo nvme > activation; echo round-robin > policy
+echo {{uuid}} > uuid; echo nvme > activation; echo {{policy}} > policy
 echo {SILENCE_MS} > silence_timeout_ms
 for controller in /sys/class/nvme/nvme*; do
     [ "$(cat $controller/subsysnqn)" = {{nqn}} ] || continue
@@ -84,6 +84,7 @@ class AskedFronts(Fronts):
     """With a host that asks before it sends a write again."""
 
     host_arguments = ["nvme_core.multipath=N"]
+    policy = "round-robin"
 
     def make_head(self) -> tuple[str, str]:
         """Over both controllers: its device and the subsystem's NQN."""
@@ -91,13 +92,13 @@ class AskedFronts(Fronts):
         uuid = self.nodes[0].ctl_json("volume show v1")["volume"]["uuid"]
         wait_until("both namespaces are there", lambda: len(self.host.machine.run(
             "ls /dev/nvme*n1 2>/dev/null; true").stdout.split()) == 2)
-        self.host.machine.run(MAKE_HEAD.format(uuid=uuid, nqn=nqn))
-        wait_until("both paths are active", self.are_paths_active)
+        self.host.machine.run(MAKE_HEAD.format(uuid=uuid, nqn=nqn, policy=self.policy))
+        wait_until("both paths are well", self.are_paths_well)
         return "/dev/" + self.host.machine.run(f"cat {HEAD}/disk").stdout.strip(), nqn
 
-    def are_paths_active(self) -> bool:
+    def are_paths_well(self) -> bool:
         states = self.host.machine.run(f"cat {HEAD}/paths/*/state").stdout.split()
-        return states == ["active"] * 2
+        return sorted(states) == ["active", "active" if self.policy == "round-robin" else "ready"]
 
 
 class FrontsTest(AskedFronts):
@@ -125,7 +126,7 @@ class FrontsTest(AskedFronts):
         first.machine.run("nft delete table inet answers")
         second.machine.resume()
         self.wait_serving("store1", "store2")
-        wait_until("both paths are active again", self.are_paths_active)
+        wait_until("both paths are active again", self.are_paths_well)
         load.wait_writes()
         load.assert_verified()
         self.host.machine.run(REMOVE_HEAD)

@@ -13,6 +13,7 @@ from cases.test_faults import BEYOND_KEEP_ALIVE_S, TAKE_PATHS, WELL_S, Fault, Fa
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import REMOVE_HEAD, AskedFronts
 from cases.test_leg_heads import CREATE, LegHeads
+from cases.test_sites_of_legs import LEGS
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import Timeouts
@@ -76,6 +77,8 @@ class LastingFaults(FaultsOfDisks):
 
     leaves_guests = False
     timeouts = Timeouts(retry_s=10, offline_s=30)
+    # Whose owner may change.
+    parts: tuple[str, ...] = ("v1",)
 
     def faults(self) -> list[Fault]:
         return [self.loses_the_storage_network, self.loses_the_other_node,
@@ -94,7 +97,8 @@ class LastingFaults(FaultsOfDisks):
                 self.go_on_and_move(load, asked=self.next_to(node))
             under_way.end()
             wait_until("all is well again", self.is_well, WELL_S)
-            self.move_back()
+            for part in self.parts:
+                self.move_back(part)
         load.assert_verified()
 
     def go_on_and_move(self, load: Load, asked: StorageNode) -> None:
@@ -105,10 +109,11 @@ class LastingFaults(FaultsOfDisks):
         print(f", a change ends with {moved.status}", end="", flush=True)
         load.wait_writes()
 
-    def move_back(self) -> None:
+    def move_back(self, part: str) -> None:
+        """So each fault meets the same owners, and no long pause from those before it."""
         def is_back() -> bool:
-            self.nodes[0].ctl(f"volume activate {self.moved} --controller 0", check=False)
-            volume = self.nodes[0].ctl_json(f"volume show {self.moved}")["volume"]
+            self.nodes[0].ctl(f"volume activate {part} --controller 0", check=False)
+            volume = self.nodes[0].ctl_json(f"volume show {part}")["volume"]
             return not volume.get("owner", 0) and self.is_well()
         wait_until("it has its first owner again", is_back, WELL_S)
 
@@ -123,27 +128,47 @@ class LastingFaultsTest(LastingFaults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
-class LastingFaultsOfFrontsTest(LastingFaults, AskedFronts):
-    """Both nodes serve a host that has a head, and each owns a leg."""
+class LastingFaultsWithHead(LastingFaults, AskedFronts):
+    """The host has one."""
 
-    moved = "v1/0"
-
-    def test_host_goes_on(self) -> None:
-        self.create()
+    def outlast_with_head(self) -> None:
         device, nqn = self.make_head()
         self.outlast(Load(self.host, device))
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
 
+    def is_well(self) -> bool:
+        self.host.machine.run(TAKE_PATHS, check=False)
+        return super().is_well() and self.are_paths_well()
+
+
+@soak_only
+class LastingFaultsWithHeadTest(LastingFaultsWithHead):
+    """A mirror over both nodes, for which the head asks by itself."""
+
+    policy = "active-standby"
+
+    def test_host_goes_on(self) -> None:
+        self.nodes[0].ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+                          "--standbys 1")
+        self.outlast_with_head()
+
+
+@soak_only
+class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
+    """Both nodes serve the host, and each owns a leg."""
+
+    moved = "v1/0"
+    parts = LEGS
+
+    def test_host_goes_on(self) -> None:
+        self.create()
+        self.outlast_with_head()
+
     def faults(self) -> list[Fault]:
         """Two nodes that both reach the host and not each other keep a leg each, and wait."""
         apart = (self.loses_the_other_node, self.is_not_heard_by_the_other)
         return [fault for fault in super().faults() if fault not in apart]
-
-    def is_well(self) -> bool:
-        self.host.machine.run(TAKE_PATHS, check=False)
-        return super().is_well() and self.are_paths_active()
 
 
 @soak_only
@@ -151,8 +176,23 @@ class LastingFaultsOfLegsTest(LastingFaults, LegHeads):
     """Three nodes; store1 serves a stock host, and has a head over the leg that is moved."""
 
     moved = "v1/1"
+    parts = ("v1", *LEGS)
 
     def test_host_goes_on(self) -> None:
         load, _, nqn = self.loaded_volume()
         self.outlast(load)
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LastingFaultsOfTopTest(LastingFaults):
+    """The same volume on nodes without heads; what is moved is the volume on top."""
+
+    storage_nodes = 3
+    parts = ("v1", *LEGS)
+
+    def test_host_goes_on(self) -> None:
+        self.nodes[0].ctl(CREATE)
+        device, nqn = self.attached("v1", controllers=3)
+        self.outlast(Load(self.host, device))
         self.delete_leaves_nothing(nqn)
