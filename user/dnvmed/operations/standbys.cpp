@@ -9,6 +9,7 @@
 #include "model/past_failovers.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/spread.h"
 #include "plan/stock.h"
 
 namespace dnvme::daemon {
