@@ -18,6 +18,12 @@ struct VolumeActivateOptions {
     bool dry_run = false;
 };
 
+void warn(const Session& session, const v1::Plan& plan) {
+    for (const std::string& note : plan.notes()) {
+        session.streams.err << note << "\n";
+    }
+}
+
 /// What it would cost is told first, and asked about twice.
 Status confirm_loss(Session& session, v1::ActivateVolumeRequest request) {
     request.set_dry_run(true);
@@ -25,9 +31,7 @@ Status confirm_loss(Session& session, v1::ActivateVolumeRequest request) {
     if (!rehearsed) {
         return tl::unexpected(rehearsed.error());
     }
-    for (const std::string& note : rehearsed->plan.notes()) {
-        session.streams.err << note << "\n";
-    }
+    warn(session, rehearsed->plan);
     if (auto first = confirm(session, "Accept that?"); !first) {
         return first;
     }
@@ -51,11 +55,17 @@ Status activate(Session& session, const VolumeActivateOptions& arguments) {
         }
     }
     request.set_dry_run(arguments.dry_run);
-    return run_and_show(session, &Client::Stub::ActivateVolume, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.activated(event.volume());
-                            return {};
-                        });
+    return run_change(session, &Client::Stub::ActivateVolume, request)
+        .map([&](const Outcome& outcome) {
+            if (arguments.dry_run) {
+                session.formatter.plan(outcome.plan);
+                return;
+            }
+            if (!arguments.force_stale) {  // else all was accepted before
+                warn(session, outcome.plan);
+            }
+            session.formatter.activated(outcome.object.volume());
+        });
 }
 
 Result<std::uint32_t> parse_controller(const std::string& text) {

@@ -13,26 +13,12 @@
 #include "model/redundancy.h"
 #include "node_status.h"
 #include "planned_move.h"
+#include "standby_choice.h"
 #include "stuck_owner.h"
 
 namespace dnvme::daemon {
 
 namespace {
-
-/// How many are connected to the controller of a volume on @p node; nothing if that does not tell.
-std::optional<int> count_hosts(const store::Statuses& statuses, const std::string& node,
-                               const v1::Volume& volume) {
-    const auto status = statuses.online.find(node);
-    if (status == statuses.online.end()) {
-        return std::nullopt;
-    }
-    for (const v1::ConnectedHosts& hosts : status->second.connected()) {
-        if (std::ranges::count(hosts.volumes(), volume.uuid()) != 0) {
-            return hosts.addresses_size();
-        }
-    }
-    return std::nullopt;
-}
 
 /// As far as its node tells.
 bool may_serve(const store::Statuses& statuses, const std::string& node, const v1::Volume& front) {
@@ -157,11 +143,7 @@ std::optional<std::uint32_t> Departure::successor(const v1::Volume& volume) cons
             able.push_back(number);
         }
     }
-    std::vector<std::uint32_t> reached = able;
-    std::erase_if(reached, [&](std::uint32_t number) {
-        return !check_hosts_follow(places_, statuses_, volume, number);
-    });
-    return places_.first_choice(volume, reached.empty() ? able : reached);
+    return best_standby(places_, statuses_, volume, able);
 }
 
 /// Empty: it is not.

@@ -6,6 +6,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/parity.h"
+#include "standby_choice.h"
 
 namespace dnvme::daemon {
 
@@ -114,7 +115,7 @@ std::optional<std::uint32_t> Judge::successor() const {
             able.push_back(number);
         }
     }
-    return places_.first_choice(volume_, able);
+    return best_standby(places_, statuses_, volume_, able);
 }
 
 std::optional<Takeover> Judge::replace_owner(const std::string& lost, bool force) const {

@@ -14,6 +14,7 @@
 #include "model/redundancy.h"
 #include "node_status.h"
 #include "planned_move.h"
+#include "standby_choice.h"
 #include "stuck_owner.h"
 
 namespace dnvme::daemon {
@@ -210,8 +211,9 @@ bool Look::is_reached_elsewhere(const v1::Volume& volume) const {
 
 std::optional<Aim> Look::leave(const v1::Volume& volume, const std::string& why,
                                std::chrono::seconds after) const {
-    const auto next = needs_no_other(volume) ? std::optional(volume.owner())
-                                             : places_.first_choice(volume, successors(volume));
+    const auto next = needs_no_other(volume)
+                          ? std::optional(volume.owner())
+                          : best_standby(places_, statuses_, volume, successors(volume));
     if (!next) {
         return std::nullopt;
     }
@@ -314,7 +316,7 @@ std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
     }
     const bool goes_to_them = third.empty() && has_all_without(places_, statuses_, leg, owner) &&
                               !why_cut_off(places_, statuses_, leg);
-    const auto next = places_.first_choice(leg, goes_to_them ? own : third);
+    const auto next = best_standby(places_, statuses_, leg, goes_to_them ? own : third);
     if (!next) {
         return std::nullopt;
     }
@@ -354,7 +356,7 @@ std::optional<Aim> Look::try_another(const v1::Volume& volume,
     const bool can_go_back = std::erase(able, last.from()) != 0;
     const auto next = can_go_back && (is_first || able.empty())
                           ? std::optional(last.from())
-                          : places_.first_choice(volume, able);
+                          : best_standby(places_, statuses_, volume, able);
     if (!next) {
         return std::nullopt;
     }

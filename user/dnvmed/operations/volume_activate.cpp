@@ -15,6 +15,7 @@
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
 #include "operations/volumes.h"
+#include "standby_choice.h"
 #include "stuck_owner.h"
 
 namespace dnvme::daemon {
@@ -70,6 +71,18 @@ Status check_fit(const Context& context, const v1::Volume& volume, const std::st
                 fmt::format("node '{}' could not serve volume '{}' ({}): choose another "
                             "controller, or take that disk out first",
                             node, volume.name(), *why));
+}
+
+/// No refusal: hosts that the change before has cut off are back within seconds.
+void note_hosts_behind(const Context& context, const v1::Volume& volume, std::uint32_t controller,
+                       Intent& intent) {
+    const model::Places places(context.cluster);
+    if (!check_hosts_follow(places, context.statuses, volume, controller)) {
+        intent.notes.push_back(fmt::format(
+            "fewer hosts were last seen connected to node {} than to node {}: the others wait "
+            "until they are, as by 'dnvmectl host connect --all'",
+            places.node_of(volume, controller), places.node_of(volume)));
+    }
 }
 
 /// One change after the other.
@@ -286,6 +299,7 @@ Result<Intent> give_to_another(const Context& context, v1::Volume volume,
     if (auto can = check_handover(context, volume, request); !can) {
         return pass(can.error());
     }
+    note_hosts_behind(context, volume, request.controller(), intent);
     model::change_owner(volume, request.controller());
     volume.clear_own_moves();  // somebody has looked, and may have been wrong
     if (is_forced(request)) {
@@ -362,7 +376,7 @@ Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& v
             able.push_back(number);
         }
     }
-    if (const auto chosen = places.first_choice(volume, able)) {
+    if (const auto chosen = best_standby(places, context.statuses, volume, able)) {
         return *chosen;
     }
     return fail(Code::precondition,

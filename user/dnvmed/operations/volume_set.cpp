@@ -21,14 +21,15 @@ namespace {
 /// As if the first controller there had lost the volume: the leader will take it back
 /// (owner_choice.h).
 void send_home(const model::Places& places, v1::Volume& volume) {
-    std::vector<std::uint32_t> numbers;
-    for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
-        numbers.push_back(number);
-    }
     if (places.is_preferred(volume, places.node_of(volume))) {
         volume.clear_home();
-    } else {
-        volume.set_home(*places.first_choice(volume, numbers));
+        return;
+    }
+    for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
+        if (places.is_preferred(volume, places.node_of(volume, number))) {
+            volume.set_home(number);
+            return;
+        }
     }
 }
 

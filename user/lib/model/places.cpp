@@ -167,16 +167,6 @@ bool Places::is_preferred(const v1::Volume& volume, const std::string& node) con
     return !preferred.empty() && site_of(node) == preferred;
 }
 
-std::optional<std::uint32_t> Places::first_choice(const v1::Volume& volume,
-                                                  const std::vector<std::uint32_t>& able) const {
-    const auto preferred = std::find_if(able.begin(), able.end(), [&](std::uint32_t number) {
-        return is_preferred(volume, node_of(volume, number));
-    });
-    if (preferred != able.end())
-        return *preferred;
-    return able.empty() ? std::nullopt : std::optional(able.front());
-}
-
 std::set<std::string> nodes_on_leave(const Cluster& cluster, v1::Leave::Kind kind) {
     std::set<std::string> nodes;
     for (const auto& [name, node] : cluster.nodes) {

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -74,10 +73,6 @@ class Places {
     [[nodiscard]] Rack rack_of(const std::string& node) const;
     /// Whether @p node is in the preferred site of the volume; no node is if it has none.
     [[nodiscard]] bool is_preferred(const v1::Volume& volume, const std::string& node) const;
-    /// Of controllers that could own the volume: the first one in its preferred site, else the
-    /// first one.
-    [[nodiscard]] std::optional<std::uint32_t> first_choice(
-        const v1::Volume& volume, const std::vector<std::uint32_t>& able) const;
 
   private:
     [[nodiscard]] std::string first_node_of(const v1::Volume& volume) const;

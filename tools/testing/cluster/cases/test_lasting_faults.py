@@ -17,6 +17,7 @@ from cases.test_sites_of_legs import LEGS
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import Timeouts
+from stage.host import argument_of
 from stage.load import Load
 from stage.node import BIN
 
@@ -69,6 +70,44 @@ class LegIsOutOfReachTest(Faults):
         self.wait_whole()
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class StandbyIsOutOfReachTest(Faults):
+    """The host has no connection to the first of two standbys."""
+
+    storage_nodes = 3
+    further_disks = []
+
+    def test_the_other_one_takes_over(self) -> None:
+        device, nqn = self.connected_but_to_store2()
+        load = Load(self.host, device)
+        with self.states_if_it_fails(), self.loses_power(self.nodes[0]):
+            self.wait_served_by(2, "degraded")
+            load.wait_writes()
+            self.assertEqual(self.nodes[2].ctl_json("volume show v1")["volume"]["epoch"], 2)
+        self.wait_whole()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_who_names_it_is_warned(self) -> None:
+        _, nqn = self.connected_but_to_store2()
+        self.assertIn("fewer hosts", self.nodes[0].ctl("volume activate v1 --controller 1").stderr)
+        self.delete_leaves_nothing(nqn)
+
+    def connected_but_to_store2(self) -> tuple[str, str]:
+        first = self.nodes[0]
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 2 "
+                  "--standby-nodes store2,store3 --place 0.0=disk1 --place 0.1=disk3")
+        to_first, _, to_third = first.ctl("volume attach v1 host1").stdout.splitlines()
+        device = self.host.connect(to_first)
+        self.host.machine.run(to_third)
+        wait_until("the nodes have told", lambda: self.lacks_host(1) and not self.lacks_host(2))
+        return device, argument_of(to_first, "-n")
+
+    def lacks_host(self, controller: int) -> bool:
+        told = self.nodes[0].ctl(f"volume activate v1 --controller {controller} --dry-run")
+        return "fewer hosts" in told.stdout
 
 
 class LastingFaults(FaultsOfDisks):

@@ -48,14 +48,6 @@ struct DrainTest : Mirror {
         const auto steps = all_steps(cluster, statuses, node);
         return steps ? "" : steps.error().message();
     }
-    void connect(const std::string& node, int hosts) {
-        statuses.online.at(node).clear_connected();
-        v1::ConnectedHosts& told = *statuses.online.at(node).add_connected();
-        told.add_volumes(volume().uuid());
-        for (int host = 0; host < hosts; ++host) {
-            told.add_addresses("192.0.2." + std::to_string(100 + host));
-        }
-    }
     /// Its only member is on n1.
     void give_up_redundancy() {
         volume().mutable_legs(0)->mutable_members()->DeleteSubrange(1, 1);

@@ -6,6 +6,7 @@
 #include "mirror.h"
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "sys/disks.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -105,6 +106,34 @@ TEST_F(FailoverTest, StandbyInThePreferredSiteComesFirst) {
     lose("n3", {});
     ASSERT_THAT(found(), SizeIs(1));
     EXPECT_EQ(found()[0].owner, "n2") << "better there than nowhere";
+}
+
+TEST_F(FailoverTest, HostsCountForMoreThanTheSite) {
+    (*cluster.nodes["n2"].mutable_labels())["site"] = "a";
+    volume().mutable_placement()->set_preferred_site("a");
+    connect("n2", 1);
+    connect("n3", 2);
+    lose("n1", {"n2"});
+    EXPECT_EQ(found().at(0).owner, "n3");
+    connect("n2", 2);
+    EXPECT_EQ(found().at(0).owner, "n2");
+}
+
+TEST_F(FailoverTest, StandbyWhoseDiskHangsComesLast) {
+    member(0).set_disk_uuid("uuid-n3");
+    connect("n2", 1);
+    statuses.online["n2"].mutable_disks(0)->set_problem(std::string(sys::kDiskHangs));
+    lose("n1", {"n2", "n3"});
+    EXPECT_EQ(found().at(0).owner, "n3");
+}
+
+TEST_F(FailoverTest, StandbyBesideAStaleMemberMayBeCutOff) {
+    member(0).set_disk_uuid("uuid-n3");
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    lose("n1", {"n3"});
+    EXPECT_EQ(found().at(0).owner, "n3");
+    connect("n2", 1);
+    EXPECT_EQ(found().at(0).owner, "n2") << "not from the host";
 }
 
 TEST_F(FailoverTest, NodeInMaintenanceTakesNothingOver) {

@@ -58,6 +58,15 @@ struct Mirror : testing::Test {
             statuses.online[witness].add_silent(node);
         }
     }
+    /// @p node says that so many are connected to its controller.
+    void connect(const std::string& node, int hosts) {
+        statuses.online.at(node).clear_connected();
+        v1::ConnectedHosts& told = *statuses.online.at(node).add_connected();
+        told.add_volumes(volume().uuid());
+        for (int host = 0; host < hosts; ++host) {
+            told.add_addresses("192.0.2." + std::to_string(100 + host));
+        }
+    }
 
     model::Cluster cluster;
     store::Statuses statuses;

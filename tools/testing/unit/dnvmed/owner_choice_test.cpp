@@ -91,6 +91,19 @@ struct OwnerChoiceTest : Mirror {
     v1::Volume moved;
 };
 
+TEST_F(OwnerChoiceTest, ChangeByHandGoesToTheHostsOrSaysThatItDoesNot) {
+    see("n2", {"h1"});
+    see("n3", {"h1", "h2", "h3"});
+    v1::ActivateVolumeRequest request;
+    request.set_volume("v");
+    request.set_controller(1);
+    EXPECT_THAT(by_hand(request).value().notes,
+                ElementsAre(testing::HasSubstr("connected to node n2 than to node n1")));
+    request.set_any_standby(true);
+    EXPECT_EQ(by_hand(request).value().what, "activate controller 2 of volume 'v'");
+    EXPECT_THAT(by_hand(request).value().notes, IsEmpty());
+}
+
 TEST_F(OwnerChoiceTest, VolumeFollowsHostsThatHaveLostItsOwner) {
     see("n1", {});
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "they may be back at once";
