@@ -42,7 +42,8 @@ std::optional<std::uint32_t> best_standby(const model::Places& places,
         const std::string node = places.node_of(volume, number);
         return std::tuple(!why_unfit(places, statuses, volume, node),
                           count_hosts(statuses, node, volume).value_or(0),
-                          places.is_preferred(volume, node), !has_stale_member(places, volume, node));
+                          places.is_preferred(volume, node),
+                          !has_stale_member(places, volume, node));
     };
     const auto best = std::ranges::max_element(able, {}, merit);
     return best == able.end() ? std::nullopt : std::optional(*best);
