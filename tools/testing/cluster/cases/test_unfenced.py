@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from cases.test_fronts import LOSE_ANSWERS
 from cases.test_handover import Apart
 from cases.test_leg_heads import paths_of
@@ -13,6 +15,9 @@ from stage.load import Load
 
 # Of the members, whatever their ports.
 ANSWERS = "ip daddr {to} tcp sport 4420-5443"
+ANSWER_AGAIN = "nft delete table inet answers"
+# Without answers; too short for a member to be given up.
+ATTEMPT_S = 2
 # How often the kernel was not let in again.
 REFUSALS = "dmesg | grep -c 'Failed reconnect attempt\\|Removing ctrl\\|Removing controller'; true"
 # Connections that a node still serves. It ends them some seconds after it has heard nothing more.
@@ -41,7 +46,7 @@ def return_after_overwrite(paused: StorageNode, disks: StorageNode, load: Load) 
     load.end()
     wait_until("nothing can be answered", lambda: not disks.machine.run(
         CONNECTIONS.format(to=paused.machine.address)).stdout)
-    disks.machine.run("nft delete table inet answers")
+    disks.machine.run(ANSWER_AGAIN)
     paused.machine.resume()
 
 
@@ -61,8 +66,7 @@ class Returns(Apart):
         """Some had got no answer: they are sent again. The host has overwritten them meanwhile."""
         first, second = self.nodes[:2]
         load = Load(self.host, self.make_volume(), size=SIZE)
-        lose_answers(second, to=first)
-        wait_until("writes wait for an answer", lambda: self.under_way() > 1)
+        wait_until("writes wait for an answer", lambda: self.catch_writes(load))
         first.stop_daemon("KILL")
         first.machine.run(WAIT_FOR_THE_CONNECTION)
         first.machine.pause()
@@ -70,6 +74,18 @@ class Returns(Apart):
         return_after_overwrite(first, second, load)
         wait_until("they were sent again, or refused", self.are_through)
         return load
+
+    def catch_writes(self, load: Load) -> bool:
+        """One attempt. If the array writes its bitmap just then, all else waits behind that."""
+        first, second = self.nodes[:2]
+        lose_answers(second, to=first)
+        with suppress(TimeoutError):
+            wait_until("some are sent", lambda: self.under_way() > 1, ATTEMPT_S)
+            return True
+        second.machine.run(ANSWER_AGAIN)
+        load.wait_writes()
+        self.wait_whole()
+        return False
 
     def are_through(self) -> bool:
         return self.under_way() == 0
