@@ -334,8 +334,16 @@ done
 """
 
 
+class FaultsBelowHead(Faults, AskedFronts):
+    """The host has one, which is given its paths again when they are back."""
+
+    def is_well(self) -> bool:
+        self.host.machine.run(TAKE_PATHS, check=False)
+        return super().is_well() and self.are_paths_well()
+
+
 @soak_only
-class FaultsOfFrontsTest(Faults, AskedFronts):
+class FaultsOfFrontsTest(FaultsBelowHead):
     """Both nodes serve the volume, and each owns a leg."""
 
     moved = "v1/0"
@@ -346,7 +354,3 @@ class FaultsOfFrontsTest(Faults, AskedFronts):
         self.endure(device)
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
-
-    def is_well(self) -> bool:
-        self.host.machine.run(TAKE_PATHS, check=False)
-        return super().is_well() and self.are_paths_well()

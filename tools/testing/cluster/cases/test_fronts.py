@@ -49,6 +49,7 @@ table inet answers {{
     chain lose {{ type filter hook output priority 0; {answers} drop; }}
 }}
 end"""
+ANSWER_AGAIN = "nft delete table inet answers"
 REMOVE_HEAD = f"echo 0 > {HEAD}/enable; rmdir {HEAD}/paths/* {HEAD}"
 
 
@@ -123,7 +124,7 @@ class FrontsTest(AskedFronts):
         self.wait_serving("store1")
         # What is late would land on newer blocks.
         load.wait_writes(share=2)
-        first.machine.run("nft delete table inet answers")
+        first.machine.run(ANSWER_AGAIN)
         second.machine.resume()
         self.wait_serving("store1", "store2")
         wait_until("both paths are active again", self.are_paths_well)

@@ -9,9 +9,9 @@ import os
 import time
 from itertools import product
 
-from cases.test_faults import BEYOND_KEEP_ALIVE_S, TAKE_PATHS, WELL_S, Fault, Faults, UnderWay
+from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
-from cases.test_fronts import REMOVE_HEAD, AskedFronts
+from cases.test_fronts import REMOVE_HEAD
 from cases.test_leg_heads import CREATE, LegHeads
 from cases.test_sites_of_legs import LEGS
 from stage import StorageNode, wait_until
@@ -126,10 +126,12 @@ class LastingFaults(FaultsOfDisks):
                 self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still]
 
     def outlast(self, load: Load) -> None:
-        for fault, node in product(self.faults(), self.nodes):
-            name = f"{node.machine.name} {fault.__name__.replace('_', ' ')}"
-            if ONLY not in name:
-                continue
+        named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
+                 for fault, node in product(self.faults(), self.nodes)}
+        wanted = [name for name in named if ONLY in name]
+        self.assertTrue(wanted, f"DNVME_TEST_LASTING is part of none of {list(named)}")
+        for name in wanted:
+            fault, node = named[name]
             print(f"\n    {name}", end="", flush=True)
             under_way = UnderWay(fault(node), 0)
             with self.subTest(name), self.states_if_it_fails():
@@ -149,7 +151,7 @@ class LastingFaults(FaultsOfDisks):
         load.wait_writes()
 
     def move_back(self, part: str) -> None:
-        """So each fault meets the same owners, and no long pause from those before it."""
+        """So each fault meets the same owners. A move also ends the leader's pause."""
         def is_back() -> bool:
             self.nodes[0].ctl(f"volume activate {part} --controller 0", check=False)
             volume = self.nodes[0].ctl_json(f"volume show {part}")["volume"]
@@ -167,7 +169,7 @@ class LastingFaultsTest(LastingFaults):
         self.delete_leaves_nothing(nqn)
 
 
-class LastingFaultsWithHead(LastingFaults, AskedFronts):
+class LastingFaultsWithHead(LastingFaults, FaultsBelowHead):
     """The host has one."""
 
     def outlast_with_head(self) -> None:
@@ -175,10 +177,6 @@ class LastingFaultsWithHead(LastingFaults, AskedFronts):
         self.outlast(Load(self.host, device))
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
-
-    def is_well(self) -> bool:
-        self.host.machine.run(TAKE_PATHS, check=False)
-        return super().is_well() and self.are_paths_well()
 
 
 @soak_only

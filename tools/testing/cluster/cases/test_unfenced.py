@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from cases.test_fronts import LOSE_ANSWERS
+from cases.test_fronts import ANSWER_AGAIN, LOSE_ANSWERS
 from cases.test_handover import Apart
 from cases.test_leg_heads import paths_of
 from stage import StorageNode, wait_until
@@ -15,7 +15,6 @@ from stage.load import Load
 
 # Of the members, whatever their ports.
 ANSWERS = "ip daddr {to} tcp sport 4420-5443"
-ANSWER_AGAIN = "nft delete table inet answers"
 # Without answers; too short for a member to be given up.
 ATTEMPT_S = 2
 # How often the kernel was not let in again.
