@@ -9,8 +9,8 @@
 #include "model/places.h"
 #include "store/statuses.h"
 
-/// Which of several standbys gets a volume, whatever it leaves its owner for. By what the nodes
-/// say, which may be some seconds old. Pure.
+/// Which of several standbys gets a volume that has to leave its owner. By what the nodes say,
+/// which may be some seconds old. Pure.
 namespace dnvme::daemon {
 
 /// How many are connected to the controller of @p volume on @p node; nothing if that does not tell.
