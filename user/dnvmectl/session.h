@@ -54,7 +54,7 @@ Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc,
     return outcome;
 }
 
-/// Runs a change and shows its plan if it was a dry run; else @p show, given the last event, shows
+/// Runs a change and shows its plan if it was a dry run; else @p show, given the Outcome, shows
 /// what came of it and returns whether that could be done.
 template <class Request, class Show>
 Status run_and_show(Session& session, Client::ChangeRpc<Request> rpc, const Request& request,
@@ -67,7 +67,7 @@ Status run_and_show(Session& session, Client::ChangeRpc<Request> rpc, const Requ
         session.formatter.plan(outcome->plan);
         return {};
     }
-    return show(outcome->object);
+    return show(*outcome);
 }
 
 /// For a create; @p view takes the object from the last event:
@@ -75,8 +75,8 @@ Status run_and_show(Session& session, Client::ChangeRpc<Request> rpc, const Requ
 template <class Request, class View>
 Status run_create(Session& session, Client::ChangeRpc<Request> rpc, const Request& request,
                   const View& (v1::Event::*view)() const) {
-    return run_and_show(session, rpc, request, [&](const v1::Event& event) -> Status {
-        session.formatter.created((event.*view)());
+    return run_and_show(session, rpc, request, [&](const Outcome& outcome) -> Status {
+        session.formatter.created((outcome.object.*view)());
         return {};
     });
 }
@@ -85,8 +85,8 @@ Status run_create(Session& session, Client::ChangeRpc<Request> rpc, const Reques
 template <class Request>
 Status run_head_change(Session& session, Client::ChangeRpc<Request> rpc, const Request& request,
                        const std::string& what) {
-    return run_and_show(session, rpc, request, [&](const v1::Event& event) -> Status {
-        session.formatter.changed(event.head(), what);
+    return run_and_show(session, rpc, request, [&](const Outcome& outcome) -> Status {
+        session.formatter.changed(outcome.object.head(), what);
         return {};
     });
 }

@@ -32,7 +32,7 @@ Status delete_object(Session& session, const DeleteOptions& arguments) {
     request.set_force(arguments.force);
     request.set_dry_run(arguments.dry_run);
     return run_and_show(session, Noun::delete_rpc, request,
-                        [&](const v1::Event& /*event*/) -> Status {
+                        [&](const Outcome& /*outcome*/) -> Status {
                             session.formatter.deleted(Noun::word, arguments.name);
                             return {};
                         });

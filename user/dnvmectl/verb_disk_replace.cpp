@@ -8,8 +8,8 @@ namespace {
 
 Status replace(Session& session, const v1::ReplaceDiskRequest& request) {
     return run_and_show(session, &Client::Stub::ReplaceDisk, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.replaced(event.disk(), request.name());
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.replaced(outcome.object.disk(), request.name());
                             return {};
                         });
 }

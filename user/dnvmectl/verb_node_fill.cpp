@@ -7,16 +7,11 @@ namespace dnvme::ctl {
 namespace {
 
 Status fill_node(Session& session, const v1::FillNodeRequest& request) {
-    const auto outcome = run_change(session, &Client::Stub::FillNode, request);
-    if (!outcome) {
-        return tl::unexpected(outcome.error());
-    }
-    if (request.dry_run()) {
-        session.formatter.plan(outcome->plan);
-    } else {
-        session.formatter.filled(outcome->object.node(), outcome->plan);
-    }
-    return {};
+    return run_and_show(session, &Client::Stub::FillNode, request,
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.filled(outcome.object.node(), outcome.plan);
+                            return {};
+                        });
 }
 
 }  // namespace

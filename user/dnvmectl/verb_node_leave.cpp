@@ -18,16 +18,10 @@ struct MaintenanceArguments {
 /// What it means is said also when it was done.
 template <class Request>
 Status run_and_tell(Session& session, Client::ChangeRpc<Request> rpc, const Request& request) {
-    const auto outcome = run_change(session, rpc, request);
-    if (!outcome) {
-        return tl::unexpected(outcome.error());
-    }
-    if (request.dry_run()) {
-        session.formatter.plan(outcome->plan);
-    } else {
-        session.formatter.leaves(outcome->object.node(), outcome->plan);
-    }
-    return {};
+    return run_and_show(session, rpc, request, [&](const Outcome& outcome) -> Status {
+        session.formatter.leaves(outcome.object.node(), outcome.plan);
+        return {};
+    });
 }
 
 Status maintain(Session& session, const MaintenanceArguments& arguments) {

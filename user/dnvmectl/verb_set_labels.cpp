@@ -28,8 +28,8 @@ using PartOfEvent = const View& (v1::Event::*)() const;
 
 template <class View>
 Status set(Session& session, Rpc rpc, const v1::SetLabelsRequest& request, PartOfEvent<View> view) {
-    return run_and_show(session, rpc, request, [&](const v1::Event& event) -> Status {
-        session.formatter.changed((event.*view)());
+    return run_and_show(session, rpc, request, [&](const Outcome& outcome) -> Status {
+        session.formatter.changed((outcome.object.*view)());
         return {};
     });
 }

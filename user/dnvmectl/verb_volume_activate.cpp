@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "dnvmectl/arguments.h"
+#include "dnvmectl/text.h"
 #include "dnvmectl/verbs.h"
 
 namespace dnvme::ctl {
@@ -20,7 +21,7 @@ struct VolumeActivateOptions {
 
 void warn(const Session& session, const v1::Plan& plan) {
     for (const std::string& note : plan.notes()) {
-        session.streams.err << note << "\n";
+        session.streams.err << printable(note) << '\n';
     }
 }
 
@@ -55,17 +56,14 @@ Status activate(Session& session, const VolumeActivateOptions& arguments) {
         }
     }
     request.set_dry_run(arguments.dry_run);
-    return run_change(session, &Client::Stub::ActivateVolume, request)
-        .map([&](const Outcome& outcome) {
-            if (arguments.dry_run) {
-                session.formatter.plan(outcome.plan);
-                return;
-            }
-            if (!arguments.force_stale) {  // else all was accepted before
-                warn(session, outcome.plan);
-            }
-            session.formatter.activated(outcome.object.volume());
-        });
+    return run_and_show(session, &Client::Stub::ActivateVolume, request,
+                        [&](const Outcome& outcome) -> Status {
+                            if (!arguments.force_stale) {  // else all was accepted before
+                                warn(session, outcome.plan);
+                            }
+                            session.formatter.activated(outcome.object.volume());
+                            return {};
+                        });
 }
 
 Result<std::uint32_t> parse_controller(const std::string& text) {

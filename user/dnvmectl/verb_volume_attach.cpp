@@ -25,27 +25,25 @@ Result<v1::HostView> find_host(Session& session, const std::string& name) {
     return hosts->hosts(0);
 }
 
-Status attach(Session& session, const v1::AttachRequest& request) {
-    const auto outcome = run_change(session, &Client::Stub::AttachVolume, request);
-    if (!outcome) {
-        return tl::unexpected(outcome.error());
-    }
-    if (request.dry_run()) {
-        session.formatter.plan(outcome->plan);
-        return {};
-    }
+Status show_attached(Session& session, const Outcome& outcome, const std::string& name) {
     // The output is for the host's shell.
-    for (const std::string& note : outcome->plan.notes()) {
+    for (const std::string& note : outcome.plan.notes()) {
         if (!session.options.quiet) {
             session.streams.err << printable(note) << '\n';
         }
     }
-    const auto host = find_host(session, request.host());
+    const auto host = find_host(session, name);
     if (!host) {
         return tl::unexpected(host.error());
     }
-    session.formatter.attached({.volume = outcome->object.volume(), .host = *host});
+    session.formatter.attached({.volume = outcome.object.volume(), .host = *host});
     return {};
+}
+
+Status attach(Session& session, const v1::AttachRequest& request) {
+    return run_and_show(session, &Client::Stub::AttachVolume, request, [&](const Outcome& outcome) {
+        return show_attached(session, outcome, request.host());
+    });
 }
 
 }  // namespace

@@ -8,8 +8,8 @@ namespace {
 
 Status detach(Session& session, const v1::AttachRequest& request) {
     return run_and_show(session, &Client::Stub::DetachVolume, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.detached(event.volume(), request.host());
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.detached(outcome.object.volume(), request.host());
                             return {};
                         });
 }

@@ -8,8 +8,8 @@ namespace {
 
 Status rename(Session& session, const v1::RenameVolumeRequest& request) {
     return run_and_show(session, &Client::Stub::RenameVolume, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.renamed(event.volume(), request.name());
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.renamed(outcome.object.volume(), request.name());
                             return {};
                         });
 }

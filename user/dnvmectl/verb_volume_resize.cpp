@@ -31,8 +31,8 @@ Result<NewSize> parse_new_size(const std::string& text) {
 
 Status resize(Session& session, const v1::ResizeVolumeRequest& request) {
     return run_and_show(session, &Client::Stub::ResizeVolume, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.resized(event.volume());
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.resized(outcome.object.volume());
                             return {};
                         });
 }

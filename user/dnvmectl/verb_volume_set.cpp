@@ -39,8 +39,8 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
 
 Status set(Session& session, const v1::SetVolumeRequest& request) {
     return run_and_show(session, &Client::Stub::SetVolume, request,
-                        [&](const v1::Event& event) -> Status {
-                            session.formatter.changed(event.volume());
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.changed(outcome.object.volume());
                             return {};
                         });
 }
