@@ -75,7 +75,6 @@ class Departure {
     }
     [[nodiscard]] std::string where_to(const v1::Volume& volume) const;
     [[nodiscard]] int count_members(const v1::Volume& volume) const;
-    [[nodiscard]] bool has_copy_here(const v1::Volume& volume) const;
     /// But for the nodes in @p without.
     [[nodiscard]] bool has_all_elsewhere(const v1::Volume& volume,
                                          const std::set<std::string>& without = {}) const;
@@ -102,14 +101,6 @@ int Departure::count_members(const v1::Volume& volume) const {
             leg.members(), [&](const auto& member) { return places_.node_of(member) == node_; }));
     }
     return count;
-}
-
-bool Departure::has_copy_here(const v1::Volume& volume) const {
-    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
-            return member.sync() == v1::LogicalDisk::IN_SYNC && places_.node_of(member) == node_;
-        });
-    });
 }
 
 bool Departure::has_all_elsewhere(const v1::Volume& volume,
@@ -152,7 +143,8 @@ std::string Departure::why_cut_off(const v1::Volume& volume) const {
         return "no other node that is online has all its data";
     }
     if (!owns(volume) || successor(volume) || is_served_without(cluster_, statuses_, volume)) {
-        return !has_copy_here(volume) || has_all_elsewhere(volume, in_maintenance_)
+        const bool has_copy = places_.has_member_on(volume, node_, v1::LogicalDisk::IN_SYNC);
+        return !has_copy || has_all_elsewhere(volume, in_maintenance_)
                    ? ""
                    : "the other nodes that have its data are in maintenance, and may stop, too";
     }

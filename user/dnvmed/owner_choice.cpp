@@ -10,8 +10,8 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
-#include "model/preferred_site.h"
 #include "model/redundancy.h"
+#include "model/winning_side.h"
 #include "node_status.h"
 #include "planned_move.h"
 #include "standby_choice.h"
@@ -84,12 +84,13 @@ class Look {
   private:
     [[nodiscard]] Reached reached(const v1::Volume& volume) const;
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
-    [[nodiscard]] bool wins_in_preferred(const v1::Volume& volume) const;
+    [[nodiscard]] std::optional<model::WinningSide> winner_elsewhere(
+        const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> successors(const v1::Volume& volume) const;
     [[nodiscard]] bool is_reached_elsewhere(const v1::Volume& volume) const;
     [[nodiscard]] bool waits_in_vain(const v1::Volume& volume) const;
-    [[nodiscard]] std::optional<Aim> prefer_site(const v1::Volume& volume) const;
+    [[nodiscard]] std::optional<Aim> follow_winner(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> leave(const v1::Volume& volume, const std::string& why,
                                            std::chrono::seconds after) const;
     [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
@@ -141,19 +142,26 @@ bool Look::is_home_fit(const v1::Volume& volume) const {
             std::ranges::includes(all.at(volume.home()), all.at(volume.owner())));
 }
 
-/// By what the nodes say.
-bool Look::wins_in_preferred(const v1::Volume& volume) const {
-    const auto owner = statuses_.online.find(places_.node_of(volume));
+/// If the node that has the legs says that it does not reach that side. Nobody reaches a leg that
+/// is on its way to another owner.
+std::optional<model::WinningSide> Look::winner_elsewhere(const v1::Volume& volume) const {
+    const v1::VolumeStatus* told =
+        find_volume(statuses_, places_.node_with_legs(volume), volume.uuid());
+    if (told == nullptr || told->unreached().empty()) {
+        return std::nullopt;
+    }
     const auto is_reached = [&](const v1::LogicalDisk& member) {
-        const v1::VolumeStatus* told = find_volume(owner->second, volume.uuid());
-        return told == nullptr || std::ranges::count(told->unreached(), member.uuid()) == 0;
+        const v1::Volume* leg = places_.leg(member);
+        return std::ranges::count(told->unreached(), member.uuid()) == 0 ||
+               (leg != nullptr && !model::has_served(*leg));
     };
     const auto is_there = [&](const v1::LogicalDisk& member) {
         return !is_unsound(statuses_, places_.disk(member.disk_uuid()));
     };
-    return owner != statuses_.online.end() &&
-           model::is_cut_off_from_preferred(places_, volume, is_reached) &&
-           model::has_all_in_preferred(places_, volume, is_there);
+    const model::WinningSide winner(places_, volume);
+    return winner.is_out_of_reach(is_reached) && winner.has_all_data(is_there)
+               ? std::optional(winner)
+               : std::nullopt;
 }
 
 /// The controllers to which some host is connected; all, if the volume has no hosts.
@@ -168,20 +176,24 @@ std::vector<std::uint32_t> Look::open_to_hosts(const v1::Volume& volume) const {
     return numbers;
 }
 
-std::optional<Aim> Look::prefer_site(const v1::Volume& volume) const {
-    if (!wins_in_preferred(volume)) {
+/// A change to that side which is under way is forced: the owner before could let go only by doing
+/// without the members there.
+std::optional<Aim> Look::follow_winner(const v1::Volume& volume) const {
+    const auto winner = winner_elsewhere(volume);
+    if (!winner) {
         return std::nullopt;
     }
-    for (const std::uint32_t number : open_to_hosts(volume)) {
-        if (places_.is_preferred(volume, places_.node_of(volume, number))) {
-            return Aim{
-                .owner = number,
-                .reason = fmt::format("node {} does not reach site {}, which is preferred",
-                                      places_.node_of(volume), volume.placement().preferred_site()),
-                .forced_after = OwnerChoice::kStuck};
-        }
+    std::vector<std::uint32_t> able =
+        model::has_let_go(volume) ? successors(volume) : std::vector{volume.owner()};
+    std::erase_if(able, [&](auto number) { return !winner->has(places_.node_of(volume, number)); });
+    const auto next = best_standby(places_, statuses_, volume, able);
+    if (!next) {
+        return std::nullopt;
     }
-    return std::nullopt;
+    return Aim{.owner = *next,
+               .reason = fmt::format("node {} does not reach {}", places_.node_with_legs(volume),
+                                     winner->words()),
+               .forced_after = OwnerChoice::kStuck};
 }
 
 /// Not on a node that has a disk that hangs: the volume would come back.
@@ -221,8 +233,8 @@ std::optional<Aim> Look::leave(const v1::Volume& volume, const std::string& why,
 }
 
 std::optional<Aim> Look::by_force(const v1::Volume& volume) const {
-    if (auto site = prefer_site(volume)) {
-        return site;
+    if (auto won = follow_winner(volume)) {
+        return won;
     }
     if (const auto why = why_stuck(places_, statuses_, volume)) {
         return leave(volume, *why, OwnerChoice::kStuck);
@@ -263,25 +275,24 @@ void Look::update(const v1::Volume& volume, OwnerChoice::View& view) const {
     view.at_owner = owner->second;
 }
 
-/// To the controller that most hosts have reached, of several the first.
+/// To a controller that more hosts have reached for long enough.
 std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                       const OwnerChoice::View& view) const {
     const Reached all = reached(volume);
-    if (!all.contains(volume.owner())) {
+    if (view.due.empty() || !all.contains(volume.owner())) {
         return std::nullopt;
     }
-    std::uint32_t best = volume.owner();
-    for (const auto& [number, due] : view.due) {
-        if (due <= now_ && all.contains(number) && all.at(number).size() > all.at(best).size()) {
-            best = number;
-        }
-    }
-    if (best == volume.owner()) {
+    std::vector<std::uint32_t> able = successors(volume);
+    std::erase_if(able, [&](auto number) {
+        return !view.due.contains(number) || view.due.at(number) > now_;
+    });
+    const auto best = best_standby(places_, statuses_, volume, able);
+    if (!best) {
         return std::nullopt;
     }
-    return Aim{.owner = best,
+    return Aim{.owner = *best,
                .reason = fmt::format("hosts connected: {} to node {}, {} to node {}",
-                                     all.at(best).size(), places_.node_of(volume, best),
+                                     all.at(*best).size(), places_.node_of(volume, *best),
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
@@ -301,16 +312,17 @@ std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
 }
 
 /// Best to a third node, which may reach both sides. Those that miss the leg would have to do
-/// without the members of its owner, and may be who is cut off. It does not leave its preferred
-/// site: the volume goes there.
+/// without the members of its owner, and may be who is cut off. It does not leave the winning
+/// side: the volume goes there.
 std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
     const std::set<std::string> missing = missed_by(leg);
     const std::string owner = places_.node_of(leg);
+    const model::WinningSide winner(places_, leg);
     std::vector<std::uint32_t> third;
     std::vector<std::uint32_t> own;
     for (const std::uint32_t number : successors(leg)) {
         const std::string node = places_.node_of(leg, number);
-        if (!places_.is_preferred(leg, owner) || places_.is_preferred(leg, node)) {
+        if (!winner.has(owner) || winner.has(node)) {
             (missing.contains(node) ? own : third).push_back(number);
         }
     }

@@ -26,11 +26,11 @@ namespace dnvme::daemon {
 /// A volume that the leader took from its owner goes back there, if that is wanted: by everybody,
 /// or by a volume that prefers the site. Only a leg leaves that for a home elsewhere.
 ///
-/// An owner outside the preferred site that does not reach the members in there loses the volume to
-/// that site, if it could go on alone and some host reaches it: see plan::kHeadStart. So does one
-/// that waits for a disk of its own node, to any standby that some host reaches, and one of several
-/// fronts is shut then: see stuck_owner.h. And so does one that reaches no member elsewhere, and
-/// cannot do without them or is heard by nobody: see plan::kHeadStartOfOthers.
+/// An owner outside the model::WinningSide that does not reach the members in there loses the
+/// volume to that side, if it could go on alone and some host reaches it: see plan::kHeadStart. So
+/// does one that waits for a disk of its own node, to any standby that some host reaches, and one
+/// of several fronts is shut then: see stuck_owner.h. And so does one that reaches no member
+/// elsewhere, and cannot do without them or is heard by nobody: see plan::kHeadStartOfOthers.
 ///
 /// A new owner that does not come to serve a volume loses it, too; and so does that of a leg which
 /// none of those reaches who serve hosts with it.

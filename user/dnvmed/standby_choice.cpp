@@ -8,19 +8,6 @@
 
 namespace dnvme::daemon {
 
-namespace {
-
-bool has_stale_member(const model::Places& places, const v1::Volume& volume,
-                      const std::string& node) {
-    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
-            return member.sync() == v1::LogicalDisk::STALE && places.node_of(member) == node;
-        });
-    });
-}
-
-}  // namespace
-
 std::optional<int> count_hosts(const store::Statuses& statuses, const std::string& node,
                                const v1::Volume& volume) {
     const auto status = statuses.online.find(node);
@@ -43,7 +30,7 @@ std::optional<std::uint32_t> best_standby(const model::Places& places,
         return std::tuple(!why_unfit(places, statuses, volume, node),
                           count_hosts(statuses, node, volume).value_or(0),
                           places.is_preferred(volume, node),
-                          !has_stale_member(places, volume, node));
+                          !places.has_member_on(volume, node, v1::LogicalDisk::STALE));
     };
     const auto best = std::ranges::max_element(able, {}, merit);
     return best == able.end() ? std::nullopt : std::optional(*best);

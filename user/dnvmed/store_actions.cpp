@@ -10,6 +10,7 @@
 #include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/handover.h"
+#include "model/winning_side.h"
 #include "plan/grow_legs.h"
 #include "plan/members.h"
 #include "store/batches.h"
@@ -79,11 +80,31 @@ class Draft {
     std::size_t bytes_ = 0;                      ///< of the volumes
 };
 
+/// Owners of different legs write different records. So whoever may be the first to do without the
+/// other side writes that of the volume on top, too, as it is: only one of two succeeds.
+Status win_race(Draft& draft, const v1::Volume& leg, const std::string& rival) {
+    const model::Places places(draft.cluster());
+    const model::WinningSide winner(places, leg);
+    if (winner.has(rival)) {
+        return fail(Code::precondition, "the other side has come first: it is looked at again");
+    }
+    if (const v1::Volume* top = draft.volume(leg.leg_of());
+        top != nullptr && winner.is_undecided()) {
+        draft.put(*top);
+    }
+    return {};
+}
+
 Status run(Draft& draft, const plan::RecordMember& action) {
     const v1::Volume* found = draft.volume(action.volume_uuid);
     if (found == nullptr || !plan::may_record(*found, action)) {
         return fail(Code::precondition,
                     "its record says something else by now: it is looked at again");
+    }
+    if (!action.rival.empty()) {
+        if (auto won = win_race(draft, *found, action.rival); !won) {
+            return won;
+        }
     }
     v1::Volume volume = *found;
     plan::record_member(volume, action, unix_now());

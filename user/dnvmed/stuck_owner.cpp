@@ -90,10 +90,8 @@ std::optional<std::string> Stuck::trouble_of_taken(const v1::Volume& leg) const 
 /// The same of any leg below the volume, or beside it. The gates over all of them belong to the
 /// volume on top, whose plan on that node stops at the one that hangs.
 std::optional<std::string> Stuck::trouble_of_whole() const {
-    const std::vector<const v1::Volume*> tops = places_.above(volume_);
-    for (const v1::Leg& above : (tops.empty() ? volume_ : *tops.front()).legs()) {
-        const v1::Volume* leg = places_.below(above);
-        if (auto why = leg == nullptr ? std::nullopt : trouble_of_taken(*leg)) {
+    for (const v1::Volume* leg : places_.legs_of_whole(volume_)) {
+        if (auto why = trouble_of_taken(*leg)) {
             return why;
         }
     }
@@ -147,11 +145,6 @@ bool Stuck::is_cut_off() const {
            });
 }
 
-std::string node_with_legs(const model::Places& places, const v1::Volume& volume) {
-    return places.node_of(volume,
-                          model::has_let_go(volume) ? volume.owner() : volume.handover().from());
-}
-
 }  // namespace
 
 std::optional<std::string> why_unfit(const model::Places& places, const store::Statuses& statuses,
@@ -187,7 +180,7 @@ std::optional<std::string> why_stuck(const model::Places& places, const store::S
     if (volume.shut() && model::has_let_go(volume)) {
         return std::nullopt;
     }
-    const std::string node = node_with_legs(places, volume);
+    const std::string node = places.node_with_legs(volume);
     const Stuck stuck(places, statuses, volume, node);
     auto why = model::is_spread(volume) ? stuck.on_a_leg() : stuck.on_a_disk();
     if (!why && !volume.leg_of().empty()) {
@@ -198,7 +191,7 @@ std::optional<std::string> why_stuck(const model::Places& places, const store::S
 
 std::optional<std::string> why_cut_off(const model::Places& places, const store::Statuses& statuses,
                                        const v1::Volume& volume) {
-    const std::string node = node_with_legs(places, volume);
+    const std::string node = places.node_with_legs(volume);
     if (model::is_spread(volume) || !Stuck(places, statuses, volume, node).is_cut_off() ||
         !can_be_followed(places, statuses, volume)) {
         return std::nullopt;

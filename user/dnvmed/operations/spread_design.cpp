@@ -11,7 +11,6 @@
 #include "model/controller_nodes.h"
 #include "model/fronts.h"
 #include "model/places.h"
-#include "model/preferred_site.h"
 #include "model/spread.h"
 #include "operations/volumes.h"
 

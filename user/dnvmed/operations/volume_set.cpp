@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
+#include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
-#include "model/preferred_site.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "model/controllers.h"
 #include "model/fronts.h"
@@ -193,6 +194,23 @@ std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::
             return places.is_preferred(volume, node);
         });
     return nodes;
+}
+
+Status check_controller_in_preferred(const Places& places, const v1::Volume& volume) {
+    if (volume.placement().preferred_site().empty())
+        return {};
+    std::vector<std::string> nodes;
+    for (std::uint32_t number = 0; has_controller(volume, number); number++) {
+        nodes.push_back(places.node_of(volume, number));
+        if (places.is_preferred(volume, nodes.back()))
+            return {};
+    }
+    return fail(Code::precondition,
+                fmt::format("{} '{}' has no controller on a node with the label site={}; those "
+                            "that it has are on {}{}",
+                            volume.leg_of().empty() ? "volume" : "leg", volume.name(),
+                            volume.placement().preferred_site(), fmt::join(nodes, ", "),
+                            volume.leg_of().empty() ? "" : ": ask for more --standbys"));
 }
 
 }  // namespace dnvme::model

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "model/cluster.h"
+#include "model/places.h"
 
 /// Where the controllers of a volume go that has its legs. Which node is better than another is
 /// specified in Documentation/design/placement.rst, "Controllers". Pure.
@@ -24,5 +25,7 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
 /// Nodes that can take one of its controllers, which is to leave its own: those without any, the
 /// best first. The preferred site keeps one.
 std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume);
+/// Errors: precondition (@p volume prefers a site in which it has no controller).
+Status check_controller_in_preferred(const Places& places, const v1::Volume& volume);
 
 }  // namespace dnvme::model

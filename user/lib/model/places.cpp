@@ -47,6 +47,16 @@ std::vector<const v1::Volume*> Places::above(const v1::Volume& leg) const {
     return found == above_.end() ? std::vector<const v1::Volume*>() : found->second;
 }
 
+std::vector<const v1::Volume*> Places::legs_of_whole(const v1::Volume& part) const {
+    const std::vector<const v1::Volume*> tops = above(part);
+    std::vector<const v1::Volume*> legs;
+    for (const v1::Leg& one : (tops.empty() ? part : *tops.front()).legs()) {
+        if (const v1::Volume* found = below(one))
+            legs.push_back(found);
+    }
+    return legs;
+}
+
 const v1::Disk* Places::disk(const std::string& uuid) const {
     const auto found = disks_.find(uuid);
     return found == disks_.end() ? nullptr : found->second;
@@ -108,9 +118,12 @@ bool Places::is_served_by(const v1::Volume& volume, const std::string& node) con
     return home.empty() || home == node;
 }
 
+std::string Places::node_with_legs(const v1::Volume& volume) const {
+    return node_of(volume, has_let_go(volume) ? volume.owner() : volume.handover().from());
+}
+
 bool Places::has_legs_on(const v1::Volume& volume, const std::string& node) const {
-    return has_let_go(volume) ? is_served_by(volume, node)
-                              : node_of(volume, volume.handover().from()) == node;
+    return has_let_go(volume) ? is_served_by(volume, node) : node_with_legs(volume) == node;
 }
 
 std::set<std::string> Places::nodes_of(const v1::Volume& volume) const {
@@ -160,6 +173,15 @@ Places::Rack Places::rack_of(const std::string& node) const {
 bool Places::has_member_on(const v1::Leg& leg, const std::string& node) const {
     return std::ranges::any_of(leg.members(),
                                [&](const auto& one) { return node_of(one) == node; });
+}
+
+bool Places::has_member_on(const v1::Volume& volume, const std::string& node,
+                           v1::LogicalDisk::Sync sync) const {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            return member.sync() == sync && node_of(member) == node;
+        });
+    });
 }
 
 bool Places::is_preferred(const v1::Volume& volume, const std::string& node) const {

@@ -32,6 +32,8 @@ class Places {
     }
     /// The volumes that stand on @p leg, but for those being deleted; none if it is no leg.
     [[nodiscard]] std::vector<const v1::Volume*> above(const v1::Volume& leg) const;
+    /// All legs that are volumes below @p part, or beside it if it is one itself.
+    [[nodiscard]] std::vector<const v1::Volume*> legs_of_whole(const v1::Volume& part) const;
     /// The node of its disk; empty if the store does not know the disk.
     [[nodiscard]] std::string node_of(const v1::LogicalDisk& member) const;
     /// "disk d2 on node n1", or "leg v1/0 on node n1".
@@ -48,8 +50,9 @@ class Places {
     [[nodiscard]] bool has_controller_on(const v1::Volume& volume, const std::string& node) const;
     /// Whether @p node has its owner; any may, if the store does not know which does.
     [[nodiscard]] bool is_served_by(const v1::Volume& volume, const std::string& node) const;
-    /// Whether its legs are the node's: until the owner before has let go of them they are that
-    /// one's.
+    /// That of its owner; of the owner before, until that has let go of them.
+    [[nodiscard]] std::string node_with_legs(const v1::Volume& volume) const;
+    /// Whether that is @p node; any may be, as for is_served_by().
     [[nodiscard]] bool has_legs_on(const v1::Volume& volume, const std::string& node) const;
     /// The nodes of its controllers and of its members' disks. A disk that the store does not know
     /// counts for nobody.
@@ -58,6 +61,9 @@ class Places {
     [[nodiscard]] bool takes_part(const v1::Volume& volume, const std::string& node) const;
     /// Whether a member of @p leg is on @p node.
     [[nodiscard]] bool has_member_on(const v1::Leg& leg, const std::string& node) const;
+    /// The same of any leg of @p volume, and a member in this state.
+    [[nodiscard]] bool has_member_on(const v1::Volume& volume, const std::string& node,
+                                     v1::LogicalDisk::Sync sync) const;
     /// Whether some controller reaches this member through the network.
     [[nodiscard]] bool is_shared(const v1::Volume& volume, const v1::LogicalDisk& member) const;
     /// Uuids of the members that the owner reaches through the network.

@@ -249,6 +249,9 @@ struct RecordMember {
     /// An array with stripes is being synchronised. md gives that up and clears marks all the same;
     /// those of a part that has grown it had in its memory only.
     bool interrupts_resync = false;
+    /// The member's node, if this may decide the model::WinningSide. Refused if that node's side
+    /// has won meanwhile.
+    std::string rival{};
 };
 /// Store: nothing that an owner before wrote can reach the member any more. Refused if the owner
 /// has changed since @ref epoch of the volume.

@@ -174,8 +174,7 @@ std::vector<DmDevice> DesiredBuilder::offered(const v1::Leg& leg,
 /// has let go the members are its.
 void DesiredBuilder::build_part(const v1::Volume& volume) {
     const bool free = model::has_let_go(volume);
-    const std::string client =
-        free ? places().node_of(volume) : places().node_of(volume, volume.handover().from());
+    const std::string client = places().node_with_legs(volume);
     if (!free && client == settings_.node && !volume.deleting() && !model::is_spread(volume))
         std::ranges::move(close_members(volume), std::back_inserter(desired_.own_receipts));
     else

@@ -11,9 +11,9 @@
 #include "model/names.h"
 #include "model/parity.h"
 #include "model/places.h"
-#include "model/preferred_site.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "model/winning_side.h"
 #include "plan/reach.h"
 #include "plan/references.h"
 
@@ -48,7 +48,7 @@ class LegDecision {
         if (readiness_.busy.contains(leg_.uuid()))
             return {kOnItsWay};
         const auto number = own_controller();
-        if (!number || !has_lost_the_owner() || !may_go_to(*number) || stays_in_site(asker))
+        if (!number || !has_lost_the_owner() || !may_go_to(*number) || stays_with_winner(asker))
             return {answer};
         return {kOnItsWay, {moved(*number, asker)}};
     }
@@ -95,24 +95,23 @@ class LegDecision {
                model::outlives_its_owner(leg_) &&
                model::may_move_again(leg_, readiness_.now_unix_ms);
     }
-    [[nodiscard]] bool is_preferred(const std::string& node) const {
-        return places_.is_preferred(leg_, node);
-    }
-    /// Whoever has lost the preferred site takes no leg out of it: the leader moves the volume.
-    [[nodiscard]] bool stays_in_site(const std::string& asker) const {
-        return is_preferred(places_.node_of(leg_)) && !is_preferred(readiness_.node) &&
-               !is_preferred(asker);
+    /// Whoever has lost the winning side takes no leg out of it: the leader moves the volume.
+    [[nodiscard]] bool stays_with_winner(const std::string& asker) const {
+        const model::WinningSide winner(places_, leg_);
+        return winner.has(places_.node_of(leg_)) && !winner.has(readiness_.node) &&
+               !winner.has(asker);
     }
     /// An owner outside that is cut off could let go only by doing without the members in there.
-    [[nodiscard]] bool comes_to_site() const {
-        return is_preferred(readiness_.node) && !is_preferred(places_.node_of(leg_)) &&
-               model::has_all_in_preferred(places_, leg_, [](const auto&) { return true; });
+    [[nodiscard]] bool comes_to_winner() const {
+        const model::WinningSide winner(places_, leg_);
+        return winner.has(readiness_.node) && !winner.has(places_.node_of(leg_)) &&
+               winner.has_all_data([](const auto&) { return true; });
     }
     /// As one of the leader's own moves, which it takes back if the leg is not served here.
     [[nodiscard]] v1::Volume moved(std::uint32_t number, const std::string& asker) const {
         v1::Volume leg = leg_;
         model::change_owner(leg, number);
-        if (comes_to_site())
+        if (comes_to_winner())
             model::force_handover(leg);
         leg.mutable_handover()->set_reason(
             fmt::format("node {} has lost its path to node {}", asker, places_.node_of(leg_)));

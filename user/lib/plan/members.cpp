@@ -11,8 +11,8 @@
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/parity.h"
-#include "model/preferred_site.h"
 #include "model/redundancy.h"
+#include "model/winning_side.h"
 #include "plan/portals.h"
 
 namespace dnvme::plan {
@@ -113,6 +113,8 @@ void LegJudge::record(const LogicalDisk& member, LogicalDisk::Sync to,
     const RaidHealth* raid = reach_.raid(leg_);
     const bool is_busy =
         (raid != nullptr && !raid->idle) || member.sync() == LogicalDisk::REBUILDING;
+    const bool is_race = member.sync() == LogicalDisk::IN_SYNC &&
+                         model::WinningSide(reach_.places(), volume_).is_undecided();
     decisions_.records.push_back({.volume_uuid = volume_.uuid(),
                                   .epoch = volume_.epoch(),
                                   .leg_epoch = leg_.epoch(),
@@ -123,7 +125,8 @@ void LegJudge::record(const LogicalDisk& member, LogicalDisk::Sync to,
                                   .trouble = trouble,
                                   .where = reach_.where(member),
                                   .interrupts_resync = model::has_stripes(volume_.redundancy()) &&
-                                                       is_busy && to == LogicalDisk::STALE});
+                                                       is_busy && to == LogicalDisk::STALE,
+                                  .rival = is_race ? reach_.places().node_of(member) : ""});
 }
 
 void LegJudge::judge(int index) {
@@ -173,9 +176,9 @@ std::optional<std::chrono::milliseconds> LegJudge::head_start(int index) const {
     if (is_used && !is_reached(member) && !places.has_legs_on(volume_, places.node_of(member)) &&
         hears_nobody(reach_.actual()))
         return kHeadStartOfOthers;
-    if (places.is_preferred(volume_, places.node_of(member)) &&
-        model::is_cut_off_from_preferred(places, volume_, is_reached) &&
-        model::has_all_in_preferred(places, volume_, is_online))
+    const model::WinningSide winner(places, volume_);
+    if (winner.has(places.node_of(member)) && winner.is_out_of_reach(is_reached) &&
+        winner.has_all_data(is_online))
         return kHeadStart;
     return std::nullopt;
 }

@@ -30,8 +30,8 @@ namespace dnvme::plan {
 /// do: it may have a hundred gates to fence, and its copies are worth as much as any.
 inline constexpr std::chrono::milliseconds kReceiptPatience{10000};
 
-/// How long an owner outside the preferred site of its volume waits before it does without a member
-/// in there whose node is online: the leader may give the volume to that site meanwhile.
+/// How long an owner outside the model::WinningSide waits before it does without a member in there
+/// whose node is online: the leader may give the volume to that side meanwhile.
 inline constexpr std::chrono::milliseconds kHeadStart{15000};
 
 /// The same of an owner from which no host and no node is heard any more, for any member elsewhere:

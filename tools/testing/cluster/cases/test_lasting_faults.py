@@ -202,11 +202,6 @@ class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
         self.create()
         self.outlast_with_head()
 
-    def faults(self) -> list[Fault]:
-        """Two nodes that both reach the host and not each other keep a leg each, and wait."""
-        apart = (self.loses_the_other_node, self.is_not_heard_by_the_other)
-        return [fault for fault in super().faults() if fault not in apart]
-
 
 @soak_only
 class LastingFaultsOfLegsTest(LastingFaults, LegHeads):

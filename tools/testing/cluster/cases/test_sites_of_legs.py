@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
+from cases.test_faults import Faults
 from cases.test_fronts import REMOVE_HEAD, AskedFronts
-from cases.test_handover import Apart
 from cases.test_leg_heads import paths_of
 from stage import wait_until
 from stage.case import soak_only
@@ -12,9 +12,11 @@ from stage.cluster import TAKES_HEADS
 from stage.load import Load
 
 LEGS = ("v1/0", "v1/1")
+PREFERS_A = "--preferred-site a"
+FRONTS = "--mode active-active"
 
 
-class SitesOfLegs(Apart):
+class SitesOfLegs(Faults):
     """store2 is site b, and owns one of the legs; all other nodes are site a."""
 
     further_disks = []
@@ -53,23 +55,26 @@ class SitesOfLegs(Apart):
         self.nodes[1].machine.cut_off_from([])
         self.wait_whole()
 
-    def assert_site_a_goes_on(self, load: Load) -> None:
-        self.assertEqual(self.part(), ["disk2", "disk2"])
-        load.wait_writes()
-        self.assertNotIn("store2", [self.owner_of(name) for name in ("v1", *LEGS)])
+    def assert_one_site_goes_on(self, load: Load, options: str) -> None:
+        with self.states_if_it_fails():
+            lost_by_b = self.part().count("disk2")
+            self.assertIn(lost_by_b, [len(LEGS)] if PREFERS_A in options else [0, len(LEGS)])
+            load.wait_writes()
+        for name in LEGS if FRONTS in options else ("v1", *LEGS):
+            self.assertEqual(self.owner_of(name) == "store2", lost_by_b == 0, name)
         self.heal()
         load.wait_writes()
 
-    def endure_with_either_owner(self) -> None:
+    def endure_with_either_owner(self, options: str) -> None:
         """Of the volume on top."""
-        self.create_in_sites("--preferred-site a")
+        self.create_in_sites(options)
         device, nqn = self.attached("v1", controllers=len(self.nodes))
-        (outside,) = [leg for leg in LEGS if self.owner_of(leg) == "store2"]
+        owners = {leg: self.owner_of(leg) for leg in LEGS}
         load = Load(self.host, device)
-        self.assert_site_a_goes_on(load)
-        self.give(outside, "store2")
-        self.give("v1", "store2")
-        self.assert_site_a_goes_on(load)
+        self.assert_one_site_goes_on(load, options)
+        for name, owner in (owners | {"v1": "store2"}).items():
+            self.give(name, owner)
+        self.assert_one_site_goes_on(load, options)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
@@ -79,19 +84,10 @@ class SitesOfLegsTest(SitesOfLegs):
     """The leader moves what there is to move."""
 
     def test_preferred_site_gets_all_of_the_volume(self) -> None:
-        self.endure_with_either_owner()
+        self.endure_with_either_owner(PREFERS_A)
 
-    def test_without_one_each_site_keeps_its_leg(self) -> None:
-        """So nobody has all of the volume. It loses nothing for that."""
-        self.create_in_sites("")
-        device, nqn = self.attached("v1")
-        load = Load(self.host, device)
-        self.assertEqual(self.part(), ["disk1", "disk2"])
-        wait_until("it is down", lambda: self.nodes[0].health("v1") == "down")
-        self.heal()
-        load.wait_writes()
-        load.assert_verified()
-        self.delete_leaves_nothing(nqn)
+    def test_without_one_the_faster_site_does(self) -> None:
+        self.endure_with_either_owner("")
 
 
 @soak_only
@@ -102,7 +98,10 @@ class SitesOfLegsWithHeadsTest(SitesOfLegs):
     kernel_arguments = TAKES_HEADS
 
     def test_preferred_site_gets_all_of_the_volume(self) -> None:
-        self.endure_with_either_owner()
+        self.endure_with_either_owner(PREFERS_A)
+
+    def test_without_one_the_faster_site_does(self) -> None:
+        self.endure_with_either_owner("")
 
     def part(self) -> list[str]:
         (owner,) = [node for node in self.nodes if node.machine.name == self.owner_of("v1")]
@@ -115,10 +114,16 @@ class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
     """Both sites serve the host."""
 
     def test_preferred_site_goes_on(self) -> None:
-        self.create_in_sites("--mode active-active --preferred-site a")
+        self.endure(f"{FRONTS} {PREFERS_A}")
+
+    def test_without_one_the_faster_site_does(self) -> None:
+        self.endure(FRONTS)
+
+    def endure(self, options: str) -> None:
+        self.create_in_sites(options)
         device, nqn = self.make_head()
         load = Load(self.host, device)
-        self.assert_site_a_goes_on(load)
+        self.assert_one_site_goes_on(load, options)
         load.assert_verified()
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)

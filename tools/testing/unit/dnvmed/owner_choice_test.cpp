@@ -139,6 +139,21 @@ TEST_F(SitesApartTest, ThePreferredOneWins) {
     static_assert(OwnerChoice::kStuck * 2 < plan::kHeadStart);
 }
 
+TEST_F(SitesApartTest, OfItsStandbysTheOneThatMostHostsReach) {
+    (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
+    see("n2", {"h1"});
+    see("n3", {"h1", "h2"});
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.owner(), 2U);
+}
+
+TEST_F(SitesApartTest, OfItsStandbysOneThatStays) {
+    (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
+    cluster.nodes["n2"].mutable_leave();
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.owner(), 2U);
+}
+
 TEST_F(SitesApartTest, NotIfItIsTooLate) {
     member(1).set_sync(v1::LogicalDisk::STALE);
     EXPECT_FALSE(moves_within(seconds(60)));
@@ -548,6 +563,14 @@ TEST_F(OwnerChoiceTest, OfSeveralStandbysTheOneThatMostReach) {
     see("n1", {});
     see("n2", {"h1"});
     see("n3", {"h1", "h2"});
+    ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(2)));
+    EXPECT_EQ(moved.owner(), 2U);
+}
+
+TEST_F(OwnerChoiceTest, HostsAreNotFollowedToADiskThatHangs) {
+    statuses.online["n2"].mutable_disks(0)->set_problem(sys::kDiskHangs);
+    see("n1", {});
+    see("n3", {"h1"});
     ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(2)));
     EXPECT_EQ(moved.owner(), 2U);
 }

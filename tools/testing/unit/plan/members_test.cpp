@@ -180,6 +180,25 @@ TEST_F(FarMember, APreferredSiteHasOneThoughHostsWait) {
     EXPECT_EQ(decide().head_starts.at(member(1).uuid()), kHeadStart);
 }
 
+TEST_F(FarMember, SoHasANodeThatHasComeFirstAtAnotherLeg) {
+    hear_host_after(1);
+    EXPECT_EQ(decide().records.at(0).rival, "") << "one record decides by itself";
+    v1::Volume& top = cluster_.volumes["w"];
+    top.set_uuid("top");
+    top.set_node("n2");
+    top.set_redundancy(v1::REDUNDANCY_SPREAD);
+    volume().set_leg_of(top.uuid());
+    v1::Volume& other = cluster_.volumes["w/1"] = volume();
+    other.set_uuid("other");
+    other.set_owner(1);
+    for (const std::string& leg : {volume().uuid(), other.uuid()})
+        top.add_legs()->add_members()->set_disk_uuid(leg);
+    EXPECT_EQ(decide().records.at(0).rival, "n2");
+    other.mutable_legs(0)->mutable_members(0)->set_sync(LogicalDisk::STALE);
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_EQ(decide().head_starts.at(member(1).uuid()), kHeadStart);
+}
+
 TEST_F(Members, EitherGateOfAMemberCounts) {
     unplug(0);
     gate(0, DmKind::rmeta).leg = 'H';

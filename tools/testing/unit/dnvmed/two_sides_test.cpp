@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+// Each of two sides owns a leg of one volume, and they do not reach each other.
+#include <gmock/gmock.h>
+
+#include "mirror.h"
+#include "model/controllers.h"
+#include "model/handover.h"
+#include "model/winning_side.h"
+#include "owner_choice.h"
+#include "store/records.h"
+#include "store/sqlite_store.h"
+#include "store_actions.h"
+
+namespace dnvme::daemon {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using v1::LogicalDisk;
+
+/// Legs v and w are mirrors over n1 and n2. n1 owns v and the volume on top, and n2 owns w.
+struct TwoSidesTest : Mirror {
+    TwoSidesTest() {
+        volume().mutable_standbys()->RemoveLast();
+        v1::Volume& top = copy_as("top");
+        top.set_redundancy(v1::REDUNDANCY_SPREAD);
+        top.clear_legs();
+        volume().set_leg_of(top.uuid());
+        copy_as("w").set_owner(1);
+        for (const std::string leg : {"v", "w"}) {
+            v1::Leg& added = *top.add_legs();
+            added.set_formatted(true);
+            LogicalDisk& above = *added.add_members() = member(0);
+            above.set_uuid("member-" + leg);
+            above.set_disk_uuid("uuid-" + leg);
+        }
+    }
+    v1::Volume& copy_as(const std::string& name) {
+        v1::Volume& copy = cluster.volumes[name] = volume();
+        copy.set_name(name);
+        copy.set_uuid("uuid-" + name);
+        return copy;
+    }
+    void give_up(const std::string& leg, int number) {
+        cluster.volumes.at(leg).mutable_legs(0)->mutable_members(number)->set_sync(
+            LogicalDisk::STALE);
+    }
+    std::vector<std::string> winners(const std::string& part) {
+        const model::Places places(cluster);
+        const model::WinningSide winner(places, cluster.volumes.at(part));
+        std::vector<std::string> nodes{"n1", "n2", "n3"};
+        std::erase_if(nodes, [&](const std::string& node) { return !winner.has(node); });
+        return nodes;
+    }
+    void label(const std::string& node, const std::string& site) {
+        (*cluster.nodes.at(node).mutable_labels())["site"] = site;
+    }
+    void n1_misses(const std::string& part, const std::string& member) {
+        v1::VolumeStatus& told = *statuses.online.at("n1").add_volumes();
+        told.set_uuid("uuid-" + part);
+        told.add_unreached(member);
+    }
+    /// What the leader gives to n2 by force.
+    std::vector<std::string> taken() {
+        OwnerChoice choice({});
+        EXPECT_THAT(choice.moves(cluster, statuses, {}, 0), IsEmpty());
+        std::vector<std::string> names;
+        for (const auto& moved :
+             choice.moves(cluster, statuses, OwnerChoice::Time(OwnerChoice::kStuck), 0)) {
+            EXPECT_EQ(moved.owner(), 1U);
+            EXPECT_TRUE(moved.handover().forced());
+            EXPECT_EQ(moved.handover().reason(),
+                      "node n1 does not reach node n2, which alone has all the data");
+            names.push_back(moved.name());
+        }
+        return names;
+    }
+};
+
+TEST_F(TwoSidesTest, WhoHasTheOnlyCopyOfOneLegWinsAllParts) {
+    EXPECT_THAT(winners("v"), IsEmpty());
+    give_up("w", 0);
+    for (const char* part : {"v", "w", "top"}) {
+        EXPECT_THAT(winners(part), ElementsAre("n2")) << part;
+    }
+    give_up("v", 1);
+    EXPECT_THAT(winners("v"), IsEmpty()) << "neither could serve it";
+}
+
+TEST_F(TwoSidesTest, MoreThanTwoNodesHaveToBeInTwoSites) {
+    give_up("w", 0);
+    cluster.volumes.at("top").add_standbys()->set_node("n3");
+    label("n2", "b");
+    EXPECT_THAT(winners("v"), IsEmpty()) << "nodes without a label are no site";
+    label("n1", "a");
+    label("n3", "c");
+    EXPECT_THAT(winners("v"), IsEmpty());
+    label("n3", "b");
+    EXPECT_THAT(winners("v"), ElementsAre("n2", "n3"));
+}
+
+TEST_F(TwoSidesTest, TheLeaderBringsTheRestToTheWinner) {
+    n1_misses("v", "member-n2");
+    n1_misses("top", "member-w");
+    EXPECT_THAT(taken(), IsEmpty());
+    give_up("w", 0);
+    EXPECT_THAT(taken(), ElementsAre("top", "v"));
+}
+
+TEST_F(TwoSidesTest, AChangeThatIsOnItsWayThereIsForced) {
+    give_up("w", 0);
+    n1_misses("v", "member-n2");
+    model::change_owner(volume(), 1);
+    EXPECT_THAT(taken(), ElementsAre("v"));
+}
+
+TEST_F(TwoSidesTest, ALegThatIsYetToBeServedIsNotOutOfReach) {
+    give_up("v", 0);
+    model::change_owner(volume(), 1);
+    n1_misses("top", "member-v");
+    EXPECT_THAT(taken(), IsEmpty());
+}
+
+/// Both owners have read the store before either writes.
+struct RaceOfSidesTest : TwoSidesTest {
+    RaceOfSidesTest() {
+        store::Change change(known);
+        for (const auto& [name, disk] : cluster.disks) {
+            change.put(disk);
+        }
+        for (const auto& [name, part] : cluster.volumes) {
+            change.put(part);
+        }
+        EXPECT_TRUE(change.commit(*records));
+        known = store::load(*records).value();
+    }
+    bool excludes(const std::string& leg, const std::string& node, bool races = true) {
+        plan::RecordMember record;
+        record.volume_uuid = "uuid-" + leg;
+        record.member_uuid = "member-" + node;
+        record.from = LogicalDisk::IN_SYNC;
+        record.to = LogicalDisk::STALE;
+        record.rival = races ? node : "";
+        return !run_store_actions(*records, &known, std::vector<plan::Action>{record}).error;
+    }
+
+    std::unique_ptr<store::Store> records = store::open_sqlite(":memory:").value();
+    store::Loaded known = store::load(*records).value();
+};
+
+TEST_F(RaceOfSidesTest, ExactlyOneWins) {
+    EXPECT_TRUE(excludes("v", "n2"));
+    EXPECT_FALSE(excludes("w", "n1"));
+    EXPECT_TRUE(excludes("w", "n2")) << "the winner's side goes on";
+}
+
+TEST_F(RaceOfSidesTest, LegByLegBothWould) {
+    EXPECT_TRUE(excludes("v", "n2", false));
+    EXPECT_TRUE(excludes("w", "n1", false));
+}
+
+}  // namespace
+}  // namespace dnvme::daemon

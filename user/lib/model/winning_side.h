@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "model/places.h"
+
+namespace dnvme::model {
+
+using MemberTest = std::function<bool(const v1::LogicalDisk&)>;
+
+/// Who goes on with a volume when its nodes reach the store and not each other. An owner elsewhere
+/// waits by this rule, and the leader acts by it. No law rests on it. Pure.
+///
+/// It is the preferred site, if there is one. Else, where legs have owners of their own and all
+/// parts of the volume are on two nodes, or in two sites, it is the one side of these that some leg
+/// cannot do without: as a rule the first to record a member of the other stale. Else it is nobody,
+/// and each owner keeps what it has.
+class WinningSide {
+  public:
+    /// @p volume may be a leg or a front. Refers to both arguments, which must outlive it.
+    WinningSide(const Places& places, const v1::Volume& volume);
+
+    [[nodiscard]] bool has(const std::string& node) const;
+    /// There are two sides, and either has all the data: the next member that is stale may decide.
+    [[nodiscard]] bool is_undecided() const { return is_undecided_; }
+    /// "site a, which is preferred". Precondition: it has some node.
+    [[nodiscard]] std::string words() const;
+
+    /// Whether the node that has the legs is outside, and for some leg reaches none of the members
+    /// that are in-sync on this side.
+    [[nodiscard]] bool is_out_of_reach(const MemberTest& is_reached) const;
+    /// Whether all legs could start with those members on this side that are there. Legs that are
+    /// volumes always could: they come here by the same rule.
+    [[nodiscard]] bool has_all_data(const MemberTest& is_there) const;
+
+  private:
+    void choose_by_legs(const std::vector<const v1::Volume*>& legs);
+    [[nodiscard]] std::string side_of(const std::string& node) const;
+    [[nodiscard]] bool needs(const v1::Volume& leg, const std::string& side) const;
+
+    const Places& places_;
+    const v1::Volume& volume_;
+    std::string name_;  ///< of a site or a node; empty: nobody wins
+    bool is_site_ = true;
+    bool is_undecided_ = false;
+};
+
+}  // namespace dnvme::model
