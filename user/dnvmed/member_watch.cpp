@@ -39,6 +39,7 @@ plan::MemberHistory MemberWatch::history() const {
                                 .released = {},
                                 .synced = older(synced_, kSynced),
                                 .expired = older(unreceipted_, {}),
+                                .late = older(absent_, plan::kPatienceOfWinner),
                                 .outwaited = outwaited()};
     for (const auto& [member, time] : released_) {
         if (clock_() - time < kReleased) {

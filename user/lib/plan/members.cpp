@@ -52,6 +52,7 @@ class LegJudge {
     [[nodiscard]] bool is_failed(int index) const;
     [[nodiscard]] bool errs_on_entry(const LogicalDisk& member) const;
     [[nodiscard]] bool is_lost(int index) const;
+    [[nodiscard]] bool is_with_loser(const LogicalDisk& member) const;
     [[nodiscard]] std::optional<std::chrono::milliseconds> head_start(int index) const;
     [[nodiscard]] bool waits_for(const LogicalDisk& member) const;
     [[nodiscard]] bool goes_on_without(int index) const;
@@ -204,7 +205,15 @@ bool LegJudge::is_lost(int index) const {
         return !reach_.is_there(member) || history_.released.contains(member.uuid());
     if (errs_on_entry(member))
         return model::may_start_degraded(volume_) && history_.released.contains(member.uuid());
-    return waits_for(member) && history_.given_up.contains(member.uuid());
+    return waits_for(member) && (history_.given_up.contains(member.uuid()) ||
+                                 (history_.late.contains(member.uuid()) && is_with_loser(member)));
+}
+
+bool LegJudge::is_with_loser(const LogicalDisk& member) const {
+    const model::Places& places = reach_.places();
+    const model::WinningSide winner(places, volume_);
+    return volume_.handover().forced() && model::lacks_served(volume_) &&
+           winner.has(places.node_of(volume_)) && !winner.has(places.node_of(member));
 }
 
 /// Where it was begun and the leg does not run any more, nobody knows how far it came.

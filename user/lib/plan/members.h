@@ -38,6 +38,10 @@ inline constexpr std::chrono::milliseconds kHeadStart{15000};
 /// it may be the one that has lost the network.
 inline constexpr std::chrono::milliseconds kHeadStartOfOthers{30000};
 
+/// How long the winning side waits for a member elsewhere, at most, before it starts a leg that it
+/// got by force: as a rule it got it because the two are apart.
+inline constexpr std::chrono::milliseconds kPatienceOfWinner{5000};
+
 /// What the agent knows of members from earlier runs. By uuid of the member.
 struct MemberHistory {
     /// Their legs wait for them, and have for longer than the patience of the settings.
@@ -48,6 +52,8 @@ struct MemberHistory {
     std::set<std::string> synced;
     /// Of `unreceipted` and `leases` below, those whose time is over.
     std::set<std::string> expired;
+    /// As `given_up`, for kPatienceOfWinner.
+    std::set<std::string> late{};
     /// Have had their head start.
     std::set<std::string> outwaited{};
     /// Names of the nodes whose daemons run now.

@@ -199,6 +199,19 @@ TEST_F(FarMember, SoHasANodeThatHasComeFirstAtAnotherLeg) {
     EXPECT_EQ(decide().head_starts.at(member(1).uuid()), kHeadStart);
 }
 
+TEST_F(FarMember, ASiteThatHasWonStartsSoonWithoutTheOther) {
+    kernel_.dm.clear();
+    volume().mutable_handover()->set_released(true);
+    volume().mutable_handover()->set_forced(true);
+    history_.late = {member(1).uuid()};
+    EXPECT_THAT(recorded(), IsEmpty()) << "nobody has won";
+    volume().mutable_placement()->set_preferred_site("a");
+    (*cluster_.nodes["n1"].mutable_labels())["site"] = "a";
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
+    volume().mutable_handover()->set_forced(false);
+    EXPECT_THAT(recorded(), IsEmpty());
+}
+
 TEST_F(Members, EitherGateOfAMemberCounts) {
     unplug(0);
     gate(0, DmKind::rmeta).leg = 'H';
