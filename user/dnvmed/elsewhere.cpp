@@ -21,6 +21,7 @@
 #include "model/redundancy.h"
 #include "model/spread.h"
 #include "node_status.h"
+#include "stuck_owner.h"
 #include "volume_health.h"
 
 namespace dnvme::daemon {
@@ -97,34 +98,12 @@ std::string failure_words(const model::Cluster& cluster, const v1::NodeStatus& s
                        more == 0 ? "" : fmt::format(" (and {} more: see its log)", more));
 }
 
-/// Whether the owner of @p volume waits for a member on @p node, or has given it up, though the
-/// disk is there. While one is rebuilt, the others of its leg only wait for their turn.
-bool is_out_of_reach(const Observation& seen, const model::Places& places, const v1::Volume& volume,
-                     const std::string& node) {
-    const v1::NodeStatus* owner = find_status(seen, places.node_of(volume));
-    const v1::VolumeStatus* told = owner == nullptr ? nullptr : find_volume(*owner, volume.uuid());
-    if (told == nullptr || owner->node() == node) {
-        return false;
-    }
-    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        const bool rebuilds = std::ranges::count(leg.members(), v1::LogicalDisk::REBUILDING,
-                                                 &v1::LogicalDisk::sync) != 0;
-        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
-            const bool is_given_up = member.sync() == v1::LogicalDisk::STALE &&
-                                     member.trouble() == v1::LogicalDisk::ABSENT && !rebuilds;
-            const v1::Disk* disk = places.disk(member.disk_uuid());
-            return disk != nullptr && disk->node() == node && !is_unsound(seen.statuses, disk) &&
-                   (is_given_up || std::ranges::count(told->unreached(), member.uuid()) != 0);
-        });
-    });
-}
-
 /// Who tells of trouble with the data path to a node that is online.
 std::string reach_words(const Observation& seen, const std::string& node) {
     const model::Places places(seen.cluster);
     std::set<std::string> witnesses;
     for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (is_out_of_reach(seen, places, volume, node)) {
+        if (misses_node(places, seen.statuses, volume, node)) {
             witnesses.insert(places.node_of(volume));
         }
     }

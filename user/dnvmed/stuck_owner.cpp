@@ -175,6 +175,26 @@ bool misses_leg(const model::Places& places, const store::Statuses& statuses, co
            });
 }
 
+bool misses_node(const model::Places& places, const store::Statuses& statuses,
+                 const v1::Volume& volume, const std::string& node) {
+    const std::string owner = places.node_of(volume);
+    const v1::VolumeStatus* told = find_volume(statuses, owner, volume.uuid());
+    if (told == nullptr || owner == node) {
+        return false;
+    }
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        const bool rebuilds = std::ranges::count(leg.members(), v1::LogicalDisk::REBUILDING,
+                                                 &v1::LogicalDisk::sync) != 0;
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            const bool is_given_up = member.sync() == v1::LogicalDisk::STALE &&
+                                     member.trouble() == v1::LogicalDisk::ABSENT && !rebuilds;
+            const v1::Disk* disk = places.disk(member.disk_uuid());
+            return disk != nullptr && disk->node() == node && !is_unsound(statuses, disk) &&
+                   (is_given_up || std::ranges::count(told->unreached(), member.uuid()) != 0);
+        });
+    });
+}
+
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume) {
     if (volume.shut() && model::has_let_go(volume)) {

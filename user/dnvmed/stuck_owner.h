@@ -25,6 +25,11 @@ bool has_all_without(const model::Places& places, const store::Statuses& statuse
 bool misses_leg(const model::Places& places, const store::Statuses& statuses, const v1::Volume& top,
                 const v1::Volume& leg);
 
+/// Whether the owner of @p volume waits for a member on @p node, or has given it up, though the
+/// disk is there. While one is rebuilt, the others of its leg only wait for their turn.
+bool misses_node(const model::Places& places, const store::Statuses& statuses,
+                 const v1::Volume& volume, const std::string& node);
+
 /// Why the node that has the legs of @p volume can neither serve it nor let go of it, while another
 /// one could serve, as v1::Handover.reason: it waits for such a member, and all data is on other
 /// nodes; or a leg was taken from it for that reason, and what it has sent there does not come

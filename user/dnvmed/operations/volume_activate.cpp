@@ -73,6 +73,25 @@ Status check_fit(const Context& context, const v1::Volume& volume, const std::st
                             node, volume.name(), *why));
 }
 
+/// The same where @p node needs another one, which serves without it for lack of a connection.
+Status check_reached(const Context& context, const v1::Volume& volume, const std::string& node) {
+    const model::Places places(context.cluster);
+    const bool is_top = model::is_spread(volume);
+    for (const v1::Volume* part : is_top ? places.legs_of_whole(volume) : std::vector{&volume}) {
+        const std::string owner = places.node_of(*part);
+        const v1::VolumeStatus* told = find_volume(context.statuses, owner, part->uuid());
+        if (told != nullptr && told->health() == v1::HEALTH_DEGRADED &&
+            misses_node(places, context.statuses, *part, node) &&
+            !has_all_without(places, context.statuses, *part, owner)) {
+            return fail(Code::conflict,
+                        fmt::format("node '{}' alone has all of '{}', and does not reach node "
+                                    "'{}': look at the network between them, and try again",
+                                    owner, part->name(), node));
+        }
+    }
+    return {};
+}
+
 /// No refusal: hosts that the change before has cut off are back within seconds.
 void note_hosts_behind(const Context& context, const v1::Volume& volume, std::uint32_t controller,
                        Intent& intent) {
@@ -119,7 +138,9 @@ Status check_handover(const Context& context, const v1::Volume& volume,
                                 "'dnvmectl volume show {}' tells what it waits for",
                                 volume.name(), volume.name()));
     }
-    return check_fit(context, volume, next);
+    return check_fit(context, volume, next).and_then([&] {
+        return check_reached(context, volume, next);
+    });
 }
 
 /// Nobody may have its legs: what they hold would never get an answer.

@@ -96,6 +96,8 @@ class OwnerIsStuckTest(Apart):
         load, nqn = self.loaded_mirror()
         second.machine.stall_disk("disk2")
         wait_until("its member is stale", lambda: bool(self.members(sync="stale")))
+        wait_until("the disk is blamed, and not the network",
+                   lambda: "does not answer" in first.ctl("disk show disk2").stdout)
         for controller in (1, 0):
             first.ctl(f"volume activate v1 --controller {controller}", check=False)
             self.wait_served_by(controller, "degraded")

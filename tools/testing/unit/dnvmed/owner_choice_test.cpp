@@ -104,6 +104,27 @@ TEST_F(OwnerChoiceTest, ChangeByHandGoesToTheHostsOrSaysThatItDoesNot) {
     EXPECT_THAT(by_hand(request).value().notes, IsEmpty());
 }
 
+TEST_F(OwnerChoiceTest, ChangeByHandIsRefusedToANodeThatIsCutOffFromTheOnlyCopy) {
+    put_volume_on_top();
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    v1::VolumeStatus& told = *statuses.online["n1"].add_volumes();
+    told.set_uuid("uuid-v");
+    told.set_health(v1::HEALTH_DEGRADED);
+    v1::ActivateVolumeRequest request;
+    request.set_controller(1);
+    for (const char* name : {"v", "top"}) {
+        request.set_volume(name);
+        member(1).set_trouble(v1::LogicalDisk::ERRORS);
+        EXPECT_TRUE(by_hand(request)) << "that says nothing of the network";
+        member(1).set_trouble(v1::LogicalDisk::ABSENT);
+        const auto refused = by_hand(request);
+        ASSERT_FALSE(refused);
+        EXPECT_THAT(refused.error().message(), testing::HasSubstr("does not reach node 'n2'"));
+    }
+    told.set_health(v1::HEALTH_DOWN);
+    EXPECT_TRUE(by_hand(request)) << "nothing is lost by an attempt";
+}
+
 TEST_F(OwnerChoiceTest, VolumeFollowsHostsThatHaveLostItsOwner) {
     see("n1", {});
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "they may be back at once";
