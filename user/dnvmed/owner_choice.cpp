@@ -88,6 +88,7 @@ class Look {
         const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> successors(const v1::Volume& volume) const;
+    [[nodiscard]] std::set<std::string> nodes_with_hosts(const v1::Volume& volume) const;
     [[nodiscard]] bool is_reached_elsewhere(const v1::Volume& volume) const;
     [[nodiscard]] bool waits_in_vain(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_winner(const v1::Volume& volume) const;
@@ -176,16 +177,21 @@ std::vector<std::uint32_t> Look::open_to_hosts(const v1::Volume& volume) const {
     return numbers;
 }
 
-/// A change to that side which is under way is forced: the owner before could let go only by doing
-/// without the members there.
+/// Not if hosts reach only others: that side may be who has lost the network. A change to there
+/// which is under way is forced: the owner before could let go only by doing without its members.
 std::optional<Aim> Look::follow_winner(const v1::Volume& volume) const {
     const auto winner = winner_elsewhere(volume);
     if (!winner) {
         return std::nullopt;
     }
+    const auto is_inside = [&](const std::string& node) { return winner->has(node); };
+    if (const auto nodes = nodes_with_hosts(volume);
+        !nodes.empty() && std::ranges::none_of(nodes, is_inside)) {
+        return std::nullopt;
+    }
     std::vector<std::uint32_t> able =
         model::has_let_go(volume) ? successors(volume) : std::vector{volume.owner()};
-    std::erase_if(able, [&](auto number) { return !winner->has(places_.node_of(volume, number)); });
+    std::erase_if(able, [&](auto number) { return !is_inside(places_.node_of(volume, number)); });
     const auto next = best_standby(places_, statuses_, volume, able);
     if (!next) {
         return std::nullopt;
@@ -208,16 +214,25 @@ std::vector<std::uint32_t> Look::successors(const v1::Volume& volume) const {
     return able;
 }
 
-/// Whether a host of it, or of what stands on it, is connected to a node that does not have its
-/// legs: then the network is not gone for all.
-bool Look::is_reached_elsewhere(const v1::Volume& volume) const {
+/// To which a host of it is connected, or of what stands on it.
+std::set<std::string> Look::nodes_with_hosts(const v1::Volume& volume) const {
     std::vector<const v1::Volume*> used = places_.above(volume);
     used.push_back(&volume);
-    return std::ranges::any_of(used, [&](const v1::Volume* one) {
-        const auto nodes = told_.find(one->uuid());
-        return nodes != told_.end() && std::ranges::any_of(nodes->second, [&](const auto& node) {
-                   return !node.second.empty() && !places_.has_legs_on(volume, node.first);
-               });
+    std::set<std::string> nodes;
+    for (const v1::Volume* one : used) {
+        for (const std::string& node : places_.controller_nodes(*one)) {
+            if (count_hosts(statuses_, node, *one) > 0) {
+                nodes.insert(node);
+            }
+        }
+    }
+    return nodes;
+}
+
+/// Then the network is not gone for all.
+bool Look::is_reached_elsewhere(const v1::Volume& volume) const {
+    return std::ranges::any_of(nodes_with_hosts(volume), [&](const std::string& node) {
+        return !places_.has_legs_on(volume, node);
     });
 }
 

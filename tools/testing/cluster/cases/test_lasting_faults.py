@@ -13,7 +13,7 @@ from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, Faults
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import REMOVE_HEAD
 from cases.test_leg_heads import CREATE, LegHeads
-from cases.test_sites_of_legs import LEGS
+from cases.test_sites_of_legs import LEGS, PREFERS_A, SitesOfLegs
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import Timeouts
@@ -228,3 +228,24 @@ class LastingFaultsOfTopTest(LastingFaults):
         device, nqn = self.attached("v1", controllers=3)
         self.outlast(Load(self.host, device))
         self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LastingFaultsOfSitesTest(LastingFaults, SitesOfLegs):
+    """Two nodes, each of which is a site and owns a leg; store1 serves a stock host."""
+
+    parts = ("v1", *LEGS)
+    options = ""
+
+    def test_host_goes_on(self) -> None:
+        self.create_in_sites(self.options)
+        device, nqn = self.attached("v1")
+        self.outlast(Load(self.host, device))
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class LastingFaultsOfPreferredSiteTest(LastingFaultsOfSitesTest):
+    """That of store1."""
+
+    options = PREFERS_A

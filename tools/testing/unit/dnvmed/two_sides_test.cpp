@@ -107,6 +107,15 @@ TEST_F(TwoSidesTest, TheLeaderBringsTheRestToTheWinner) {
     EXPECT_THAT(taken(), ElementsAre("top", "v"));
 }
 
+TEST_F(TwoSidesTest, NoLegGoesToAPreferredSiteThatHasLostItsHostsToo) {
+    label("n2", "a");
+    volume().mutable_placement()->set_preferred_site("a");
+    n1_misses("v", "member-n2");
+    connect("n1", 1);
+    statuses.online.at("n1").mutable_connected(0)->set_volumes(0, "uuid-top");
+    EXPECT_THAT(taken(), IsEmpty());
+}
+
 TEST_F(TwoSidesTest, AChangeThatIsOnItsWayThereIsForced) {
     give_up("w", 0);
     n1_misses("v", "member-n2");
