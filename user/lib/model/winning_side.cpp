@@ -12,8 +12,8 @@
 namespace dnvme::model {
 
 WinningSide::WinningSide(const Places& places, const v1::Volume& volume)
-    : places_(places), volume_(volume), name_(volume.placement().preferred_site()) {
-    if (const auto legs = places.legs_of_whole(volume); name_.empty() && !legs.empty())
+    : places_(places), volume_(volume) {
+    if (const auto legs = places.legs_of_whole(volume); !legs.empty())
         choose_by_legs(legs);
 }
 
@@ -33,9 +33,14 @@ void WinningSide::choose_by_legs(const std::vector<const v1::Volume*>& legs) {
     std::erase_if(sides, [&](const std::string& side) {
         return std::ranges::none_of(legs, [&](const v1::Volume* leg) { return needs(*leg, side); });
     });
-    is_undecided_ = sides.empty();
+    const auto is_preferred = [this](const auto& node) {
+        return places_.is_preferred(volume_, node);
+    };
+    prefers_one_ =
+        std::ranges::any_of(nodes, is_preferred) && !std::ranges::all_of(nodes, is_preferred);
     if (sides.size() == 1)
-        name_ = *sides.begin();
+        needed_ = *sides.begin();
+    is_undecided_ = sides.empty() && !prefers_one_;
 }
 
 std::string WinningSide::side_of(const std::string& node) const {
@@ -52,13 +57,14 @@ bool WinningSide::needs(const v1::Volume& leg, const std::string& side) const {
 }
 
 bool WinningSide::has(const std::string& node) const {
-    return !name_.empty() && side_of(node) == name_;
+    return needed_.empty() ? prefers_one_ && places_.is_preferred(volume_, node)
+                           : side_of(node) == needed_;
 }
 
 std::string WinningSide::words() const {
-    const bool is_preferred = !volume_.placement().preferred_site().empty();
-    return fmt::format("{} {}, which {}", is_site_ ? "site" : "node", name_,
-                       is_preferred ? "is preferred" : "alone has all the data");
+    if (needed_.empty())
+        return fmt::format("site {}, which is preferred", volume_.placement().preferred_site());
+    return fmt::format("{} {}, which alone has all the data", is_site_ ? "site" : "node", needed_);
 }
 
 bool WinningSide::is_out_of_reach(const MemberTest& is_reached) const {

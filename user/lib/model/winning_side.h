@@ -14,17 +14,17 @@ using MemberTest = std::function<bool(const v1::LogicalDisk&)>;
 /// Who goes on with a volume when its nodes reach the store and not each other. An owner elsewhere
 /// waits by this rule, and the leader acts by it. No law rests on it. Pure.
 ///
-/// It is the preferred site, if there is one. Else, where legs have owners of their own and all
-/// parts of the volume are on two nodes, or in two sites, it is the one side of these that some leg
-/// cannot do without: as a rule the first to record a member of the other stale. Else it is nobody,
-/// and each owner keeps what it has.
+/// Where legs have owners of their own, and all parts of the volume are on two nodes or in two
+/// sites, it is the one side of these that some leg cannot do without: as a rule the first to
+/// record a member of the other stale. Else it is the preferred site. Else it is nobody, and each
+/// owner keeps what it has.
 class WinningSide {
   public:
     /// @p volume may be a leg or a front. Refers to both arguments, which must outlive it.
     WinningSide(const Places& places, const v1::Volume& volume);
 
     [[nodiscard]] bool has(const std::string& node) const;
-    /// There are two sides, and either has all the data: the next member that is stale may decide.
+    /// Either of two sides could still win, by the next member that is recorded stale.
     [[nodiscard]] bool is_undecided() const { return is_undecided_; }
     /// "site a, which is preferred". Precondition: it has some node.
     [[nodiscard]] std::string words() const;
@@ -43,8 +43,9 @@ class WinningSide {
 
     const Places& places_;
     const v1::Volume& volume_;
-    std::string name_;  ///< of a site or a node; empty: nobody wins
-    bool is_site_ = true;
+    std::string needed_;       ///< the side that alone has all data; empty: none
+    bool is_site_ = true;      ///< else sides are nodes
+    bool prefers_one_ = true;  ///< false: no preferred site tells two sides apart
     bool is_undecided_ = false;
 };
 

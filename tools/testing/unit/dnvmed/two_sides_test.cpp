@@ -87,6 +87,17 @@ TEST_F(TwoSidesTest, WhoHasTheOnlyCopyOfOneLegWinsAllParts) {
     EXPECT_THAT(winners("v"), IsEmpty()) << "neither could serve it";
 }
 
+TEST_F(TwoSidesTest, APreferredSiteWinsUnlessItLacksData) {
+    volume().mutable_placement()->set_preferred_site("a");
+    label("n1", "a");
+    label("n2", "a");
+    EXPECT_THAT(winners("v"), IsEmpty()) << "they race";
+    label("n2", "b");
+    EXPECT_THAT(winners("v"), ElementsAre("n1"));
+    give_up("w", 0);
+    EXPECT_THAT(winners("v"), ElementsAre("n2"));
+}
+
 TEST_F(TwoSidesTest, MoreThanTwoNodesHaveToBeInTwoSites) {
     give_up("w", 0);
     cluster.volumes.at("top").add_standbys()->set_node("n3");
