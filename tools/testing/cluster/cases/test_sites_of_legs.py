@@ -114,12 +114,12 @@ class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
     """Both sites serve the host."""
 
     def test_preferred_site_goes_on(self) -> None:
-        self.endure(f"{FRONTS} {PREFERS_A}")
+        self.endure_with_head(f"{FRONTS} {PREFERS_A}")
 
     def test_without_one_the_faster_site_does(self) -> None:
-        self.endure(FRONTS)
+        self.endure_with_head(FRONTS)
 
-    def endure(self, options: str) -> None:
+    def endure_with_head(self, options: str) -> None:
         self.create_in_sites(options)
         device, nqn = self.make_head()
         load = Load(self.host, device)
