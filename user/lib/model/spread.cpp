@@ -52,15 +52,9 @@ const v1::PlacementRules& rules_of(const Cluster& cluster, const v1::Volume& vol
 }
 
 std::vector<const v1::Volume*> legs_of(const Cluster& cluster, const v1::Volume& volume) {
-    std::vector<const v1::Volume*> legs;
     if (!is_spread(volume))
-        return legs;
-    const Places places(cluster);
-    for (const v1::Leg& leg : volume.legs()) {
-        if (const v1::Volume* found = places.below(leg))
-            legs.push_back(found);
-    }
-    return legs;
+        return {};
+    return Places(cluster).legs_of_whole(volume);
 }
 
 v1::Volume gathered(const Cluster& cluster, const v1::Volume& volume) {
