@@ -110,6 +110,27 @@ class SitesOfLegsWithHeadsTest(SitesOfLegs):
 
 
 @soak_only
+class ThreeSitesOfLegsTest(SitesOfLegs):
+    """store3 is a site of its own, and none is preferred: nobody wins."""
+
+    storage_nodes = 3
+
+    def test_each_owner_keeps_its_leg(self) -> None:
+        """So nobody has all of the volume. It loses nothing for that."""
+        self.create_in_sites("")
+        self.nodes[0].ctl("node set store3 --label site=c")
+        stale = ["disk1", "disk2"] if self.owner_of("v1/0") == "store2" else ["disk2", "disk3"]
+        device, nqn = self.attached("v1", controllers=3)
+        load = Load(self.host, device)
+        self.assertEqual(self.part(), stale)
+        wait_until("it is down", lambda: self.nodes[0].health("v1") == "down")
+        self.heal()
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
 class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
     """Both sites serve the host."""
 
