@@ -20,6 +20,7 @@
 #include <linux/workqueue.h>
 
 #include "admin.h"
+#include "break.h"
 #include "layout.h"
 
 /*
@@ -375,7 +376,7 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
  */
 static blk_mq_req_flags_t best_tag(const struct admin *admin)
 {
-	return admin->q->tag_set->reserved_tags ? BLK_MQ_REQ_RESERVED : 0;
+	return admin->q->tag_set->reserved_tags && !mp_break_tag() ? BLK_MQ_REQ_RESERVED : 0;
 }
 
 /* Afterwards nobody writes to the waiter any more. Returns whether the answer came first. */

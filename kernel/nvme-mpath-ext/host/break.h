@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Test only: a module built with DNVME_BREAK=activation or key lacks one protection,
+ * Test only: a module built with DNVME_BREAK=activation, key or tag lacks one protection,
  * so that the tests can show that they notice. Everywhere else these are constants.
  */
 #ifndef NVME_MPATH_EXT_BREAK_H
@@ -12,6 +12,8 @@
 #define DNVME_BREAK "activation"
 #elif defined(DNVME_BREAK_key)
 #define DNVME_BREAK "key"
+#elif defined(DNVME_BREAK_tag)
+#define DNVME_BREAK "tag"
 #endif
 
 /* What is queued goes to a path that was asked, without its acknowledgment. */
@@ -28,6 +30,16 @@ static inline bool mp_break_activation(void)
 static inline bool mp_break_key(void)
 {
 #ifdef DNVME_BREAK_key
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A command takes an ordinary tag of the admin queue, of which others may have all. */
+static inline bool mp_break_tag(void)
+{
+#ifdef DNVME_BREAK_tag
 	return true;
 #else
 	return false;

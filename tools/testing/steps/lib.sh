@@ -34,6 +34,10 @@ try() {
 	fi
 }
 
+# What a test-only module can lack.
+# shellcheck disable=SC2034 # for the steps that build them
+protections=$(sed -n 's/^breaks := //p' kernel/Makefile)
+
 # build_modules KDIR [PROTECTION]: the modules for a kernel, without one protection if it is named. The
 # compiler's warnings are errors already; modpost's are not.
 build_modules() {

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# With the wait for the acknowledgement switched off, the test that guards it must fail.
+# With the wait for the acknowledgement switched off, the test that guards it must fail; and
+# without the reserved tag, the test of a full admin queue.
 
 HERE=$(dirname "$(readlink -f "$0")")
 # shellcheck source=tools/testing/selftests/negative.sh
@@ -14,4 +15,5 @@ begin_negative
 	skip_all "the test-only module knows the NVMe host of the stock kernels only"
 must_fail nvme-mpath-ext activation "$HERE/34-order.sh" "no write comes before the acknowledgement" \
 	"# early: a write came before"
+must_fail nvme-mpath-ext tag "$HERE/27-full-queue.sh" "its command passes the others"
 end_negative

@@ -19,12 +19,6 @@ with_layout() {
 # subsystem: who answers an ioctl of the head.
 subsystem() { nvme id-ctrl "$DISK" | awk '$1 == "subnqn" { print $3 }'; }
 
-# trace_head 1|0: its trace events are recorded from now on, or not any more.
-trace_head() {
-	[ "$1" = 0 ] || : >"$TRACING/trace"
-	echo "$1" | tee "$TRACING"/events/{nvme_mpath_ext,nvme/nvme_setup_cmd}/enable >"$TRACING/tracing_on"
-}
-
 # tags: of the traced commands with our opcode. They are the low 12 bits of an identifier.
 tags() { sed -nE 's/.* qid=0, cmdid=([0-9]+),.* cmd=\(0xfe .*/\1/p' "$TRACING/trace" | awk '{ print $1 % 4096 }'; }
 

@@ -117,6 +117,12 @@ command_head() {
 		add_path "$1" b "$(namespace b "${2:-1}")"
 }
 
+# trace_head 1|0: its trace events are recorded from now on, or not any more.
+trace_head() {
+	[ "$1" = 0 ] || : >"$TRACING/trace"
+	echo "$1" | tee "$TRACING"/events/{nvme_mpath_ext,nvme/nvme_setup_cmd}/enable >"$TRACING/tracing_on"
+}
+
 # ---- agents ------------------------------------------------------------------
 
 # keeper [WORD]...: keeper.py has the device from now on; what it does is in $TMP/agent.

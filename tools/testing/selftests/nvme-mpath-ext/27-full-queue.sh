@@ -1,0 +1,49 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# An activation gets through an admin queue that is full of the commands of others, by its reserved tag.
+
+# shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
+. "$(dirname "$(readlink -f "$0")")/targets.sh"
+
+# Of the admin queue of a fabrics controller: NVME_AQ_MQ_TAG_DEPTH less NVMF_RESERVED_TAGS.
+ORDINARY_TAGS=28
+LONG_MS=600000
+OTHERS=()
+
+# fill_queue: of b, with commands for the second namespace, which wait at the keeper.
+fill_queue() {
+	local device
+	device=/dev/$(controller b)
+	while [ ${#OTHERS[@]} -lt $ORDINARY_TAGS ]; do
+		nvme admin-passthru "$device" --opcode=0xfe --namespace-id=2 --cdw10="$ACTIVATE" \
+			--timeout=$LONG_MS >/dev/null 2>&1 &
+		OTHERS+=($!)
+	done
+	wait_for asked "$ACTIVATE" b $ORDINARY_TAGS
+}
+
+# has_tried: its command has arrived, or has come to nothing.
+has_tried() { is_held b || grep -q "mp_activation: h path b" "$TRACING/trace"; }
+
+begin
+check "two targets and their host" two_targets 2
+echo $LONG_MS >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+check "the gates have a keeper" keeper
+command_head h 1 activation_timeout_ms=$LONG_MS
+check "the preferred path is well" wait_for path_is h a ready
+check "the head comes up" start_head h
+check "the standby is well" wait_for path_is h b ready
+
+hold b
+check "others take all ordinary tags of its admin queue" fill_queue
+trace_head 1
+check "the user wants the standby" put h active_path=b
+check "the head asks for it" wait_for has_tried
+trace_head 0
+check "its command passes the others" is_held b
+let_go b
+wait "${OTHERS[@]}"
+is_held b || end
+check "the standby becomes the active path" wait_for reads get h active_path b
+check "and serves I/O" write_block "$DISK" 5 x
+end
