@@ -419,7 +419,8 @@ Status Agent::record(Round& round) {
     }
     warn_ambiguous(round.disks);
     for (const auto& [owner, error] : round.outcome.failed) {
-        spdlog::error("{}", error.message());
+        const bool may_pass = error.code() == Code::conflict;
+        spdlog::log(may_pass ? spdlog::level::warn : spdlog::level::err, "{}", error.message());
     }
     for (const auto& [name, volume] : round.cluster.volumes) {
         if (const auto why = round.outcome.down.find(volume.uuid());

@@ -86,7 +86,7 @@ Status win_race(Draft& draft, const v1::Volume& leg, const std::string& rival) {
     const model::Places places(draft.cluster());
     const model::WinningSide winner(places, leg);
     if (winner.has(rival)) {
-        return fail(Code::precondition, "the other side has come first: it is looked at again");
+        return fail(Code::conflict, "the other side has come first: it is looked at again");
     }
     if (const v1::Volume* top = draft.volume(leg.leg_of());
         top != nullptr && winner.is_undecided()) {
@@ -98,8 +98,7 @@ Status win_race(Draft& draft, const v1::Volume& leg, const std::string& rival) {
 Status run(Draft& draft, const plan::RecordMember& action) {
     const v1::Volume* found = draft.volume(action.volume_uuid);
     if (found == nullptr || !plan::may_record(*found, action)) {
-        return fail(Code::precondition,
-                    "its record says something else by now: it is looked at again");
+        return fail(Code::conflict, "its record says something else by now: it is looked at again");
     }
     if (!action.rival.empty()) {
         if (auto won = win_race(draft, *found, action.rival); !won) {
@@ -120,7 +119,7 @@ Status take_step(Draft& draft, const std::string& uuid, std::uint64_t epoch,
         return {};
     }
     if (found->epoch() != epoch) {
-        return fail(Code::precondition, kOwnerChanged);
+        return fail(Code::conflict, kOwnerChanged);
     }
     v1::Volume volume = *found;
     step(volume);
@@ -169,7 +168,7 @@ Status run(Draft& draft, const plan::GrowPools& action) {
         return {};
     }
     if (found->epoch() != action.epoch) {
-        return fail(Code::precondition, kOwnerChanged);
+        return fail(Code::conflict, kOwnerChanged);
     }
     auto grown = plan::grow_pools(draft.all(), *found, action.spare);
     if (!grown) {

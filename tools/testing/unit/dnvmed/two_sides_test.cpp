@@ -61,7 +61,8 @@ struct TwoSidesTest : Mirror {
         told.add_unreached(member);
     }
     /// What the leader gives to n2 by force.
-    std::vector<std::string> taken() {
+    std::vector<std::string> taken(
+        const std::string& winner = "node n2, which alone has all the data") {
         OwnerChoice choice({});
         EXPECT_THAT(choice.moves(cluster, statuses, {}, 0), IsEmpty());
         std::vector<std::string> names;
@@ -69,8 +70,7 @@ struct TwoSidesTest : Mirror {
              choice.moves(cluster, statuses, OwnerChoice::Time(OwnerChoice::kStuck), 0)) {
             EXPECT_EQ(moved.owner(), 1U);
             EXPECT_TRUE(moved.handover().forced());
-            EXPECT_EQ(moved.handover().reason(),
-                      "node n1 does not reach node n2, which alone has all the data");
+            EXPECT_EQ(moved.handover().reason(), "node n1 does not reach " + winner);
             names.push_back(moved.name());
         }
         return names;
@@ -122,6 +122,7 @@ TEST_F(TwoSidesTest, NoLegGoesToAPreferredSiteThatHasLostItsHostsToo) {
     label("n2", "a");
     volume().mutable_placement()->set_preferred_site("a");
     n1_misses("v", "member-n2");
+    EXPECT_THAT(taken("site a, which is preferred"), ElementsAre("v"));
     connect("n1", 1);
     statuses.online.at("n1").mutable_connected(0)->set_volumes(0, "uuid-top");
     EXPECT_THAT(taken(), IsEmpty());
@@ -161,7 +162,10 @@ struct RaceOfSidesTest : TwoSidesTest {
         record.from = LogicalDisk::IN_SYNC;
         record.to = LogicalDisk::STALE;
         record.rival = races ? node : "";
-        return !run_store_actions(*records, &known, std::vector<plan::Action>{record}).error;
+        const auto error =
+            run_store_actions(*records, &known, std::vector<plan::Action>{record}).error;
+        EXPECT_TRUE(!error || error->code() == Code::conflict) << error->message();
+        return !error;
     }
 
     std::unique_ptr<store::Store> records = store::open_sqlite(":memory:").value();
