@@ -49,6 +49,20 @@ table inet storage {
 }
 END"""
 
+# As behind a switch whose MTU is too small: connections are made and kept alive, and no block gets
+# through from that peer. Without GRO, which makes large packets of small ones.
+SMALL_PACKETS = """ip link set eth0 gro_max_size 0 && nft -f - <<END
+table inet mtu {{
+    chain input {{ type filter hook input priority 0; ip saddr {peer} meta length gt 1400 drop; }}
+}}
+END"""
+
+NO_STORE = """nft -f - <<END
+table inet store {
+    chain output { type filter hook output priority 0; tcp dport 2379 drop; }
+}
+END"""
+
 STATE = f"""
 for what in status "job list" "-o json volume list"; do {BIN}/dnvmectl --timeout 30 $what; done
 dmsetup table; dmsetup status --noflush
@@ -267,6 +281,19 @@ class Faults(Apart):
         node.machine.run("nft delete table inet storage")
 
     @contextmanager
+    def gets_no_large_packets(self, node: StorageNode) -> Iterator[None]:
+        """From the other node."""
+        node.machine.run(SMALL_PACKETS.format(peer=self.next_to(node).machine.address))
+        yield
+        node.machine.run("nft delete table inet mtu && ip link set eth0 gro_max_size 65536")
+
+    @contextmanager
+    def loses_the_store(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(NO_STORE)
+        yield
+        node.machine.run("nft delete table inet store")
+
+    @contextmanager
     def has_a_disk_that_stalls(self, node: StorageNode) -> Iterator[None]:
         node.machine.stall_disk(self.disk_of(node))
         yield
@@ -299,6 +326,8 @@ class OneOfEachTest(Faults):
                 self.wait_served_by(1, "degraded")
                 load.wait_writes()
             wait_until("all is well again", self.is_well)
+            with self.gets_no_large_packets(first):
+                load.wait_writes()
             for fault in (self.is_not_heard_by_the_other, self.has_a_bad_network):
                 UnderWay(fault(self.nodes[1]), BEYOND_KEEP_ALIVE_S).end()
                 load.wait_writes()

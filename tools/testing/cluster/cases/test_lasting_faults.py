@@ -6,6 +6,7 @@ Random faults all end by themselves, so they cannot show that a volume waits for
 from __future__ import annotations
 
 import os
+import re
 import time
 from itertools import product
 
@@ -21,7 +22,7 @@ from stage.host import argument_of
 from stage.load import Load
 from stage.node import BIN
 
-# Part of the names of those that are wanted, such as "store2 has a disk".
+# A regular expression for the names of those that are wanted, such as "store2 has a disk".
 ONLY = os.environ.get("DNVME_TEST_LASTING", "")
 
 
@@ -110,6 +111,28 @@ class StandbyIsOutOfReachTest(Faults):
         return "fewer hosts" in told.stdout
 
 
+@soak_only
+class MembersAreOutOfReachTest(Faults):
+    """The node of the standby has no member, so nobody knows that it would reach none."""
+
+    storage_nodes = 3
+    further_disks = []
+
+    def test_change_by_hand_is_taken_back(self) -> None:
+        first, _, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1 "
+                  "--standby-nodes store3 --place 0.0=disk1 --place 0.1=disk2")
+        device, nqn = self.attached("v1")
+        load = Load(self.host, device)
+        with self.states_if_it_fails(), self.loses_the_storage_network(third):
+            first.ctl("volume activate v1 --controller 1", check=False)
+            self.wait_served_by(0)
+            load.wait_writes()
+        self.assertIn("node store3 could not serve it", first.ctl("failover show v1").stdout)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
 class LastingFaults(FaultsOfDisks):
     """Each of them on each node. Meanwhile somebody asks for a change of owner, which may be
     refused, and may be in vain."""
@@ -123,13 +146,14 @@ class LastingFaults(FaultsOfDisks):
         return [self.loses_the_storage_network, self.loses_the_other_node,
                 self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
                 self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
-                self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still]
+                self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still,
+                self.gets_no_large_packets, self.loses_the_store, self.has_a_bad_network]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
                  for fault, node in product(self.faults(), self.nodes)}
-        wanted = [name for name in named if ONLY in name]
-        self.assertTrue(wanted, f"DNVME_TEST_LASTING is part of none of {list(named)}")
+        wanted = [name for name in named if re.search(ONLY, name)]
+        self.assertTrue(wanted, f"DNVME_TEST_LASTING matches none of {list(named)}")
         for name in wanted:
             fault, node = named[name]
             print(f"\n    {name}", end="", flush=True)

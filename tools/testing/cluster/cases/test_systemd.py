@@ -96,6 +96,10 @@ class SystemdTest(Installed):
             "test -b /dev/nvmemp0", check=False).ok)
         first.ctl("head delete h --yes")
 
+    def test_tcp_probes_without_a_reboot(self) -> None:
+        told = self.nodes[0].machine.run("sysctl -n net.ipv4.tcp_mtu_{probing,probe_floor}")
+        self.assertEqual(told.stdout.split(), ["1", "1024"])
+
     def test_udev_looks_into_volumes_and_not_into_members(self) -> None:
         first = self.nodes[0]
         first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk2")

@@ -39,8 +39,13 @@ class StorageNode:
 
     def start_daemon(self) -> None:
         """Start dnvmed and wait until it answers."""
+        self.apply_sysctls()
         self.daemon = self.machine.start([f"{BIN}/{self.program}"])
         wait_until("dnvmed answers", self._answers)
+
+    def apply_sysctls(self) -> None:
+        """As the daemon's unit does."""
+        self.machine.run(["sysctl", "-p", "dist/sysctl/50-dnvme.conf"])
 
     def boot(self) -> None:
         """After a power cut: the machine, and dnvmed."""

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A link between two nodes that loses large packets only, and tells nobody."""
+
+from __future__ import annotations
+
+from cases.test_faults import Faults
+from stage import wait_until
+from stage.case import soak_only
+
+RECONNECTS = "dmesg | grep -c 'Successfully reconnected'; true"
+
+
+@soak_only
+class SmallMtuTest(Faults):
+    """What the owner of a mirror writes to its member on store2 goes over it."""
+
+    leaves_guests = False
+
+    def test_writes_wait_until_tcp_probes(self) -> None:
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        first.machine.run("sysctl -w net.ipv4.tcp_mtu_probing=0")
+        with self.states_if_it_fails(), self.gets_no_large_packets(second):
+            self.wait_reconnect()
+            self.wait_reconnect()
+            (leg,) = second.ctl_json("volume show v1")["volume"]["legs"]
+            self.assertEqual({member["sync"] for member in leg["members"]}, {"in-sync"})
+            self.assertEqual(second.health("v1"), "down")
+            first.apply_sysctls()
+            load.wait_writes()
+            self.wait_whole()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def wait_reconnect(self) -> None:
+        """Of the owner, after its writes have timed out."""
+        machine = self.nodes[0].machine
+        before = machine.run(RECONNECTS).stdout
+        wait_until("it has connected anew", lambda: machine.run(RECONNECTS).stdout != before)
