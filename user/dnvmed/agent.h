@@ -108,7 +108,7 @@ class Agent {
           kernel_(kernel),
           settings_(std::move(settings)),
           clock_(std::move(clock)),
-          members_(settings_.patience, clock_),
+          members_(settings_.patience, settings_.retry, clock_),
           openings_(kernel, clock_) {}
 
     [[nodiscard]] const std::string& node() const { return settings_.node; }

@@ -2,6 +2,7 @@
 #include "member_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <linux/dm-dnvme.h>
 
@@ -46,6 +47,11 @@ plan::MemberHistory MemberWatch::history() const {
             history.released.insert(member);
         }
     }
+    for (const auto& [member, flaps] : flaps_) {
+        if (clock_() < flaps.until) {
+            history.flapping.insert(member);
+        }
+    }
     return history;
 }
 
@@ -67,6 +73,9 @@ std::optional<std::chrono::milliseconds> MemberWatch::due(
     for (const auto& [member, start] : head_starts_) {
         look_at(start.since + start.length);
     }
+    for (const auto& [member, flaps] : flaps_) {
+        look_at(flaps.until);
+    }
     look(absent_, patience_);
     look(synced_, kSynced);
     look(unreceipted_, {});
@@ -83,7 +92,26 @@ void MemberWatch::note_leases(const plan::KernelState& actual) {
     follow(expired_, expired);
 }
 
+void MemberWatch::note_record(const plan::RecordMember& record) {
+    using v1::LogicalDisk;
+    const std::string& member = record.member_uuid;
+    if (record.from == LogicalDisk::IN_SYNC || record.to == LogicalDisk::IN_SYNC) {
+        flaps_.erase(member);
+    } else if (record.to == LogicalDisk::REBUILDING && flaps_.contains(member)) {
+        flaps_.at(member).is_tried = true;
+    } else if (record.to == LogicalDisk::STALE && record.trouble == LogicalDisk::ABSENT) {
+        if (Flaps& flaps = flaps_[member]; std::exchange(flaps.is_tried, false)) {
+            flaps.until = clock_() + flaps.next_pause;
+            flaps.next_pause =
+                std::min(std::max(2 * flaps.next_pause, kFirstPause), longest_pause_);
+        }
+    }
+}
+
 void MemberWatch::note(const plan::MemberDecisions& decisions) {
+    for (const plan::RecordMember& record : decisions.records) {
+        note_record(record);
+    }
     follow(absent_, decisions.absent);
     std::erase_if(head_starts_,
                   [&](const auto& entry) { return !decisions.head_starts.contains(entry.first); });

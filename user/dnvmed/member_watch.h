@@ -20,8 +20,10 @@ using Clock = std::function<std::chrono::steady_clock::time_point()>;
 class MemberWatch {
   public:
     /// @p patience: how long a leg that does not run waits for a member that others could replace.
-    MemberWatch(std::chrono::milliseconds patience, Clock clock)
-        : patience_(patience), clock_(std::move(clock)) {}
+    /// @p longest_pause: of a member that flaps.
+    MemberWatch(std::chrono::milliseconds patience, std::chrono::milliseconds longest_pause,
+                Clock clock)
+        : patience_(patience), longest_pause_(longest_pause), clock_(std::move(clock)) {}
 
     [[nodiscard]] plan::MemberHistory history() const;
     /// What a run has found and is about to do.
@@ -41,6 +43,9 @@ class MemberWatch {
     static constexpr std::chrono::milliseconds kReleased{10000};
     /// What dm-raid writes when it is through with a rebuild is written by then.
     static constexpr std::chrono::milliseconds kSynced{1000};
+    /// Hosts wait for a member that is being rebuilt as for any other. So one that is lost in two
+    /// rebuilds in a row is left alone for so long, and for twice as long after each further one.
+    static constexpr std::chrono::milliseconds kFirstPause{30000};
 
   private:
     using Times = std::map<std::string, std::chrono::steady_clock::time_point>;
@@ -49,6 +54,14 @@ class MemberWatch {
         std::chrono::milliseconds length{};
     };
 
+    /// Of a member that was lost in a rebuild, until it is in sync.
+    struct Flaps {
+        std::chrono::steady_clock::time_point until;  ///< the end of its pause
+        std::chrono::milliseconds next_pause{};
+        bool is_tried = true;  ///< since its last loss, whose record may be asked for many times
+    };
+
+    void note_record(const plan::RecordMember& record);
     /// Keeps the times of those that are in @p now, and begins those of the others.
     void follow(Times& since, const std::set<std::string>& now) const;
     [[nodiscard]] std::set<std::string> older(const Times& since,
@@ -56,9 +69,11 @@ class MemberWatch {
     [[nodiscard]] std::set<std::string> outwaited() const;
 
     const std::chrono::milliseconds patience_;
+    const std::chrono::milliseconds longest_pause_;
     const Clock clock_;
     Times absent_;
     std::map<std::string, HeadStart> head_starts_;
+    std::map<std::string, Flaps> flaps_;
     Times synced_;
     Times unreceipted_;  ///< when the lease is over, at the latest
     Times released_;     ///< the last time

@@ -151,6 +151,11 @@ std::string stale_words(const v1::LogicalDisk& member, bool there) {
     if (member.trouble() == v1::LogicalDisk::ERRORS) {
         return fmt::format("is stale{}: it answered with errors", since);
     }
+    if (there && member.partial() && member.trouble() == v1::LogicalDisk::ABSENT) {
+        return fmt::format(
+            "is stale{}: it was lost in a rebuild, and is tried again within member.retry_s",
+            since);
+    }
     const char* why = member.trouble() == v1::LogicalDisk::ABSENT
                           ? "it was away, and is about to be rebuilt"
                           : "it is new, and is about to be rebuilt";

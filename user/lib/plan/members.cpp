@@ -244,8 +244,8 @@ void LegJudge::judge_rebuilding(int index) {
 bool LegJudge::may_take_back(const LogicalDisk& member) const {
     const bool rested = member.trouble() != LogicalDisk::ERRORS ||
                         member.sync_since_unix_s() <= history_.rested_unix_s;
-    return rested && reach_.runs(leg_) && reach_.is_there(member) && reach_.has_grown(member) &&
-           !reach_.is_in_array(leg_, member);
+    return rested && !history_.flapping.contains(member.uuid()) && reach_.runs(leg_) &&
+           reach_.is_there(member) && reach_.has_grown(member) && !reach_.is_in_array(leg_, member);
 }
 
 /// One after the other, and only when what the array itself has to synchronise is done: a rebuild

@@ -56,6 +56,8 @@ struct MemberHistory {
     std::set<std::string> late{};
     /// Have had their head start.
     std::set<std::string> outwaited{};
+    /// Were lost in one rebuild after the other, and are not to be taken back yet.
+    std::set<std::string> flapping{};
     /// Names of the nodes whose daemons run now.
     std::set<std::string> online{};
     /// Those that are stale for their errors since then or longer have rested: as

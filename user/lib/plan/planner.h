@@ -26,7 +26,8 @@ struct Settings {
     /// How long a leg that does not run waits for a member before it starts without it, if its
     /// redundancy allows that.
     std::chrono::milliseconds patience{30000};
-    /// After how long a member that answered with errors is tried once more.
+    /// After how long a member that answered with errors is tried once more; one that flaps, at
+    /// the latest.
     std::chrono::seconds retry{600};
 };
 

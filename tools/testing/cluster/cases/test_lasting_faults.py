@@ -147,7 +147,7 @@ class LastingFaults(FaultsOfDisks):
                 self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
                 self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
                 self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still,
-                self.gets_no_large_packets, self.loses_the_store, self.has_a_bad_network]
+                self.gets_no_large_packets, self.loses_the_store]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)

@@ -219,6 +219,22 @@ TEST_F(MemberLoss, TheMemberIsRebuiltWhenItIsBack) {
     EXPECT_FALSE(agent_->last().again);
 }
 
+TEST_F(MemberLoss, AMemberThatIsLostInTwoRebuildsHasAPause) {
+    furnish_mirror();
+    for (const auto then :
+         {v1::LogicalDisk::REBUILDING, v1::LogicalDisk::REBUILDING, v1::LogicalDisk::STALE}) {
+        lose(1);
+        agent_->reconcile();
+        take_back(1);
+        ASSERT_EQ(sync(1), then);
+    }
+    EXPECT_THAT(shown().problem(), HasSubstr("it was lost in a rebuild"));
+    EXPECT_EQ(agent_->reconcile().again, MemberWatch::kFirstPause);
+    now_ += MemberWatch::kFirstPause;
+    agent_->reconcile();
+    EXPECT_EQ(sync(1), v1::LogicalDisk::REBUILDING);
+}
+
 /// The kernel goes on with it.
 TEST_F(MemberLoss, ARestartedDaemonGoesOnWithARebuild) {
     furnish_mirror();

@@ -24,7 +24,7 @@ struct MemberWatchTest : testing::Test {
     [[nodiscard]] std::set<std::string> expired() const { return watch.history().expired; }
 
     std::chrono::steady_clock::time_point now{};
-    MemberWatch watch{milliseconds(1), [this] { return now; }};
+    MemberWatch watch{milliseconds(1), std::chrono::seconds(100), [this] { return now; }};
 };
 
 TEST_F(MemberWatchTest, TheLeaseIsWaitedOut) {
@@ -74,6 +74,32 @@ TEST_F(MemberWatchTest, ALeaseHasLapsedWhenItWasOutAllTheTime) {
     EXPECT_THAT(look('L', MemberWatch::kLapse), IsEmpty());
     EXPECT_THAT(look('E', MemberWatch::kLapse / 2), IsEmpty());
     EXPECT_THAT(look('E', MemberWatch::kLapse / 2), ElementsAre("gate"));
+}
+
+TEST_F(MemberWatchTest, PausesOfAMemberThatFlapsGrowUntilItIsInSync) {
+    using v1::LogicalDisk;
+    const auto record = [&](LogicalDisk::Sync from, LogicalDisk::Sync to) {
+        plan::MemberDecisions decided;
+        plan::RecordMember& change = decided.records.emplace_back();
+        change.from = from;
+        change.to = to;
+        change.trouble = LogicalDisk::ABSENT;
+        watch.note(decided);
+        watch.note(decided);  // as if the store had refused
+    };
+    const auto pause_s = [&] {
+        record(LogicalDisk::STALE, LogicalDisk::REBUILDING);
+        record(LogicalDisk::REBUILDING, LogicalDisk::STALE);
+        const milliseconds pause = watch.due(now).value_or(milliseconds(0));
+        now += pause;
+        EXPECT_THAT(watch.history().flapping, IsEmpty());
+        return pause / std::chrono::seconds(1);
+    };
+    for (const int wanted : {0, 30, 60, 100, 100}) {
+        EXPECT_EQ(pause_s(), wanted);
+    }
+    record(LogicalDisk::REBUILDING, LogicalDisk::IN_SYNC);
+    EXPECT_EQ(pause_s(), 0);
 }
 
 TEST_F(MemberWatchTest, SaysWhenToLook) {

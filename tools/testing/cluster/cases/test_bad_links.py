@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A link between two nodes that loses large packets only, and tells nobody."""
+"""Links to a member that are neither sound nor cut."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ RECONNECTS = "dmesg | grep -c 'Successfully reconnected'; true"
 
 @soak_only
 class SmallMtuTest(Faults):
-    """What the owner of a mirror writes to its member on store2 goes over it."""
+    """Large packets from the owner of a mirror to store2 are lost, and nobody is told."""
 
     leaves_guests = False
 
