@@ -10,16 +10,16 @@ ORDINARY_TAGS=28
 LONG_MS=600000
 OTHERS=()
 
-# fill_queue: of b, with commands for the second namespace, which wait at the keeper.
+# fill_queue DEVICE: with one more command for the second namespace, which waits at the keeper; true
+# when it is full. That may take more commands than tags: for some seconds after a connect only half
+# of them are given out, and not all who wait for one are woken then.
 fill_queue() {
-	local device
-	device=/dev/$(controller b)
-	while [ ${#OTHERS[@]} -lt $ORDINARY_TAGS ]; do
-		nvme admin-passthru "$device" --opcode=0xfe --namespace-id=2 --cdw10="$ACTIVATE" \
-			--timeout=$LONG_MS >/dev/null 2>&1 &
-		OTHERS+=($!)
-	done
-	wait_for asked "$ACTIVATE" b $ORDINARY_TAGS
+	asked "$ACTIVATE" b "$ORDINARY_TAGS" && return
+	nvme admin-passthru "$1" --opcode=0xfe --namespace-id=2 --cdw10="$ACTIVATE" \
+		--timeout="$LONG_MS" >/dev/null 2>&1 &
+	OTHERS+=($!)
+	sleep 0.2
+	false
 }
 
 # has_tried: its command has arrived, or has come to nothing.
@@ -27,15 +27,15 @@ has_tried() { is_held b || grep -q "mp_activation: h path b" "$TRACING/trace"; }
 
 begin
 check "two targets and their host" two_targets 2
-echo $LONG_MS >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+echo "$LONG_MS" >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 check "the gates have a keeper" keeper
-command_head h 1 activation_timeout_ms=$LONG_MS
+command_head h 1 activation_timeout_ms="$LONG_MS"
 check "the preferred path is well" wait_for path_is h a ready
 check "the head comes up" start_head h
 check "the standby is well" wait_for path_is h b ready
 
 hold b
-check "others take all ordinary tags of its admin queue" fill_queue
+check "others take all ordinary tags of its admin queue" wait_for fill_queue "/dev/$(controller b)"
 trace_head 1
 check "the user wants the standby" put h active_path=b
 check "the head asks for it" wait_for has_tried
