@@ -23,8 +23,7 @@ class SmallMtuTest(Faults):
         with self.states_if_it_fails(), self.gets_no_large_packets(second):
             self.wait_reconnect()
             self.wait_reconnect()
-            (leg,) = second.ctl_json("volume show v1")["volume"]["legs"]
-            self.assertEqual({member["sync"] for member in leg["members"]}, {"in-sync"})
+            self.assertEqual(len(self.members(asked=1, sync="in-sync")), 2)
             self.assertEqual(second.health("v1"), "down")
             first.apply_sysctls()
             load.wait_writes()
