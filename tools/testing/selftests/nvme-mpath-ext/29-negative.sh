@@ -15,5 +15,6 @@ begin_negative
 	skip_all "the test-only module knows the NVMe host of the stock kernels only"
 must_fail nvme-mpath-ext activation "$HERE/34-order.sh" "no write comes before the acknowledgement" \
 	"# early: a write came before"
-must_fail nvme-mpath-ext tag "$HERE/27-full-queue.sh" "its command passes the others"
+must_fail nvme-mpath-ext tag "$HERE/27-full-queue.sh" "its command passes the others" \
+	"ok [0-9]* others take all ordinary tags"
 end_negative
