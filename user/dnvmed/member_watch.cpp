@@ -109,6 +109,8 @@ void MemberWatch::note_record(const plan::RecordMember& record) {
 }
 
 void MemberWatch::note(const plan::MemberDecisions& decisions) {
+    std::erase_if(flaps_,
+                  [&](const auto& entry) { return clock_() - entry.second.until >= kFlapsCount; });
     for (const plan::RecordMember& record : decisions.records) {
         note_record(record);
     }
@@ -128,6 +130,8 @@ void MemberWatch::note(const plan::MemberDecisions& decisions) {
         auto& known = unreceipted_.try_emplace(member, over).first->second;
         known = std::min(known, over);
     }
+    std::erase_if(released_,
+                  [&](const auto& entry) { return clock_() - entry.second >= kReleased; });
     for (const std::string& member : decisions.release) {
         released_[member] = clock_();
     }

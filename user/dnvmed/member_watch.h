@@ -46,6 +46,8 @@ class MemberWatch {
     /// Hosts wait for a member that is being rebuilt as for any other. So one that is lost in two
     /// rebuilds in a row is left alone for so long, and for twice as long after each further one.
     static constexpr std::chrono::milliseconds kFirstPause{30000};
+    /// For so long after the last pause. The member may have been deleted by then.
+    static constexpr std::chrono::hours kFlapsCount{24};
 
   private:
     using Times = std::map<std::string, std::chrono::steady_clock::time_point>;

@@ -100,6 +100,8 @@ TEST_F(MemberWatchTest, PausesOfAMemberThatFlapsGrowUntilItIsInSync) {
     }
     record(LogicalDisk::REBUILDING, LogicalDisk::IN_SYNC);
     EXPECT_EQ(pause_s(), 0);
+    now += MemberWatch::kFlapsCount;
+    EXPECT_EQ(pause_s(), 0);
 }
 
 TEST_F(MemberWatchTest, SaysWhenToLook) {
