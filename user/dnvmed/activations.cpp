@@ -13,6 +13,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "plan/reach.h"
 #include "store/batches.h"
 #include "store/codec.h"
 #include "store/records.h"
@@ -31,6 +32,13 @@ constexpr std::chrono::milliseconds kAllCommands{200};
 /// The controller is to serve, and does not yet.
 bool is_on_its_way(const plan::ActivationAnswer& answer) {
     return answer.state == NVME_MPATH_EXT_STATE_ACTIVATING && answer.retry_100ms != 0;
+}
+
+/// What fails after that, such as the return of a member, is no reason to send hosts away: a front
+/// gets its legs only when whoever had them before is fenced.
+bool has_opened(const v1::Volume& volume, const plan::KernelState& kernel) {
+    const plan::DmDevice* front = plan::live_front(volume, kernel);
+    return front != nullptr && !front->suspended && model::has_served(volume);
 }
 
 std::string words(const sys::CommandDevice::Received& received) {
@@ -326,6 +334,9 @@ plan::Readiness Activations::readiness() const {
         const auto was = known.find(name);
         if (was == known.end() || was->second.epoch() != volume.epoch()) {
             readiness.failed.insert(volume.uuid());
+        } else if (readiness.failed.contains(volume.uuid()) &&
+                   has_opened(volume, agent_.kernel())) {
+            readiness.failed.erase(volume.uuid());
         }
     }
     return readiness;

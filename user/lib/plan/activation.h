@@ -36,7 +36,7 @@ struct ActivationAnswer {
 /// its owner.
 struct Readiness {
     std::set<std::string> down;           ///< waits for something
-    std::set<std::string> failed;         ///< was not brought to what its record says, or not yet
+    std::set<std::string> failed;         ///< was not opened under its epoch, or not yet
     std::set<std::string> busy;           ///< its record was changed since
     bool blind = false;                   ///< the run came to nothing: no volume is known to serve
     std::string node;                     ///< whose agent that is, and where the command came

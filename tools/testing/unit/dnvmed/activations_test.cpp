@@ -157,6 +157,27 @@ TEST_F(ActivationsTest, WithoutAReceiptItIsNotFencedAndNotBegunAnew) {
     EXPECT_EQ(volume().epoch(), 2U);
 }
 
+TEST_F(ActivationsTest, NorIsAnOwnerThatGetsItBackBeforeItHasDrained) {
+    furnish_volume(1);
+    sim_.leave_in_flight(model::dm_uuid(model::DmKind::front, volume().uuid()), 1);
+    for (const std::uint32_t controller : {1U, 0U, 0U}) {
+        EXPECT_NE(ask(NVME_MPATH_EXT_ACTIVATE, controller).status, 0);
+    }
+}
+
+TEST_F(ActivationsTest, OwnerThatServesSaysSoThoughAMemberCannotReturn) {
+    furnish();
+    ASSERT_DONE(create_volume("v1", 1 << 30, 1, v1::REDUNDANCY_RAID1, 1));
+    ASSERT_DONE(attach("v1", "h1"));
+    v1::Volume degraded = volume();
+    degraded.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
+    ASSERT_TRUE(store::Change(store::load(*store_).value()).put(degraded).commit(*store_));
+    agent_->reconcile();
+    sim_.fail_matching("reload dm device dnvme-raid", EIO);
+    ASSERT_TRUE(agent_->reconcile().failed.contains(volume().uuid()));
+    EXPECT_EQ(ask(NVME_MPATH_EXT_ACTIVATE, 0).status, 0);
+}
+
 TEST_F(ActivationsTest, VolumeThatWaitsForADiskChangesNothing) {
     furnish();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4, v1::REDUNDANCY_NONE, 1));
