@@ -114,6 +114,7 @@ class LinuxKernel final : public Kernel {
     NvmetConfigfs nvmet_;
     HeadConfigfs heads_;
     Initiator initiator_;
+    SlowSteps trials_;     ///< of members that an array is to get, by path
     mutable Mutex mutex_;  ///< for the steps of a batch
     /// Disk uuid -> path, as last seen.
     std::multimap<std::string, std::string> disk_paths_ DNVME_GUARDED_BY(mutex_);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the superblocks of an array have to say before it gets a table: see sys/raid_superblock.h.
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include "plan/references.h"
 #include "sys/executor.h"
@@ -12,6 +15,9 @@
 
 namespace dnvme::sys {
 namespace {
+
+/// For a read and a write of a member that is to join.
+constexpr std::chrono::seconds kTrial{5};
 
 /// Of the metadata devices of the members that it has, by their positions.
 using MetadataPaths = std::map<int, std::string>;
@@ -104,6 +110,25 @@ Status prepare_reload(const plan::DmDevice& array, const MetadataPaths& paths,
     return done;
 }
 
+/// An array is suspended while it gets a member, so hosts would wait for one that does not answer.
+/// An error is an answer: the reload meets it again, or mends the sector.
+Status try_new_members(SlowSteps& trials, const MetadataPaths& paths) {
+    for (const auto& [position, path] : paths) {
+        const auto trial = [device = path] {
+            (void)rewrite_on(device);
+            return Status();
+        };
+        const auto end = std::chrono::steady_clock::now() + kTrial;
+        if (!trials.run(path, trial, [end] { return std::chrono::steady_clock::now() >= end; }))
+            return fail(
+                Code::unavailable,
+                fmt::format(
+                    "member {} has not taken a write within {} s: the leg goes on without it",
+                    position, kTrial.count()));
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<SlowSteps::Step> LinuxKernel::preparing(const plan::CreateDm& a) {
@@ -128,6 +153,8 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
                         "md takes no such table before its resync is done, and would begin that "
                         "anew with each attempt");
     }
+    if (Status tried = try_new_members(trials_, *paths); !tried)
+        return pass(tried.error());
     return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
 }
 

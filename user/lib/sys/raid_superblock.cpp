@@ -212,6 +212,13 @@ Status trust_sync_on(const std::string& path) {
         });
 }
 
+Status rewrite_on(const std::string& path) {
+    return with_block<RaidSuperblock>(path, O_RDWR | O_EXCL,
+                                      [&](const Fd& device, const RaidSuperblock& block) {
+                                          return write_block(device, path, block);
+                                      });
+}
+
 bool set_sizes(RaidSuperblock& superblock, RaidSizes sizes) {
     if (!is_superblock(superblock))
         return false;

@@ -58,6 +58,10 @@ Status trust_sync(RaidSuperblock& superblock);
 /// The same on the metadata device at @p path, which nobody may hold.
 Status trust_sync_on(const std::string& path);
 
+/// Reads the first block of the metadata device at @p path, whatever it is, and writes it back.
+/// Error: also EBUSY (an array has the device, and nothing was done).
+Status rewrite_on(const std::string& path);
+
 /// Of an array, in sectors.
 struct RaidSizes {
     std::uint64_t array = 0;
