@@ -13,8 +13,8 @@ dnvme_add_library(dnvme_daemon
             instance_lock.cpp inventory.cpp jobs.cpp member_watch.cpp node_status.cpp open_store.cpp
             openings.cpp options.cpp owner_choice.cpp owners.cpp planned_move.cpp presence.cpp
             rebuilds.cpp relay.cpp relayed.cpp roll_call.cpp service.cpp service_cluster.cpp
-            silence.cpp standby_choice.cpp start.cpp state_thread.cpp status_code.cpp store_actions.cpp
-            store_health.cpp store_watch.cpp stuck_owner.cpp view.cpp volume_health.cpp
+            silence.cpp stall_watch.cpp standby_choice.cpp start.cpp state_thread.cpp status_code.cpp
+            store_actions.cpp store_health.cpp store_watch.cpp stuck_owner.cpp view.cpp volume_health.cpp
             operations/afterwards.cpp operations/controllers.cpp operations/disk.cpp
             operations/disk_checks.cpp operations/disk_replace.cpp operations/edit.cpp
             operations/head.cpp operations/head_set.cpp operations/heads.cpp operations/host.cpp

@@ -14,6 +14,7 @@
 #include "base/version.h"
 #include "cluster_status.h"
 #include "happenings.h"
+#include "model/names.h"
 #include "node_status.h"
 #include "plan/portals.h"
 #include "relayed.h"
@@ -138,6 +139,9 @@ void Daemon::start() {
     }
     if (auto started = simulated_ ? Status() : watch_hangups(); !started) {
         spdlog::error("{}", started.error().message());
+    }
+    if (!simulated_) {
+        stalls_.start();
     }
     const auto taken = presence_.try_take();
     if (taken && *taken) {
@@ -378,8 +382,11 @@ void Daemon::after_run(const Outcome& outcome) {
     activations_.refresh();
     look_for_io();
     look_at_portals();
-    // Others may wait for it; with nobody else there is time.
     const store::Loaded& records = agent_.records();
+    if (const auto self = records.cluster.nodes.find(node()); self != records.cluster.nodes.end()) {
+        stalls_.watch(model::node_nqn(self->second.uuid()));
+    }
+    // Others may wait for it; with nobody else there is time.
     const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
     awaited_ = others ? std::max(awaited_, outcome.concern) : Concern::none;
     const bool is_calm = outcome.settled() && !tells_of_want(told_);

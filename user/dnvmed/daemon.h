@@ -21,6 +21,7 @@
 #include "relay.h"
 #include "roll_call.h"
 #include "silence.h"
+#include "stall_watch.h"
 #include "state_thread.h"
 #include "store_health.h"
 #include "store_watch.h"
@@ -133,6 +134,7 @@ class Daemon {
     Presence presence_;
     Coordinator coordinator_;
     StoreWatch watch_;
+    StallWatch stalls_;
     Relay relay_;
 };
 

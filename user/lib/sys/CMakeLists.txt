@@ -13,6 +13,6 @@ dnvme_add_library(dnvme_sys
             kernel_log.cpp knock.cpp modules.cpp nvmet_configfs.cpp nvmet_probe.cpp peers.cpp
             raid_superblock.cpp refused.cpp run_beside.cpp settling.cpp signatures.cpp sim.cpp
             sim_disks.cpp sim_gates.cpp sim_heads.cpp sim_remotes.cpp sim_rules.cpp slow_steps.cpp
-            text_file.cpp zero.cpp
+            stalls.cpp text_file.cpp zero.cpp
     DEPS dnvme_plan dnvme_uapi PkgConfig::devmapper PkgConfig::kmod PkgConfig::blkid
          PkgConfig::mnl ZLIB::ZLIB)

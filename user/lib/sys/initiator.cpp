@@ -28,7 +28,6 @@ constexpr const char* kFabrics = "/dev/nvme-fabrics";
 /// Seconds. A peer that is silent is noticed within two keep-alive commands; its I/O fails
 /// kFastFail later.
 constexpr int kKeepAlive = 5;
-constexpr int kReconnect = 2;
 constexpr int kFastFail = 4;
 /// Never give a connection up.
 constexpr int kForEver = -1;
@@ -84,8 +83,8 @@ std::string connect_options(const plan::Connection& connection) {
         "nqn={},transport=tcp,traddr={},trsvcid={},hostnqn={},hostid={},keep_alive_tmo={},"
         "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}",
         connection.nqn, connection.address, connection.service, connection.host_nqn,
-        model::uuid_in_nqn(connection.host_nqn).value_or(""), kKeepAlive, kReconnect, kFastFail,
-        kForEver);
+        model::uuid_in_nqn(connection.host_nqn).value_or(""), kKeepAlive, kReconnectDelay.count(),
+        kFastFail, kForEver);
 }
 
 Status connect_by_fabrics(const plan::Connection& connection, bool has_answered) {

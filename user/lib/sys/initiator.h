@@ -18,6 +18,9 @@
 
 namespace dnvme::sys {
 
+/// Before each attempt of the kernel to mend a connection; but see stalls.h.
+inline constexpr std::chrono::seconds kReconnectDelay{2};
+
 /// What /dev/nvme-fabrics is asked to connect to. A broken connection is mended by the kernel for
 /// as long as it takes; what is on its way fails a few seconds after it broke. Pure.
 std::string connect_options(const plan::Connection& connection);

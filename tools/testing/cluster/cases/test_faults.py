@@ -288,6 +288,15 @@ class Faults(Apart):
         node.machine.run("nft delete table inet mtu && ip link set eth0 gro_max_size 65536")
 
     @contextmanager
+    def gets_no_blocks(self, node: StorageNode) -> Iterator[None]:
+        """The same, and the other node tries no smaller ones."""
+        other = self.next_to(node)
+        other.machine.run("sysctl -w net.ipv4.tcp_mtu_probing=0")
+        with self.gets_no_large_packets(node):
+            yield
+        other.apply_sysctls()
+
+    @contextmanager
     def loses_the_store(self, node: StorageNode) -> Iterator[None]:
         node.machine.run(NO_STORE)
         yield

@@ -4,7 +4,7 @@ dnvme_add_test(sys_test
             dm_text_test.cpp fake_nvmet.cpp fence_all_test.cpp
             head_configfs_test.cpp initiator_test.cpp nvmet_configfs_test.cpp
             peers_test.cpp pieces_test.cpp raid_superblock_test.cpp run_beside_test.cpp samples.cpp sim_test.cpp
-            settling_test.cpp slow_steps_test.cpp
+            settling_test.cpp slow_steps_test.cpp stalls_test.cpp
     DEPS dnvme_sys)
 target_compile_definitions(sys_test PRIVATE DNVME_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
 
