@@ -13,10 +13,12 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/redundancy.h"
 #include "plan/reach.h"
 #include "store/batches.h"
 #include "store/codec.h"
 #include "store/records.h"
+#include "stuck_owner.h"
 
 namespace dnvme::daemon {
 
@@ -39,6 +41,20 @@ bool is_on_its_way(const plan::ActivationAnswer& answer) {
 bool has_opened(const v1::Volume& volume, const plan::KernelState& kernel) {
     const plan::DmDevice* front = plan::live_front(volume, kernel);
     return front != nullptr && !front->suspended && model::has_served(volume);
+}
+
+/// Uuids of the volumes that go on without @p node, and whose data it would not reach. A head that
+/// got one there would take it back and forth, and nobody would serve.
+std::set<std::string> out_of_reach(const store::Loaded& records, const std::string& node) {
+    const model::Places places(records.cluster);
+    std::set<std::string> volumes;
+    for (const auto& [name, volume] : records.cluster.volumes) {
+        if (!model::is_in_sync(volume) &&
+            is_apart_from_data(places, records.statuses, volume, node)) {
+            volumes.insert(volume.uuid());
+        }
+    }
+    return volumes;
 }
 
 std::string words(const sys::CommandDevice::Received& received) {
@@ -315,7 +331,10 @@ void Activations::answer(const Received& received, const plan::ActivationAnswer&
 }
 
 plan::Readiness Activations::readiness() const {
-    plan::Readiness readiness{.down = {}, .failed = {}, .busy = {}, .node = agent_.node()};
+    plan::Readiness readiness{.down = out_of_reach(records_, agent_.node()),
+                              .failed = {},
+                              .busy = {},
+                              .node = agent_.node()};
     readiness.kernel = &agent_.kernel();
     readiness.now_unix_ms = unix_now_ms();
     readiness.blind = agent_.last().broken.has_value();

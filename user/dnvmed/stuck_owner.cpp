@@ -195,6 +195,12 @@ bool misses_node(const model::Places& places, const store::Statuses& statuses,
     });
 }
 
+bool is_apart_from_data(const model::Places& places, const store::Statuses& statuses,
+                        const v1::Volume& volume, const std::string& node) {
+    return misses_node(places, statuses, volume, node) &&
+           !has_all_without(places, statuses, volume, places.node_of(volume));
+}
+
 std::optional<std::string> why_stuck(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume) {
     if (volume.shut() && model::has_let_go(volume)) {

@@ -30,6 +30,10 @@ bool misses_leg(const model::Places& places, const store::Statuses& statuses, co
 bool misses_node(const model::Places& places, const store::Statuses& statuses,
                  const v1::Volume& volume, const std::string& node);
 
+/// Whether that is so, and @p node would need a member on the owner's node: it could not serve.
+bool is_apart_from_data(const model::Places& places, const store::Statuses& statuses,
+                        const v1::Volume& volume, const std::string& node);
+
 /// Why the node that has the legs of @p volume can neither serve it nor let go of it, while another
 /// one could serve, as v1::Handover.reason: it waits for such a member, and all data is on other
 /// nodes; or a leg was taken from it for that reason, and what it has sent there does not come

@@ -81,8 +81,7 @@ Status check_reached(const Context& context, const v1::Volume& volume, const std
         const std::string owner = places.node_of(*part);
         const v1::VolumeStatus* told = find_volume(context.statuses, owner, part->uuid());
         if (told != nullptr && told->health() == v1::HEALTH_DEGRADED &&
-            misses_node(places, context.statuses, *part, node) &&
-            !has_all_without(places, context.statuses, *part, owner)) {
+            is_apart_from_data(places, context.statuses, *part, node)) {
             return fail(Code::conflict,
                         fmt::format("node '{}' alone has all of '{}', and does not reach node "
                                     "'{}': look at the network between them, and try again",
