@@ -13,6 +13,7 @@
 #include "model/redundancy.h"
 #include "model/winning_side.h"
 #include "node_status.h"
+#include "plan/activation.h"
 #include "planned_move.h"
 #include "standby_choice.h"
 #include "stuck_owner.h"
@@ -375,7 +376,7 @@ std::optional<Aim> Look::try_another(const v1::Volume& volume,
     const bool own =
         volume.has_own_moves() && volume.own_moves().last_unix_ms() == last.decided_unix_ms();
     const bool is_first = own || last.reason().empty();
-    if (now_ - view.since < OwnerChoice::kServes || !(own || waits_in_vain(volume)) ||
+    if (now_ - view.since < plan::kTimeToServe || !(own || waits_in_vain(volume)) ||
         !(is_first || model::may_move_again(volume, now_unix_ms_))) {
         return std::nullopt;
     }

@@ -41,8 +41,6 @@ class OwnerChoice {
     static constexpr std::chrono::seconds kLost{30};
     /// For whoever connects a host by hand, to one controller after the other.
     static constexpr std::chrono::seconds kNeverThere{300};
-    /// What a new owner may take to serve, before the volume goes to another.
-    static constexpr std::chrono::seconds kServes{60};
     /// How long the first owner must have been well to get a volume back that prefers its site.
     static constexpr std::chrono::seconds kPreferred{60};
     /// How long an owner must have been unable to go on before the volume is taken from it by

@@ -86,7 +86,7 @@ class Decision {
         if (readiness_.busy.contains(uuid_) ||
             (!place_.owns() && !model::is_handed_over(place_.volume)))
             return {say(NVME_MPATH_EXT_SC_IN_PROGRESS, kRetry)};
-        if (place_.owns() || readiness_.down.contains(uuid_) ||
+        if (place_.owns() || readiness_.down.contains(uuid_) || is_owners_turn() ||
             !model::may_hand_over(place_.volume, place_.number) ||
             !model::outlives_its_owner(place_.volume))
             return {conclude()};
@@ -98,6 +98,15 @@ class Decision {
     }
 
   private:
+    /// A head gives a path up sooner than a new owner does a member, and each change begins that
+    /// wait anew.
+    [[nodiscard]] bool is_owners_turn() const {
+        const v1::Handover& last = place_.volume.handover();
+        const std::chrono::milliseconds since(
+            readiness_.now_unix_ms - std::max(last.decided_unix_ms(), last.released_unix_ms()));
+        return model::lacks_served(place_.volume) &&
+               readiness_.online.contains(place_.owner_node) && since < kTimeToServe;
+    }
     /// As by a head's failback. A host that has lost the owner is better served here than nowhere.
     [[nodiscard]] bool would_only_be_moved_again() const {
         return place_.takes_leave && !place_.owns() && model::are_apart(place_.volume) &&

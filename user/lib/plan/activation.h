@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -31,6 +32,10 @@ struct ActivationAnswer {
 
     bool operator==(const ActivationAnswer&) const = default;
 };
+
+/// What a new owner may take to serve, before the volume goes to another: longer than it waits for
+/// a member by default.
+inline constexpr std::chrono::seconds kTimeToServe{60};
 
 /// What the last run of the agent came to, by volume uuid. A volume in none of these serves through
 /// its owner.

@@ -24,6 +24,12 @@ from stage.node import BIN
 
 # A regular expression for the names of those that are wanted, such as "store2 has a disk".
 ONLY = os.environ.get("DNVME_TEST_LASTING", "")
+# The node keeps the NVMe/TCP connections that it has, and makes no other.
+NO_CONNECTIONS = """nft -f - <<END
+table inet connections {
+    chain output { type filter hook output priority 0; tcp dport 4420-5443 tcp flags syn drop; }
+}
+END"""
 
 
 class OwnerIsCutOffTest(Faults):
@@ -130,6 +136,31 @@ class MembersAreOutOfReachTest(Faults):
             load.wait_writes()
         self.assertIn("node store3 could not serve it", first.ctl("failover show v1").stdout)
         load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class CutInHandoverTest(FaultsBelowHead):
+    """The link between both nodes of a mirror is cut when neither has the leg. Whoever gets it
+    waits for the other member, and for longer than the host's head waits for an answer."""
+
+    policy = "active-standby"
+
+    def test_one_of_them_serves(self) -> None:
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        for node in self.nodes:
+            node.machine.run(NO_CONNECTIONS)
+        with self.states_if_it_fails(), self.gets_the_volume(second):
+            wait_until("it does without a member", lambda: second.health("v1") == "degraded")
+            load.wait_writes()
+        for node in self.nodes:
+            node.machine.run("nft delete table inet connections")
+        wait_until("all is well again", self.is_well)
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
 
 

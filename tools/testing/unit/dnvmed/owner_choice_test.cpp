@@ -7,6 +7,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "operations/volumes.h"
+#include "plan/activation.h"
 #include "plan/members.h"
 #include "planned_move.h"
 #include "sys/disks.h"
@@ -655,12 +656,12 @@ TEST_F(OwnerChoiceTest, VolumeGoesBackIfItIsNotServed) {
     see("n1", {"h1"});
     ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(2)));
     hand_over();
-    EXPECT_FALSE(moves_within(OwnerChoice::kServes));
+    EXPECT_FALSE(moves_within(plan::kTimeToServe));
     ASSERT_TRUE(moves_within(seconds(2)));
     EXPECT_EQ(moved.owner(), 0U);
     EXPECT_EQ(moved.handover().reason(), "node n2 could not serve it");
     hand_over();
-    EXPECT_FALSE(moves_within(2 * OwnerChoice::kServes)) << "it may just take long";
+    EXPECT_FALSE(moves_within(2 * plan::kTimeToServe)) << "it may just take long";
 }
 
 /// Somebody has given it to n3, which has all receipts and reaches no member.
@@ -680,7 +681,7 @@ struct NotServedTest : OwnerChoiceTest {
 
 TEST_F(NotServedTest, VolumeGoesBack) {
     model::note_own_move(volume(), std::chrono::milliseconds(time).count());
-    EXPECT_FALSE(moves_within(OwnerChoice::kServes));
+    EXPECT_FALSE(moves_within(plan::kTimeToServe));
     ASSERT_TRUE(moves_within(seconds(2)));
     EXPECT_EQ(moved.owner(), 0U);
     EXPECT_FALSE(moved.handover().forced());
@@ -690,33 +691,33 @@ TEST_F(NotServedTest, VolumeGoesBack) {
 TEST_F(NotServedTest, OrToAnotherIfTheOwnerBeforeIsGone) {
     member(0).set_sync(v1::LogicalDisk::STALE);
     lose("n1", {});
-    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    ASSERT_TRUE(moves_within(2 * plan::kTimeToServe));
     EXPECT_EQ(moved.owner(), 1U);
 }
 
 TEST_F(NotServedTest, ThirdNodeIsTriedWhenTwoCouldNot) {
     see("n3", {"h1"});
-    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    ASSERT_TRUE(moves_within(2 * plan::kTimeToServe));
     hand_over();
-    ASSERT_TRUE(moves_within(2 * OwnerChoice::kServes));
+    ASSERT_TRUE(moves_within(2 * plan::kTimeToServe));
     EXPECT_EQ(moved.owner(), 1U);
 }
 
 TEST_F(NotServedTest, NotIfNobodyCouldServeIt) {
     statuses.online["n2"].mutable_disks(0)->clear_path();
-    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+    EXPECT_FALSE(moves_within(10 * plan::kTimeToServe));
 }
 
 TEST_F(NotServedTest, NotIfItsOwnerWaitsForNothing) {
     statuses.online["n3"].clear_volumes();
-    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+    EXPECT_FALSE(moves_within(10 * plan::kTimeToServe));
 }
 
 TEST_F(NotServedTest, TimeCountsFromTheLastReceipt) {
     volume() = moved;
-    EXPECT_FALSE(moves_within(10 * OwnerChoice::kServes));
+    EXPECT_FALSE(moves_within(10 * plan::kTimeToServe));
     hand_over();
-    EXPECT_FALSE(moves_within(OwnerChoice::kServes - seconds(1)));
+    EXPECT_FALSE(moves_within(plan::kTimeToServe - seconds(1)));
 }
 
 TEST_F(NotServedTest, AttemptsBecomeRare) {

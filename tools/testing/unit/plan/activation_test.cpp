@@ -206,6 +206,26 @@ TEST(Activation, NoFailbackTakesAVolumeToANodeInMaintenance) {
     EXPECT_FALSE(decide(command, cluster, standby).changes.empty()) << "as for a head that starts";
 }
 
+TEST(Activation, NoHostTakesAVolumeFromAnOwnerThatIsAboutToServe) {
+    model::Cluster cluster = with_standby_on_n2(v1::REDUNDANCY_RAID1);
+    v1::Handover& last = *cluster.volumes.at("v0").mutable_handover();
+    last.set_from(1);
+    last.set_released(true);
+    last.set_released_unix_ms(1);
+    Readiness standby = serving();
+    standby.node = "n2";
+    const auto takes = [&] { return !decide(ask(kActivate, 0), cluster, standby).changes.empty(); };
+    EXPECT_TRUE(takes()) << "it is offline";
+    standby.online = {"n1", "n2"};
+    standby.now_unix_ms = std::chrono::milliseconds(kTimeToServe).count();
+    EXPECT_FALSE(takes());
+    standby.now_unix_ms++;
+    EXPECT_TRUE(takes()) << "it has had its time";
+    standby.now_unix_ms = 2;
+    last.set_served_unix_ms(2);
+    EXPECT_TRUE(takes());
+}
+
 TEST(Activation, PlannedOneIsTakenToo) {
     ActivationCommand command = ask(kActivate, 0);
     command.flags = NVME_MPATH_EXT_PLANNED;
