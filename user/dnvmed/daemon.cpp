@@ -164,6 +164,7 @@ void Daemon::stop() {
 
 void Daemon::take_up_work() {
     in_place_ = true;
+    note_events(0);  // the store may not have answered at the start
     const Outcome outcome = agent_.reconcile();
     spdlog::info("node {} runs, {} action(s) were needed", config_.node, outcome.done);
 }
@@ -202,6 +203,9 @@ const store::Loaded* Daemon::note_events(std::int64_t revision) {
     }
     if (noted_) {
         events_.add(happenings(*noted_, *loaded, unix_now()));
+    }
+    if (const auto self = loaded->cluster.nodes.find(node()); self != loaded->cluster.nodes.end()) {
+        stalls_.watch(model::node_nqn(self->second.uuid()));
     }
     noted_ = std::move(*loaded);
     return &*noted_;
@@ -383,9 +387,6 @@ void Daemon::after_run(const Outcome& outcome) {
     look_for_io();
     look_at_portals();
     const store::Loaded& records = agent_.records();
-    if (const auto self = records.cluster.nodes.find(node()); self != records.cluster.nodes.end()) {
-        stalls_.watch(model::node_nqn(self->second.uuid()));
-    }
     // Others may wait for it; with nobody else there is time.
     const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
     awaited_ = others ? std::max(awaited_, outcome.concern) : Concern::none;
