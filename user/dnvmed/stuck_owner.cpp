@@ -63,13 +63,15 @@ std::optional<std::string> Stuck::trouble(Members members) const {
     return std::nullopt;
 }
 
-/// Its legs are there, and serve nothing. A node that is to let go does not say so.
+/// Its legs are there, or are to start after a handover, and serve nothing. A node that is to let
+/// go does not say so.
 bool Stuck::holds() const {
     if (!model::has_let_go(volume_)) {
         return true;
     }
     const v1::VolumeStatus* told = find_volume(statuses_.online.at(node_), volume_.uuid());
-    return told != nullptr && told->built() && told->health() == v1::HEALTH_DOWN;
+    return told != nullptr && (told->built() || model::lacks_served(volume_)) &&
+           told->health() == v1::HEALTH_DOWN;
 }
 
 /// To let go is to remove the gates of stale members, too.

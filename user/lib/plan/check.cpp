@@ -145,6 +145,10 @@ Status Checker::is_ours_alone(const std::string& uuid) const {
     if (!holders_)
         holders_ = count_holders(actual_);
     const auto holders = static_cast<std::int32_t>((*holders_)[uuid]);
+    if (device->second.opens == holders + 1 && model::is_kind(uuid, {model::DmKind::rmeta}))
+        return refuse(fmt::format(
+            "it is still open: dnvmed waits for that member, or somebody else uses /dev/mapper/{}",
+            device->second.name));
     if (device->second.opens > holders)
         return refuse(
             fmt::format("it is in use outside dnvme (opened {} times more than by "

@@ -88,12 +88,10 @@ struct LinuxKernel::Runner {
     }
     Status operator()(const plan::WipeRemote& a) const { return kernel.wipe_remote(a); }
     Status operator()(const plan::ResyncDirty& a) const {
-        const auto device = kernel.dm_.info(a.rmeta_uuid);
-        return device ? distrust_sync_on(dm_path(device->name)) : pass(device.error());
+        return kernel.edit_superblock(a.rmeta_uuid, distrust_sync_on);
     }
     Status operator()(const plan::TrustParity& a) const {
-        const auto device = kernel.dm_.info(a.rmeta_uuid);
-        return device ? trust_sync_on(dm_path(device->name)) : pass(device.error());
+        return kernel.edit_superblock(a.rmeta_uuid, trust_sync_on);
     }
     Status operator()(const plan::FailMember& a) const {
         return kernel.dm_.message(a.uuid, tell_leg(DNVME_MSG_LEG_FAIL));

@@ -83,6 +83,9 @@ class LinuxKernel final : public Kernel {
                                         const plan::KernelState& state) const;
     [[nodiscard]] Result<std::string> number_of_head(const std::string& member_uuid) const;
     Status wipe_remote(const plan::WipeRemote& a);
+    /// The first I/O to a member of an array that is to start. Error: also unavailable (it hangs,
+    /// and is left alone; @p edit has the device to itself until it ends).
+    Status edit_superblock(const std::string& rmeta_uuid, Status (*edit)(const std::string& path));
     /// What has to be written to superblocks before an array gets this table; for any other device
     /// nothing.
     Result<SlowSteps::Step> preparing(const plan::CreateDm& a);
@@ -114,8 +117,8 @@ class LinuxKernel final : public Kernel {
     NvmetConfigfs nvmet_;
     HeadConfigfs heads_;
     Initiator initiator_;
-    SlowSteps trials_;     ///< of members that an array is to get, by path
-    mutable Mutex mutex_;  ///< for the steps of a batch
+    SlowSteps superblocks_;  ///< of members that an array is to get, by path
+    mutable Mutex mutex_;    ///< for the steps of a batch
     /// Disk uuid -> path, as last seen.
     std::multimap<std::string, std::string> disk_paths_ DNVME_GUARDED_BY(mutex_);
     /// Dm uuids of the gates that hold, and fail what they hold: hosts are cut off from them.

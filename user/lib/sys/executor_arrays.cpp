@@ -131,6 +131,17 @@ Status try_new_members(SlowSteps& trials, const MetadataPaths& paths) {
 
 }  // namespace
 
+Status LinuxKernel::edit_superblock(const std::string& rmeta_uuid,
+                                    Status (*edit)(const std::string& path)) {
+    const auto device = dm_.info(rmeta_uuid);
+    if (!device)
+        return pass(device.error());
+    const std::string path = dm_path(device->name);
+    const auto began = DmClient::Clock::now();
+    return superblocks_.run(
+        path, [path, edit] { return edit(path); }, [&] { return dm_.is_stuck(rmeta_uuid, began); });
+}
+
 Result<SlowSteps::Step> LinuxKernel::preparing(const plan::CreateDm& a) {
     if (!has_superblocks(a.device))
         return [] { return Status(); };
@@ -153,7 +164,7 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
                         "md takes no such table before its resync is done, and would begin that "
                         "anew with each attempt");
     }
-    if (Status tried = try_new_members(trials_, *paths); !tried)
+    if (Status tried = try_new_members(superblocks_, *paths); !tried)
         return pass(tried.error());
     return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
 }

@@ -311,6 +311,14 @@ TEST_F(StuckOwnerTest, AlsoIfItHasNotServedSinceAChangeWasTakenBack) {
     EXPECT_TRUE(moves_within(seconds(60)));
 }
 
+TEST_F(StuckOwnerTest, AlsoIfItIsNewAndCannotStartTheLegs) {
+    told().set_built(false);
+    EXPECT_FALSE(moves_within(seconds(60)));
+    volume().mutable_handover()->set_released(true);
+    ASSERT_TRUE(moves_within(2 * OwnerChoice::kStuck));
+    EXPECT_TRUE(moved.handover().forced());
+}
+
 TEST_F(StuckOwnerTest, NotIfTheOtherCopyIsOld) {
     member(1).set_sync(v1::LogicalDisk::STALE);
     EXPECT_FALSE(moves_within(seconds(60)));

@@ -143,6 +143,16 @@ TEST(Check, WipesOnlyGatesThatNothingStandsOn) {
     EXPECT_THAT(refusal({WipeDm{gate, 0, 4096}}, bare), HasSubstr("in use outside dnvme"));
 }
 
+/// A late write of its superblock would undo the wipe.
+TEST(Check, WipesNoMemberForWhichAStepWaits) {
+    const v1::Leg leg = one_volume().volumes.at("v0").legs(0);
+    const std::string rmeta = model::dm_uuid(model::DmKind::rmeta, leg.members(0).uuid());
+    KernelState bare;
+    bare.dm[rmeta] = built(one_volume()).dm.at(rmeta);
+    bare.dm[rmeta].opens = 1;
+    EXPECT_THAT(refusal({WipeDm{rmeta, 0, 4096}}, bare), HasSubstr("waits for that member"));
+}
+
 TEST(Check, LeavesSuperblocksOfRunningArraysAlone) {
     const std::string rmeta = "DNVME-rmeta-" + sample_uuid("ab", 0);
     model::Cluster cluster = sample_cluster();

@@ -137,6 +137,28 @@ TEST_F(HangOnKernel, StartOfAPoolIsLeftAloneAndEndsWhenTheDiskAnswers) {
     EXPECT_TRUE(dm.remove(data.uuid));
 }
 
+TEST_F(HangOnKernel, FirstStepOfAnArrayIsLeftAloneAndKeepsTheMemberToItself) {
+    ASSERT_TRUE(zero_device(dm_path(gate.name), 0, 4096));
+    const plan::ResyncDirty step{.rmeta_uuid = gate.uuid};
+    const auto reads_it = [&](LinuxKernel& kernel) {
+        const Status done = kernel.run(step);
+        return !done && done.error().message().ends_with("no superblock of dm-raid");
+    };
+    LinuxKernel kernel(kHungAfter);
+    hang();
+    EXPECT_TRUE(is_left(kernel.run(step)));
+    EXPECT_FALSE(Fd(::open(dm_path(gate.name).c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)).valid());
+    answer();
+    EXPECT_TRUE(eventually([&] { return reads_it(kernel); }));
+
+    LinuxKernel patient(kTestPatience);
+    hang();
+    expect_waits_for_the_disk([&] {
+        EXPECT_TRUE(reads_it(patient));
+        return Status();
+    });
+}
+
 TEST_F(HangOnKernel, ExportEndsOnlyWhenTheDiskAnswers) {
     LinuxKernel kernel(kHungAfter);
     hang_with_a_write();
