@@ -233,6 +233,7 @@ Result<Observation> Agent::show(Round& round) {
                        .growing = std::move(round.outcome.growing),
                        .openings = openings_.all(),
                        .lapsed = members_.lapsed(),
+                       .spared = members_.spared(),
                        .last = last_};
 }
 

@@ -96,6 +96,7 @@ struct Observation {
     std::map<std::string, std::string> growing;     ///< volume uuid -> why it is not as large yet
     std::map<std::string, v1::Opening> openings{};  ///< by volume uuid
     std::set<std::string> lapsed{};                 ///< see MemberWatch::lapsed()
+    std::set<std::string> spared{};                 ///< see MemberWatch::spared()
     Outcome last;                                   ///< of the last run
 };
 

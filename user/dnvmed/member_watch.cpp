@@ -35,6 +35,14 @@ std::set<std::string> MemberWatch::outwaited() const {
     return members;
 }
 
+std::set<std::string> MemberWatch::spared() const {
+    std::set<std::string> members;
+    for (const auto& [member, start] : head_starts_) {
+        members.insert(member);
+    }
+    return members;
+}
+
 plan::MemberHistory MemberWatch::history() const {
     plan::MemberHistory history{.given_up = older(absent_, patience_),
                                 .released = {},

@@ -36,6 +36,8 @@ class MemberWatch {
     void note_leases(const plan::KernelState& actual);
     /// Dm uuids of the gates that have been without their lease for kLapse.
     [[nodiscard]] std::set<std::string> lapsed() const { return older(expired_, kLapse); }
+    /// Uuids of the members that would be stale by now, but for their head start.
+    [[nodiscard]] std::set<std::string> spared() const;
 
     /// Each new table of a gate is without its lease for a moment, until the members have answered.
     static constexpr std::chrono::milliseconds kLapse{10000};

@@ -282,8 +282,8 @@ std::vector<std::string> unreached_of(const Observation& seen, const v1::Volume&
     std::vector<std::string> uuids;
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
-            if (member.sync() == v1::LogicalDisk::IN_SYNC && is_held(seen, member) &&
-                !is_there(seen, member)) {
+            if (member.sync() == v1::LogicalDisk::IN_SYNC && !is_there(seen, member) &&
+                (is_held(seen, member) || seen.spared.contains(member.uuid()))) {
                 uuids.push_back(member.uuid());
             }
         }

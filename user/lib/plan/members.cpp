@@ -171,7 +171,8 @@ std::optional<std::chrono::milliseconds> LegJudge::head_start(int index) const {
     const auto is_online = [&](const LogicalDisk& other) {
         return history_.online.contains(places.node_of(other));
     };
-    if (!model::are_apart(volume_) || !is_online(member) || !holds(member) || is_failed(index))
+    if (!model::are_apart(volume_) || !is_online(member) || is_failed(index) ||
+        !(holds(member) || waits_for(member)))
         return std::nullopt;
     const bool is_used = !volume_.hosts().empty() || !volume_.leg_of().empty();
     if (is_used && !is_reached(member) && !places.has_legs_on(volume_, places.node_of(member)) &&

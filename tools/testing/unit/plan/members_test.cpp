@@ -158,6 +158,17 @@ TEST_F(FarMember, AnOwnerThatHearsNobodyGivesTheOthersAHeadStart) {
     EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
 }
 
+TEST_F(FarMember, SoDoesOneWhoseLegHasYetToStart) {
+    stop_at_gates();
+    gate(1).leg = 0;
+    EXPECT_THAT(decide().head_starts, IsEmpty()) << "the member may just take long";
+    history_.given_up = {member(1).uuid()};
+    EXPECT_THAT(recorded(), IsEmpty());
+    EXPECT_THAT(decide().head_starts, SizeIs(1));
+    history_.outwaited = history_.given_up;
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
+}
+
 TEST_F(FarMember, NotWhileAHostIsHeard) {
     hear_host_after(1);
     EXPECT_THAT(recorded(), SizeIs(1));
