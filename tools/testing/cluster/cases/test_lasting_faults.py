@@ -8,7 +8,9 @@ from __future__ import annotations
 import os
 import re
 import time
+from contextlib import contextmanager, nullcontext
 from itertools import product
+from typing import Iterator
 
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
@@ -24,6 +26,8 @@ from stage.node import BIN
 
 # A regular expression for the names of those that are wanted, such as "store2 has a disk".
 ONLY = os.environ.get("DNVME_TEST_LASTING", "")
+# When each begins: see LastingFaults.
+MOMENT = os.environ.get("DNVME_TEST_MOMENT", "at-rest")
 # The node keeps the NVMe/TCP connections that it has, and makes no other.
 NO_CONNECTIONS = """nft -f - <<END
 table inet connections {
@@ -139,34 +143,13 @@ class MembersAreOutOfReachTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
-class CutInHandoverTest(FaultsBelowHead):
-    """The link between both nodes of a mirror is cut when neither has the leg. Whoever gets it
-    waits for the other member, and for longer than the host's head waits for an answer."""
-
-    policy = "active-standby"
-
-    def test_one_of_them_serves(self) -> None:
-        first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1")
-        device, nqn = self.make_head()
-        load = Load(self.host, device)
-        for node in self.nodes:
-            node.machine.run(NO_CONNECTIONS)
-        with self.states_if_it_fails(), self.gets_the_volume(second):
-            wait_until("it does without a member", lambda: second.health("v1") == "degraded")
-            load.wait_writes()
-        for node in self.nodes:
-            node.machine.run("nft delete table inet connections")
-        wait_until("all is well again", self.is_well)
-        load.assert_verified()
-        self.host.machine.run(REMOVE_HEAD)
-        self.delete_leaves_nothing(nqn)
-
-
 class LastingFaults(FaultsOfDisks):
-    """Each of them on each node. Meanwhile somebody asks for a change of owner, which may be
-    refused, and may be in vain."""
+    """Each of them on each node. Somebody asks for a change of owner, which may be refused, and
+    may be in vain. The fault begins
+
+    * at-rest: and the host has gone on before that;
+    * before-handover: so shortly that nothing speaks against the change yet;
+    * in-handover: when one owner has let go, and the next has no array that could notice."""
 
     leaves_guests = False
     timeouts = Timeouts(retry_s=10, offline_s=30)
@@ -179,8 +162,10 @@ class LastingFaults(FaultsOfDisks):
         return [self.loses_the_storage_network, self.loses_the_other_node,
                 self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
                 self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
-                self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out, self.stands_still,
+                self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out,
                 self.gets_no_large_packets, self.loses_the_store,
+                # It could not be told to connect again.
+                *([] if MOMENT == "in-handover" else [self.stands_still]),
                 *([] if self.needs_blocks_both_ways else [self.gets_no_blocks])]
 
     def outlast(self, load: Load) -> None:
@@ -188,24 +173,47 @@ class LastingFaults(FaultsOfDisks):
                  for fault, node in product(self.faults(), self.nodes)}
         wanted = [name for name in named if re.search(ONLY, name)]
         self.assertTrue(wanted, f"DNVME_TEST_LASTING matches none of {list(named)}")
+        self.assertIn(MOMENT, ("at-rest", "before-handover", "in-handover"))
         for name in wanted:
             fault, node = named[name]
             print(f"\n    {name}", end="", flush=True)
-            under_way = UnderWay(fault(node), 0)
+            with self.in_handover() if MOMENT == "in-handover" else nullcontext():
+                under_way = UnderWay(fault(node), 0)
             with self.subTest(name), self.states_if_it_fails():
-                self.go_on_and_move(load, asked=self.next_to(node))
+                self.go_on(load, asked=self.next_to(node))
+                print(f", {time.monotonic() - under_way.until:.0f} s", end="", flush=True)
             under_way.end()
             wait_until("all is well again", self.is_well, WELL_S)
             for part in self.parts:
                 self.move_back(part)
         load.assert_verified()
 
-    def go_on_and_move(self, load: Load, asked: StorageNode) -> None:
-        time.sleep(BEYOND_KEEP_ALIVE_S)
-        load.wait_writes()
-        moved = asked.machine.run(f"{BIN}/dnvmectl --timeout 30 volume failover {self.moved}",
-                                  check=False)
-        print(f", a change ends with {moved.status}", end="", flush=True)
+    @contextmanager
+    def in_handover(self) -> Iterator[None]:
+        """To controller 1, which does not get to the members on other nodes meanwhile."""
+        for node in self.nodes:
+            node.machine.run(NO_CONNECTIONS)
+        request = self.nodes[0].machine.start(
+            f"{BIN}/dnvmectl --timeout 30 volume activate {self.moved} --controller 1")
+        wait_until("all receipts are there", self.has_receipts)
+        yield
+        for node in self.nodes:
+            node.machine.run("nft delete table inet connections")
+        request.wait()
+
+    def has_receipts(self) -> bool:
+        volume = self.nodes[0].ctl_json(f"volume show {self.moved}")["volume"]
+        return volume.get("owner") == 1 and all(
+            receipt.get("drained") for receipt in volume["handover"]["receipts"])
+
+    def go_on(self, load: Load, asked: StorageNode) -> None:
+        if MOMENT == "at-rest":
+            time.sleep(BEYOND_KEEP_ALIVE_S)
+            load.wait_writes()
+        if MOMENT != "in-handover":
+            moved = asked.machine.run(f"{BIN}/dnvmectl --timeout 30 volume failover {self.moved}",
+                                      check=False)
+            print(f", a change ends with {moved.status}", end="", flush=True)
         load.wait_writes()
 
     def move_back(self, part: str) -> None:
