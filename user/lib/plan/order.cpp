@@ -181,6 +181,12 @@ void Orderer::fail_held() {
         shut_above(front);
         add(FailHeld{.uuid = front});
     }
+    // The front of a leg may have been fenced for a planned change, before that was forced.
+    for (const std::string& front : diff_.remove_dm) {
+        if (goes_undrained(front) && !is_bare_front(actual_, front) &&
+            !devices_above(actual_, DmKind::gate, front).empty())
+            add(FailHeld{.uuid = front});
+    }
     // An owner for whom nobody waits goes on writing.
     for (const auto& [gate, receipt] : desired_.fence) {
         if (actual_.dm.contains(gate))

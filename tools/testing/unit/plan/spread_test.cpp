@@ -123,6 +123,23 @@ TEST_P(SpreadLegs, TheVolumeMovesAndItsLegsStay) {
     EXPECT_EQ(world.leg(0).epoch(), 1U);
 }
 
+/// Its front was fenced and has not drained, so it still holds what the volume has sent since.
+TEST_P(SpreadLegs, ALegFailsWhatItHoldsWhenItsPlannedChangeIsForced) {
+    SpreadWorld world(GetParam());
+    const std::string front = model::dm_uuid(DmKind::front, world.leg(0).uuid());
+    model::change_owner(world.leg(0), 1);
+    model::force_handover(world.leg(0));
+    const auto steps = world.plan("n1");
+    const auto failed = std::ranges::find(steps, describe(FailHeld{.uuid = front}), describe);
+    ASSERT_NE(failed, steps.end());
+    EXPECT_TRUE(std::none_of(steps.begin(), failed, [](const Action& step) {
+        return std::holds_alternative<RemoveNamespace>(step) ||
+               std::holds_alternative<RemoveDm>(step);
+    }));
+    world.settle();
+    world.expect_one_client();
+}
+
 /// With it one copy of each leg, and the owner of the volume and of a leg.
 TEST_P(SpreadLegs, ANodeIsLost) {
     SpreadWorld world(GetParam());
