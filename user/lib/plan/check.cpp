@@ -38,7 +38,10 @@ bool is_number(const std::string& word) {
     return word.find(':') != std::string::npos && !word.starts_with('{');
 }
 
+/// What its gate holds may be of a step that was left alone, and keeps the member open.
 bool is_about_member(const Action& action) {
+    if (const auto* failed = std::get_if<FailHeld>(&action))
+        return !is_front(failed->uuid);
     return std::holds_alternative<RecordMember>(action) ||
            std::holds_alternative<ReleaseMember>(action) ||
            std::holds_alternative<FailMember>(action);

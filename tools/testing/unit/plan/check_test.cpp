@@ -75,6 +75,7 @@ TEST(Check, DecisionsAboutMembersAreUrgent) {
     EXPECT_EQ(urgent({reload, other}), 0U);
     EXPECT_EQ(urgent({other, ReleaseMember{gate}, other, reload}), 2U);
     EXPECT_EQ(urgent({RecordMember{}, other, FailMember{gate}, reload, reload, other}), 5U);
+    EXPECT_EQ(urgent({other, FailHeld{gate}, other}), 2U);
 }
 
 TEST(Check, WhatAPlanDoesCanBeTakenBack) {
@@ -148,7 +149,6 @@ TEST(Check, WipesNoMemberForWhichAStepWaits) {
     const v1::Leg leg = one_volume().volumes.at("v0").legs(0);
     const std::string rmeta = model::dm_uuid(model::DmKind::rmeta, leg.members(0).uuid());
     KernelState bare;
-    bare.dm[rmeta] = built(one_volume()).dm.at(rmeta);
     bare.dm[rmeta].opens = 1;
     EXPECT_THAT(refusal({WipeDm{rmeta, 0, 4096}}, bare), HasSubstr("waits for that member"));
 }
