@@ -163,7 +163,8 @@ void LegJudge::judge_in_sync(int index) {
         ask_once_more(member);
 }
 
-/// It has missed nothing yet, and another owner could go on with it instead.
+/// It has missed nothing yet, and another owner could go on with it instead. Who got the volume by
+/// force starts without one: two that hear nobody would pass it back and forth for ever.
 std::optional<std::chrono::milliseconds> LegJudge::head_start(int index) const {
     const LogicalDisk& member = leg_.members(index);
     const model::Places& places = reach_.places();
@@ -171,8 +172,8 @@ std::optional<std::chrono::milliseconds> LegJudge::head_start(int index) const {
     const auto is_online = [&](const LogicalDisk& other) {
         return history_.online.contains(places.node_of(other));
     };
-    if (!model::are_apart(volume_) || !is_online(member) || is_failed(index) ||
-        !(holds(member) || waits_for(member)))
+    const bool is_needed = holds(member) || (waits_for(member) && !volume_.handover().forced());
+    if (!model::are_apart(volume_) || !is_online(member) || !is_needed || is_failed(index))
         return std::nullopt;
     const bool is_used = !volume_.hosts().empty() || !volume_.leg_of().empty();
     if (is_used && !is_reached(member) && !places.has_legs_on(volume_, places.node_of(member)) &&

@@ -169,6 +169,14 @@ TEST_F(FarMember, SoDoesOneWhoseLegHasYetToStart) {
     EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
 }
 
+TEST_F(FarMember, NotOneThatHasGotItByForce) {
+    stop_at_gates();
+    gate(1).leg = 0;
+    history_.given_up = {member(1).uuid()};
+    volume().mutable_handover()->set_forced(true);
+    EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
+}
+
 TEST_F(FarMember, NotWhileAHostIsHeard) {
     hear_host_after(1);
     EXPECT_THAT(recorded(), SizeIs(1));
