@@ -113,6 +113,7 @@ class Agent {
           openings_(kernel, clock_) {}
 
     [[nodiscard]] const std::string& node() const { return settings_.node; }
+    [[nodiscard]] const plan::Settings& settings() const { return settings_; }
 
     /// Called after every run, whoever asked for it.
     void on_outcome(std::function<void(const Outcome&)> listener) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -35,16 +36,15 @@ std::vector<store::Write> note_absences(const std::set<std::string>& nodes,
 class Coordinator {
   public:
     /// @p presence holds the lease under which this leads. @p replaces_owners: by itself. @p
-    /// failback: as OwnerChoice. @p offline: after how long a node is lost for that alone; 0:
-    /// never.
+    /// offline: after how long a node is lost for that alone; 0: never.
     Coordinator(store::Store& store, Presence& presence, std::string node, bool replaces_owners,
-                std::chrono::seconds failback, std::chrono::seconds offline)
+                OwnerChoice choice, std::chrono::seconds offline)
         : store_(store),
           presence_(presence),
           node_(std::move(node)),
           replaces_owners_(replaces_owners),
           offline_(offline),
-          choice_(failback) {}
+          choice_(std::move(choice)) {}
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
     /// Gives up leading.

@@ -13,7 +13,6 @@
 #include "model/redundancy.h"
 #include "model/winning_side.h"
 #include "node_status.h"
-#include "plan/activation.h"
 #include "planned_move.h"
 #include "standby_choice.h"
 #include "stuck_owner.h"
@@ -70,11 +69,13 @@ v1::Volume forced(v1::Volume volume, const std::string& reason, std::int64_t now
 class Look {
   public:
     Look(const model::Cluster& cluster, const store::Statuses& statuses,
-         std::chrono::seconds failback, OwnerChoice::Time now, std::int64_t now_unix_ms)
+         std::chrono::seconds failback, std::chrono::milliseconds time_to_serve,
+         OwnerChoice::Time now, std::int64_t now_unix_ms)
         : places_(cluster),
           statuses_(statuses),
           told_(read(statuses)),
           failback_(failback),
+          time_to_serve_(time_to_serve),
           now_(now),
           now_unix_ms_(now_unix_ms) {}
 
@@ -112,6 +113,7 @@ class Look {
     const store::Statuses& statuses_;
     const std::map<std::string, std::map<std::string, Hosts>> told_;
     const std::chrono::seconds failback_;
+    const std::chrono::milliseconds time_to_serve_;
     const OwnerChoice::Time now_;
     const std::int64_t now_unix_ms_;
 };
@@ -376,7 +378,7 @@ std::optional<Aim> Look::try_another(const v1::Volume& volume,
     const bool own =
         volume.has_own_moves() && volume.own_moves().last_unix_ms() == last.decided_unix_ms();
     const bool is_first = own || last.reason().empty();
-    if (now_ - view.since < plan::kTimeToServe || !(own || waits_in_vain(volume)) ||
+    if (now_ - view.since < time_to_serve_ || !(own || waits_in_vain(volume)) ||
         !(is_first || model::may_move_again(volume, now_unix_ms_))) {
         return std::nullopt;
     }
@@ -465,7 +467,7 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
 std::vector<v1::Volume> OwnerChoice::moves(const model::Cluster& cluster,
                                            const store::Statuses& statuses, Time now,
                                            std::int64_t now_unix_ms) {
-    const Look look(cluster, statuses, failback_, now, now_unix_ms);
+    const Look look(cluster, statuses, failback_, time_to_serve_, now, now_unix_ms);
     auto before = std::exchange(views_, {});
     std::vector<v1::Volume> moved;
     for (const auto& [name, volume] : cluster.volumes) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "model/cluster.h"
+#include "plan/activation.h"
 #include "store/statuses.h"
 
 namespace dnvme::daemon {
@@ -51,8 +52,10 @@ class OwnerChoice {
     static constexpr std::chrono::seconds kCutOff{15};
 
     /// @p failback: how long the first owner must have been well before it gets the volume back; 0:
-    /// it does not, but for a preferred site.
-    explicit OwnerChoice(std::chrono::seconds failback) : failback_(failback) {}
+    /// it does not, but for a preferred site. @p time_to_serve: see plan::time_to_serve().
+    explicit OwnerChoice(std::chrono::seconds failback,
+                         std::chrono::milliseconds time_to_serve = plan::kTimeToServe)
+        : failback_(failback), time_to_serve_(time_to_serve) {}
 
     /// The volumes that are to move now, as they are to be recorded, by compare-and-swap. To be
     /// asked again and again. @p now_unix_ms: as the times of v1::Handover.
@@ -74,6 +77,7 @@ class OwnerChoice {
 
   private:
     std::chrono::seconds failback_;
+    std::chrono::milliseconds time_to_serve_;
     std::map<std::string, View> views_;  ///< by uuid of the volume
 };
 

@@ -105,7 +105,7 @@ class Decision {
         const std::chrono::milliseconds since(
             readiness_.now_unix_ms - std::max(last.decided_unix_ms(), last.released_unix_ms()));
         return model::lacks_served(place_.volume) &&
-               readiness_.online.contains(place_.owner_node) && since < kTimeToServe;
+               readiness_.online.contains(place_.owner_node) && since < readiness_.time_to_serve;
     }
     /// As by a head's failback. A host that has lost the owner is better served here than nowhere.
     [[nodiscard]] bool would_only_be_moved_again() const {
@@ -264,6 +264,10 @@ ActivationAnswer conclude(const ActivationCommand& command, const model::Cluster
     return model::is_active_active(place->volume)
                ? JointDecision(command, place->volume, cluster, readiness).conclude()
                : Decision(command, *place, readiness).conclude();
+}
+
+std::chrono::milliseconds time_to_serve(std::chrono::milliseconds patience) {
+    return std::max<std::chrono::milliseconds>(kTimeToServe, patience + kTimeToServe / 2);
 }
 
 }  // namespace dnvme::plan

@@ -33,9 +33,11 @@ struct ActivationAnswer {
     bool operator==(const ActivationAnswer&) const = default;
 };
 
-/// What a new owner may take to serve, before the volume goes to another: longer than it waits for
-/// a member by default.
+/// What a new owner may take to serve, before the volume goes to another: by default, and at least.
 inline constexpr std::chrono::seconds kTimeToServe{60};
+/// The same where owners wait for a member with this @p patience. With less each would lose the
+/// volume before it does without that member.
+std::chrono::milliseconds time_to_serve(std::chrono::milliseconds patience);
 
 /// What the last run of the agent came to, by volume uuid. A volume in none of these serves through
 /// its owner.
@@ -48,6 +50,7 @@ struct Readiness {
     std::set<std::string> online{};       ///< names of nodes
     const KernelState* kernel = nullptr;  ///< as the run has left it; null: not known
     std::int64_t now_unix_ms = 0;
+    std::chrono::milliseconds time_to_serve = kTimeToServe;
 };
 
 /// One or the other.

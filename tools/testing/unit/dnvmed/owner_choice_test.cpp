@@ -660,6 +660,16 @@ TEST_F(OwnerChoiceTest, NothingMovesToWhereItCouldNotStart) {
     EXPECT_TRUE(moves_within(seconds(10)));
 }
 
+TEST_F(OwnerChoiceTest, NewOwnerHasMoreTimeThanItWaitsForAMember) {
+    constexpr seconds kLongPatience{300};
+    choice = OwnerChoice(seconds(0), plan::time_to_serve(kLongPatience));
+    see("n1", {"h1"});
+    ASSERT_TRUE(moves_within(OwnerChoice::kNeverThere + seconds(2)));
+    hand_over();
+    EXPECT_FALSE(moves_within(kLongPatience + seconds(10)));
+    EXPECT_TRUE(moves_within(plan::kTimeToServe));
+}
+
 TEST_F(OwnerChoiceTest, VolumeGoesBackIfItIsNotServed) {
     see("n1", {"h1"});
     ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(2)));

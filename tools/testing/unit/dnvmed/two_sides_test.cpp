@@ -63,7 +63,7 @@ struct TwoSidesTest : Mirror {
     /// What the leader gives to n2 by force.
     std::vector<std::string> taken(
         const std::string& winner = "node n2, which alone has all the data") {
-        OwnerChoice choice({});
+        OwnerChoice choice(std::chrono::seconds(0));
         EXPECT_THAT(choice.moves(cluster, statuses, {}, 0), IsEmpty());
         std::vector<std::string> names;
         for (const auto& moved :

@@ -221,6 +221,8 @@ TEST(Activation, NoHostTakesAVolumeFromAnOwnerThatIsAboutToServe) {
     EXPECT_FALSE(takes());
     standby.now_unix_ms++;
     EXPECT_TRUE(takes()) << "it has had its time";
+    standby.time_to_serve = time_to_serve(kTimeToServe);
+    EXPECT_FALSE(takes()) << "it has only just stopped waiting for a member";
     standby.now_unix_ms = 2;
     last.set_served_unix_ms(2);
     EXPECT_TRUE(takes());
