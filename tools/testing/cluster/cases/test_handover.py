@@ -18,6 +18,8 @@ from stage.node import BIN, GOES_ON
 UNDISTURBED_S = 15
 # Longer than what hosts reach has to last before a volume moves for it.
 BELIEVED_S = 60
+# In characters.
+END_OF_LOG = 4000
 
 
 class Apart(ClusterCase):
@@ -86,7 +88,13 @@ class Apart(ClusterCase):
         activated = asked.ctl(" ".join(words), check=False)
         # What is in flight may need longer than one wait for the drain: then dnvmed goes on.
         self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
-        self.wait_served_by(controller)
+        try:
+            self.wait_served_by(controller)
+        except TimeoutError as error:
+            error.add_note(activated.stderr + asked.ctl("volume show v1", check=False).stdout)
+            for node in self.nodes:
+                error.add_note(node.log()[-END_OF_LOG:] if node.daemon else "")
+            raise
 
     def owner_of(self, name: str) -> str:
         view = self.nodes[0].ctl_json(f"volume show {name}")
