@@ -63,14 +63,6 @@ table inet store {
 }
 END"""
 
-STATE = f"""
-for what in status "job list" "-o json volume list"; do {BIN}/dnvmectl --timeout 30 $what; done
-dmsetup table; dmsetup status --noflush
-grep -H . /sys/block/dm-*/dm/name /sys/block/dm-*/inflight /sys/class/nvme/*/state
-ss -Htn; echo w >/proc/sysrq-trigger; dmesg | tail -n 150
-"""
-LINES_OF_LOG = 80
-
 Fault = Callable[[StorageNode], AbstractContextManager[None]]
 
 
@@ -152,24 +144,6 @@ class Faults(Apart):
     def victim(self, node: StorageNode, _fault: Fault) -> str:
         """The name of whom a fault hits that was drawn for this node."""
         return node.machine.name
-
-    @contextmanager
-    def states_if_it_fails(self) -> Iterator[None]:
-        try:
-            yield
-        except Exception:
-            for state in self.states():
-                print(state, flush=True)
-            raise
-
-    def states(self) -> Iterator[str]:
-        """Of the nodes, for whoever wants to know what they wait for."""
-        for node in self.nodes:
-            node.machine.allow(".", "the test has failed already, and these are printed")
-            if node.machine.running:
-                node.machine.resume()
-                yield f"\n{node.machine.name} has:\n{node.machine.run(STATE).stdout}"
-                yield "\n".join(node.log().splitlines()[-LINES_OF_LOG:])
 
     def is_well(self) -> bool:
         return (all(self.presence(node.machine.name) == "online" for node in self.nodes)

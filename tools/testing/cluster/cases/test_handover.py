@@ -5,6 +5,9 @@ from __future__ import annotations
 
 import re
 import time
+from contextlib import contextmanager
+from itertools import chain
+from typing import Iterator
 
 from stage import StorageNode, wait_until
 from stage.case import soak_only
@@ -18,8 +21,14 @@ from stage.node import BIN, GOES_ON
 UNDISTURBED_S = 15
 # Longer than what hosts reach has to last before a volume moves for it.
 BELIEVED_S = 60
-# In characters.
-END_OF_LOG = 4000
+
+STATE = f"""
+for what in status "job list" "-o json volume list"; do {BIN}/dnvmectl --timeout 30 $what; done
+dmsetup table; dmsetup status --noflush
+grep -H . /sys/block/dm-*/dm/name /sys/block/dm-*/inflight /sys/class/nvme/*/state
+ss -Htn; echo w >/proc/sysrq-trigger; dmesg | tail -n 150
+"""
+LINES_OF_LOG = 80
 
 
 class Apart(ClusterCase):
@@ -88,13 +97,26 @@ class Apart(ClusterCase):
         activated = asked.ctl(" ".join(words), check=False)
         # What is in flight may need longer than one wait for the drain: then dnvmed goes on.
         self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
-        try:
+        with self.states_if_it_fails(activated.stderr):
             self.wait_served_by(controller)
-        except TimeoutError as error:
-            error.add_note(activated.stderr + asked.ctl("volume show v1", check=False).stdout)
-            for node in self.nodes:
-                error.add_note(node.log()[-END_OF_LOG:] if node.daemon else "")
+
+    @contextmanager
+    def states_if_it_fails(self, *said: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception:
+            for state in chain(said, self.states()):
+                print(state, flush=True)
             raise
+
+    def states(self) -> Iterator[str]:
+        """Of the nodes, for whoever wants to know what they wait for."""
+        for node in self.nodes:
+            node.machine.allow(".", "the test has failed already, and these are printed")
+            if node.machine.running:
+                node.machine.resume()
+                yield f"\n{node.machine.name} has:\n{node.machine.run(STATE).stdout}"
+                yield "\n".join(node.log().splitlines()[-LINES_OF_LOG:])
 
     def owner_of(self, name: str) -> str:
         view = self.nodes[0].ctl_json(f"volume show {name}")
