@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "model/places.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -25,6 +26,10 @@ void put_view(v1::Event& event, const Observation& seen, const v1::Head& head) {
     *event.mutable_head() = view_head(seen, head);
 }
 
+tl::unexpected<Error> deleted_meanwhile(const char* noun, const std::string& name) {
+    return fail(Code::not_found, fmt::format("{} '{}' was deleted meanwhile", noun, name));
+}
+
 template <class Record>
 decltype(Intent::finish) show_among(std::map<std::string, Record> model::Cluster::*records,
                                     const char* noun, const Record& record) {
@@ -32,7 +37,7 @@ decltype(Intent::finish) show_among(std::map<std::string, Record> model::Cluster
             name = record.name()](const Observation& seen) -> Result<std::optional<v1::Event>> {
         const Record* found = model::find_uuid(seen.cluster.*records, uuid);
         if (found == nullptr) {
-            return fail(Code::not_found, fmt::format("{} '{}' was deleted meanwhile", noun, name));
+            return deleted_meanwhile(noun, name);
         }
         v1::Event event;
         put_view(event, seen, *found);
@@ -71,6 +76,22 @@ decltype(Intent::finish) show_served(const v1::Volume& volume) {
                                                      (*event)->volume().problem()));
         }
         return event;
+    };
+}
+
+decltype(Intent::check_stands) check_keeps_owner(const v1::Volume& volume) {
+    return [volume](const model::Cluster& cluster) -> Status {
+        const v1::Volume* now = model::find_uuid(cluster.volumes, volume.uuid());
+        if (now == nullptr) {
+            return deleted_meanwhile("volume", volume.name());
+        }
+        if (now->owner() == volume.owner()) {
+            return {};
+        }
+        return fail(Code::conflict,
+                    fmt::format("it was given to controller {} on node '{}' meanwhile: see "
+                                "'dnvmectl events', and try again",
+                                now->owner(), model::Places(cluster).node_of(*now)));
     };
 }
 

@@ -36,4 +36,8 @@ decltype(Intent::finish) show(const v1::Head& head);
 /// not_found.
 decltype(Intent::finish) show_served(const v1::Volume& volume);
 
+/// For Intent::check_stands: its owner is still that of @p volume. The leader takes it from one
+/// that goes offline or cannot serve it. Errors: conflict, not_found.
+decltype(Intent::check_stands) check_keeps_owner(const v1::Volume& volume);
+
 }  // namespace dnvme::daemon

@@ -49,6 +49,8 @@ struct Intent {
     std::set<std::string> without{};
     /// It comes true later than the records are reconciled: finish() is asked until then.
     bool is_awaited = false;
+    /// Asked while it is waited for. An error ends it: somebody has decided otherwise since.
+    std::function<Status(const model::Cluster&)> check_stands{};
     /// Looks whether it came true, and shows the object; nothing to show after a delete.
     std::function<Result<std::optional<v1::Event>>(const Observation&)> finish;
 };

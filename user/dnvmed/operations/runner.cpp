@@ -220,6 +220,10 @@ std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& e
         }
         recent = &read.emplace(std::move(*loaded));
     }
+    if (auto stands = intent.check_stands ? intent.check_stands(recent->cluster) : Status();
+        !stands) {
+        return pass(stands.error(), intent.what);
+    }
     auto heard = heard_from(pending.nodes, recent->statuses, pending.revision, intent.owners);
     if (!heard && late) {
         heard = tl::unexpected(overdue(pending.nodes, recent->statuses, pending.revision));

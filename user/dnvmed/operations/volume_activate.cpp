@@ -342,6 +342,7 @@ Result<Intent> give_to_another(const Context& context, v1::Volume volume,
         fmt::format("activate controller {} of volume '{}'", volume.owner(), volume.name());
     intent.edits = {volume};
     intent.owners = {volume.uuid()};
+    intent.check_stands = check_keeps_owner(volume);
     intent.finish = show_served(volume);
     return intent;
 }

@@ -7,7 +7,7 @@ import re
 import time
 from contextlib import contextmanager
 from itertools import chain
-from typing import Iterator
+from typing import Any, Iterable, Iterator
 
 from stage import StorageNode, wait_until
 from stage.case import soak_only
@@ -29,6 +29,11 @@ grep -H . /sys/block/dm-*/dm/name /sys/block/dm-*/inflight /sys/class/nvme/*/sta
 ss -Htn; echo w >/proc/sysrq-trigger; dmesg | tail -n 150
 """
 LINES_OF_LOG = 80
+
+
+def awaits_new_owner(volume: dict[str, Any]) -> bool:
+    """Whether its record tells of a handover after which it has yet to be served."""
+    return "handover" in volume and not int(volume["handover"].get("served_unix_ms", 0))
 
 
 class Apart(ClusterCase):
@@ -93,15 +98,26 @@ class Apart(ClusterCase):
         wait_until("it is whole", lambda: self.nodes[1].health("v1") == "ok" and not self.jobs(1))
 
     def activate(self, asked: StorageNode, controller: int, *more: str) -> None:
+        """Asked again where it came to nothing: a slow guest may be offline for a moment."""
         words = ["volume activate v1 --controller", str(controller), *more]
-        activated = asked.ctl(" ".join(words), check=False)
-        # What is in flight may need longer than one wait for the drain: then dnvmed goes on.
-        self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
-        with self.states_if_it_fails(activated.stderr):
+        said: list[str] = []
+
+        def has_served() -> bool:
+            volume = asked.ctl_json("volume show v1")["volume"]
+            if volume.get("owner", 0) == controller:
+                return not awaits_new_owner(volume)
+            activated = asked.ctl(" ".join(words), check=False)
+            said.append(activated.stderr)
+            if not activated.ok and "is offline" not in activated.stderr:
+                self.assertEqual(activated.status, GOES_ON, activated.stderr)
+            return activated.ok
+
+        with self.states_if_it_fails(said):
+            wait_until(f"controller {controller} gets it", has_served)
             self.wait_served_by(controller)
 
     @contextmanager
-    def states_if_it_fails(self, *said: str) -> Iterator[None]:
+    def states_if_it_fails(self, said: Iterable[str] = ()) -> Iterator[None]:
         try:
             yield
         except Exception:

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can be done while one of three nodes is away, for a while or for good.
+#include <future>
+
 #include <gmock/gmock.h>
 
 #include "machine.h"
@@ -188,6 +190,28 @@ TEST_F(OfflineTest, StandbyGoesToNoNodeThatIsExcluded) {
     request.mutable_placement()->add_rules("node!=n1");
     ASSERT_DONE(create(request));
     EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
+}
+
+/// As the leader does when n2 was offline for a moment. n1 stands still until then.
+TEST_F(OfflineTest, ChangeOfOwnerThatIsTakenBackIsNoSuccess) {
+    const auto take_back = [this] {
+        const store::Loaded now = loaded();
+        v1::Volume changed = now.cluster.volumes.at("v1");
+        if (changed.owner() == 0) {
+            return false;
+        }
+        model::take_elsewhere(changed, 0);
+        return store::Change(now).put(changed).commit(*store_).has_value();
+    };
+    std::future<Status> answer;
+    node("n1").hurt([&](sys::Simulator& /*machine*/) {
+        answer = std::async(std::launch::async, [this] { return node("n3").activate("v1", 1); });
+        EXPECT_TRUE(eventually(take_back));
+    });
+    const Status changed = wires_.during([&] { return answer.get(); });
+    ASSERT_FALSE(changed);
+    EXPECT_EQ(changed.error().code(), Code::conflict);
+    EXPECT_THAT(changed.error().message(), HasSubstr("given to controller 0 on node 'n1'"));
 }
 
 TEST_F(OfflineTest, HostsComeAndGoWithoutANodeThatDoesNotServe) {
