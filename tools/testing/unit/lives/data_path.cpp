@@ -36,6 +36,11 @@ bool has_option(const plan::DmDevice& gate, const std::string& option) {
     return std::ranges::find(words, option) != words.end();
 }
 
+bool is_open(Machine& machine, const plan::DmDevice& gate) {
+    return gate.leg != DNVME_STATE_DEAD && !machine.is_fenced(gate.uuid) &&
+           gate.table[0].params.find('{') != std::string::npos;
+}
+
 }  // namespace
 
 DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
@@ -48,9 +53,7 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
                        ? Fate::waits
                        : send_below(machine, device);
         case DmKind::gate:
-            return machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos
-                       ? Fate::fails
-                       : send_below(machine, device);
+            return is_open(machine, device) ? send_below(machine, device) : Fate::fails;
         case DmKind::ld:
             return to_disk(machine, device);
         case DmKind::rmeta:
@@ -90,7 +93,11 @@ DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) 
     if (connection == machine.kernel.connections.end())
         return Fate::fails;
     const auto [other, exported] = machine.other_end(connection->second);
-    return other == nullptr ? Fate::fails : enter(*other, exported->device_uuid);
+    if (other == nullptr)
+        return Fate::fails;
+    if (is_of_host_)
+        other->late_writes.try_emplace(connection->first, sent_);
+    return enter(*other, exported->device_uuid);
 }
 
 bool DataPath::is_acknowledged(Machine& machine, const plan::Connection& path,
@@ -140,9 +147,11 @@ DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
 DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
     if (gate.leg == DNVME_STATE_HELD)
         return Fate::waits;
+    const Write above = std::exchange(sent_, {id_of(gate), std::stoull(gate.table[0].params)});
     const Fate fate = send_below(machine, gate);
     if (fate == Fate::done && is_of_host_)
-        network_.ledger.land(id_of(gate), std::stoull(gate.table[0].params));
+        network_.ledger.land(sent_.member, sent_.epoch);
+    sent_ = above;
     if (fate != Fate::fails || !network_.protections.holds ||
         !has_option(gate, DNVME_OPT_HOLD_ON_ERROR))
         return fate;
@@ -213,12 +222,26 @@ DataPath::Fate DataPath::through_lease(Machine& machine, plan::DmDevice& gate) {
                                         : Fate::waits;
 }
 
+void DataPath::land_late_writes(Machine& machine) {
+    for (const auto& [nqn, write] : machine.late_writes) {
+        const auto subsystem = machine.kernel.subsystems.find(nqn);
+        if (subsystem == machine.kernel.subsystems.end())
+            continue;
+        for (const auto& [nsid, exported] : subsystem->second.namespaces) {
+            if (is_open(machine, machine.kernel.dm.at(exported.device_uuid)))
+                network_.ledger.land(write.member, write.epoch);
+        }
+    }
+}
+
 /// Each leg acknowledges its part.
 bool DataPath::write(Machine& machine, const std::string& front) {
     is_of_host_ = true;
     const Fate fate = enter(machine, front);
     for (const auto& [leg, members] : done_)
         network_.ledger.acknowledge(leg, members);
+    for (const auto& [address, other] : network_.machines)
+        land_late_writes(*other);
     if (fate == Fate::fails && !may_fail_)
         network_.ledger.note("L7: a host gets an error from " + front);
     return fate == Fate::done;

@@ -16,7 +16,8 @@ class DataPath {
   public:
     explicit DataPath(Network& network) : network_(network) {}
 
-    /// Of a host, to all legs of a front, and a read before it. Returns whether it is acknowledged.
+    /// Of a host, to all legs of a front, and a read before it. All late writes follow it. Returns
+    /// whether it is acknowledged.
     bool write(Machine& machine, const std::string& front);
     /// Of the kernel itself, such as that of a superblock. Returns whether it is done.
     bool touch(Machine& machine, const std::string& uuid);
@@ -33,6 +34,7 @@ class DataPath {
     /// From the best to the worst.
     enum class Fate { done, fails, waits };
 
+    void land_late_writes(Machine& machine);
     Fate enter(Machine& machine, const std::string& exported);
     Fate send(Machine& machine, const std::string& uuid);
     Fate send_below(Machine& machine, const plan::DmDevice& device);
@@ -49,6 +51,7 @@ class DataPath {
 
     Network& network_;
     bool is_of_host_ = false;
+    Write sent_;               ///< by the last gate of a member that it went through
     bool may_fail_ = false;    ///< the only disk of a leg that has no other controller is gone
     Ledger::Members took_;     ///< of the leg that it is in
     Ledger::Members rebuilt_;  ///< those of them that are not read from

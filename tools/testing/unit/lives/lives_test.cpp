@@ -19,9 +19,8 @@ unsigned setting(const char* name, unsigned otherwise) {
 }
 
 /// The first violation of the first life that has one, and that begins with these words.
-std::string first_violation(const Protections& protections, const std::string& words = "",
-                            unsigned first_seed = 0) {
-    for (unsigned seed = first_seed; seed < first_seed + 5 * kLives; seed++) {
+std::string first_violation(const Protections& protections, const std::string& words = "") {
+    for (unsigned seed = 0; seed < 5 * kLives; seed++) {
         const Verdict verdict = live(seed, protections);
         if (!verdict.violations.empty() && verdict.violations.front().starts_with(words))
             return verdict.violations.front();
@@ -55,9 +54,8 @@ TEST(Lives, AreTheSameForTheSameSeed) {
     EXPECT_EQ(live(1).story, live(1).story);
 }
 
-/// Few lives show it: none before this seed does, and they take a minute.
-TEST(Lives, WithoutFencesAnOwnerBeforeWritesOn) {
-    EXPECT_THAT(first_violation({.fences = false}, "", 142), testing::ContainsRegex("^L[124]"));
+TEST(Lives, WithoutFencesALateWriteLands) {
+    EXPECT_THAT(first_violation({.fences = false}), testing::StartsWith("L1"));
 }
 
 TEST(Lives, WithoutGatesThatHoldAWriteIsMissed) {

@@ -193,6 +193,9 @@ void Machine::apply(const plan::Action& action) {
         network_.thins[sys::pool_metadata(kernel, thin->pool_uuid)].insert(thin->thin_id);
         DataPath(network_).format(*this, thin->pool_uuid);
     }
+    if (const auto* cut = std::get_if<plan::UnlinkSubsystem>(&action);
+        cut != nullptr && network_.protections.fences)
+        late_writes.erase(cut->nqn);
     gates_.forget(drained_by(action));
     if (create != nullptr && model::is_kind(create->device.uuid, {DmKind::raid}))
         load_array(create->device, nullptr);
@@ -248,6 +251,7 @@ void Machine::lose_power() {
     kernel = {};
     choices.clear();
     waited_for.clear();
+    late_writes.clear();
     gates_.forget_all();
 }
 

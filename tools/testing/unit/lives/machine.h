@@ -19,7 +19,7 @@ class Machine;
 
 /// What can be switched off, to see that a life would notice.
 struct Protections {
-    bool fences = true;     ///< else whoever was let in once stays so
+    bool fences = true;     ///< else whoever was let in once stays so, with its late writes
     bool holds = true;      ///< else gates pass errors on
     bool leases = true;     ///< else none ever runs out
     bool takeovers = true;  ///< else the leader replaces no owner
@@ -32,6 +32,12 @@ struct Network {
     Ledger ledger;
     Protections protections;
     bool takes_heads = false;  ///< as plan::KernelState::takes_heads
+};
+
+/// Of a host, as it leaves the gate of a member.
+struct Write {
+    std::string member;
+    std::uint64_t epoch = 0;
 };
 
 /// What dm-raid says of a member.
@@ -71,7 +77,10 @@ class Machine final : public sys::Kernel {
     plan::KernelState kernel;  ///< with the states of gates and arrays
     sys::SimDisks drives{kernel};
     std::set<std::string> waited_for;  ///< exported devices with I/O of a host below
-    bool is_cut_off = false;           ///< from all other machines
+    /// By NQN: a copy of the first write that came to an export. It may land at any time until the
+    /// connections there are cut, whatever has become of its sender.
+    std::map<std::string, Write> late_writes;
+    bool is_cut_off = false;  ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;
     /// What its daemon says to a head; nothing if it is not at hand.
