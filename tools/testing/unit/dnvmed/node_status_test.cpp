@@ -61,6 +61,15 @@ TEST_F(NodeStatusTest, FurtherFrontHasTheHostsOfTheFirst) {
     EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-v", "uuid-front"));
 }
 
+/// No gate holds for it: the leg has yet to start.
+TEST_F(NodeStatusTest, MemberThatANewOwnerSparesIsUnreached) {
+    volume().set_owner(1);
+    member(0).set_uuid("uuid-far");
+    EXPECT_THAT(status().volumes(0).unreached(), IsEmpty());
+    seen.spared = {"uuid-far"};
+    EXPECT_THAT(status().volumes(0).unreached(), ElementsAre("uuid-far"));
+}
+
 TEST_F(NodeStatusTest, SaysNothingOfHostsThatItCannotSee) {
     seen.kernel.peers.reset();
     EXPECT_THAT(status().connected(), IsEmpty());
