@@ -10,11 +10,9 @@ from cases.test_handover import UNDISTURBED_S, Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.load import Load
-from stage.node import BIN
+from stage.node import BIN, CRAWL
 from stage.two_writes import hang
 
-# KiB a second, until the node restarts.
-SLOW_RESYNC = "sysctl -w dev.raid.speed_limit_min=1 dev.raid.speed_limit_max=1"
 # A gate that is open cannot be removed, and gives no receipt.
 KEEP_GATE = "exec sleep infinity < $(ls /dev/mapper/dnvme-gate-*)"
 GATE_OPENS = "dmsetup info -c --noheadings -o open /dev/mapper/dnvme-gate-*"
@@ -32,7 +30,7 @@ class BadMomentsTest(Apart):
         second.machine.power_cut()
         wait_until("the copy is given up", lambda: first.health("v1") == "degraded")
         load.wait_writes()
-        first.machine.run(SLOW_RESYNC)
+        first.limit_resync(CRAWL)
         second.boot()
         wait_until("it is brought up to date", lambda: "recover" in
                    first.machine.run("dmsetup status --noflush --target raid").stdout)

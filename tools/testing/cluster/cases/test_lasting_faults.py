@@ -10,11 +10,12 @@ import re
 import time
 from contextlib import contextmanager, nullcontext
 from itertools import product
-from typing import Iterator
+from typing import Any, Iterator
 
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import REMOVE_HEAD
+from cases.test_handover import awaits_new_owner
 from cases.test_leg_heads import CREATE, LegHeads
 from cases.test_sites_of_legs import LEGS, PREFERS_A, SitesOfLegs
 from stage import StorageNode, wait_until
@@ -22,7 +23,7 @@ from stage.case import soak_only
 from stage.cluster import Timeouts
 from stage.host import argument_of
 from stage.load import Load
-from stage.node import BIN
+from stage.node import BIN, CRAWL, HURRY
 
 # A regular expression for the names of those that are wanted, such as "store2 has a disk".
 ONLY = os.environ.get("DNVME_TEST_LASTING", "")
@@ -149,7 +150,8 @@ class LastingFaults(FaultsOfDisks):
 
     * at-rest: and the host has gone on before that;
     * before-handover: so shortly that nothing speaks against the change yet;
-    * in-handover: when one owner has let go, and the next has no array that could notice."""
+    * in-handover: when one owner has let go, and the next has no array that could notice;
+    * in-rebuild: while a member on that node is rebuilt, which lasts as long as the fault."""
 
     leaves_guests = False
     timeouts = Timeouts(retry_s=10, offline_s=30)
@@ -173,20 +175,39 @@ class LastingFaults(FaultsOfDisks):
                  for fault, node in product(self.faults(), self.nodes)}
         wanted = [name for name in named if re.search(ONLY, name)]
         self.assertTrue(wanted, f"DNVME_TEST_LASTING matches none of {list(named)}")
-        self.assertIn(MOMENT, ("at-rest", "before-handover", "in-handover"))
+        self.assertIn(MOMENT, ("at-rest", "before-handover", "in-handover", "in-rebuild"))
         for name in wanted:
             fault, node = named[name]
             print(f"\n    {name}", end="", flush=True)
+            if MOMENT == "in-rebuild":
+                self.begin_slow_rebuild(node)
             with self.in_handover() if MOMENT == "in-handover" else nullcontext():
                 under_way = UnderWay(fault(node), 0)
             with self.subTest(name), self.states_if_it_fails():
                 self.go_on(load, asked=self.next_to(node))
                 print(f", {time.monotonic() - under_way.until:.0f} s", end="", flush=True)
             under_way.end()
+            for each in self.nodes:
+                each.limit_resync(HURRY)
             wait_until("all is well again", self.is_well, WELL_S)
             for part in self.parts:
                 self.move_back(part)
         load.assert_verified()
+
+    def begin_slow_rebuild(self, node: StorageNode) -> None:
+        for each in self.nodes:
+            each.limit_resync(CRAWL)
+        with self.has_a_disk_that_fails_writes(node):
+            wait_until("a member is stale", lambda: "stale" in self.syncs())
+        wait_until("it is rebuilt", lambda: self.syncs() == {"in-sync", "rebuilding"})
+
+    def syncs(self) -> set[str]:
+        """Of all members."""
+        return {member["sync"] for part in self.parts
+                for leg in self.record_of(part)["legs"] for member in leg["members"]}
+
+    def record_of(self, part: str) -> dict[str, Any]:
+        return dict(self.nodes[0].ctl_json(f"volume show {part}")["volume"])
 
     @contextmanager
     def in_handover(self) -> Iterator[None]:
@@ -196,18 +217,19 @@ class LastingFaults(FaultsOfDisks):
         request = self.nodes[0].machine.start(
             f"{BIN}/dnvmectl --timeout 30 volume activate {self.moved} --controller 1")
         wait_until("all receipts are there", self.has_receipts)
+        self.assertTrue(awaits_new_owner(self.record_of(self.moved)), "the moment was missed")
         yield
         for node in self.nodes:
             node.machine.run("nft delete table inet connections")
         request.wait()
 
     def has_receipts(self) -> bool:
-        volume = self.nodes[0].ctl_json(f"volume show {self.moved}")["volume"]
+        volume = self.record_of(self.moved)
         return volume.get("owner") == 1 and all(
             receipt.get("drained") for receipt in volume["handover"]["receipts"])
 
     def go_on(self, load: Load, asked: StorageNode) -> None:
-        if MOMENT == "at-rest":
+        if MOMENT in ("at-rest", "in-rebuild"):
             time.sleep(BEYOND_KEEP_ALIVE_S)
             load.wait_writes()
         if MOMENT != "in-handover":
@@ -220,8 +242,7 @@ class LastingFaults(FaultsOfDisks):
         """So each fault meets the same owners. A move also ends the leader's pause."""
         def is_back() -> bool:
             self.nodes[0].ctl(f"volume activate {part} --controller 0", check=False)
-            volume = self.nodes[0].ctl_json(f"volume show {part}")["volume"]
-            return not volume.get("owner", 0) and self.is_well()
+            return not self.record_of(part).get("owner", 0) and self.is_well()
         wait_until("it has its first owner again", is_back, WELL_S)
 
 

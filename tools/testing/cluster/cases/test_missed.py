@@ -9,10 +9,10 @@ from __future__ import annotations
 import struct
 
 from cases.test_handover import Apart
-from cases.test_parity_sync import CRAWL, HURRY
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.growth import fio_on_the_end
+from stage.node import CRAWL, HURRY
 from stage.raid import MEMBER, RAID_METADATA, SECTOR
 
 CREATE = "volume create v1 --size 64M --node store1 --place 0.0=disk1 --place 0.1=disk2"
@@ -179,12 +179,12 @@ class LostAgainTest(Apart):
         device, nqn = self.attached("v1", controllers=1)
         self.rig.partition(first.machine, second.machine)
         fio_on_the_end(self.host, device, 96, do_verify=0)
-        first.machine.run(CRAWL)
+        first.limit_resync(CRAWL)
         self.rig.heal()
         wait_until("it is being copied to",
                    lambda: " recover " in first.machine.run("dmsetup status --target raid").stdout)
         self.rig.partition(first.machine, second.machine)
-        first.machine.run(HURRY)
+        first.limit_resync(HURRY)
         wait_until("it is given up", lambda: bool(self.members(sync="stale")))
         self.rig.heal()
         wait_until("it is whole", lambda: first.health("v1") == "ok")

@@ -12,11 +12,11 @@ from cases.test_handover import Apart
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.load import Load
+from stage.node import CRAWL, HURRY
 
 CREATE = "volume create v1 --size 16M --node store1 --place 0.0=disk1"
 # In KiB a second.
-SPEED = "sysctl -w dev.raid.speed_limit_min={0} dev.raid.speed_limit_max={0}"
-CRAWLS, WALKS, RUNS = 1, 1500, 200000
+WALK = 1500
 # Far from the blocks of the load, and written once: only the copy can bring it along.
 AT_REST = "dd bs=1M count=4 iflag=fullblock"
 # The device with the data of the pool.
@@ -44,21 +44,20 @@ class Moves(Apart):
 
     def begin_move(self, disk: str) -> None:
         """It is being copied there, and gets nowhere before end_move()."""
-        run = self.nodes[0].machine.run
-        run(f"modprobe raid1 && {SPEED.format(CRAWLS)}")
-        self.addCleanup(run, SPEED.format(RUNS), check=False)
+        self.nodes[0].limit_resync(CRAWL)
+        self.addCleanup(self.nodes[0].limit_resync, HURRY)
         self.nodes[0].ctl(f"disk replace {self.disks()[0]} {disk}")
         wait_until("it is being copied", lambda: " Aa " in self.mirror())
 
     def end_move(self, disk: str) -> None:
-        self.nodes[0].machine.run(SPEED.format(RUNS))
+        self.nodes[0].limit_resync(HURRY)
         wait_until(f"it is on {disk}", lambda: self.disks() == [disk] and not self.is_mirrored())
 
     def is_mirrored(self) -> bool:
         return "dnvme-raid-" in self.mirror()
 
     def copy_without_the_daemon(self) -> None:
-        self.nodes[0].machine.run(SPEED.format(RUNS))
+        self.nodes[0].limit_resync(HURRY)
         wait_until("all is copied", lambda: " AA " in self.mirror())
 
     def put_at_rest(self, device: str) -> str:
@@ -184,7 +183,7 @@ class FaultsOfMovesTest(Faults, Moves):
     def hurt(self, numbers: range) -> None:
         """The copy takes a quarter of a minute, unless a node has been booted since."""
         for node in self.nodes:
-            node.machine.run(f"modprobe raid1 && {SPEED.format(WALKS)}")
+            node.limit_resync(WALK)
         with self.moves_the_member(self.nodes[0]):
             pass
         super().hurt(numbers)

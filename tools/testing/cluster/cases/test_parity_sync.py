@@ -9,15 +9,12 @@ from stage import StorageNode, wait_until
 from stage.case import NodeCase, soak_only
 from stage.growth import MIB, fio_on_the_end, resize_behind_its_back, size_of
 from stage.load import Load
-from stage.node import GOES_ON
+from stage.node import CRAWL, GOES_ON, HURRY
 from stage.raid import raid_is_idle
 
 # KiB a second that md may synchronise.
-SPEED = "modprobe md_mod && echo {} | tee /proc/sys/dev/raid/speed_limit_m*"
-CRAWL = SPEED.format(1)
 # The resync of a volume of 128 MiB takes longer than the daemon ever waits to try a step again.
-WALK = SPEED.format(500)
-HURRY = SPEED.format(200000)
+WALK = 500
 SCATTERED = {"bs": 4096, "rw": "randwrite", "io_size": "2M"}
 # Behind the label of each disk: of zeros the parity would be right without being computed.
 LITTER = """
@@ -36,7 +33,7 @@ class InterruptedGrowthTest(NodeCase):
         machine.run(LITTER)
         self.node.ctl("volume create v1 --size 32M --redundancy raid5")
         wait_until("parity is computed", lambda: raid_is_idle(self.node))
-        machine.run(CRAWL)
+        self.node.limit_resync(CRAWL)
         self.node.ctl("volume resize v1 --size +64M")
         self.assertFalse(raid_is_idle(self.node))
         self.assertRegex(self.node.ctl("job list").stdout,
@@ -97,11 +94,11 @@ class LostWhileGrowingTest(Apart):
     def test_before_the_new_part_has_its_parity(self) -> None:
         first, second = self.nodes
         load, nqn = self.loaded()
-        first.machine.run(CRAWL)
+        first.limit_resync(CRAWL)
         first.ctl("volume resize v1 --size +64M")
         second.machine.power_cut()
         self.wait_degraded(load)
-        first.machine.run(HURRY)
+        first.limit_resync(HURRY)
         second.boot()
         self.finish(load, nqn)
 
@@ -156,7 +153,7 @@ class LostWhileSyncingTest(Apart):
 
     def test_hosts_do_not_wait_for_the_resync(self) -> None:
         first = self.nodes[0]
-        first.machine.run(CRAWL)
+        first.limit_resync(CRAWL)
         first.ctl("volume create v1 --size 128M --redundancy raid6 --node store1 --standbys 1 "
                   "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk2b")
         device, nqn = self.attached("v1")
@@ -165,10 +162,10 @@ class LostWhileSyncingTest(Apart):
         self.assertEqual([disk for _, disk in self.members(sync="stale")], ["disk1c"])
         load.wait_writes(share=1)
         self.assertFalse(raid_is_idle(first))
-        first.machine.run(WALK)
+        first.limit_resync(WALK)
         wait_until("the resync is done, and the member being rebuilt",
                    lambda: not self.members(sync="stale"))
-        first.machine.run(HURRY)
+        first.limit_resync(HURRY)
         self.assertEqual(parity_misfits(first), 0)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
@@ -178,7 +175,7 @@ class LostWhileSyncingTest(Apart):
         first, second = self.nodes
         for node in self.nodes:
             node.machine.run(LITTER)
-        first.machine.run(CRAWL)
+        first.limit_resync(CRAWL)
         first.ctl("volume create v1 --size 96M --redundancy raid6 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk1c")
         device, nqn = self.attached("v1", controllers=1)
@@ -189,6 +186,6 @@ class LostWhileSyncingTest(Apart):
         fio_on_the_end(self.host, device, 48, verify_only=1, **SCATTERED)
         self.assertEqual(len(self.members(sync="stale")), 2)
         self.rig.heal()
-        first.machine.run(HURRY)
+        first.limit_resync(HURRY)
         self.assertEqual(parity_misfits(first), 0)
         self.delete_leaves_nothing(nqn)

@@ -19,6 +19,8 @@ UNREACHABLE = 3
 GOES_ON = 4
 # Guests are slow.
 PATIENCE_S = "600"
+# Speeds of a resync in KiB a second: one that gets nowhere, and md's usual limit.
+CRAWL, HURRY = 1, 200000
 
 # What must be gone after the last volume: dm devices, nvmet entries and heads, one a line.
 LEFTOVERS = f"""
@@ -67,6 +69,11 @@ class StorageNode:
     def plug_disks(self) -> None:
         """Those that were pulled are back, perhaps under other names."""
         self.machine.run("echo 1 > /sys/bus/pci/rescan")
+
+    def limit_resync(self, kib_per_s: int) -> None:
+        """Its arrays resync and rebuild at this speed, until it restarts."""
+        self.machine.run(
+            f"modprobe md_mod && echo {kib_per_s} | tee /proc/sys/dev/raid/speed_limit_m*")
 
     def forget(self) -> None:
         """Lose all that dnvmed keeps on the machine, while it does not run."""
