@@ -36,11 +36,6 @@ bool has_option(const plan::DmDevice& gate, const std::string& option) {
     return std::ranges::find(words, option) != words.end();
 }
 
-bool is_open(Machine& machine, const plan::DmDevice& gate) {
-    return gate.leg != DNVME_STATE_DEAD && !machine.is_fenced(gate.uuid) &&
-           gate.table[0].params.find('{') != std::string::npos;
-}
-
 }  // namespace
 
 DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
@@ -53,7 +48,9 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
                        ? Fate::waits
                        : send_below(machine, device);
         case DmKind::gate:
-            return is_open(machine, device) ? send_below(machine, device) : Fate::fails;
+            return machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos
+                       ? Fate::fails
+                       : send_below(machine, device);
         case DmKind::ld:
             return to_disk(machine, device);
         case DmKind::rmeta:
@@ -222,13 +219,15 @@ DataPath::Fate DataPath::through_lease(Machine& machine, plan::DmDevice& gate) {
                                         : Fate::waits;
 }
 
+/// Each waits until it would do harm. One to a leg that is a volume may be stopped further down.
 void DataPath::land_late_writes(Machine& machine) {
     for (const auto& [nqn, write] : machine.late_writes) {
         const auto subsystem = machine.kernel.subsystems.find(nqn);
-        if (subsystem == machine.kernel.subsystems.end())
+        if (subsystem == machine.kernel.subsystems.end() ||
+            !network_.ledger.is_past(write.member, write.epoch))
             continue;
         for (const auto& [nsid, exported] : subsystem->second.namespaces) {
-            if (is_open(machine, machine.kernel.dm.at(exported.device_uuid)))
+            if (DataPath(network_).touch(machine, exported.device_uuid))
                 network_.ledger.land(write.member, write.epoch);
         }
     }

@@ -26,6 +26,11 @@ void Ledger::land(const std::string& member, std::uint64_t epoch) {
     highest = std::max(highest, epoch);
 }
 
+bool Ledger::is_past(const std::string& member, std::uint64_t epoch) const {
+    const auto highest = epochs_.find(member);
+    return highest != epochs_.end() && epoch < highest->second;
+}
+
 void Ledger::acknowledge(const std::string& leg, const Members& members) {
     for (const std::string& member : members) {
         if (has_all(leg, member))

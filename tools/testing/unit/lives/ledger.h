@@ -21,6 +21,8 @@ class Ledger {
     void format(const std::string& leg, const Members& members);
     /// Something comes to a member from who has its leg under @p epoch (L1, L3).
     void land(const std::string& member, std::uint64_t epoch);
+    /// Whether something of a higher epoch has come to it.
+    [[nodiscard]] bool is_past(const std::string& member, std::uint64_t epoch) const;
     /// A write that @p members have got.
     void acknowledge(const std::string& leg, const Members& members);
     /// A host is answered with what these have (L4, L5).
