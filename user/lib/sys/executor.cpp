@@ -81,11 +81,7 @@ struct LinuxKernel::Runner {
         kernel.fail_no_more(a.uuid);
         return kernel.dm_.remove(a.uuid, [this] { kernel.fail_again(); });
     }
-    Status operator()(const plan::WipeDm& a) const {
-        const auto device = kernel.dm_.info(a.uuid);
-        return device ? zero_device(dm_path(device->name), a.offset_bytes, a.length_bytes)
-                      : pass(device.error());
-    }
+    Status operator()(const plan::WipeDm& a) const { return kernel.wipe(a); }
     Status operator()(const plan::WipeRemote& a) const { return kernel.wipe_remote(a); }
     Status operator()(const plan::ResyncDirty& a) const {
         return kernel.edit_superblock(a.rmeta_uuid, distrust_sync_on);
@@ -182,6 +178,17 @@ LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
       nvmet_(config_fs_, kNvmetRoot),
       heads_(config_fs_, kHeadRoot, "/sys"),
       initiator_("/sys") {}
+
+/// The metadata of a member alone is wiped when an array that runs is to get it.
+Status LinuxKernel::wipe(const plan::WipeDm& a) {
+    const auto device = dm_.info(a.uuid);
+    if (!device)
+        return pass(device.error());
+    const std::string path = dm_path(device->name);
+    const Status tried =
+        model::is_kind(a.uuid, {model::DmKind::rmeta}) ? try_member(path) : Status();
+    return tried ? zero_device(path, a.offset_bytes, a.length_bytes) : tried;
+}
 
 Status LinuxKernel::wipe_remote(const plan::WipeRemote& a) {
     return initiator_.with_device(a.logical_disk, [&](const std::string& path) {

@@ -82,7 +82,11 @@ class LinuxKernel final : public Kernel {
     [[nodiscard]] DeviceMap map_devices(const std::vector<ListedDm>& dm,
                                         const plan::KernelState& state) const;
     [[nodiscard]] Result<std::string> number_of_head(const std::string& member_uuid) const;
+    Status wipe(const plan::WipeDm& a);
     Status wipe_remote(const plan::WipeRemote& a);
+    /// Whether one that is to join an array takes a write, at the @p path of its metadata. Error:
+    /// unavailable (not in time; the write is left alone).
+    Status try_member(const std::string& path);
     /// The first I/O to a member of an array that is to start. Error: also unavailable (it hangs,
     /// and is left alone; @p edit has the device to itself until it ends).
     Status edit_superblock(const std::string& rmeta_uuid, Status (*edit)(const std::string& path));

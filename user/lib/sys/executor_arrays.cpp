@@ -110,26 +110,22 @@ Status prepare_reload(const plan::DmDevice& array, const MetadataPaths& paths,
     return done;
 }
 
-/// An array is suspended while it gets a member, so hosts would wait for one that does not answer.
-/// An error is an answer: the reload meets it again, or mends the sector.
-Status try_new_members(SlowSteps& trials, const MetadataPaths& paths) {
-    for (const auto& [position, path] : paths) {
-        const auto trial = [device = path] {
-            (void)rewrite_on(device);
-            return Status();
-        };
-        const auto end = std::chrono::steady_clock::now() + kTrial;
-        if (!trials.run(path, trial, [end] { return std::chrono::steady_clock::now() >= end; }))
-            return fail(
-                Code::unavailable,
-                fmt::format(
-                    "member {} has not taken a write within {} s: the leg goes on without it",
-                    position, kTrial.count()));
-    }
-    return {};
-}
-
 }  // namespace
+
+/// For one that does not answer the daemon would wait in its wipe, and hosts while the array is
+/// suspended. An error is an answer: the next step meets it again, or mends the sector.
+Status LinuxKernel::try_member(const std::string& path) {
+    const auto trial = [path] {
+        (void)rewrite_on(path);
+        return Status();
+    };
+    const auto end = std::chrono::steady_clock::now() + kTrial;
+    if (superblocks_.run(path, trial, [end] { return std::chrono::steady_clock::now() >= end; }))
+        return {};
+    return fail(Code::unavailable,
+                fmt::format("it has not taken a write within {} s: the leg goes on without it",
+                            kTrial.count()));
+}
 
 Status LinuxKernel::edit_superblock(const std::string& rmeta_uuid,
                                     Status (*edit)(const std::string& path)) {
@@ -164,8 +160,10 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
                         "md takes no such table before its resync is done, and would begin that "
                         "anew with each attempt");
     }
-    if (Status tried = try_new_members(superblocks_, *paths); !tried)
-        return pass(tried.error());
+    for (const auto& [position, path] : *paths) {
+        if (Status tried = try_member(path); !tried)
+            return pass(tried.error(), fmt::format("member {}", position));
+    }
     return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
 }
 

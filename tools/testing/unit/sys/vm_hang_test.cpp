@@ -159,6 +159,18 @@ TEST_F(HangOnKernel, FirstStepOfAnArrayIsLeftAloneAndKeepsTheMemberToItself) {
     });
 }
 
+TEST_F(HangOnKernel, MemberThatJoinsIsNotWipedBeforeItHasTakenAWrite) {
+    const DmInfo member =
+        make(model::DmKind::rmeta, "linear", dm.info(gate.uuid).value().number + " 0");
+    const plan::WipeDm wipe{.uuid = member.uuid, .length_bytes = 4096};
+    LinuxKernel kernel;
+    hang();
+    EXPECT_TRUE(is_left(kernel.run(wipe)));
+    answer();
+    EXPECT_TRUE(eventually([&] { return kernel.run(wipe).has_value(); }));
+    EXPECT_TRUE(dm.remove(member.uuid));
+}
+
 TEST_F(HangOnKernel, ExportEndsOnlyWhenTheDiskAnswers) {
     LinuxKernel kernel(kHungAfter);
     hang_with_a_write();
