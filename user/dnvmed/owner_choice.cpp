@@ -275,7 +275,7 @@ void Look::update(const v1::Volume& volume, OwnerChoice::View& view) const {
     };
     note(view.home_fit, is_home_fit(volume));
     note(view.stuck, by_force(volume).has_value());
-    note(view.missed, model::has_served(volume) && !missed_by(volume).empty());
+    view.missed.note(model::has_served(volume) && !missed_by(volume).empty(), now_);
     const Reached all = reached(volume);
     const auto owner = all.find(volume.owner());
     if (owner == all.end()) {
@@ -429,7 +429,7 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
     if (!model::may_move_again(volume, now_unix_ms_)) {
         return std::nullopt;
     }
-    if (view.missed && now_ - *view.missed >= OwnerChoice::kLost) {
+    if (view.missed.is_so && view.missed.in_all >= OwnerChoice::kLost) {
         return follow_fronts(volume);
     }
     const auto to_hosts = follow_hosts(volume, view);
@@ -463,6 +463,18 @@ std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
 }
 
 }  // namespace
+
+void OwnerChoice::Missed::note(bool is_so_now, Time now) {
+    if (is_so && is_so_now) {
+        in_all += now - last;
+    } else if (now - last >= kMended) {
+        in_all = {};
+    }
+    is_so = is_so_now;
+    if (is_so) {
+        last = now;
+    }
+}
 
 std::vector<v1::Volume> OwnerChoice::moves(const model::Cluster& cluster,
                                            const store::Statuses& statuses, Time now,

@@ -40,6 +40,9 @@ class OwnerChoice {
     using Time = std::chrono::steady_clock::time_point;
     /// A stock host connects anew after ten seconds, and what the nodes say is up to ten old.
     static constexpr std::chrono::seconds kLost{30};
+    /// How long a leg must have been reached until it is forgotten that it was not. A connection
+    /// that carries no block is live for one I/O time-out, 30 s by default, between its breaks.
+    static constexpr std::chrono::seconds kMended{90};
     /// For whoever connects a host by hand, to one controller after the other.
     static constexpr std::chrono::seconds kNeverThere{300};
     /// How long the first owner must have been well to get a volume back that prefers its site.
@@ -64,6 +67,14 @@ class OwnerChoice {
     /// For who was not asked for a while.
     void forget() { views_.clear(); }
 
+    /// That nobody above a leg reaches it.
+    struct Missed {
+        bool is_so = false;
+        Time last{};              ///< when it was so
+        Time::duration in_all{};  ///< since the leg was last reached for kMended
+
+        void note(bool is_so_now, Time now);
+    };
     /// Of one volume, under one epoch.
     struct View {
         std::uint64_t epoch = 0;
@@ -72,7 +83,7 @@ class OwnerChoice {
         std::map<std::uint32_t, Time> due{};  ///< by controller that more hosts have reached
         std::optional<Time> home_fit{};       ///< since when the first owner is as good as this one
         std::optional<Time> stuck{};          ///< since when another one could go on instead
-        std::optional<Time> missed{};         ///< of a leg: since when nobody above reaches it
+        Missed missed{};
     };
 
   private:

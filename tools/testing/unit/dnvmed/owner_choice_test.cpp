@@ -519,7 +519,25 @@ struct MissedLegTest : OwnerChoiceTest {
         member(1).set_disk_uuid("uuid-n3");
         miss_leg(0);
     }
+    void reach_leg_for(seconds while_so) {
+        statuses.online["n2"].clear_volumes();
+        EXPECT_FALSE(moves_within(while_so));
+        miss_leg(0);
+    }
 };
+
+/// As over a link that carries no block: see sys/stalls.h.
+TEST_F(MissedLegTest, ShortBreaksAddUp) {
+    EXPECT_FALSE(moves_within(seconds(26)));
+    reach_leg_for(seconds(35));
+    EXPECT_TRUE(moves_within(seconds(26)));
+}
+
+TEST_F(MissedLegTest, NotThoseThatAreFarApart) {
+    EXPECT_FALSE(moves_within(seconds(26)));
+    reach_leg_for(OwnerChoice::kMended);
+    EXPECT_FALSE(moves_within(seconds(26)));
+}
 
 TEST_F(MissedLegTest, GoesToAThirdNode) {
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a head may ask for it";
