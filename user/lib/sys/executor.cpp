@@ -62,6 +62,9 @@ struct LinuxKernel::Runner {
         return kernel.dm_.create(*device);
     }
     Status operator()(const plan::ReloadDm& a) const {
+        // Its suspend would wait for the very write that was left alone.
+        if (kernel.superblocks_.is_busy(dm_path(a.device.name)))
+            return waits_for_member();
         const auto device = kernel.with_numbers(a.device);
         if (!device)
             return pass(device.error());

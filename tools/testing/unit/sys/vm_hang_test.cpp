@@ -159,13 +159,16 @@ TEST_F(HangOnKernel, FirstStepOfAnArrayIsLeftAloneAndKeepsTheMemberToItself) {
     });
 }
 
-TEST_F(HangOnKernel, MemberThatJoinsIsNotWipedBeforeItHasTakenAWrite) {
-    const DmInfo member =
-        make(model::DmKind::rmeta, "linear", dm.info(gate.uuid).value().number + " 0");
+TEST_F(HangOnKernel, MemberThatJoinsIsLeftAsItIsUntilItHasTakenAWrite) {
+    const plan::DmDevice member =
+        device("linear", dm.info(gate.uuid).value().number + " 0", model::DmKind::rmeta);
+    ASSERT_TRUE(dm.create(member));
     const plan::WipeDm wipe{.uuid = member.uuid, .length_bytes = 4096};
     LinuxKernel kernel;
     hang();
     EXPECT_TRUE(is_left(kernel.run(wipe)));
+    EXPECT_TRUE(is_left(kernel.run(plan::ReloadDm{.device = member})));
+    EXPECT_TRUE(dm.inactive_table(member.uuid).value().empty()) << "it was not even begun";
     answer();
     EXPECT_TRUE(eventually([&] { return kernel.run(wipe).has_value(); }));
     EXPECT_TRUE(dm.remove(member.uuid));
