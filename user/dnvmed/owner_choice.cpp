@@ -99,6 +99,7 @@ class Look {
     [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
+    [[nodiscard]] bool has_won_without(const v1::Volume& top, const v1::Volume& leg) const;
     [[nodiscard]] std::set<std::string> missed_by(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> follow_fronts(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> try_another(const v1::Volume& volume,
@@ -314,6 +315,17 @@ std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
+/// It was forced to the winning side and does not come to serve there, while the leg is outside.
+/// No gate could tell of that: none is built yet, and the leg gets no write that would fail.
+bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
+    if (!top.handover().forced() || !model::lacks_served(top) || !model::is_handed_over(top) ||
+        !waits_in_vain(top)) {
+        return false;
+    }
+    const model::WinningSide winner(places_, leg);
+    return winner.has(places_.node_of(top)) && !winner.has(places_.node_of(leg));
+}
+
 /// The nodes that serve hosts with a leg, if none of them reaches it.
 std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
     std::set<std::string> nodes;
@@ -321,7 +333,7 @@ std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
         if (top->shut()) {
             continue;
         }
-        if (!misses_leg(places_, statuses_, *top, leg)) {
+        if (!misses_leg(places_, statuses_, *top, leg) && !has_won_without(*top, leg)) {
             return {};
         }
         nodes.insert(places_.node_of(*top));

@@ -539,6 +539,21 @@ TEST_F(MissedLegTest, NotThoseThatAreFarApart) {
     EXPECT_FALSE(moves_within(seconds(26)));
 }
 
+TEST_F(MissedLegTest, FollowsAFrontThatCannotStartOnTheWinningSide) {
+    v1::VolumeStatus& told = *statuses.online["n2"].mutable_volumes(0);
+    told.clear_unreached();
+    told.set_waits("waits for a connection to leg v on node n1");
+    top().mutable_handover()->set_forced(true);
+    model::record_decision(top(), 1);
+    EXPECT_FALSE(moves_within(OwnerChoice::kLost * 2)) << "nobody has won";
+    volume().mutable_placement()->set_preferred_site("a");
+    for (const char* node : {"n2", "n3"}) {
+        (*cluster.nodes[node].mutable_labels())["site"] = "a";
+    }
+    ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(1)));
+    EXPECT_EQ(moved.handover().reason(), "node n2 does not reach node n1");
+}
+
 TEST_F(MissedLegTest, GoesToAThirdNode) {
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a head may ask for it";
     ASSERT_TRUE(moves_within(seconds(1)));
