@@ -161,6 +161,15 @@ TEST_F(SitesApartTest, ThePreferredOneWins) {
     static_assert(OwnerChoice::kStuck * 2 < plan::kHeadStart);
 }
 
+TEST_F(SitesApartTest, TheWinnerHasTwiceTheTimeToServe) {
+    const auto usual = std::chrono::duration_cast<seconds>(plan::kTimeToServe);
+    ASSERT_TRUE(moves_within(seconds(60)));
+    hand_over();
+    EXPECT_FALSE(moves_within(2 * usual));
+    ASSERT_TRUE(moves_within(seconds(2)));
+    EXPECT_EQ(moved.handover().reason(), "node n2 could not serve it");
+}
+
 TEST_F(SitesApartTest, OfItsStandbysTheOneThatMostHostsReach) {
     (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
     see("n2", {"h1"});
