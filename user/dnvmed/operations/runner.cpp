@@ -220,9 +220,11 @@ std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& e
         }
         recent = &read.emplace(std::move(*loaded));
     }
-    if (auto stands = intent.check_stands ? intent.check_stands(recent->cluster) : Status();
-        !stands) {
-        return pass(stands.error(), intent.what);
+    // What was read for a change of some status may be older than the request.
+    if (intent.check_stands && recent->revision >= pending.revision) {
+        if (auto stands = intent.check_stands(recent->cluster); !stands) {
+            return pass(stands.error(), intent.what);
+        }
     }
     auto heard = heard_from(pending.nodes, recent->statuses, pending.revision, intent.owners);
     if (!heard && late) {
