@@ -104,7 +104,7 @@ class Apart(ClusterCase):
 
         def has_served() -> bool:
             volume = asked.ctl_json("volume show v1")["volume"]
-            if volume.get("owner", 0) == controller:
+            if said and volume.get("owner", 0) == controller:
                 return not awaits_new_owner(volume)
             activated = asked.ctl(" ".join(words), check=False)
             said.append(activated.stderr)

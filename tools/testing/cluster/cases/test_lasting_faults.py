@@ -187,8 +187,9 @@ class LastingFaults(FaultsOfDisks):
                 self.go_on(load, asked=self.next_to(node))
                 print(f", {time.monotonic() - under_way.until:.0f} s", end="", flush=True)
             under_way.end()
-            for each in self.nodes:
-                each.limit_resync(HURRY)
+            if MOMENT == "in-rebuild":
+                for each in self.nodes:
+                    each.limit_resync(HURRY)
             wait_until("all is well again", self.is_well, WELL_S)
             for part in self.parts:
                 self.move_back(part)
