@@ -337,7 +337,7 @@ plan::Readiness Activations::readiness() const {
                               .node = agent_.node()};
     readiness.kernel = &agent_.kernel();
     readiness.now_unix_ms = unix_now_ms();
-    readiness.time_to_serve = plan::time_to_serve(agent_.settings().patience);
+    readiness.patience = agent_.settings().patience;
     readiness.blind = agent_.last().broken.has_value();
     for (const auto& [volume, why] : agent_.last().down) {
         readiness.down.insert(volume);

@@ -69,13 +69,13 @@ v1::Volume forced(v1::Volume volume, const std::string& reason, std::int64_t now
 class Look {
   public:
     Look(const model::Cluster& cluster, const store::Statuses& statuses,
-         std::chrono::seconds failback, std::chrono::milliseconds time_to_serve,
-         OwnerChoice::Time now, std::int64_t now_unix_ms)
+         std::chrono::seconds failback, std::chrono::milliseconds patience, OwnerChoice::Time now,
+         std::int64_t now_unix_ms)
         : places_(cluster),
           statuses_(statuses),
           told_(read(statuses)),
           failback_(failback),
-          time_to_serve_(time_to_serve),
+          patience_(patience),
           now_(now),
           now_unix_ms_(now_unix_ms) {}
 
@@ -102,7 +102,6 @@ class Look {
     [[nodiscard]] bool has_won_without(const v1::Volume& top, const v1::Volume& leg) const;
     [[nodiscard]] std::set<std::string> missed_by(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> follow_fronts(const v1::Volume& leg) const;
-    [[nodiscard]] std::chrono::milliseconds time_to_serve(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> try_another(const v1::Volume& volume,
                                                  const OwnerChoice::View& view) const;
     [[nodiscard]] std::chrono::seconds time_to_go_home(const v1::Volume& volume) const;
@@ -115,7 +114,7 @@ class Look {
     const store::Statuses& statuses_;
     const std::map<std::string, std::map<std::string, Hosts>> told_;
     const std::chrono::seconds failback_;
-    const std::chrono::milliseconds time_to_serve_;
+    const std::chrono::milliseconds patience_;
     const OwnerChoice::Time now_;
     const std::int64_t now_unix_ms_;
 };
@@ -382,14 +381,6 @@ bool Look::waits_in_vain(const v1::Volume& volume) const {
            });
 }
 
-/// The winning side may need two I/O time-outs to find that a link carries no block (sys/stalls.h).
-/// If a leg went back before that, each side would end with the only copy of one.
-std::chrono::milliseconds Look::time_to_serve(const v1::Volume& volume) const {
-    const bool has_won = volume.handover().forced() &&
-                         model::WinningSide(places_, volume).has(places_.node_of(volume));
-    return has_won ? 2 * time_to_serve_ : time_to_serve_;
-}
-
 /// A new owner may not reach the members. The first attempt to mend a change, by taking it back if
 /// that can be, needs no pause; any further one is a move of the leader's own, to a third node if
 /// there is one.
@@ -399,7 +390,8 @@ std::optional<Aim> Look::try_another(const v1::Volume& volume,
     const bool own =
         volume.has_own_moves() && volume.own_moves().last_unix_ms() == last.decided_unix_ms();
     const bool is_first = own || last.reason().empty();
-    if (now_ - view.since < time_to_serve(volume) || !(own || waits_in_vain(volume)) ||
+    if (now_ - view.since < plan::time_to_serve(places_, volume, patience_) ||
+        !(own || waits_in_vain(volume)) ||
         !(is_first || model::may_move_again(volume, now_unix_ms_))) {
         return std::nullopt;
     }
@@ -500,7 +492,7 @@ void OwnerChoice::Missed::note(bool is_so_now, Time now) {
 std::vector<v1::Volume> OwnerChoice::moves(const model::Cluster& cluster,
                                            const store::Statuses& statuses, Time now,
                                            std::int64_t now_unix_ms) {
-    const Look look(cluster, statuses, failback_, time_to_serve_, now, now_unix_ms);
+    const Look look(cluster, statuses, failback_, patience_, now, now_unix_ms);
     auto before = std::exchange(views_, {});
     std::vector<v1::Volume> moved;
     for (const auto& [name, volume] : cluster.volumes) {

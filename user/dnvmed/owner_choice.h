@@ -55,10 +55,9 @@ class OwnerChoice {
     static constexpr std::chrono::seconds kCutOff{15};
 
     /// @p failback: how long the first owner must have been well before it gets the volume back; 0:
-    /// it does not, but for a preferred site. @p time_to_serve: see plan::time_to_serve().
-    explicit OwnerChoice(std::chrono::seconds failback,
-                         std::chrono::milliseconds time_to_serve = plan::kTimeToServe)
-        : failback_(failback), time_to_serve_(time_to_serve) {}
+    /// it does not, but for a preferred site. @p patience: see plan::time_to_serve().
+    explicit OwnerChoice(std::chrono::seconds failback, std::chrono::milliseconds patience = {})
+        : failback_(failback), patience_(patience) {}
 
     /// The volumes that are to move now, as they are to be recorded, by compare-and-swap. To be
     /// asked again and again. @p now_unix_ms: as the times of v1::Handover.
@@ -88,7 +87,7 @@ class OwnerChoice {
 
   private:
     std::chrono::seconds failback_;
-    std::chrono::milliseconds time_to_serve_;
+    std::chrono::milliseconds patience_;
     std::map<std::string, View> views_;  ///< by uuid of the volume
 };
 

@@ -13,6 +13,7 @@
 #include "model/names.h"
 #include "model/parity.h"
 #include "model/places.h"
+#include "model/winning_side.h"
 #include "plan/leg_activation.h"
 #include "plan/parts.h"
 
@@ -39,6 +40,7 @@ struct Place {
     std::uint32_t number;
     bool takes_leave;  ///< its node
     std::string owner_node;
+    std::chrono::milliseconds time_to_serve;  ///< of the owner
 
     [[nodiscard]] bool owns() const { return volume.owner() == number; }
 };
@@ -52,7 +54,8 @@ bool is_seen_as(const v1::Volume& volume, const std::string& uuid) {
 
 /// The one on this node: those on others may have the same NQN.
 std::optional<Place> find_place(const model::Cluster& cluster, const std::string& nqn,
-                                const std::string& node) {
+                                const Readiness& readiness) {
+    const std::string& node = readiness.node;
     const model::Places places(cluster);
     const std::string uuid = model::uuid_in_nqn(nqn).value_or("");
     for (const auto& [name, volume] : cluster.volumes) {
@@ -62,7 +65,8 @@ std::optional<Place> find_place(const model::Cluster& cluster, const std::string
         for (const v1::Controller& controller : model::controllers_of(volume)) {
             if (model::exported_nqn(volume, controller) == nqn &&
                 places.node_of(volume, number) == node)
-                return Place{volume, number, places.takes_leave(node), places.node_of(volume)};
+                return Place{volume, number, places.takes_leave(node), places.node_of(volume),
+                             time_to_serve(places, volume, readiness.patience)};
             number++;
         }
     }
@@ -105,7 +109,7 @@ class Decision {
         const std::chrono::milliseconds since(
             readiness_.now_unix_ms - std::max(last.decided_unix_ms(), last.released_unix_ms()));
         return model::lacks_served(place_.volume) &&
-               readiness_.online.contains(place_.owner_node) && since < readiness_.time_to_serve;
+               readiness_.online.contains(place_.owner_node) && since < place_.time_to_serve;
     }
     /// As by a head's failback. A host that has lost the owner is better served here than nowhere.
     [[nodiscard]] bool would_only_be_moved_again() const {
@@ -246,7 +250,7 @@ Verdict decide(const ActivationCommand& command, const model::Cluster& cluster,
                const Readiness& readiness) {
     if (auto verdict = for_leg(command, cluster, readiness))
         return *std::move(verdict);
-    const auto place = find_place(cluster, command.subsystem_nqn, readiness.node);
+    const auto place = find_place(cluster, command.subsystem_nqn, readiness);
     if (const auto refused = refuse(command, place, cluster))
         return {*refused};
     return model::is_active_active(place->volume)
@@ -258,7 +262,7 @@ ActivationAnswer conclude(const ActivationCommand& command, const model::Cluster
                           const Readiness& readiness) {
     if (const auto verdict = for_leg(command, cluster, readiness))
         return verdict->answer;
-    const auto place = find_place(cluster, command.subsystem_nqn, readiness.node);
+    const auto place = find_place(cluster, command.subsystem_nqn, readiness);
     if (const auto refused = refuse(command, place, cluster))
         return *refused;
     return model::is_active_active(place->volume)
@@ -266,8 +270,13 @@ ActivationAnswer conclude(const ActivationCommand& command, const model::Cluster
                : Decision(command, *place, readiness).conclude();
 }
 
-std::chrono::milliseconds time_to_serve(std::chrono::milliseconds patience) {
-    return std::max<std::chrono::milliseconds>(kTimeToServe, patience + kTimeToServe / 2);
+std::chrono::milliseconds time_to_serve(const model::Places& places, const v1::Volume& volume,
+                                        std::chrono::milliseconds patience) {
+    const auto usual =
+        std::max<std::chrono::milliseconds>(kTimeToServe, patience + kTimeToServe / 2);
+    const bool has_won = volume.handover().forced() &&
+                         model::WinningSide(places, volume).has(places.node_of(volume));
+    return has_won ? 2 * usual : usual;
 }
 
 }  // namespace dnvme::plan

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "model/cluster.h"
+#include "model/places.h"
 #include "plan/kernel_state.h"
 
 /// What is answered to the admin command Set Namespace Active, and what is done for it. Specified
@@ -35,9 +36,14 @@ struct ActivationAnswer {
 
 /// What a new owner may take to serve, before the volume goes to another: by default, and at least.
 inline constexpr std::chrono::seconds kTimeToServe{60};
-/// The same where owners wait for a member with this @p patience. With less each would lose the
-/// volume before it does without that member.
-std::chrono::milliseconds time_to_serve(std::chrono::milliseconds patience);
+/// The same for the present owner of @p volume, where owners wait for a member with this
+/// @p patience: with less each would lose the volume before it does without that member.
+///
+/// Twice that if it was forced to the winning side, which may need two I/O time-outs to find that a
+/// link carries no block (sys/stalls.h). If a leg went back before, each side would end with the
+/// only copy of one.
+std::chrono::milliseconds time_to_serve(const model::Places& places, const v1::Volume& volume,
+                                        std::chrono::milliseconds patience);
 
 /// What the last run of the agent came to, by volume uuid. A volume in none of these serves through
 /// its owner.
@@ -50,7 +56,7 @@ struct Readiness {
     std::set<std::string> online{};       ///< names of nodes
     const KernelState* kernel = nullptr;  ///< as the run has left it; null: not known
     std::int64_t now_unix_ms = 0;
-    std::chrono::milliseconds time_to_serve = kTimeToServe;
+    std::chrono::milliseconds patience{};  ///< see time_to_serve()
 };
 
 /// One or the other.

@@ -704,7 +704,7 @@ TEST_F(OwnerChoiceTest, NothingMovesToWhereItCouldNotStart) {
 
 TEST_F(OwnerChoiceTest, NewOwnerHasMoreTimeThanItWaitsForAMember) {
     constexpr seconds kLongPatience{300};
-    choice = OwnerChoice(seconds(0), plan::time_to_serve(kLongPatience));
+    choice = OwnerChoice(seconds(0), kLongPatience);
     see("n1", {"h1"});
     ASSERT_TRUE(moves_within(OwnerChoice::kNeverThere + seconds(2)));
     hand_over();

@@ -221,8 +221,14 @@ TEST(Activation, NoHostTakesAVolumeFromAnOwnerThatIsAboutToServe) {
     EXPECT_FALSE(takes());
     standby.now_unix_ms++;
     EXPECT_TRUE(takes()) << "it has had its time";
-    standby.time_to_serve = time_to_serve(kTimeToServe);
+    standby.patience = kTimeToServe;
     EXPECT_FALSE(takes()) << "it has only just stopped waiting for a member";
+    standby.patience = {};
+    last.set_forced(true);
+    EXPECT_TRUE(takes());
+    (*cluster.nodes["n1"].mutable_labels())["site"] = "a";
+    cluster.volumes.at("v0").mutable_placement()->set_preferred_site("a");
+    EXPECT_FALSE(takes()) << "it is on the winning side";
     standby.now_unix_ms = 2;
     last.set_served_unix_ms(2);
     EXPECT_TRUE(takes());
