@@ -270,6 +270,7 @@ Result<Intent> start_anew(const Context& context, v1::Volume volume) {
     intent.owners = {volume.uuid()};
     intent.without = offline_nodes(context);
     intent.is_awaited = true;
+    intent.check_stands = check_keeps_owner(volume);
     intent.finish = show_served(volume);
     return intent;
 }

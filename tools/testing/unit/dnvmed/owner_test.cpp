@@ -5,6 +5,7 @@
 #include "machine.h"
 #include "model/controllers.h"
 #include "model/names.h"
+#include "operations/afterwards.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -35,6 +36,20 @@ TEST_F(OwnerOfAVolume, HasAsManyControllersAsAskedFor) {
         EXPECT_TRUE(ports.insert(controller.portals(0).port()).second);
     }
     EXPECT_EQ(seen.health(), v1::HEALTH_OK);
+}
+
+TEST_F(OwnerOfAVolume, IsNotJudgedByRecordsFromBeforeTheRequest) {
+    furnish_volume(1);
+    store::Loaded before = store::load(*store_).value();
+    before.statuses.online["n2"].set_revision(before.revision);
+    ASSERT_DONE(activate("v1", 1));
+    Pending pending{.intent = {}, .nodes = {"n2"}, .revision = fingerprint().revision};
+    pending.intent.check_stands = check_keeps_owner(volume());
+    EXPECT_FALSE(operations_->look(pending, false, last_, &before).has_value());
+    ASSERT_DONE(activate("v1", 0));
+    const Status taken_back = operations_->look(pending, false, last_).value_or(Status());
+    ASSERT_FALSE(taken_back);
+    EXPECT_THAT(taken_back.error().message(), HasSubstr("was given to controller 0"));
 }
 
 TEST_F(OwnerOfAVolume, IsNotMadeWithTooManyControllers) {
