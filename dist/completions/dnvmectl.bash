@@ -31,9 +31,9 @@ _dnvmectl_options() {
 	node\ list | disk\ list | volume\ list) echo "--label" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
-		--preferred-site --place --sector-size --dry-run" ;;
+		--preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
-		--preferred-site --no-preferred-site --dry-run" ;;
+		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;
@@ -105,7 +105,8 @@ _dnvmectl_takes_value() {
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
-		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch) return 0 ;;
+		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
+		--rebuild-rate) return 0 ;;
 	esac
 	return 1
 }

@@ -77,6 +77,11 @@ void require_any(CLI::App& verb, const std::vector<CLI::Option*>& options) {
     });
 }
 
+CLI::Option* add_rebuild_rate(CLI::App& verb, std::uint64_t& bytes_per_s) {
+    return add_size(verb, "--rebuild-rate", bytes_per_s,
+                    "Limit of rebuilds, per leg and second, such as 50M");
+}
+
 CLI::Option* add_labels(CLI::App& verb, std::map<std::string, std::string>& labels) {
     return add_parsed(verb, "--label", labels, "Such as site=a; repeatable", parse_labels)
         ->type_name("KEY=VALUE")

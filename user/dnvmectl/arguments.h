@@ -58,6 +58,8 @@ void require_any(CLI::App& verb, const std::vector<CLI::Option*>& options);
 /// A size such as 10G; not zero.
 CLI::Option* add_size(CLI::App& verb, const std::string& name, std::uint64_t& bytes,
                       const std::string& description);
+/// --rebuild-rate SIZE
+CLI::Option* add_rebuild_rate(CLI::App& verb, std::uint64_t& bytes_per_s);
 /// --label KEY=VALUE, repeatable.
 CLI::Option* add_labels(CLI::App& verb, std::map<std::string, std::string>& labels);
 /// --remove-label KEY, repeatable.

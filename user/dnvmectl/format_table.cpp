@@ -349,6 +349,13 @@ void add_lease(Table& table, const v1::Volume& volume) {
     }
 }
 
+/// Empty if it has none.
+std::string rebuild_rate(const v1::VolumeView& view) {
+    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    const std::uint64_t bytes = legs.empty() ? 0 : legs[0].rebuild_bytes_per_s();
+    return bytes == 0 ? "" : format_size(bytes) + "/s";
+}
+
 class TableFormatter final : public Formatter {
   public:
     TableFormatter(const GlobalOptions& options, bool colour, std::ostream& out)
@@ -520,6 +527,9 @@ class TableFormatter final : public Formatter {
         }
         add_sectors(table, sector_bytes(volume));
         add_lease(table, view.legs().empty() ? volume : view.legs(0).volume());
+        if (const std::string rate = rebuild_rate(view); !rate.empty()) {
+            table.row({"rebuild rate", rate});
+        }
         // Only where that is not said by its disks.
         if (!volume.node().empty()) {
             table.row({"node", volume.node()});
@@ -636,10 +646,11 @@ class TableFormatter final : public Formatter {
     void changed(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
         const std::string& site = volume.placement().preferred_site();
-        say("volume {} {}{}; labels: {}", volume.name(),
+        const std::string rate = rebuild_rate(view);
+        say("volume {} {}{}{}; labels: {}", volume.name(),
             site.empty() ? "prefers no site" : "prefers site " + site,
             volume.has_home() && !site.empty() ? ", and goes there in a minute" : "",
-            label_list(volume));
+            rate.empty() ? "" : "; rebuild rate: " + rate, label_list(volume));
     }
 
     void leaves(const v1::NodeView& view, const v1::Plan& plan) override {

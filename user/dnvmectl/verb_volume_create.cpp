@@ -19,6 +19,7 @@ struct VolumeCreateOptions {
     std::uint64_t chunk_bytes = 0;   ///< 0: the daemon's default
     std::uint32_t sector_bytes = 0;  ///< the same
     bool thin = false;
+    std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 1;
     v1::Mode mode = v1::MODE_UNSPECIFIED;
     std::uint32_t standbys = 0;
@@ -43,6 +44,7 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_chunk_bytes(arguments.chunk_bytes);
     request.set_sector_bytes(arguments.sector_bytes);
     request.set_thin(arguments.thin);
+    request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
     request.set_standbys(arguments.standbys);
@@ -202,6 +204,7 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
                "512 or 4096 (the largest that a disk has)", parse_sector)
         ->type_name("BYTES");
     verb->add_flag("--thin", arguments->thin, "Take space from the disks as it fills");
+    add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Such as app=db; repeatable");
     add_controllers(*verb, *arguments);
     add_placement(*verb, *arguments);

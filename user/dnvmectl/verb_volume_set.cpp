@@ -12,6 +12,8 @@ struct VolumeSetOptions {
     std::optional<std::uint32_t> standbys;
     std::vector<std::string> standby_nodes;
     std::optional<std::uint32_t> controllers;
+    std::uint64_t rebuild_bytes_per_s = 0;  ///< 0: not given
+    bool no_rebuild_rate = false;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
     bool dry_run = false;
@@ -28,6 +30,9 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     }
     if (arguments.controllers) {
         request.set_controllers(*arguments.controllers);
+    }
+    if (arguments.rebuild_bytes_per_s != 0 || arguments.no_rebuild_rate) {
+        request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     }
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
@@ -73,7 +78,7 @@ CLI::Option* add_controllers(CLI::App& verb, VolumeSetOptions& arguments) {
 void add_volume_set(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeSetOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "set", "Change its controllers, labels, or preferred site",
+        add_verb(volume, line, "set", "Change its controllers, labels, site, or rebuild rate",
                  [arguments](Session& session) { return set(session, make_request(*arguments)); });
     add_name(*verb, arguments->name, "Name of the volume");
     CLI::Option* standbys = add_standbys(*verb, *arguments);
@@ -88,7 +93,11 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
         "--no-preferred-site", [arguments] { arguments->preferred_site = ""; },
         "It stays where it is");
     none->excludes(site);
-    require_any(*verb, {standbys, controllers, labels, remove, site, none});
+    CLI::Option* rate = add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
+    CLI::Option* no_rate = verb->add_flag("--no-rebuild-rate", arguments->no_rebuild_rate,
+                                          "That of the owner's node counts");
+    no_rate->excludes(rate);
+    require_any(*verb, {standbys, controllers, labels, remove, site, none, rate, no_rate});
     add_dry_run(*verb, arguments->dry_run);
 }
 

@@ -315,6 +315,9 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
     record_rules(request, volume);
+    if (auto possible = model::set_rebuild_rate(volume, request.rebuild_bytes_per_s()); !possible) {
+        return pass(possible.error());
+    }
     auto volumes = with_controllers(context, request, std::move(volume));
     if (!volumes) {
         return pass(volumes.error());

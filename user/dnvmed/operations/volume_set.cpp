@@ -33,14 +33,29 @@ void send_home(const model::Places& places, v1::Volume& volume) {
     }
 }
 
+/// Legs that are volumes have their own record of it.
+bool is_for_legs(const v1::SetVolumeRequest& request) {
+    return request.has_preferred_site() || request.has_rebuild_bytes_per_s();
+}
+
+Status set_rate(const v1::SetVolumeRequest& request, v1::Volume& volume) {
+    return request.has_rebuild_bytes_per_s() && !model::is_spread(volume)
+               ? model::set_rebuild_rate(volume, request.rebuild_bytes_per_s())
+               : Status();
+}
+
 /// They stay where they are, until the sites do not reach each other.
-Status prefer_for_legs(const model::Cluster& cluster, const std::string& site,
-                       const v1::Volume& volume, Intent& intent) {
+Status change_legs(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
+                   const v1::Volume& volume, Intent& intent) {
     const model::Places places(cluster);
     for (const v1::Volume* before : model::legs_of(cluster, volume)) {
         v1::Volume leg = *before;
-        leg.mutable_placement()->set_preferred_site(site);
-        if (auto possible = model::check_controller_in_preferred(places, leg); !possible) {
+        Status possible = set_rate(request, leg);
+        if (possible && request.has_preferred_site()) {
+            leg.mutable_placement()->set_preferred_site(request.preferred_site());
+            possible = model::check_controller_in_preferred(places, leg);
+        }
+        if (!possible) {
             return possible;
         }
         intent.edits.emplace_back(std::move(leg));
@@ -71,31 +86,32 @@ Status check(const v1::SetVolumeRequest& request, const v1::Volume& volume) {
     if (request.has_standbys() && request.has_controllers()) {
         return fail(Code::invalid, "change standbys and controllers one after the other");
     }
-    if (request.has_standbys() && request.has_preferred_site() && model::is_spread(volume)) {
-        return fail(Code::invalid, "change the standbys of legs and the site one after the other");
+    if (request.has_standbys() && is_for_legs(request) && model::is_spread(volume)) {
+        return fail(Code::invalid,
+                    "change the standbys of legs and their site or rate one after the other");
     }
-    if (!request.has_standbys() && !request.has_controllers() && !request.has_preferred_site() &&
+    if (!request.has_standbys() && !request.has_controllers() && !is_for_legs(request) &&
         request.labels().empty() && request.remove().empty()) {
         return fail(Code::invalid,
-                    "nothing to change: give a number of standbys or of controllers, a site, or "
-                    "labels to set or to remove");
+                    "nothing to change: give a number of standbys or of controllers, a site, a "
+                    "rebuild rate, or labels to set or to remove");
     }
     return {};
 }
 
 Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
               v1::Volume& volume, Intent& intent) {
-    if (request.has_preferred_site()) {
-        const std::string& site = request.preferred_site();
-        const Status possible = prefer(cluster, site, volume).and_then([&] {
-            return prefer_for_legs(cluster, site, volume, intent);
-        });
-        if (!possible) {
-            return possible;
-        }
+    Status done = set_rate(request, volume);
+    if (done && request.has_preferred_site()) {
+        done = prefer(cluster, request.preferred_site(), volume);
     }
-    return change_labels(*volume.mutable_labels(), fmt::format("volume '{}'", volume.name()),
-                         request.labels(), request.remove());
+    if (done && is_for_legs(request)) {
+        done = change_legs(cluster, request, volume, intent);
+    }
+    return done.and_then([&] {
+        return change_labels(*volume.mutable_labels(), fmt::format("volume '{}'", volume.name()),
+                             request.labels(), request.remove());
+    });
 }
 
 /// Standbys are the only way out for a volume whose owner does not come back.

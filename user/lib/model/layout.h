@@ -14,6 +14,7 @@
 namespace dnvme::model {
 
 inline constexpr std::uint64_t kSector = 512;
+inline constexpr std::uint64_t kKiB = 1ULL << 10;
 inline constexpr std::uint64_t kMiB = 1ULL << 20;
 inline constexpr std::uint64_t kGiB = 1ULL << 30;
 /// Label and alignment of slices: data starts here on every disk.

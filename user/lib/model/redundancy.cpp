@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "base/size.h"
+#include "model/layout.h"
+
 namespace dnvme::model {
 namespace {
 
@@ -97,6 +100,18 @@ bool is_in_sync(const v1::Volume& volume) {
 void forget_bitmaps(v1::Leg& leg) {
     for (v1::LogicalDisk& member : *leg.mutable_members())
         member.set_bitmap_covers(false);
+}
+
+/// md heeds no limit below dev.raid.speed_limit_min, usually 1000 KiB, and has an int for it.
+Status set_rebuild_rate(v1::Volume& volume, std::uint64_t bytes_per_s) {
+    constexpr std::uint64_t kMost = kMiB * kMiB;
+    if (bytes_per_s != 0 && (bytes_per_s < kMiB || bytes_per_s > kMost))
+        return fail(Code::invalid,
+                    fmt::format("a rebuild rate of {}/s is not possible: expected {}/s to {}/s",
+                                format_size(bytes_per_s), format_size(kMiB), format_size(kMost)));
+    for (v1::Leg& leg : *volume.mutable_legs())
+        leg.set_rebuild_bytes_per_s(bytes_per_s / kKiB * kKiB);
+    return {};
 }
 
 bool survives(v1::Redundancy redundancy, const std::vector<bool>& there) {

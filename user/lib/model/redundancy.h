@@ -54,6 +54,10 @@ bool is_in_sync(const v1::Volume& volume);
 /// Members that are not in sync get everything when they are back, whatever is marked.
 void forget_bitmaps(v1::Leg& leg);
 
+/// Gives each leg of @p volume this Leg.rebuild_bytes_per_s, rounded down to KiB.
+/// Errors: invalid (neither 0, nor 1 MiB to 1 TiB).
+Status set_rebuild_rate(v1::Volume& volume, std::uint64_t bytes_per_s);
+
 /// Whether a leg that runs has all its data while only the members with true are there.
 bool survives(v1::Redundancy redundancy, const std::vector<bool>& there);
 

@@ -85,14 +85,24 @@ const char* raid_type(v1::Redundancy redundancy) {
     }
 }
 
-/// <type> <#params> <chunk> [nosync] region_size <sectors> [raid10_copies 2 raid10_format near], in
-/// the order in which dm-raid prints them.
+/// <#params> <chunk> [max_recovery_rate <KiB/s>] and @p more, in the order in which dm-raid prints
+/// them.
+std::string raid_params(const v1::Leg& leg, std::uint64_t chunk_bytes, const std::string& more) {
+    std::string params = std::to_string(chunk_bytes / kSector);
+    if (leg.rebuild_bytes_per_s() != 0)
+        params += fmt::format(" max_recovery_rate {}", leg.rebuild_bytes_per_s() / model::kKiB);
+    params += more;
+    return fmt::format("{} {}", split_words(params).size(), params);
+}
+
+/// <type>, and raid_params() with region_size <sectors> [raid10_copies 2 raid10_format near].
 std::string raid_head(const v1::Leg& leg, v1::Redundancy redundancy) {
-    const bool pairs = redundancy == v1::REDUNDANCY_RAID10;
-    const std::uint64_t chunk = model::has_stripes(redundancy) ? model::kRaidChunk / kSector : 0;
-    return fmt::format("{} {} {} region_size {}{}", raid_type(redundancy), pairs ? 7 : 3, chunk,
-                       model::raid_region(leg, redundancy) / kSector,
-                       pairs ? " raid10_copies 2 raid10_format near" : "");
+    std::string more =
+        fmt::format(" region_size {}", model::raid_region(leg, redundancy) / kSector);
+    if (redundancy == v1::REDUNDANCY_RAID10)
+        more += " raid10_copies 2 raid10_format near";
+    const std::uint64_t chunk = model::has_stripes(redundancy) ? model::kRaidChunk : 0;
+    return fmt::format("{} {}", raid_type(redundancy), raid_params(leg, chunk, more));
 }
 
 /// @p raid with words behind the chunk that normalise_params() leaves out.
@@ -181,7 +191,7 @@ DmDevice gate_for_copy(const v1::Leg& leg, const v1::LogicalDisk& member,
 std::vector<DmDevice> copy_devices(const v1::Leg& leg, const LeftOut& left_out) {
     const auto mirror = [&](const std::string& members) {
         return device(DmKind::raid, leg.uuid(), leg.members(0).size_bytes(), "raid",
-                      "raid1 1 0 2 " + members);
+                      fmt::format("raid1 {} 2 {}", raid_params(leg, 0, ""), members));
     };
     const std::string member = reference(DmKind::rdata, leg.members(0).uuid());
     const std::string& successor = leg.members(model::kSuccessor).uuid();
