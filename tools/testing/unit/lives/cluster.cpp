@@ -46,7 +46,8 @@ void Node::start() {
         return;
     store::Store& line = *this;
     agent_ = std::make_unique<daemon::Agent>(
-        line, machine, plan::Settings{.node = name, .boot = fmt::format("{}/{}", name, boots_)},
+        line, machine,
+        plan::Settings{.node = name, .boot = fmt::format("{}/{}", name, machine.boot_id())},
         clock_);
     operations_ = std::make_unique<daemon::Operations>(line, machine, *agent_, name);
     status = {};
@@ -61,7 +62,6 @@ void Node::kill() {
 void Node::lose_power() {
     kill();
     machine.lose_power();
-    boots_++;
 }
 
 Status Node::step() {

@@ -54,7 +54,6 @@ class Node final : private store::ForwardingStore {
     void work(const std::function<void()>& what);
 
     const daemon::Clock clock_;
-    int boots_ = 0;
     std::unique_ptr<daemon::Agent> agent_;
     std::unique_ptr<daemon::Operations> operations_;
     std::vector<daemon::Pending> pending_;

@@ -144,10 +144,11 @@ DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
 DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
     if (gate.leg == DNVME_STATE_HELD)
         return Fate::waits;
-    const Write above = std::exchange(sent_, {id_of(gate), std::stoull(gate.table[0].params)});
+    const Sender sender{.epoch = std::stoull(gate.table[0].params), .boots = machine.boots};
+    const Write above = std::exchange(sent_, {id_of(gate), sender});
     const Fate fate = send_below(machine, gate);
     if (fate == Fate::done && is_of_host_)
-        network_.ledger.land(sent_.member, sent_.epoch);
+        network_.ledger.land(sent_.member, sent_.sender);
     sent_ = above;
     if (fate != Fate::fails || !network_.protections.holds ||
         !has_option(gate, DNVME_OPT_HOLD_ON_ERROR))
@@ -224,11 +225,11 @@ void DataPath::land_late_writes(Machine& machine) {
     for (const auto& [nqn, write] : machine.late_writes) {
         const auto subsystem = machine.kernel.subsystems.find(nqn);
         if (subsystem == machine.kernel.subsystems.end() ||
-            !network_.ledger.is_past(write.member, write.epoch))
+            !network_.ledger.is_past(write.member, write.sender))
             continue;
         for (const auto& [nsid, exported] : subsystem->second.namespaces) {
             if (DataPath(network_).touch(machine, exported.device_uuid))
-                network_.ledger.land(write.member, write.epoch);
+                network_.ledger.land(write.member, write.sender);
         }
     }
 }

@@ -18,17 +18,17 @@ void Ledger::format(const std::string& leg, const Members& members) {
         writes_of_[member] = writes_to_[leg];
 }
 
-void Ledger::land(const std::string& member, std::uint64_t epoch) {
-    std::uint64_t& highest = epochs_[member];
-    if (epoch < highest)
-        note(fmt::format("L1: a write of epoch {} lands on {} behind one of epoch {}", epoch,
-                         member, highest));
-    highest = std::max(highest, epoch);
+void Ledger::land(const std::string& member, Sender sender) {
+    Sender& latest = senders_[member];
+    if (sender < latest)
+        note(fmt::format("L1: a write of epoch {}, boot {} lands on {} behind one of {}, {}",
+                         sender.epoch, sender.boots, member, latest.epoch, latest.boots));
+    latest = std::max(latest, sender);
 }
 
-bool Ledger::is_past(const std::string& member, std::uint64_t epoch) const {
-    const auto highest = epochs_.find(member);
-    return highest != epochs_.end() && epoch < highest->second;
+bool Ledger::is_past(const std::string& member, Sender sender) const {
+    const auto latest = senders_.find(member);
+    return latest != senders_.end() && sender < latest->second;
 }
 
 void Ledger::acknowledge(const std::string& leg, const Members& members) {

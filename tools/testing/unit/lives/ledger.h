@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -11,6 +12,14 @@
 
 namespace dnvme::lives {
 
+/// Whose a write is. Of two the greater one comes later.
+struct Sender {
+    std::uint64_t epoch = 0;  ///< under which it has the leg
+    int boots = 0;            ///< of its machine
+
+    auto operator<=>(const Sender&) const = default;
+};
+
 /// Which member has which writes, and what was seen that the laws forbid. By uuids of legs and of
 /// members. It believes no record and no kernel.
 class Ledger {
@@ -19,10 +28,10 @@ class Ledger {
 
     /// These are all that a new leg has.
     void format(const std::string& leg, const Members& members);
-    /// Something comes to a member from who has its leg under @p epoch (L1, L3).
-    void land(const std::string& member, std::uint64_t epoch);
-    /// Whether something of a higher epoch has come to it.
-    [[nodiscard]] bool is_past(const std::string& member, std::uint64_t epoch) const;
+    /// Something comes to a member from @p sender (L1, L3).
+    void land(const std::string& member, Sender sender);
+    /// Whether something of a later one has come to it.
+    [[nodiscard]] bool is_past(const std::string& member, Sender sender) const;
     /// A write that @p members have got.
     void acknowledge(const std::string& leg, const Members& members);
     /// A host is answered with what these have (L4, L5).
@@ -43,7 +52,7 @@ class Ledger {
 
     std::map<std::string, std::uint64_t> writes_to_;  ///< acknowledged, by leg
     std::map<std::string, std::uint64_t> writes_of_;  ///< up to the first that it lacks, by member
-    std::map<std::string, std::uint64_t> epochs_;     ///< the highest that has landed, by member
+    std::map<std::string, Sender> senders_;           ///< the latest that has written, by member
     std::vector<std::string> violations_;
 };
 

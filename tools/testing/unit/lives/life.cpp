@@ -71,7 +71,8 @@ class Life {
   public:
     Life(Protections protections, unsigned seed)
         : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
-          changes_controllers_(seed % 2 == 0) {}
+          changes_controllers_(seed % 2 == 0),
+          changes_rates_(seed % 4 == 2) {}
 
     Verdict live();
 
@@ -114,6 +115,7 @@ class Life {
 
     Cluster cluster_;
     const bool changes_controllers_;
+    const bool changes_rates_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< something happens between two steps of a daemon
     std::size_t writes_ = 0;
@@ -181,6 +183,8 @@ void Life::request(Node& node, const daemon::Planner& planner) {
 }
 
 void Life::ask(Node& node) {
+    if (node.is_free() && changes_rates_ && one_in(3))
+        request(node, set_rebuild_rate("v1"));
     if (node.is_free())
         request(node, any_request(cluster_.records(), changes_controllers_));
 }

@@ -58,6 +58,10 @@ TEST(Lives, WithoutFencesALateWriteLands) {
     EXPECT_THAT(first_violation({.fences = false}), testing::StartsWith("L1"));
 }
 
+TEST(Lives, WithoutBootIdsAWriteFromBeforeARestartLands) {
+    EXPECT_THAT(first_violation({.boot_ids = false}), testing::StartsWith("L1"));
+}
+
 TEST(Lives, WithoutGatesThatHoldAWriteIsMissed) {
     EXPECT_THAT(first_violation({.holds = false}), testing::ContainsRegex("^L[27]"));
     EXPECT_THAT(first_violation({.holds = false}, "L2"), testing::HasSubstr("lacks a write"));

@@ -248,6 +248,7 @@ bool Machine::is_fenced(const std::string& uuid) {
 }
 
 void Machine::lose_power() {
+    boots++;
     kernel = {};
     choices.clear();
     waited_for.clear();

@@ -20,6 +20,7 @@ class Machine;
 /// What can be switched off, to see that a life would notice.
 struct Protections {
     bool fences = true;     ///< else whoever was let in once stays so, with its late writes
+    bool boot_ids = true;   ///< else a kernel passes for the one before it
     bool holds = true;      ///< else gates pass errors on
     bool leases = true;     ///< else none ever runs out
     bool takeovers = true;  ///< else the leader replaces no owner
@@ -37,7 +38,7 @@ struct Network {
 /// Of a host, as it leaves the gate of a member.
 struct Write {
     std::string member;
-    std::uint64_t epoch = 0;
+    Sender sender;
 };
 
 /// What dm-raid says of a member.
@@ -67,6 +68,7 @@ class Machine final : public sys::Kernel {
     Result<sys::CommandDevice> open_commands() override { return fail(Code::unavailable, "none"); }
 
     void lose_power();
+    [[nodiscard]] int boot_id() const { return network_.protections.boot_ids ? boots : 0; }
     /// Of all thin pools that are to grow no more is free than their low-water mark.
     void fill_pools();
     [[nodiscard]] bool is_fenced(const std::string& uuid);
@@ -80,6 +82,7 @@ class Machine final : public sys::Kernel {
     /// By NQN: a copy of the first write that came to an export. It may land at any time until the
     /// connections there are cut, whatever has become of its sender.
     std::map<std::string, Write> late_writes;
+    int boots = 0;
     bool is_cut_off = false;  ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;

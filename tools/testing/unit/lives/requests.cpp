@@ -166,6 +166,13 @@ Planner detach(const std::string& volume) {
     return bind("detach", daemon::detach_volume, attachment(volume));
 }
 
+Planner set_rebuild_rate(const std::string& volume) {
+    v1::SetVolumeRequest request;
+    request.set_name(volume);
+    request.set_rebuild_bytes_per_s(below(3) * kGiB);
+    return bind("set", daemon::set_volume, request);
+}
+
 Planner any_request(const model::Cluster& cluster, bool changes_controllers) {
     if (cluster.volumes.empty())
         return create_volume("v1");

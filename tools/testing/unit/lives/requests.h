@@ -22,6 +22,7 @@ daemon::Planner cancel_drain(const std::string& node);
 daemon::Planner set_maintenance(const std::string& node, bool on);
 /// What a volume with parity that is down tells people to do.
 daemon::Planner trust_parity(const v1::Volume& volume);
+daemon::Planner set_rebuild_rate(const std::string& volume);
 /// Any request about what is in @p cluster, whether it is possible or not.
 daemon::Planner any_request(const model::Cluster& cluster, bool changes_controllers);
 
