@@ -21,6 +21,10 @@ std::uint64_t number_at(const std::vector<std::string>& words, std::size_t index
     return index < words.size() ? to_number<std::uint64_t>(words[index]).value_or(0) : 0;
 }
 
+std::string address_of(const Path& controller) {
+    return value_in(text_of(controller / "address"), "traddr");
+}
+
 /// The kernel reads it when the connection breaks, and after each attempt that has failed.
 Status set_delay(const Path& controller, bool is_long) {
     const std::chrono::seconds delay = is_long ? Stalls::kDelay : kReconnectDelay;
@@ -50,15 +54,23 @@ bool Stalls::follow(Disk& disk, const Path& block) {
     const bool has_stalled = disk.stalls;
     disk.stalls =
         std::ranges::any_of(disk.waits, is_long) && text_of(block / "device/state") == "live";
-    if (!disk.stalls)
+    if (!disk.stalls) {
         disk.remembers = has_stalled ? kMemory : std::max(disk.remembers - 1, 0);
-    return disk.stalls && disk.remembers > 0;
+        return false;
+    }
+    const std::string address = address_of(block / "device");
+    if (disk.remembers > 0)
+        bad_links_[address] = kMemory;
+    return bad_links_.contains(address);
 }
 
 /// The disk of a subsystem has no controller for its device, and so no host NQN.
 std::set<std::string> Stalls::look(const std::string& host_nqn) {
     if (host_nqn.empty())
         return {};
+    for (auto& [address, periods] : bad_links_)
+        periods--;
+    std::erase_if(bad_links_, [](const auto& link) { return link.second == 0; });
     std::set<std::string> addresses;
     auto before = std::exchange(disks_, {});
     for (const auto& name : ConfigFs::list(sys_ / "block").value_or(std::vector<std::string>())) {
@@ -75,7 +87,7 @@ std::set<std::string> Stalls::look(const std::string& host_nqn) {
             continue;
         disk.is_delayed = delays;
         if (is_ours && delays)
-            addresses.insert(value_in(text_of(controller / "address"), "traddr"));
+            addresses.insert(address_of(controller));
     }
     return addresses;
 }

@@ -19,7 +19,8 @@ namespace dnvme::sys {
 /// and sends the same again, for ever. So one that stalls for the second time gets a long
 /// reconnect_delay: after the time-out it then is as a link that is cut. A disk that hangs or a leg
 /// that holds stalls it only once, since the target serves no new connection until the old one has
-/// drained. Nothing is broken here. For one thread.
+/// drained. Once one has stalled twice, the first time is enough for others to the same address:
+/// each change of owner makes new ones. Nothing is broken here. For one thread.
 class Stalls {
   public:
     /// From one look to the next.
@@ -55,11 +56,12 @@ class Stalls {
     };
 
     static void follow_waits(Disk& disk, const Path& block);
-    /// Returns whether it stalls again.
-    static bool follow(Disk& disk, const Path& block);
+    /// Returns whether it stalls again, or on a bad link.
+    bool follow(Disk& disk, const Path& block);
 
     const Path sys_;
-    std::map<std::string, Disk> disks_;  ///< by name
+    std::map<std::string, Disk> disks_;     ///< by name
+    std::map<std::string, int> bad_links_;  ///< by address: for so many more periods
 };
 
 }  // namespace dnvme::sys

@@ -25,6 +25,7 @@ struct StallsTest : testing::Test {
         std::filesystem::create_directories(block / "device");
         put("device/hostnqn", "node");
         put("device/state", "live");
+        put("device/address", "traddr=192.0.2.1");
         put("inflight", "       0        3");
     }
     void SetUp() override {
@@ -51,9 +52,15 @@ struct StallsTest : testing::Test {
             EXPECT_NE(look(done), "30");
         return look(done);
     }
+    /// Another connection takes its place.
+    void connect_anew(const std::string& address) {
+        const Path before = block;
+        std::filesystem::rename(before, block += "0");
+        put("device/address", "traddr=" + address);
+    }
 
     const TempDir directory;
-    const Path block = directory / "block/nvme0c0n1";
+    Path block = directory / "block/nvme0c0n1";
     Stalls stalls{directory / ""};
 };
 
@@ -87,6 +94,23 @@ TEST_F(StallsTest, OnlyTheFirstAttemptIsLate) {
 TEST_F(StallsTest, AnOldStallIsForgotten) {
     for (int writes = 1; writes <= Stalls::kMemory; writes++)
         look({.writes = writes});
+    EXPECT_EQ(wait(), "");
+}
+
+TEST_F(StallsTest, OnceIsEnoughWhereAnotherHasStalledTwice) {
+    EXPECT_EQ(wait(), "30");
+    connect_anew("192.0.2.2");
+    EXPECT_EQ(wait(), "");
+    connect_anew("192.0.2.1");
+    EXPECT_EQ(wait(), "30");
+    for (int writes = 1; writes <= Stalls::kMemory; writes++)
+        look({.writes = writes});
+    connect_anew("192.0.2.1");
+    EXPECT_EQ(wait(), "") << "that is forgotten, too";
+}
+
+TEST_F(StallsTest, NotWhereItHasStalledOnce) {
+    connect_anew("192.0.2.1");
     EXPECT_EQ(wait(), "");
 }
 
