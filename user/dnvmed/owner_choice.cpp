@@ -86,6 +86,7 @@ class Look {
   private:
     [[nodiscard]] Reached reached(const v1::Volume& volume) const;
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
+    [[nodiscard]] bool has_all_data(const model::WinningSide& winner) const;
     [[nodiscard]] std::optional<model::WinningSide> winner_elsewhere(
         const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
@@ -147,6 +148,12 @@ bool Look::is_home_fit(const v1::Volume& volume) const {
             std::ranges::includes(all.at(volume.home()), all.at(volume.owner())));
 }
 
+bool Look::has_all_data(const model::WinningSide& winner) const {
+    return winner.has_all_data([&](const v1::LogicalDisk& member) {
+        return !is_unsound(statuses_, places_.disk(member.disk_uuid()));
+    });
+}
+
 /// If the node that has the legs says that it does not reach that side. Nobody reaches a leg that
 /// is on its way to another owner.
 std::optional<model::WinningSide> Look::winner_elsewhere(const v1::Volume& volume) const {
@@ -160,13 +167,9 @@ std::optional<model::WinningSide> Look::winner_elsewhere(const v1::Volume& volum
         return std::ranges::count(told->unreached(), member.uuid()) == 0 ||
                (leg != nullptr && !model::has_served(*leg));
     };
-    const auto is_there = [&](const v1::LogicalDisk& member) {
-        return !is_unsound(statuses_, places_.disk(member.disk_uuid()));
-    };
     const model::WinningSide winner(places_, volume);
-    return winner.is_out_of_reach(is_reached) && winner.has_all_data(is_there)
-               ? std::optional(winner)
-               : std::nullopt;
+    return winner.is_out_of_reach(is_reached) && has_all_data(winner) ? std::optional(winner)
+                                                                      : std::nullopt;
 }
 
 /// The controllers to which some host is connected; all, if the volume has no hosts.
@@ -343,7 +346,7 @@ std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
 
 /// Best to a third node, which may reach both sides. Those that miss the leg would have to do
 /// without the members of its owner, and may be who is cut off. It does not leave the winning
-/// side: the volume goes there.
+/// side: the volume goes there. And it comes there by force, as by follow_winner().
 std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
     const std::set<std::string> missing = missed_by(leg);
     const std::string owner = places_.node_of(leg);
@@ -362,8 +365,11 @@ std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
     if (!next) {
         return std::nullopt;
     }
+    const bool is_won =
+        !winner.has(owner) && winner.has(places_.node_of(leg, *next)) && has_all_data(winner);
     return Aim{.owner = *next,
-               .reason = fmt::format("node {} does not reach node {}", *missing.begin(), owner)};
+               .reason = fmt::format("node {} does not reach node {}", *missing.begin(), owner),
+               .forced_after = is_won ? std::optional(OwnerChoice::kLost) : std::nullopt};
 }
 
 /// Its owner says that it waits, though all that it needs is well by what the others say.

@@ -157,18 +157,15 @@ class LastingFaults(FaultsOfDisks):
     timeouts = Timeouts(retry_s=10, offline_s=30)
     # Whose owner may change.
     parts: tuple[str, ...] = ("v1",)
-    # See "What is not there yet" in Documentation/design/overview.md.
-    needs_blocks_both_ways = False
 
     def faults(self) -> list[Fault]:
         return [self.loses_the_storage_network, self.loses_the_other_node,
                 self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
                 self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
                 self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out,
-                self.gets_no_large_packets, self.loses_the_store,
+                self.gets_no_large_packets, self.gets_no_blocks, self.loses_the_store,
                 # It could not be told to connect again.
-                *([] if MOMENT == "in-handover" else [self.stands_still]),
-                *([] if self.needs_blocks_both_ways else [self.gets_no_blocks])]
+                *([] if MOMENT == "in-handover" else [self.stands_still])]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
@@ -285,7 +282,6 @@ class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
 
     moved = "v1/0"
     parts = LEGS
-    needs_blocks_both_ways = True
 
     def test_host_goes_on(self) -> None:
         self.create()
@@ -325,7 +321,6 @@ class LastingFaultsOfSitesTest(LastingFaults, SitesOfLegs):
 
     parts = ("v1", *LEGS)
     options = ""
-    needs_blocks_both_ways = True
 
     def test_host_goes_on(self) -> None:
         self.create_in_sites(self.options)
@@ -339,4 +334,3 @@ class LastingFaultsOfPreferredSiteTest(LastingFaultsOfSitesTest):
     """That of store1."""
 
     options = PREFERS_A
-    needs_blocks_both_ways = False

@@ -563,6 +563,16 @@ TEST_F(MissedLegTest, FollowsAFrontThatCannotStartOnTheWinningSide) {
     EXPECT_EQ(moved.handover().reason(), "node n2 does not reach node n1");
 }
 
+TEST_F(MissedLegTest, ComesToTheWinningSideByForce) {
+    volume().mutable_placement()->set_preferred_site("a");
+    (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_TRUE(moved.handover().forced());
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_FALSE(moved.handover().forced()) << "that side cannot do without the owner";
+}
+
 TEST_F(MissedLegTest, GoesToAThirdNode) {
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a head may ask for it";
     ASSERT_TRUE(moves_within(seconds(1)));
