@@ -5,11 +5,41 @@
 #include <set>
 #include <utility>
 
+#include "departure.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "node_status.h"
 
 namespace dnvme::daemon {
+
+namespace {
+
+/// A member is on record as rebuilding also while it fails its trial.
+bool gets_nothing_to(const model::Places& places, const store::Statuses& statuses,
+                     const v1::Volume& leg, const std::string& node) {
+    const auto is_lost = [&](const v1::LogicalDisk& member) {
+        return member.trouble() == v1::LogicalDisk::ABSENT && places.node_of(member) == node &&
+               !is_unsound(statuses, places.disk(member.disk_uuid()));
+    };
+    const std::string owner = places.node_of(leg);
+    const v1::VolumeStatus* told = find_volume(statuses, owner, leg.uuid());
+    return owner != node && told != nullptr && told->rebuilds().empty() &&
+           std::ranges::any_of(leg.legs(0).members(), is_lost);
+}
+
+}  // namespace
+
+bool is_left_to_others(const model::Places& places, const model::Cluster& cluster,
+                       const store::Statuses& statuses, const v1::Volume& front) {
+    const auto is_apart = [&](const v1::Volume* leg) {
+        return gets_nothing_to(places, statuses, *leg, places.node_of(front));
+    };
+    return model::is_active_active(front) &&
+           std::ranges::any_of(places.legs_of_whole(front), is_apart) &&
+           is_served_without(cluster, statuses, front) &&
+           check_hosts_have_another(cluster, statuses, front).has_value();
+}
 
 std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
                                               const store::Statuses& statuses, Time now) {
@@ -35,7 +65,8 @@ std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
         const Time since = is_same ? seen->second.since : now;
         // Hosts that have nobody to ask wait for the first one.
         const bool is_only = served.insert(model::namespace_of(volume)).second;
-        if (is_only || now - since >= kQuiet) {
+        if (is_only ||
+            (now - since >= kQuiet && !is_left_to_others(places, cluster, statuses, volume))) {
             model::reopen(reopened.emplace_back(volume));
         }
         views_[volume.uuid()] = {.epoch = volume.epoch(), .since = since};

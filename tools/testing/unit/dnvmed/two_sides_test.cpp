@@ -2,6 +2,7 @@
 // Each of two sides owns a leg of one volume, and they do not reach each other.
 #include <gmock/gmock.h>
 
+#include "front_choice.h"
 #include "mirror.h"
 #include "model/controllers.h"
 #include "model/handover.h"
@@ -140,6 +141,64 @@ TEST_F(TwoSidesTest, ALegThatIsYetToBeServedIsNotOutOfReach) {
     model::change_owner(volume(), 1);
     n1_misses("top", "member-v");
     EXPECT_THAT(taken(), IsEmpty());
+}
+
+/// Each side has a front. That of n2 is shut, and n1 has given up the member there.
+struct FrontOfLoserTest : TwoSidesTest {
+    FrontOfLoserTest() {
+        v1::Volume& top = cluster.volumes.at("top");
+        top.set_mode(v1::MODE_ACTIVE_ACTIVE);
+        top.clear_standbys();
+        v1::Volume& front = cluster.volumes["top/front1"] = top;
+        front.set_name("top/front1");
+        front.set_uuid("uuid-front");
+        front.set_front_of(top.uuid());
+        front.set_node("n2");
+        model::shut(front);
+        front.mutable_handover()->set_released(true);
+        for (auto& receipt : *front.mutable_handover()->mutable_receipts()) {
+            receipt.set_drained(true);
+        }
+        give_up("v", 1);
+        member(1).set_trouble(LogicalDisk::ABSENT);
+        for (const char* uuid : {"uuid-v", "uuid-top"}) {
+            v1::VolumeStatus& told = *statuses.online.at("n1").add_volumes();
+            told.set_uuid(uuid);
+            told.set_health(v1::HEALTH_DEGRADED);
+        }
+    }
+    bool is_reopened() {
+        FrontChoice choice;
+        choice.reopened(cluster, statuses, {});
+        return !choice.reopened(cluster, statuses, FrontChoice::Time(FrontChoice::kQuiet)).empty();
+    }
+};
+
+TEST_F(FrontOfLoserTest, StaysShutUntilBlocksGetThere) {
+    EXPECT_FALSE(is_reopened());
+    member(1).set_sync(LogicalDisk::REBUILDING);
+    EXPECT_FALSE(is_reopened());
+    statuses.online.at("n1").mutable_volumes(0)->add_rebuilds();
+    EXPECT_TRUE(is_reopened());
+}
+
+TEST_F(FrontOfLoserTest, NotForADiskThatFails) {
+    member(1).set_trouble(LogicalDisk::ERRORS);
+    EXPECT_TRUE(is_reopened());
+}
+
+TEST_F(FrontOfLoserTest, NotIfTheOtherIsDown) {
+    statuses.online.at("n1").mutable_volumes(1)->set_health(v1::HEALTH_DOWN);
+    EXPECT_TRUE(is_reopened());
+}
+
+TEST_F(FrontOfLoserTest, NotIfAHostHasNoOther) {
+    for (const auto& [node, hosts, uuid] :
+         {std::tuple{"n1", 0, "uuid-top"}, {"n2", 1, "uuid-front"}}) {
+        connect(node, hosts);
+        statuses.online.at(node).mutable_connected(0)->set_volumes(0, uuid);
+    }
+    EXPECT_TRUE(is_reopened());
 }
 
 /// Both owners have read the store before either writes.
