@@ -329,17 +329,19 @@ bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
     return winner.has(places_.node_of(top)) && !winner.has(places_.node_of(leg));
 }
 
-/// The nodes that serve hosts with a leg, if none of them reaches it.
+/// The nodes that serve hosts with a leg, if none of them reaches it. One that has lost the
+/// winning side serves nobody, and sends no write by which the owner of the leg could notice.
 std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
     std::set<std::string> nodes;
     for (const v1::Volume* top : places_.above(leg)) {
         if (top->shut()) {
             continue;
         }
-        if (!misses_leg(places_, statuses_, *top, leg) && !has_won_without(*top, leg)) {
+        if (misses_leg(places_, statuses_, *top, leg) || has_won_without(*top, leg)) {
+            nodes.insert(places_.node_of(*top));
+        } else if (!winner_elsewhere(*top)) {
             return {};
         }
-        nodes.insert(places_.node_of(*top));
     }
     return nodes;
 }

@@ -182,6 +182,26 @@ TEST_F(FrontOfLoserTest, StaysShutUntilBlocksGetThere) {
     EXPECT_TRUE(is_reopened());
 }
 
+TEST_F(FrontOfLoserTest, KeepsNoLegFromTheWinner) {
+    v1::Volume& front = cluster.volumes.at("top/front1");
+    front.set_shut(false);
+    front.clear_handover();
+    for (const std::string node : {"n1", "n2"}) {
+        statuses.online.at(node).add_disks()->set_uuid("uuid-" + node);
+    }
+    statuses.online.at("n1").mutable_volumes(1)->add_unreached("member-w");
+    const auto moves = [this] {
+        OwnerChoice choice(std::chrono::seconds(0));
+        choice.moves(cluster, statuses, {}, 0);
+        return choice.moves(cluster, statuses, OwnerChoice::Time(OwnerChoice::kLost), 0);
+    };
+    EXPECT_THAT(moves(), IsEmpty()) << "it serves";
+    v1::VolumeStatus& told = *statuses.online.at("n2").add_volumes();
+    told.set_uuid("uuid-front");
+    told.add_unreached("member-v");
+    EXPECT_THAT(moves(), ElementsAre(testing::Property(&v1::Volume::name, "w")));
+}
+
 TEST_F(FrontOfLoserTest, NotForADiskThatFails) {
     member(1).set_trouble(LogicalDisk::ERRORS);
     EXPECT_TRUE(is_reopened());
