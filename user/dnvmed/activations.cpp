@@ -10,7 +10,6 @@
 #include <spdlog/spdlog.h>
 
 #include "base/unix_time.h"
-#include "front_choice.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
@@ -45,15 +44,13 @@ bool has_opened(const v1::Volume& volume, const plan::KernelState& kernel) {
 }
 
 /// Uuids of the volumes that go on without @p node, and whose data it would not reach. A head that
-/// got one there would take it back and forth, or have the front shut that does, and nobody
-/// would serve.
+/// got one there would take it back and forth, and nobody would serve.
 std::set<std::string> out_of_reach(const store::Loaded& records, const std::string& node) {
     const model::Places places(records.cluster);
     std::set<std::string> volumes;
     for (const auto& [name, volume] : records.cluster.volumes) {
-        if ((!model::is_in_sync(volume) &&
-             is_apart_from_data(places, records.statuses, volume, node)) ||
-            is_left_to_others(places, records.cluster, records.statuses, volume)) {
+        if (!model::is_in_sync(volume) &&
+            is_apart_from_data(places, records.statuses, volume, node)) {
             volumes.insert(volume.uuid());
         }
     }

@@ -28,18 +28,19 @@ bool gets_nothing_to(const model::Places& places, const store::Statuses& statuse
            std::ranges::any_of(leg.legs(0).members(), is_lost);
 }
 
-}  // namespace
-
+/// Behind a link that carries no block it would look well, and keep each write until that times
+/// out.
 bool is_left_to_others(const model::Places& places, const model::Cluster& cluster,
                        const store::Statuses& statuses, const v1::Volume& front) {
     const auto is_apart = [&](const v1::Volume* leg) {
         return gets_nothing_to(places, statuses, *leg, places.node_of(front));
     };
-    return model::is_active_active(front) &&
-           std::ranges::any_of(places.legs_of_whole(front), is_apart) &&
+    return std::ranges::any_of(places.legs_of_whole(front), is_apart) &&
            is_served_without(cluster, statuses, front) &&
            check_hosts_have_another(cluster, statuses, front).has_value();
 }
+
+}  // namespace
 
 std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
                                               const store::Statuses& statuses, Time now) {

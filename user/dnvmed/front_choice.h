@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "model/cluster.h"
-#include "model/places.h"
 #include "store/statuses.h"
 
 namespace dnvme::daemon {
@@ -18,8 +17,8 @@ namespace dnvme::daemon {
 ///
 /// A front is shut when a host has lost it, or its node. That host, and every other one that has
 /// lost it, asks a survivor whether nothing from there can land any more, and is told so only while
-/// the front is shut (plan/activation.h). So it stays shut for a while, and for as long as
-/// is_left_to_others().
+/// the front is shut (plan/activation.h). So it stays shut for a while; and for as long as no
+/// blocks get to its node, if its hosts have another.
 class FrontChoice {
   public:
     using Time = std::chrono::steady_clock::time_point;
@@ -41,12 +40,6 @@ class FrontChoice {
   private:
     std::map<std::string, View> views_;  ///< by uuid of the volume
 };
-
-/// Whether hosts are better off without @p front: the owner of some leg has lost a member on that
-/// node and copies nothing to it, while as many hosts are connected to a front that serves. Over a
-/// link that carries no block it would look well, and keep each write until that times out.
-bool is_left_to_others(const model::Places& places, const model::Cluster& cluster,
-                       const store::Statuses& statuses, const v1::Volume& front);
 
 /// Fronts that were to go (v1::Volume.retires) and can be erased: a survivor that does not know of
 /// them any more tells the truth when it says that nothing of another front can land (L6).
