@@ -318,11 +318,12 @@ std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
-/// It was forced to the winning side and does not come to serve there, while the leg is outside.
-/// No gate could tell of that: none is built yet, and the leg gets no write that would fail.
+/// It was forced to the winning side, or reopened there, and does not come to serve, while the leg
+/// is outside. No gate could tell of that: none is built yet, and the leg gets no write that would
+/// fail.
 bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
-    if (!top.handover().forced() || !model::lacks_served(top) || !model::is_handed_over(top) ||
-        !waits_in_vain(top)) {
+    const bool stays = top.handover().forced() || model::is_active_active(top);
+    if (!stays || !model::lacks_served(top) || !model::is_handed_over(top) || !waits_in_vain(top)) {
         return false;
     }
     const model::WinningSide winner(places_, leg);

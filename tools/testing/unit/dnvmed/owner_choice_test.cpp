@@ -561,6 +561,11 @@ TEST_F(MissedLegTest, FollowsAFrontThatCannotStartOnTheWinningSide) {
     }
     ASSERT_TRUE(moves_within(OwnerChoice::kLost + seconds(1)));
     EXPECT_EQ(moved.handover().reason(), "node n2 does not reach node n1");
+    top().mutable_handover()->set_forced(false);
+    top().mutable_handover()->set_released(true);
+    EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a planned change is taken back";
+    top().set_mode(v1::MODE_ACTIVE_ACTIVE);
+    EXPECT_TRUE(moves_within(OwnerChoice::kLost + seconds(1))) << "one of several fronts is not";
 }
 
 TEST_F(MissedLegTest, ComesToTheWinningSideByForce) {
