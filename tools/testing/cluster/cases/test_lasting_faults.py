@@ -157,15 +157,18 @@ class LastingFaults(FaultsOfDisks):
     timeouts = Timeouts(retry_s=10, offline_s=30)
     # Whose owner may change.
     parts: tuple[str, ...] = ("v1",)
+    # See "What is not there yet" in Documentation/design/overview.md. Tried if it is named.
+    needs_blocks_both_ways = False
 
     def faults(self) -> list[Fault]:
         return [self.loses_the_storage_network, self.loses_the_other_node,
                 self.is_not_heard_by_the_other, self.loses_the_host, self.has_a_dead_daemon,
                 self.has_a_disk_that_stalls, self.has_a_disk_that_fails_writes,
                 self.has_a_disk_that_fails_reads, self.has_a_disk_pulled_out,
-                self.gets_no_large_packets, self.gets_no_blocks, self.loses_the_store,
+                self.gets_no_large_packets, self.loses_the_store,
                 # It could not be told to connect again.
-                *([] if MOMENT == "in-handover" else [self.stands_still])]
+                *([] if MOMENT == "in-handover" else [self.stands_still]),
+                *([] if self.needs_blocks_both_ways and not ONLY else [self.gets_no_blocks])]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
@@ -282,6 +285,7 @@ class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
 
     moved = "v1/0"
     parts = LEGS
+    needs_blocks_both_ways = True
 
     def test_host_goes_on(self) -> None:
         self.create()
