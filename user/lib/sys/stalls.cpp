@@ -25,6 +25,10 @@ std::string address_of(const Path& controller) {
     return value_in(text_of(controller / "address"), "traddr");
 }
 
+bool is_of(const Path& controller, const std::string& host_nqn) {
+    return text_of(controller / "hostnqn") == host_nqn;
+}
+
 /// The kernel reads it when the connection breaks, and after each attempt that has failed.
 Status set_delay(const Path& controller, bool is_long) {
     const std::chrono::seconds delay = is_long ? Stalls::kDelay : kReconnectDelay;
@@ -48,12 +52,12 @@ void Stalls::follow_waits(Disk& disk, const Path& block) {
     }
 }
 
-bool Stalls::follow(Disk& disk, const Path& block) {
+bool Stalls::follow(Disk& disk, const Path& block, const std::string& host_nqn) {
     follow_waits(disk, block);
     const auto is_long = [](const Wait& wait) { return wait.periods >= kPeriods; };
     const bool has_stalled = disk.stalls;
-    disk.stalls =
-        std::ranges::any_of(disk.waits, is_long) && text_of(block / "device/state") == "live";
+    disk.stalls = std::ranges::any_of(disk.waits, is_long) &&
+                  text_of(block / "device/state") == "live" && is_of(block / "device", host_nqn);
     if (!disk.stalls) {
         disk.remembers = has_stalled ? kMemory : std::max(disk.remembers - 1, 0);
         return false;
@@ -79,14 +83,13 @@ std::set<std::string> Stalls::look(const std::string& host_nqn) {
         const Path block = sys_ / "block" / name;
         const Path controller = block / "device";
         Disk& disk = disks_[name] = before[name];
-        const bool delays = follow(disk, block);
+        const bool delays = follow(disk, block, host_nqn);
         if (disk.is_delayed == delays)
             continue;
-        const bool is_ours = text_of(controller / "hostnqn") == host_nqn;
-        if (is_ours && !set_delay(controller, delays))
+        if (is_of(controller, host_nqn) && !set_delay(controller, delays))
             continue;
         disk.is_delayed = delays;
-        if (is_ours && delays)
+        if (delays)
             addresses.insert(address_of(controller));
     }
     return addresses;

@@ -56,8 +56,8 @@ class Stalls {
     };
 
     static void follow_waits(Disk& disk, const Path& block);
-    /// Returns whether it stalls again, or on a bad link.
-    bool follow(Disk& disk, const Path& block);
+    /// Returns whether it is one of @p host_nqn that stalls again, or on a bad link.
+    bool follow(Disk& disk, const Path& block, const std::string& host_nqn);
 
     const Path sys_;
     std::map<std::string, Disk> disks_;     ///< by name

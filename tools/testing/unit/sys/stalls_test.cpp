@@ -118,6 +118,9 @@ TEST_F(StallsTest, ThoseOfOthersAreNotTouched) {
     put("device/hostnqn", "another");
     EXPECT_EQ(wait(), "");
     EXPECT_EQ(look({.writes = 1}), "");
+    connect_anew("192.0.2.1");
+    put("device/hostnqn", "node");
+    EXPECT_EQ(wait(), "") << "and tell nothing of the link";
 }
 
 }  // namespace
