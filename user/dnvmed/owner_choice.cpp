@@ -86,7 +86,7 @@ class Look {
   private:
     [[nodiscard]] Reached reached(const v1::Volume& volume) const;
     [[nodiscard]] bool is_home_fit(const v1::Volume& volume) const;
-    [[nodiscard]] bool has_all_data(const model::WinningSide& winner) const;
+    [[nodiscard]] model::MemberTest has_sound_disk() const;
     [[nodiscard]] std::optional<model::WinningSide> winner_elsewhere(
         const v1::Volume& volume) const;
     [[nodiscard]] std::vector<std::uint32_t> open_to_hosts(const v1::Volume& volume) const;
@@ -148,10 +148,10 @@ bool Look::is_home_fit(const v1::Volume& volume) const {
             std::ranges::includes(all.at(volume.home()), all.at(volume.owner())));
 }
 
-bool Look::has_all_data(const model::WinningSide& winner) const {
-    return winner.has_all_data([&](const v1::LogicalDisk& member) {
+model::MemberTest Look::has_sound_disk() const {
+    return [this](const v1::LogicalDisk& member) {
         return !is_unsound(statuses_, places_.disk(member.disk_uuid()));
-    });
+    };
 }
 
 /// If the node that has the legs says that it does not reach that side. Nobody reaches a leg that
@@ -168,8 +168,9 @@ std::optional<model::WinningSide> Look::winner_elsewhere(const v1::Volume& volum
                (leg != nullptr && !model::has_served(*leg));
     };
     const model::WinningSide winner(places_, volume);
-    return winner.is_out_of_reach(is_reached) && has_all_data(winner) ? std::optional(winner)
-                                                                      : std::nullopt;
+    return winner.is_out_of_reach(is_reached) && winner.has_all_data(has_sound_disk())
+               ? std::optional(winner)
+               : std::nullopt;
 }
 
 /// The controllers to which some host is connected; all, if the volume has no hosts.
@@ -368,8 +369,7 @@ std::optional<Aim> Look::follow_fronts(const v1::Volume& leg) const {
     if (!next) {
         return std::nullopt;
     }
-    const bool is_won =
-        !winner.has(owner) && winner.has(places_.node_of(leg, *next)) && has_all_data(winner);
+    const bool is_won = winner.is_entered_at(places_.node_of(leg, *next), has_sound_disk());
     return Aim{.owner = *next,
                .reason = fmt::format("node {} does not reach node {}", *missing.begin(), owner),
                .forced_after = is_won ? std::optional(OwnerChoice::kLost) : std::nullopt};

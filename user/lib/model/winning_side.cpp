@@ -61,6 +61,10 @@ bool WinningSide::has(const std::string& node) const {
                            : side_of(node) == needed_;
 }
 
+bool WinningSide::is_entered_at(const std::string& node, const MemberTest& is_there) const {
+    return has(node) && !has(places_.node_of(volume_)) && has_all_data(is_there);
+}
+
 std::string WinningSide::words() const {
     if (needed_.empty())
         return fmt::format("site {}, which is preferred", volume_.placement().preferred_site());

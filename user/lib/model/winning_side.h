@@ -35,6 +35,10 @@ class WinningSide {
     /// Whether all legs could start with those members on this side that are there. Legs that are
     /// volumes always could: they come here by the same rule.
     [[nodiscard]] bool has_all_data(const MemberTest& is_there) const;
+    /// Whether a change to @p node brings the volume to a side that has_all_data(). That takes
+    /// force: an owner outside that is cut off could let go only by doing without the members in
+    /// here.
+    [[nodiscard]] bool is_entered_at(const std::string& node, const MemberTest& is_there) const;
 
   private:
     void choose_by_legs(const std::vector<const v1::Volume*>& legs);

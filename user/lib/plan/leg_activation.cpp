@@ -101,17 +101,12 @@ class LegDecision {
         return winner.has(places_.node_of(leg_)) && !winner.has(readiness_.node) &&
                !winner.has(asker);
     }
-    /// An owner outside that is cut off could let go only by doing without the members in there.
-    [[nodiscard]] bool comes_to_winner() const {
-        const model::WinningSide winner(places_, leg_);
-        return winner.has(readiness_.node) && !winner.has(places_.node_of(leg_)) &&
-               winner.has_all_data([](const auto&) { return true; });
-    }
     /// As one of the leader's own moves, which it takes back if the leg is not served here.
     [[nodiscard]] v1::Volume moved(std::uint32_t number, const std::string& asker) const {
         v1::Volume leg = leg_;
         model::change_owner(leg, number);
-        if (comes_to_winner())
+        const model::WinningSide winner(places_, leg_);
+        if (winner.is_entered_at(readiness_.node, [](const auto&) { return true; }))
             model::force_handover(leg);
         leg.mutable_handover()->set_reason(
             fmt::format("node {} has lost its path to node {}", asker, places_.node_of(leg_)));

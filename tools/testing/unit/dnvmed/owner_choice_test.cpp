@@ -578,6 +578,19 @@ TEST_F(MissedLegTest, ComesToTheWinningSideByForce) {
     EXPECT_FALSE(moved.handover().forced()) << "that side cannot do without the owner";
 }
 
+TEST_F(MissedLegTest, NotEvenByForceWhileAFrontHasNoDaemonToFollowIt) {
+    volume().mutable_placement()->set_preferred_site("a");
+    (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
+    v1::Volume& front = cluster.volumes["top/front1"] = top();
+    front.set_uuid("uuid-front");
+    front.set_front_of("uuid-top");
+    front.set_node("n4");
+    EXPECT_FALSE(moves_within(seconds(600)));
+    front.set_shut(true);
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_TRUE(moved.handover().forced());
+}
+
 TEST_F(MissedLegTest, GoesToAThirdNode) {
     EXPECT_FALSE(moves_within(OwnerChoice::kLost)) << "a head may ask for it";
     ASSERT_TRUE(moves_within(seconds(1)));
