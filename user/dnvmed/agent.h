@@ -159,6 +159,8 @@ class Agent {
             last_.revision = revision;
         }
     }
+    /// The status that was made of @p seen goes to the other daemons.
+    void note_told(const Observation& seen) { members_.note_told(seen.spared); }
     /// Records of the last run.
     [[nodiscard]] const store::Loaded& records() const { return records_; }
     /// The kernel as that run has left it.

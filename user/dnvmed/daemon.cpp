@@ -473,6 +473,7 @@ void Daemon::tell(const Observation& seen) {
     const bool further = std::exchange(awaited_, Concern::none) != Concern::none &&
                          status.revision() > told_.revision();
     publish(std::move(status), further);
+    agent_.note_told(seen);
     listen();
 }
 

@@ -28,7 +28,7 @@ std::set<std::string> MemberWatch::older(const Times& since, std::chrono::millis
 std::set<std::string> MemberWatch::outwaited() const {
     std::set<std::string> members;
     for (const auto& [member, start] : head_starts_) {
-        if (clock_() - start.since >= start.length) {
+        if (start.told && clock_() - *start.told >= start.length) {
             members.insert(member);
         }
     }
@@ -41,6 +41,14 @@ std::set<std::string> MemberWatch::spared() const {
         members.insert(member);
     }
     return members;
+}
+
+void MemberWatch::note_told(const std::set<std::string>& spared) {
+    for (auto& [member, start] : head_starts_) {
+        if (!start.told && spared.contains(member)) {
+            start.told = clock_();
+        }
+    }
 }
 
 plan::MemberHistory MemberWatch::history() const {
@@ -79,7 +87,9 @@ std::optional<std::chrono::milliseconds> MemberWatch::due(
         }
     };
     for (const auto& [member, start] : head_starts_) {
-        look_at(start.since + start.length);
+        if (start.told) {
+            look_at(*start.told + start.length);
+        }
     }
     for (const auto& [member, flaps] : flaps_) {
         look_at(flaps.until);
@@ -126,8 +136,7 @@ void MemberWatch::note(const plan::MemberDecisions& decisions) {
     std::erase_if(head_starts_,
                   [&](const auto& entry) { return !decisions.head_starts.contains(entry.first); });
     for (const auto& [member, length] : decisions.head_starts) {
-        head_starts_.try_emplace(member, HeadStart{.since = clock_()}).first->second.length =
-            length;
+        head_starts_[member].length = length;
     }
     follow(synced_, decisions.synced);
     auto waits = decisions.unreceipted;

@@ -38,6 +38,9 @@ class MemberWatch {
     [[nodiscard]] std::set<std::string> lapsed() const { return older(expired_, kLapse); }
     /// Uuids of the members that would be stale by now, but for their head start.
     [[nodiscard]] std::set<std::string> spared() const;
+    /// The status of this node tells of these spared members. Their head start counts from the
+    /// first time: the leader cannot act before, and the run that found them may wait in a connect.
+    void note_told(const std::set<std::string>& spared);
 
     /// Each new table of a gate is without its lease for a moment, until the members have answered.
     static constexpr std::chrono::milliseconds kLapse{10000};
@@ -54,7 +57,7 @@ class MemberWatch {
   private:
     using Times = std::map<std::string, std::chrono::steady_clock::time_point>;
     struct HeadStart {
-        std::chrono::steady_clock::time_point since;
+        std::optional<std::chrono::steady_clock::time_point> told;
         std::chrono::milliseconds length{};
     };
 

@@ -48,11 +48,16 @@ TEST_F(MemberWatchTest, WaitsForNoMoreThanAReceiptHasLeftOfTheLease) {
     EXPECT_THAT(expired(), ElementsAre("m 1"));
 }
 
-TEST_F(MemberWatchTest, AHeadStartCountsFromItsBeginningHoweverLongItBecomes) {
+TEST_F(MemberWatchTest, AHeadStartCountsFromWhenItIsFirstToldHoweverLongItBecomes) {
     plan::MemberDecisions decisions;
     decisions.head_starts["m"] = milliseconds(300);
     watch.note(decisions);
+    watch.note_told({"another"});
+    now += milliseconds(1000);
+    EXPECT_THAT(watch.history().outwaited, IsEmpty());
+    watch.note_told(watch.spared());
     now += milliseconds(200);
+    watch.note_told(watch.spared());
     EXPECT_EQ(watch.due(now), milliseconds(100));
     EXPECT_THAT(watch.history().outwaited, IsEmpty());
     decisions.head_starts["m"] = milliseconds(200);

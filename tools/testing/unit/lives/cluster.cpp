@@ -106,7 +106,9 @@ void Node::work(const std::function<void()>& what) {
         spdlog::info("* the daemon of {} has died", name);
         return kill();
     }
-    status = daemon::make_status(agent_->observe_outcome().value(), status, 0);
+    const daemon::Observation seen = agent_->observe_outcome().value();
+    status = daemon::make_status(seen, status, 0);
+    agent_->note_told(seen);
 }
 
 daemon::Outcome Node::reconcile() {
