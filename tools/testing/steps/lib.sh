@@ -14,14 +14,15 @@ failed=0
 {
 	selftests_for_6_1="05 07 11 14 16 30 37 40"
 	# On neither: they take long, and no negative run stands on them.
-	selftests_for_soak="01-table-errors 23-races 31-log-ext4 31-answers 33-two-heads 36-mend 39-failback"
+	selftests_for_soak="01-table-errors 03-reconnect 23-races 31-log-ext4 31-answers 32-gone 33-two-heads
+		36-mend 39-failback"
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
 	cluster_cases_for_mixed=(KernelsTest)
 	# Steps of their own, beside the others'.
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_fronts
 		test_handover test_lasting test_lease test_missed test_move test_only_member test_partition
-		test_rebuild_rate test_unfenced)
+		test_unfenced)
 }
 
 # Runs a command as a test with a name.

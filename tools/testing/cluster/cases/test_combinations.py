@@ -13,7 +13,7 @@ from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import LONG_LEASE
 from stage.growth import MIB, size_of
-from stage.host import FIO, argument_of
+from stage.host import FIO, argument_of, fio_words
 from stage.load import Load
 
 REDUNDANCIES = ("none", "raid1", "raid5", "raid6", "raid10")
@@ -101,13 +101,11 @@ class Lives(Apart):
             f"dd if={device} {read} status=none | cksum" for device in devices)).stdout
 
     def write_and_verify(self, devices: list[str], end_mib: int) -> None:
-        """All at once, up to where the volumes end."""
+        """All at once, up to where the volumes end. By one fio: to start it takes longest."""
         job = FIO | {"offset": (end_mib - self.written_mib) * MIB, "size": self.written_mib * MIB,
-                     "bs": 64 << 10, "rw": "write"}
-        jobs = [self.host.start_fio(filename=device, **job) for device in devices]
-        for started in jobs:
-            result = started.wait(timeout=600)
-            self.assertEqual(result.status, 0, result.stdout + result.stderr)
+                     "bs": 64 << 10, "rw": "write", "name": "global", "thread": 1}
+        jobs = [f"--{option}={device}" for device in devices for option in ("name", "filename")]
+        self.host.machine.run(fio_words(job) + jobs)
 
 
 class CombinationsTest(Lives):

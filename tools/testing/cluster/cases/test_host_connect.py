@@ -34,6 +34,7 @@ class Forwarded(Apart):
         self.host.machine.run(f"{BIN}/dnvmectl --timeout 600 --socket {SOCKET} {arguments}")
 
 
+@soak_only
 class HostConnectTest(Forwarded):
     """A mirror with a standby."""
 

@@ -63,6 +63,7 @@ class LegHeads(Apart):
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
 
 
+@soak_only
 class LegHeadsTest(LegHeads):
     """No node is taken for lost, however slow."""
 

@@ -25,6 +25,7 @@ def wait_for_the_way_out(asked: StorageNode) -> None:
                lambda: "--force-stale" in asked.ctl_json("volume show v1").get("problem", ""))
 
 
+@soak_only
 class LostDiskTest(NodeCase):
     """One node loses its power, and a disk with it. No write is under way then, so nothing may be
     wrong; dm-raid knows no better than that some were."""
@@ -32,7 +33,6 @@ class LostDiskTest(NodeCase):
     def test_raid5_starts_when_told(self) -> None:
         self.lose_a_disk("raid5")
 
-    @soak_only
     def test_raid6_starts_when_told(self) -> None:
         self.lose_a_disk("raid6")
 

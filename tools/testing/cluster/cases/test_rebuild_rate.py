@@ -69,6 +69,7 @@ class Rebuilt(Apart):
         load.assert_verified()
 
     def hurry(self) -> None:
+        self.assertTrue(self.members(sync="rebuilding"), "the copy has ended too early")
         self.owner.ctl("volume set v1 --rebuild-rate 1G")
         self.wait_whole()
         self.assertNotIn("dnvme-raid", self.owner.ctl(
@@ -85,6 +86,7 @@ class Rebuilt(Apart):
         self.delete_leaves_nothing(self.nqn)
 
 
+@soak_only
 class RebuildRateTest(Rebuilt):
     """With two copies, or one."""
 
@@ -94,14 +96,12 @@ class RebuildRateTest(Rebuilt):
         self.change_rate()
         self.assert_enough_without("disk1")
 
-    @soak_only
     def test_member_that_returns(self) -> None:
         self.create("raid1", "disk1", "disk2")
         self.let_it_miss()
         self.change_rate()
         self.assert_enough_without("disk1")
 
-    @soak_only
     def test_leg_that_moves(self) -> None:
         self.create("none", "disk2")
         self.replace()

@@ -19,6 +19,7 @@ def sector_size(host: Host, device: str) -> int:
     return int(host.machine.run(["blockdev", "--getss", device]).stdout)
 
 
+@soak_only
 class MixedSectorsTest(Apart):
     """Only a further disk of store2 has large sectors."""
 

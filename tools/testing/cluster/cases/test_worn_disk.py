@@ -10,6 +10,7 @@ from stage.cluster import Timeouts
 from stage.load import Load
 
 
+@soak_only
 class WornDiskTest(Apart):
     """It answers reads and takes no more writes, as flash does at the end of its life."""
 
@@ -51,7 +52,6 @@ class WornDiskTest(Apart):
         first.boot()
         self.assert_carries_all(load, nqn, other=(second, "disk2b"))
 
-    @soak_only
     def test_owner_that_restarts_does_without_it(self) -> None:
         first, second = self.nodes
         first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
@@ -65,7 +65,6 @@ class WornDiskTest(Apart):
         second.machine.mend_disk("disk2")
         self.assert_carries_all(load, nqn, other=(first, "disk1"))
 
-    @soak_only
     def test_planned_change_does_without_it(self) -> None:
         """Here the owner lives, and has nothing to write before it lets go."""
         first, second = self.nodes

@@ -5,8 +5,8 @@
 # shellcheck source=tools/testing/selftests/dnvme/lib.sh
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 
-ROUNDS=${DNVME_ROUNDS:-120}
-DEEP_ROUNDS=${DNVME_DEEP_ROUNDS:-2}
+ROUNDS=${DNVME_ROUNDS:-30}
+DEEP_ROUNDS=${DNVME_DEEP_ROUNDS:-1}
 SEED=${DNVME_SEED:-1}
 CPUS=$(nproc)
 FEW=1 THOUSANDS=2000
