@@ -100,6 +100,7 @@ class Look {
     [[nodiscard]] std::optional<Aim> by_force(const v1::Volume& volume) const;
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
+    [[nodiscard]] bool cannot_start(const v1::Volume& top) const;
     [[nodiscard]] bool has_won_without(const v1::Volume& top, const v1::Volume& leg) const;
     [[nodiscard]] std::set<std::string> missed_by(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> follow_fronts(const v1::Volume& leg) const;
@@ -319,29 +320,31 @@ std::optional<Aim> Look::follow_hosts(const v1::Volume& volume,
                                      all.at(volume.owner()).size(), places_.node_of(volume))};
 }
 
-/// It was forced to the winning side, or reopened there, and does not come to serve, while the leg
-/// is outside. No gate could tell of that: none is built yet, and the leg gets no write that would
-/// fail.
-bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
+/// It was forced to its node, or reopened there, and does not come to serve. Its status cannot tell
+/// which leg it misses: no gate is built yet.
+bool Look::cannot_start(const v1::Volume& top) const {
     const bool stays = top.handover().forced() || model::is_active_active(top);
-    if (!stays || !model::lacks_served(top) || !model::is_handed_over(top) || !waits_in_vain(top)) {
-        return false;
-    }
+    return stays && model::lacks_served(top) && waits_in_vain(top);
+}
+
+bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
     const model::WinningSide winner(places_, leg);
     return winner.has(places_.node_of(top)) && !winner.has(places_.node_of(leg));
 }
 
-/// The nodes that serve hosts with a leg, if none of them reaches it. One that has lost the
-/// winning side serves nobody, and sends no write by which the owner of the leg could notice.
+/// The nodes that serve hosts with a leg, if none of them reaches it. One that cannot start or has
+/// lost the winning side serves nobody, and sends no write by which the owner of the leg could
+/// notice.
 std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
     std::set<std::string> nodes;
     for (const v1::Volume* top : places_.above(leg)) {
         if (top->shut()) {
             continue;
         }
-        if (misses_leg(places_, statuses_, *top, leg) || has_won_without(*top, leg)) {
+        const bool is_stuck = cannot_start(*top);
+        if (misses_leg(places_, statuses_, *top, leg) || (is_stuck && has_won_without(*top, leg))) {
             nodes.insert(places_.node_of(*top));
-        } else if (!winner_elsewhere(*top)) {
+        } else if (!is_stuck && !winner_elsewhere(*top)) {
             return {};
         }
     }

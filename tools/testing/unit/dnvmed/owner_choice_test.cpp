@@ -627,6 +627,22 @@ TEST_F(MissedLegTest, NotWhileAnotherFrontReachesIt) {
     EXPECT_TRUE(moves_within(seconds(60)));
 }
 
+TEST_F(MissedLegTest, AFrontThatCannotStartDoesNotKeepIt) {
+    top().set_mode(v1::MODE_ACTIVE_ACTIVE);
+    v1::Volume& front = cluster.volumes["top/front1"] = top();
+    front.set_uuid("uuid-front");
+    front.set_front_of("uuid-top");
+    front.set_node("n1");
+    front.mutable_handover()->set_released(true);
+    model::record_decision(front, 1);
+    EXPECT_FALSE(moves_within(seconds(600))) << "it may be about to";
+    v1::VolumeStatus& told = *statuses.online["n1"].add_volumes();
+    told.set_uuid("uuid-front");
+    told.set_waits("waits for a connection to another leg");
+    ASSERT_TRUE(moves_within(seconds(60)));
+    EXPECT_EQ(moved.handover().reason(), "node n2 does not reach node n1");
+}
+
 TEST_F(MissedLegTest, NotOutOfItsPreferredSite) {
     volume().mutable_placement()->set_preferred_site("a");
     (*cluster.nodes["n1"].mutable_labels())["site"] = "a";
