@@ -144,6 +144,30 @@ class MembersAreOutOfReachTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
+@soak_only
+class FrontCannotStartTest(FaultsBelowHead):
+    """That of store1 is shut and reopened behind a link that brings it no blocks. So it sends no
+    write by which store1 could notice the link, and ask for its leg to be taken."""
+
+    leaves_guests = False
+
+    def test_its_leg_goes_to_the_other_front(self) -> None:
+        first, second = self.nodes
+        self.create()
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        with self.states_if_it_fails(), self.gets_no_blocks(first):
+            with self.loses_the_host(first):
+                wait_until("the head has had the front shut",
+                           lambda: second.ctl_json("volume show v1")["volume"]["epoch"] > 1)
+            load.wait_writes()
+            self.assertEqual([self.owner_of(leg) for leg in LEGS], ["store2", "store2"])
+        self.wait_whole()
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
+
+
 class LastingFaults(FaultsOfDisks):
     """Each of them on each node. Somebody asks for a change of owner, which may be refused, and
     may be in vain. The fault begins
@@ -157,8 +181,6 @@ class LastingFaults(FaultsOfDisks):
     timeouts = Timeouts(retry_s=10, offline_s=30)
     # Whose owner may change.
     parts: tuple[str, ...] = ("v1",)
-    # See "What is not there yet" in Documentation/design/overview.md. Tried if it is named.
-    needs_blocks_both_ways = False
 
     def faults(self) -> list[Fault]:
         return [self.loses_the_storage_network, self.loses_the_other_node,
@@ -168,7 +190,7 @@ class LastingFaults(FaultsOfDisks):
                 self.gets_no_large_packets, self.loses_the_store,
                 # It could not be told to connect again.
                 *([] if MOMENT == "in-handover" else [self.stands_still]),
-                *([] if self.needs_blocks_both_ways and not ONLY else [self.gets_no_blocks])]
+                self.gets_no_blocks]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
@@ -285,7 +307,6 @@ class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
 
     moved = "v1/0"
     parts = LEGS
-    needs_blocks_both_ways = True
 
     def test_host_goes_on(self) -> None:
         self.create()
