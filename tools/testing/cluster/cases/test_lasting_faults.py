@@ -146,20 +146,27 @@ class MembersAreOutOfReachTest(Faults):
 
 @soak_only
 class FrontCannotStartTest(FaultsBelowHead):
-    """That of store1 is shut and reopened behind a link that brings it no blocks. So it sends no
-    write by which store1 could notice the link, and ask for its leg to be taken."""
+    """That of store1 is reopened, and has not connected yet when its link stops bringing it blocks.
+    So it sends no write by which store1 could notice."""
 
     leaves_guests = False
 
+    def front(self) -> dict[str, Any]:
+        return dict(self.nodes[1].ctl_json("volume show v1")["volume"])
+
     def test_its_leg_goes_to_the_other_front(self) -> None:
-        first, second = self.nodes
+        first = self.nodes[0]
         self.create()
         device, nqn = self.make_head()
         load = Load(self.host, device)
+        first.machine.run(NO_CONNECTIONS)
+        with self.loses_the_host(first):
+            wait_until("the head has had the front shut", lambda: self.front()["epoch"] > 1)
+        wait_until("it is reopened", lambda: not self.front()["shut"])
+        load.wait_writes()
         with self.states_if_it_fails(), self.gets_no_blocks(first):
-            with self.loses_the_host(first):
-                wait_until("the head has had the front shut",
-                           lambda: second.ctl_json("volume show v1")["volume"]["epoch"] > 1)
+            first.machine.run("nft delete table inet connections")
+            time.sleep(BEYOND_KEEP_ALIVE_S)
             load.wait_writes()
             self.assertEqual([self.owner_of(leg) for leg in LEGS], ["store2", "store2"])
         self.wait_whole()
