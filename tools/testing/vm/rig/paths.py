@@ -7,6 +7,8 @@ import contextlib
 import fcntl
 import hashlib
 import os
+import shutil
+import time
 from pathlib import Path
 from typing import Iterator
 
@@ -14,6 +16,7 @@ VM_DIR = Path(__file__).resolve().parent.parent
 SOURCE = VM_DIR.parent.parent.parent
 GUEST_DIR = VM_DIR / "guest"
 MODULES_BUILD = SOURCE / "build" / "modules"
+KEEP_SECONDS = 3 * 24 * 3600
 
 
 def cache_dir() -> Path:
@@ -30,6 +33,18 @@ def cache_lock(name: str) -> Iterator[None]:
     with open(cache_dir() / f"{name}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
+
+
+def forget_old(folder: Path) -> None:
+    """Remove the entries that nobody has touched for days, where each build or clone makes its
+    own. Under the folder's lock."""
+    for entry in folder.glob("*"):
+        if time.time() - entry.stat().st_mtime <= KEEP_SECONDS:
+            continue
+        if entry.is_dir():
+            shutil.rmtree(entry, ignore_errors=True)
+        else:
+            entry.unlink()
 
 
 def hash_of(*parts: bytes | str) -> str:

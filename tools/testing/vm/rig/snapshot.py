@@ -9,6 +9,7 @@ identifier gives each random numbers of its own.
 
 from __future__ import annotations
 
+import os
 import shlex
 import shutil
 import subprocess
@@ -19,7 +20,7 @@ from rig import cleanup, qemu
 from rig.console import ConsoleLog
 from rig.errors import RigError
 from rig.kernels import STOCK, Kernel
-from rig.paths import cache_dir, cache_lock, hash_of
+from rig.paths import cache_dir, cache_lock, forget_old, hash_of
 from rig.qmp import Monitor
 from rig.tsc import frequency_khz
 
@@ -40,9 +41,12 @@ def resume_arguments(kernel: Kernel, initramfs: Path, accelerator: str,
             or hardware.qemu_arguments or any(disk.kind == "nvme" for disk in hardware.disks)):
         return []
     target = cache_dir() / "snapshots" / f"{kernel.release}-{key(kernel, initramfs, hardware)}"
-    if not target.exists():
+    try:
+        os.utime(target)
+    except FileNotFoundError:
         with cache_lock("snapshots"):
             if not target.exists():
+                forget_old(target.parent)
                 save(qemu.bare_machine(kernel, initramfs, accelerator, hardware), target)
     return ["-incoming", f"exec:cat {shlex.quote(str(target))}"]
 

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cache does not grow for ever."""
+
+import os
+import tempfile
+import unittest
+from pathlib import Path
+
+from rig.paths import forget_old
+
+
+class ForgetTest(unittest.TestCase):
+    def test_old_files_and_trees_go_and_others_stay(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for age in ("old", "new"):
+            (folder / f"{age}-file").touch()
+            (folder / f"{age}-tree" / "inner").mkdir(parents=True)
+        for entry in folder.glob("old-*"):
+            os.utime(entry, (0, 0))
+        forget_old(folder)
+        self.assertCountEqual(os.listdir(folder), ["new-file", "new-tree"])
