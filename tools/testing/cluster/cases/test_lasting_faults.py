@@ -161,7 +161,7 @@ class FrontCannotStartTest(FaultsBelowHead):
         load = Load(self.host, device)
         first.machine.run(NO_CONNECTIONS)
         with self.loses_the_host(first):
-            wait_until("the head has had the front shut", lambda: self.front()["epoch"] > 1)
+            wait_until("the head has had the front shut", lambda: int(self.front()["epoch"]) > 1)
         wait_until("it is reopened", lambda: not self.front()["shut"])
         load.wait_writes()
         with self.states_if_it_fails(), self.gets_no_blocks(first):
