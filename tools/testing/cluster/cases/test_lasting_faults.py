@@ -160,10 +160,13 @@ class FrontCannotStartTest(FaultsBelowHead):
         device, nqn = self.make_head()
         load = Load(self.host, device)
         first.machine.run(NO_CONNECTIONS)
-        with self.loses_the_host(first):
-            wait_until("the head has had the front shut", lambda: int(self.front()["epoch"]) > 1)
+        # Not all of the host: the store is there, too.
+        first.machine.run("nft add rule inet connections output "
+                          f"ip daddr {self.host.machine.address} tcp sport 4420-5443 drop")
+        wait_until("the head has had the front shut", lambda: int(self.front()["epoch"]) > 1)
         wait_until("it is reopened", lambda: not self.front()["shut"])
         load.wait_writes()
+        self.assertEqual([self.owner_of(leg) for leg in LEGS], ["store1", "store2"])
         with self.states_if_it_fails(), self.gets_no_blocks(first):
             first.machine.run("nft delete table inet connections")
             time.sleep(BEYOND_KEEP_ALIVE_S)
