@@ -44,7 +44,7 @@ protections=$(sed -n 's/^breaks := //p' kernel/Makefile)
 # compiler's warnings are errors already; modpost's are not.
 build_modules() {
 	local output status
-	output=$(make -C kernel modules KDIR="$1" KCFLAGS=-Werror DNVME_BREAK="${2:-}" 2>&1)
+	output=$(make -C kernel -j"$(nproc)" modules KDIR="$1" KCFLAGS=-Werror DNVME_BREAK="${2:-}" 2>&1)
 	status=$?
 	echo "$output"
 	[ "$status" -eq 0 ] && ! grep -v '^make' <<<"$output" | grep -qi 'warning:'
