@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass
 from functools import partial
 from itertools import product
@@ -34,12 +33,9 @@ class Kind:
         return f"{self.redundancy}-{self.legs}-{self.actives}-{self.standbys}"
 
 
-def batches() -> list[list[Kind]]:
-    """One volume of each redundancy at a time: all there are, or fifteen with every two values of
-    different options together in one of them."""
-    if os.environ.get("DNVME_TEST_SOAK"):
-        return [[Kind(redundancy, *rest) for redundancy in REDUNDANCIES]
-                for rest in product(LEGS, (1, 2), (0, 1))]
+def pairwise() -> list[list[Kind]]:
+    """Fifteen, with every two values of different options together in one of them; one of each
+    redundancy at a time. The last five have every value."""
     controllers = [((1, 0), (1, 0)), ((2, 1), (2, 1)), ((1, 1), (2, 0))]
     return [[Kind(redundancy, LEGS[(i + batch) % len(LEGS)], *choice[i % 2])
              for i, redundancy in enumerate(REDUNDANCIES)]
@@ -111,9 +107,18 @@ class Lives(Apart):
 class CombinationsTest(Lives):
     """Two nodes."""
 
-    def test_every_kind_of_volume(self) -> None:
-        for kinds in batches():
+    def test_every_value(self) -> None:
+        self.go_through(pairwise()[-1])
+
+    @soak_only
+    def test_every_two_values(self) -> None:
+        for kinds in pairwise():
             self.go_through(kinds)
+
+    @soak_only
+    def test_every_kind_of_volume(self) -> None:
+        for rest in product(LEGS, (1, 2), (0, 1)):
+            self.go_through([Kind(redundancy, *rest) for redundancy in REDUNDANCIES])
 
 
 @soak_only

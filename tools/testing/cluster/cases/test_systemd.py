@@ -84,6 +84,7 @@ class Installed(Apart):
                           "systemctl poweroff")
 
 
+@soak_only
 class SystemdTest(Installed):
     """The last one leaves store1 switched off."""
 
@@ -113,7 +114,6 @@ class SystemdTest(Installed):
         first.ctl("volume detach v1 store1")
         first.ctl("volume delete v1 --yes")
 
-    @soak_only
     def test_with_halt_the_owner_shuts_down(self) -> None:
         """As the owner, under load and without being told to give its volume away."""
         first = self.nodes[0]
