@@ -9,7 +9,7 @@ from rig import Disk, Machine, Rig
 
 from stage import wait_until
 from stage.case import soak_only
-from stage.guests import RESULTS, kernel
+from stage.guests import kernel, make_rig
 from stage.targets import HEAD, WRITERS, HeadHost
 
 EUI64 = "0011223344556677"
@@ -35,7 +35,7 @@ class IdentityTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.rig = Rig(results=RESULTS / kernel() / cls.__name__)
+        cls.rig = make_rig(cls.__name__)
         cls.addClassCleanup(cls.rig.close)
         disks = [Disk("shared", "64M", kind="nvme", eui64=EUI64, controllers=2),
                  Disk("other", "64M", kind="nvme", eui64=OTHER)]

@@ -13,10 +13,10 @@ import time
 import unittest
 from dataclasses import dataclass
 
-from rig import Machine, Rig
+from rig import Machine
 
 from stage import wait_until
-from stage.guests import RESULTS, kernel
+from stage.guests import kernel, make_rig
 
 LEASE_MS = 2000
 PAUSE_S = 15
@@ -67,7 +67,7 @@ class LeaseTest(unittest.TestCase):
     machine: Machine
 
     def setUp(self) -> None:
-        rig = Rig(results=RESULTS / kernel() / self.id())
+        rig = make_rig(self.id())
         self.addCleanup(rig.close)
         self.machine = rig.machine("node", kernel=kernel(), memory="512M")
         rig.boot()

@@ -8,7 +8,7 @@ import unittest
 from rig import Rig
 
 from stage.conditions import wait_until
-from stage.guests import RESULTS, kernel
+from stage.guests import kernel, make_rig
 from stage.targets import WRITERS, HeadHost, Target
 
 
@@ -25,7 +25,7 @@ class FailoverCase(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.rig = Rig(results=RESULTS / kernel() / cls.__name__)
+        cls.rig = make_rig(cls.__name__)
         cls.addClassCleanup(cls.rig.close)
         host, *targets = [cls.rig.machine(name, kernel=kernel(), memory="512M")
                           for name in ("host", "ta", "tb")]

@@ -11,6 +11,8 @@ from stage import SOURCE
 
 # Another place for each run, where several are under way.
 RESULTS = SOURCE / os.environ.get("DNVME_TEST_RESULTS", "build/results/cluster")
+# Of each guest; and so the I/O queues of each connection.
+CPUS = int(os.environ.get("DNVME_TEST_CPUS", "1"))
 
 
 def kernel(number: int = 0) -> str:
@@ -18,6 +20,11 @@ def kernel(number: int = 0) -> str:
     turns."""
     kernels = os.environ.get("DNVME_TEST_KERNEL", "6.12").split(",")
     return kernels[number % len(kernels)]
+
+
+def make_rig(name: str) -> Rig:
+    """For the guests of the test or class of this name."""
+    return Rig(results=RESULTS / kernel() / name, cpus=CPUS)
 
 
 class SharedCase(unittest.TestCase):
@@ -54,7 +61,7 @@ class SharedCase(unittest.TestCase):
             cls.resume_guests()
             return
         _there.close()
-        cls.rig = Rig(results=RESULTS / kernel() / cls.__name__)
+        cls.rig = make_rig(cls.__name__)
         _there.rig = cls.rig
         own = set(vars(cls))
         cls.make_guests()

@@ -17,16 +17,17 @@ from rig.machine import Machine
 class Rig:
     """Machines that see each other. Use it in a `with` block: its end checks every kernel log,
     switches all off, copies logs and results to the results directory, if one was given, and
-    removes everything else."""
+    removes everything else. `cpus`: of each machine that does not say otherwise."""
 
-    def __init__(self, results: Path | None = None) -> None:
+    def __init__(self, results: Path | None = None, cpus: int = 1) -> None:
         self.results = results
+        self.cpus = cpus
         self.directory = cleanup.RunDirectory()
         self.network = network.Network()
         self.machines: list[Machine] = []
 
     def machine(self, name: str, *, kernel: str = "6.1", memory: str = "1G",
-                cpus: int = 1, disks: list[Disk] | None = None, keep_state: bool = False,
+                cpus: int | None = None, disks: list[Disk] | None = None, keep_state: bool = False,
                 kernel_arguments: list[str] | None = None, counting: bool = False) -> Machine:
         """Define a machine; boot it with its boot() or together with others by Rig.boot(). The
         clock of a counting one tells instructions executed: each takes a nanosecond."""
@@ -35,7 +36,7 @@ class Rig:
         files = qemu.Files(self._made(self.directory.path / name),
                            self._made(self._log_directory(name)) / "console.log")
         machine = Machine(name, len(self.machines) + 1, self.network, files, kernel=kernel,
-                          memory=memory, cpus=cpus, disks=disks, keep_state=keep_state,
+                          memory=memory, cpus=cpus or self.cpus, disks=disks, keep_state=keep_state,
                           kernel_arguments=kernel_arguments, counting=counting)
         machine.console.checked = machine.console.size()  # what an earlier run has left there
         self.machines.append(machine)
