@@ -101,7 +101,6 @@ class Look {
     [[nodiscard]] std::optional<Aim> follow_hosts(const v1::Volume& volume,
                                                   const OwnerChoice::View& view) const;
     [[nodiscard]] bool cannot_start(const v1::Volume& top) const;
-    [[nodiscard]] bool has_won_without(const v1::Volume& top, const v1::Volume& leg) const;
     [[nodiscard]] std::set<std::string> missed_by(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> follow_fronts(const v1::Volume& leg) const;
     [[nodiscard]] std::optional<Aim> try_another(const v1::Volume& volume,
@@ -327,11 +326,6 @@ bool Look::cannot_start(const v1::Volume& top) const {
     return stays && model::lacks_served(top) && waits_in_vain(top);
 }
 
-bool Look::has_won_without(const v1::Volume& top, const v1::Volume& leg) const {
-    const model::WinningSide winner(places_, leg);
-    return winner.has(places_.node_of(top)) && !winner.has(places_.node_of(leg));
-}
-
 /// The nodes that serve hosts with a leg, if none of them reaches it. One that cannot start or has
 /// lost the winning side serves nobody, and sends no write by which the owner of the leg could
 /// notice.
@@ -342,7 +336,8 @@ std::set<std::string> Look::missed_by(const v1::Volume& leg) const {
             continue;
         }
         const bool is_stuck = cannot_start(*top);
-        if (misses_leg(places_, statuses_, *top, leg) || (is_stuck && has_won_without(*top, leg))) {
+        if (misses_leg(places_, statuses_, *top, leg) ||
+            (is_stuck && model::WinningSide(places_, leg).beats_owner(places_.node_of(*top)))) {
             nodes.insert(places_.node_of(*top));
         } else if (!is_stuck && !winner_elsewhere(*top)) {
             return {};

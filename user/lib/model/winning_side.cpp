@@ -61,8 +61,12 @@ bool WinningSide::has(const std::string& node) const {
                            : side_of(node) == needed_;
 }
 
+bool WinningSide::beats_owner(const std::string& node) const {
+    return has(node) && !has(places_.node_of(volume_));
+}
+
 bool WinningSide::is_entered_at(const std::string& node, const MemberTest& is_there) const {
-    return has(node) && !has(places_.node_of(volume_)) && has_all_data(is_there);
+    return beats_owner(node) && has_all_data(is_there);
 }
 
 std::string WinningSide::words() const {

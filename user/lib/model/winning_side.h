@@ -24,6 +24,8 @@ class WinningSide {
     WinningSide(const Places& places, const v1::Volume& volume);
 
     [[nodiscard]] bool has(const std::string& node) const;
+    /// Whether it has @p node, and not the owner of the volume.
+    [[nodiscard]] bool beats_owner(const std::string& node) const;
     /// Either of two sides could still win, by the next member that is recorded stale.
     [[nodiscard]] bool is_undecided() const { return is_undecided_; }
     /// "site a, which is preferred". Precondition: it has some node.

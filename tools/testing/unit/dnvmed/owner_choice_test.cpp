@@ -528,6 +528,13 @@ struct MissedLegTest : OwnerChoiceTest {
         member(1).set_disk_uuid("uuid-n3");
         miss_leg(0);
     }
+    v1::Volume& add_front(const std::string& node) {
+        v1::Volume& front = cluster.volumes["top/front1"] = top();
+        front.set_uuid("uuid-front");
+        front.set_front_of("uuid-top");
+        front.set_node(node);
+        return front;
+    }
     void reach_leg_for(seconds while_so) {
         statuses.online["n2"].clear_volumes();
         EXPECT_FALSE(moves_within(while_so));
@@ -581,10 +588,7 @@ TEST_F(MissedLegTest, ComesToTheWinningSideByForce) {
 TEST_F(MissedLegTest, NotEvenByForceWhileAFrontHasNoDaemonToFollowIt) {
     volume().mutable_placement()->set_preferred_site("a");
     (*cluster.nodes["n3"].mutable_labels())["site"] = "a";
-    v1::Volume& front = cluster.volumes["top/front1"] = top();
-    front.set_uuid("uuid-front");
-    front.set_front_of("uuid-top");
-    front.set_node("n4");
+    v1::Volume& front = add_front("n4");
     EXPECT_FALSE(moves_within(seconds(600)));
     front.set_shut(true);
     ASSERT_TRUE(moves_within(seconds(60)));
@@ -618,10 +622,7 @@ TEST_F(MissedLegTest, NotThereWhileItsOwnerIsAboutToGiveThatCopyUp) {
 }
 
 TEST_F(MissedLegTest, NotWhileAnotherFrontReachesIt) {
-    v1::Volume& front = cluster.volumes["top/front1"] = top();
-    front.set_uuid("uuid-front");
-    front.set_front_of("uuid-top");
-    front.set_node("n3");
+    v1::Volume& front = add_front("n3");
     EXPECT_FALSE(moves_within(seconds(600)));
     front.set_shut(true);
     EXPECT_TRUE(moves_within(seconds(60)));
@@ -629,10 +630,7 @@ TEST_F(MissedLegTest, NotWhileAnotherFrontReachesIt) {
 
 TEST_F(MissedLegTest, AFrontThatCannotStartDoesNotKeepIt) {
     top().set_mode(v1::MODE_ACTIVE_ACTIVE);
-    v1::Volume& front = cluster.volumes["top/front1"] = top();
-    front.set_uuid("uuid-front");
-    front.set_front_of("uuid-top");
-    front.set_node("n1");
+    v1::Volume& front = add_front("n1");
     front.mutable_handover()->set_released(true);
     model::record_decision(front, 1);
     EXPECT_FALSE(moves_within(seconds(600))) << "it may be about to";
