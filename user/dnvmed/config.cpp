@@ -27,6 +27,8 @@ constexpr std::array kLogLevels = {"debug", "info", "warning", "error"};
 constexpr std::array kStoreKinds = {"sqlite", "etcd"};
 // Three portals a node, 16384 ids each, below 65536: see plan::Settings::port_id.
 constexpr std::int64_t kMaxFirstPortId = 16384;
+// Linux's NVMET_NR_QUEUES.
+constexpr std::int64_t kMaxIoQueues = 128;
 constexpr std::int64_t kMaxDrainMs = 60000;
 // Each attempt holds up the leg's I/O for a moment.
 constexpr std::int64_t kMinRetry = 10;
@@ -119,6 +121,7 @@ const std::vector<Key>& keys() {
         {"store", "user", text(&StoreConfig::user)},
         {"store", "password_file", text(&StoreConfig::password_file)},
         {"export", "first_port_id", number(&Config::first_port_id, 1, kMaxFirstPortId)},
+        {"export", "io_queues", number(&Config::io_queues, 1, kMaxIoQueues)},
         {"gate", "drain_ms", number(&Config::drain_ms, 1, kMaxDrainMs)},
         {"gate", "confirm_reads", yes_or_no(&Config::confirm_reads)},
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},

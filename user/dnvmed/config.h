@@ -32,6 +32,7 @@ struct Config {
     StoreConfig store;
     std::uint32_t lease_s = 5;
     std::uint16_t first_port_id = 1;
+    std::uint16_t io_queues = 8;
     std::uint32_t drain_ms = 3000;
     std::uint32_t patience_s = 30;
     std::uint32_t retry_s = 600;

@@ -27,6 +27,7 @@ plan::Settings settings_of(const Config& config, const Identity& identity) {
     return {.node = config.node,
             .boot = identity.boot,
             .port_id = config.first_port_id,
+            .io_queues = config.io_queues,
             .drain_ms = config.drain_ms,
             .confirm_reads = config.confirm_reads.value_or(identity.can_be_paused),
             .patience = std::chrono::seconds(config.patience_s),

@@ -107,6 +107,7 @@ struct CreateSubsystem {
     std::string nqn;
     std::string serial;
     model::ControllerIds ids{};
+    std::uint16_t io_queues = 0;  ///< that a connection gets at most; 0: as the kernel likes
 };
 struct RemoveSubsystem {
     std::string nqn;

@@ -48,6 +48,7 @@ class DesiredBuilder {
         desired_.node_nqn = reach_.node_nqn();
         desired_.drain_ms = settings.drain_ms;
         desired_.confirm_reads = settings.confirm_reads;
+        desired_.io_queues = settings.io_queues;
     }
 
     /// Legs that are volumes first: others stand on them.

@@ -403,7 +403,8 @@ void Orderer::put_export_up() {
     for (const std::string& nqn : diff_.create_subsystems)
         add(CreateSubsystem{.nqn = nqn,
                             .serial = diff_.wanted.subsystems.at(nqn).serial,
-                            .ids = diff_.wanted.subsystems.at(nqn).ids});
+                            .ids = diff_.wanted.subsystems.at(nqn).ids,
+                            .io_queues = desired_.io_queues});
     const std::set<std::string> later = nqns_of_connecting();
     for (const auto& [nqn, nsid] : diff_.create_namespaces) {
         if (!later.contains(nqn))

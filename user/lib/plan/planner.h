@@ -21,6 +21,7 @@ struct Settings {
     std::string node;               ///< name of this node
     std::string boot{};             ///< id of this life of its kernel
     std::uint16_t port_id = 1;      ///< first nvmet port id to use, see model::nvmet_port_id()
+    std::uint16_t io_queues = 0;    ///< of exports that are made from now on, see CreateSubsystem
     std::uint32_t drain_ms = 3000;  ///< bound of a gate's drain
     bool confirm_reads = false;     ///< gates with a lease trust no clock, see lease_device()
     /// How long a leg that does not run waits for a member before it starts without it, if its
@@ -76,9 +77,10 @@ struct Desired {
     std::set<std::string> forget;
     /// Names of nodes that are offline, and to which there would be connections if they were not.
     std::set<std::string> awaited;
-    std::string node_nqn;        ///< as whom this node connects; empty: the store does not know it
-    std::uint32_t drain_ms = 0;  ///< as in Settings
-    bool confirm_reads = false;  ///< the same
+    std::string node_nqn;         ///< as whom this node connects; empty: the store does not know it
+    std::uint32_t drain_ms = 0;   ///< as in Settings
+    bool confirm_reads = false;   ///< the same
+    std::uint16_t io_queues = 0;  ///< the same
 };
 
 /// Pure. This node's part only: the whole of the volumes whose owner it has, but for members on

@@ -115,7 +115,7 @@ struct LinuxKernel::Runner {
         return kernel.nvmet_.remove_host(a.nqn);
     }
     Status operator()(const plan::CreateSubsystem& a) const {
-        return kernel.nvmet_.create_subsystem(a.nqn, a.serial, a.ids);
+        return kernel.nvmet_.create_subsystem(a);
     }
     Status operator()(const plan::RemoveSubsystem& a) const {
         return kernel.run_while_failing([&] { return kernel.nvmet_.remove_subsystem(a.nqn); });

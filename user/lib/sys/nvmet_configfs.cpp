@@ -123,18 +123,20 @@ Status NvmetConfigfs::remove_host(const std::string& nqn) {
     return by_us && !*by_us ? Status() : removed;
 }
 
-Status NvmetConfigfs::create_subsystem(const std::string& nqn, const std::string& serial,
-                                       model::ControllerIds ids) {
-    const Path dir = change_subsystem(nqn);
+/// The model first: by it the subsystem is known as ours if we end here. The queues before the
+/// serial number, without which it is made anew: to set them later would cut its hosts off.
+Status NvmetConfigfs::create_subsystem(const plan::CreateSubsystem& a) {
+    const Path dir = change_subsystem(a.nqn);
     if (Status made = make_bare_dir(dir, {"namespaces", "allowed_hosts"}); !made)
         return made;
-    // The model first: by it the subsystem is known as ours if we end here.
-    std::vector<Attribute> attributes = {{"attr_model", std::string(model::subsystem_model)},
-                                         {"attr_serial", serial},
-                                         {"attr_allow_any_host", "0"}};
-    if (ids != model::ControllerIds{}) {
-        attributes.push_back({"attr_cntlid_min", std::to_string(ids.first)});
-        attributes.push_back({"attr_cntlid_max", std::to_string(ids.last)});
+    std::vector<Attribute> attributes = {{"attr_model", std::string(model::subsystem_model)}};
+    if (a.io_queues != 0)
+        attributes.push_back({"attr_qid_max", std::to_string(a.io_queues)});
+    attributes.push_back({"attr_serial", a.serial});
+    attributes.push_back({"attr_allow_any_host", "0"});
+    if (a.ids != model::ControllerIds{}) {
+        attributes.push_back({"attr_cntlid_min", std::to_string(a.ids.first)});
+        attributes.push_back({"attr_cntlid_max", std::to_string(a.ids.last)});
     }
     const Status written = write_all(dir, attributes);
     return written ? written : undo_dir(dir, written);

@@ -57,8 +57,7 @@ class NvmetConfigfs {
     Status create_host(const std::string& nqn);
     /// Success if a subsystem that is not ours still uses the entry.
     Status remove_host(const std::string& nqn);
-    Status create_subsystem(const std::string& nqn, const std::string& serial,
-                            model::ControllerIds ids = {});
+    Status create_subsystem(const plan::CreateSubsystem& a);
     Status remove_subsystem(const std::string& nqn);
     Status create_namespace(const std::string& nqn, std::uint32_t nsid,
                             const plan::NvmetNamespace& ns);

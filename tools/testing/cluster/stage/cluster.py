@@ -63,12 +63,16 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
     node.start_daemon()
 
 
+def configure(node: StorageNode, tables: str = "") -> None:
+    """Restart its daemon with further tables in its configuration, in place of those before."""
+    node.machine.run(f"sed -i '/^# further/,$d' {CONFIG_PATH} && cat >> {CONFIG_PATH}",
+                     stdin=f"# further\n{tables}\n".encode())
+    node.restart_daemon()
+
+
 def trust_clock(node: StorageNode, trusts: bool = True) -> None:
     """Its reads rest on the lease alone, as on a server that is no guest; or it has the default."""
-    gate = "[gate]\nconfirm_reads = false\n" if trusts else ""
-    node.machine.run(f"sed -i '/^.gate/,$d' {CONFIG_PATH} && cat >> {CONFIG_PATH}",
-                     stdin=gate.encode())
-    node.restart_daemon()
+    configure(node, "[gate]\nconfirm_reads = false" if trusts else "")
 
 
 def join(node: StorageNode, endpoints: list[str], *disks: str, automatic: bool = True,
@@ -87,13 +91,15 @@ def join(node: StorageNode, endpoints: list[str], *disks: str, automatic: bool =
 class ClusterCase(SharedCase):
     """Nodes store1 and store2, with disk1 and disk2, and a host, host1."""
 
-    wanted = ("storage_nodes", "kernel_arguments", "host_arguments", "further_disks",
+    wanted = ("storage_nodes", "kernel_arguments", "host_arguments", "host_cpus", "further_disks",
               "etcd_members", "etcd_with_host", "automatic", "keep_state", "volatile", "program",
               "timeouts")
     # How many nodes there are.
     storage_nodes = 2
     kernel_arguments: list[str] = []
     host_arguments: list[str] = []
+    # If it has other than the nodes.
+    host_cpus: int | None = None
     # What the names of further disks of a node end with: disk1b is on store1.
     further_disks: list[str] = []
     etcd_members = 1
@@ -121,7 +127,8 @@ class ClusterCase(SharedCase):
                                                 volatile=cls.volatile) for name in names],
                                     kernel_arguments=cls.kernel_arguments)
                     for i, names in enumerate(disks, 1)]
-        guest = cls.rig.machine("host1", kernel=kernel(), kernel_arguments=cls.host_arguments)
+        guest = cls.rig.machine("host1", kernel=kernel(), kernel_arguments=cls.host_arguments,
+                                cpus=cls.host_cpus)
         cls.rig.boot()
         cls.nodes = [StorageNode(machine, cls.program) for machine in machines]
         cls.host = Host(guest)

@@ -26,6 +26,7 @@ TEST(Config, EmptyFileMeansDefaults) {
     EXPECT_EQ(config->store.kind, "sqlite");
     EXPECT_EQ(config->store.path, "/var/lib/dnvme/store.db");
     EXPECT_EQ(config->first_port_id, 1);
+    EXPECT_EQ(config->io_queues, 8);
     EXPECT_EQ(config->lease_s, 5);
     EXPECT_EQ(config->drain_ms, 3000U);
     EXPECT_EQ(config->confirm_reads, std::nullopt);
@@ -46,6 +47,7 @@ TEST(Config, EveryKeyIsTaken) {
         path = "/srv/store.db"
         [export]
         first_port_id = 100
+        io_queues = 128
         [gate]
         drain_ms = 500
         confirm_reads = false
@@ -66,6 +68,7 @@ TEST(Config, EveryKeyIsTaken) {
     EXPECT_EQ(config->socket, "/run/x.sock");
     EXPECT_EQ(config->store.path, "/srv/store.db");
     EXPECT_EQ(config->first_port_id, 100);
+    EXPECT_EQ(config->io_queues, 128);
     EXPECT_EQ(config->drain_ms, 500U);
     EXPECT_EQ(config->confirm_reads, false);
     EXPECT_EQ(config->patience_s, 0U);
@@ -150,6 +153,7 @@ TEST(Config, ValueOutOfRangeIsAnErrorWithItsLine) {
     EXPECT_THAT(error_of("[gate]\ndrain_ms = 0\n"), HasSubstr("number from 1 to 60000"));
     EXPECT_THAT(error_of("[gate]\ndrain_ms = 60001\n"), HasSubstr("number from 1 to 60000"));
     EXPECT_THAT(error_of("[export]\nfirst_port_id = 16385\n"), HasSubstr("from 1 to 16384"));
+    EXPECT_THAT(error_of("[export]\nio_queues = 0\n"), HasSubstr("from 1 to 128"));
     EXPECT_THAT(error_of("[store]\npath = \"\"\n"), HasSubstr("not empty"));
 }
 

@@ -27,6 +27,7 @@ const std::map<std::string, std::map<std::string, std::string>>& defaults() {
           {"attr_allow_any_host", "0"},
           {"attr_cntlid_min", "1"},
           {"attr_cntlid_max", "65519"},
+          {"attr_qid_max", "128"},
           {"namespaces/", ""},
           {"allowed_hosts/", ""}}},
         {"namespaces",

@@ -44,7 +44,7 @@ class NvmetTest : public ::testing::Test {
     }
     void export_volume() {
         ok(nvmet.create_host(kHostNqn));
-        ok(nvmet.create_subsystem(kFrontNqn, "0123456789abcdef0123"));
+        ok(nvmet.create_subsystem({kFrontNqn, "0123456789abcdef0123"}));
         ok(nvmet.create_namespace(kFrontNqn, 1, front_namespace()));
         ok(nvmet.allow_host(kFrontNqn, kHostNqn));
         ok(nvmet.create_port({.id = 3, .address = "fd00::1", .service = 4423, .subsystems = {}}));
@@ -142,13 +142,21 @@ TEST_F(NvmetTest, PortOfAStandbyIsInaccessibleFromTheStart) {
 }
 
 TEST_F(NvmetTest, ConnectionsAreNumberedAsAsked) {
-    ok(nvmet.create_subsystem(kFrontNqn, "s", {.first = 13001, .last = 26000}));
+    ok(nvmet.create_subsystem({kFrontNqn, "s", {.first = 13001, .last = 26000}}));
     EXPECT_EQ(state().subsystems.at(kFrontNqn).ids,
               (model::ControllerIds{.first = 13001, .last = 26000}));
 }
 
+TEST_F(NvmetTest, QueuesAreLimitedBeforeTheSubsystemLooksComplete) {
+    using testing::EndsWith;
+    ok(nvmet.create_subsystem({.nqn = kFrontNqn, .serial = "s", .io_queues = 8}));
+    EXPECT_THAT(fake.calls, ElementsAre(testing::StartsWith("mkdir"), EndsWith("attr_model=dnvme"),
+                                        EndsWith("attr_qid_max=8"), EndsWith("attr_serial=s"),
+                                        EndsWith("attr_allow_any_host=0")));
+}
+
 TEST_F(NvmetTest, IdentityIsWrittenBeforeNamespaceIsEnabled) {
-    ok(nvmet.create_subsystem(kFrontNqn, "s"));
+    ok(nvmet.create_subsystem({kFrontNqn, "s"}));
     fake.calls.clear();
     ok(nvmet.create_namespace(kFrontNqn, 1, front_namespace()));
     const std::string dir = "subsystems/" + kFrontNqn + "/namespaces/1";
@@ -161,7 +169,7 @@ TEST_F(NvmetTest, IdentityIsWrittenBeforeNamespaceIsEnabled) {
 }
 
 TEST_F(NvmetTest, SubsystemIsMarkedFirstAndOpenToNobody) {
-    ok(nvmet.create_subsystem(kFrontNqn, "serial"));
+    ok(nvmet.create_subsystem({kFrontNqn, "serial"}));
     const std::string dir = "subsystems/" + kFrontNqn;
     EXPECT_THAT(fake.calls, ElementsAre("mkdir " + dir, "write " + dir + "/attr_model=dnvme",
                                         "write " + dir + "/attr_serial=serial",
@@ -215,7 +223,7 @@ TEST_F(NvmetTest, NamespaceIsDisabledBeforeItIsRemoved) {
 }
 
 TEST_F(NvmetTest, FailureHalfWayLeavesNothing) {
-    ok(nvmet.create_subsystem(kFrontNqn, "s"));
+    ok(nvmet.create_subsystem({kFrontNqn, "s"}));
     fake.fail_on("enable=1", EBUSY);
     const Status refused = nvmet.create_namespace(kFrontNqn, 1, front_namespace());
     ASSERT_FALSE(refused);
@@ -224,7 +232,7 @@ TEST_F(NvmetTest, FailureHalfWayLeavesNothing) {
     ok(nvmet.remove_subsystem(kFrontNqn));
 
     fake.fail_on("attr_serial", EINVAL);
-    EXPECT_FALSE(nvmet.create_subsystem(kFrontNqn, "s"));
+    EXPECT_FALSE(nvmet.create_subsystem({kFrontNqn, "s"}));
     EXPECT_TRUE(fs::is_empty(fake.root() / "subsystems"));
 
     fake.fail_on("addr_trsvcid", EINVAL);
@@ -239,7 +247,7 @@ TEST_F(NvmetTest, WhatACrashLeftBareIsTakenOver) {
     EXPECT_EQ(state().ports.at(1).service, 4420);
     ok(fake.make_dir(fake.root() / "subsystems" / kFrontNqn));
     EXPECT_THAT(state().subsystems, IsEmpty());
-    ok(nvmet.create_subsystem(kFrontNqn, "s"));
+    ok(nvmet.create_subsystem({kFrontNqn, "s"}));
     EXPECT_EQ(state().subsystems.size(), 1U);
 }
 
@@ -278,7 +286,7 @@ TEST_F(NvmetTest, PortWithAnotherAddressIsNotTakenThoughNothingIsLinked) {
 }
 
 TEST_F(NvmetTest, OurLinkInAForeignPortCanBeCutButThePortStays) {
-    ok(nvmet.create_subsystem(kFrontNqn, "s"));
+    ok(nvmet.create_subsystem({kFrontNqn, "s"}));
     ok(fake.make_dir(fake.root() / "ports/9"));
     ok(nvmet.link(9, kFrontNqn));
     EXPECT_THAT(state().ports.at(9).subsystems, ElementsAre(kFrontNqn));
@@ -322,7 +330,7 @@ TEST_F(NvmetTest, WithoutTheModuleThereIsNothingAndNothingIsMade) {
     const auto seen = missing.probe();
     ASSERT_TRUE(seen);
     EXPECT_THAT(seen->subsystems, IsEmpty());
-    const Status created = missing.create_subsystem(kFrontNqn, "s");
+    const Status created = missing.create_subsystem({kFrontNqn, "s"});
     ASSERT_FALSE(created);
     EXPECT_EQ(created.error().code(), Code::unavailable);
     EXPECT_THAT(created.error().message(), HasSubstr("nvmet"));
