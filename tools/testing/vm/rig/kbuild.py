@@ -81,6 +81,8 @@ def build(name: str, jobs: int, out: Print) -> Path:
     with cache_lock("built"):
         if not target.exists():
             target.parent.mkdir(parents=True, exist_ok=True)
+            for killed in target.parent.glob(".new-*"):
+                shutil.rmtree(killed, ignore_errors=True)
             with tempfile.TemporaryDirectory(dir=target.parent, prefix=".new-") as new:
                 tree = Path(new) / "kernel"
                 make_kernel(name, tree, jobs, out)
