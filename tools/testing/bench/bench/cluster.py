@@ -118,7 +118,7 @@ class Cluster:
 
     def owner(self) -> StorageNode:
         """Of that mirror."""
-        return self.nodes[int(self.nodes[0].ctl_json("volume show v1")["volume"].get("owner", 0))]
+        return self.nodes[int(self.nodes[0].record("v1").get("owner", 0))]
 
     def mend(self) -> None:
         """Nodes without power come back, and the mirror can lose its owner again."""
@@ -176,7 +176,7 @@ class Cluster:
         fences, times = [], []
         for _ in range(rounds):
             asked.ctl("volume failover wide")
-            receipts = asked.ctl_json("volume show wide")["volume"]["handover"]["receipts"]
+            receipts = asked.record("wide")["handover"]["receipts"]
             fences.append(max(int(receipt["fence_us"]) for receipt in receipts) / 1e6)
             moments = [step["at_unix_ms"] / 1000 - ahead[re.findall(r"store\d", step["step"])[0]]
                        for step in asked.ctl_json("failover show wide")["steps"]

@@ -86,7 +86,7 @@ class ActivationTest(NodeCase):
         self.assertEqual(len(lines), 2)
         for line in lines:
             self.host[0].machine.run(f"{line} {CONNECT}")
-        uuid = self.node.ctl_json("volume show v1")["volume"]["uuid"]
+        uuid = self.node.record("v1")["uuid"]
         self.agent.ctl(f"head create h --activation nvme --identity {uuid}")
         for name, line, priority in zip("ab", lines, (10, 0)):
             self.agent.ctl(f"path create h {name} --subsystem {argument_of(line, '-n')} "
@@ -139,7 +139,7 @@ class ActivationTest(NodeCase):
             return bool(head["state"] == "up" and head["active_path"] == name)
 
         wait_until(f"path {name} serves", is_active)
-        self.assertEqual(self.node.ctl_json("volume show v1")["volume"]["owner"], owner)
+        self.assertEqual(self.node.record("v1")["owner"], owner)
 
 
 @soak_only

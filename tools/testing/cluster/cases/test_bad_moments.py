@@ -117,7 +117,7 @@ class HungDiskTest(Apart):
                   "--standby-nodes store2 --place 0.0=disk1 --place 0.1=disk3")
         load, nqn = self.lose_owner_while_disk_hangs(third, "disk3")
         wait_until("the change is decided",
-                   lambda: bool(second.ctl_json("volume show v1")["volume"].get("owner")))
+                   lambda: bool(second.record("v1").get("owner")))
         time.sleep(UNDISTURBED_S)
         self.assertIn("disk3", self.in_sync())
         self.assertIn("disk3", second.ctl_json("volume show v1")["problem"])

@@ -35,7 +35,7 @@ class Kind:
 
 def pairwise() -> list[list[Kind]]:
     """Fifteen, with every two values of different options together in one of them; one of each
-    redundancy at a time. The last five have every value."""
+    redundancy at a time."""
     controllers = [((1, 0), (1, 0)), ((2, 1), (2, 1)), ((1, 1), (2, 0))]
     return [[Kind(redundancy, LEGS[(i + batch) % len(LEGS)], *choice[i % 2])
              for i, redundancy in enumerate(REDUNDANCIES)]
@@ -108,7 +108,9 @@ class CombinationsTest(Lives):
     """Two nodes."""
 
     def test_every_value(self) -> None:
-        self.go_through(pairwise()[-1])
+        """And every pair of actives and standbys."""
+        self.go_through([Kind("none", 4, 1, 1), Kind("raid1", 2, 2, 1), Kind("raid5", 2, 1, 0),
+                         Kind("raid6", 1, 1, 1), Kind("raid10", 2, 2, 0)])
 
     @soak_only
     def test_every_two_values(self) -> None:

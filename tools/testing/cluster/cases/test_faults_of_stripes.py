@@ -37,7 +37,7 @@ class FaultsOfStripesTest(FaultsOfDisks):
         self.endure(*(device for device, _ in connected.values()))
         wait_until("all is still well", self.is_well, WELL_S)
         for name, (_, nqn) in connected.items():
-            (leg,) = first.ctl_json(f"volume show {name}")["volume"]["legs"]
+            (leg,) = first.record(name)["legs"]
             self.assertEqual(misfits(first, f"dnvme-raid-{leg['uuid']}"), 0, name)
             self.host.disconnect(nqn)
             first.ctl(f"volume detach {name} host1")

@@ -90,7 +90,7 @@ class AskedFronts(Fronts):
     def make_head(self) -> tuple[str, str]:
         """Over both controllers: its device and the subsystem's NQN."""
         nqn = self.connect_through_both("ask", PATIENCE)
-        uuid = self.nodes[0].ctl_json("volume show v1")["volume"]["uuid"]
+        uuid = self.nodes[0].record("v1")["uuid"]
         wait_until("both namespaces are there", lambda: len(self.host.machine.run(
             "ls /dev/nvme*n1 2>/dev/null; true").stdout.split()) == 2)
         self.host.machine.run(MAKE_HEAD.format(uuid=uuid, nqn=nqn, policy=self.policy))

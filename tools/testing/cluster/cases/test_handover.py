@@ -103,7 +103,7 @@ class Apart(ClusterCase):
         said: list[str] = []
 
         def has_served() -> bool:
-            volume = asked.ctl_json("volume show v1")["volume"]
+            volume = asked.record("v1")
             if said and volume.get("owner", 0) == controller:
                 return not awaits_new_owner(volume)
             activated = asked.ctl(" ".join(words), check=False)
@@ -162,7 +162,7 @@ class Apart(ClusterCase):
 
     @staticmethod
     def has_let_go(asked: StorageNode) -> bool:
-        return bool(asked.ctl_json("volume show v1")["volume"].get("handover", {}).get("released"))
+        return bool(asked.record("v1").get("handover", {}).get("released"))
 
     def delete_leaves_nothing(self, nqn: str) -> None:
         self.host.disconnect(nqn)
@@ -282,7 +282,7 @@ class MemberHoldsTest(Apart):
         wait_until("a gate holds", lambda: first.machine.run(HOLDS).stdout != "")
         asked = second.machine.start(f"{BIN}/dnvmectl volume activate v1 --controller 1")
         wait_until("it is to let go", lambda: bool(
-            second.ctl_json("volume show v1")["volume"].get("owner", 0)) or asked.ended())
+            second.record("v1").get("owner", 0)) or asked.ended())
         first.daemon.kill("CONT")
         activated = asked.wait()
         self.assertIn(activated.status, (0, GOES_ON), activated.stderr)
@@ -318,7 +318,7 @@ class NodeLossTest(Apart):
         wait_until("store1 is offline", lambda: self.presence("store1") == "offline")
         time.sleep(UNDISTURBED_S)
         load.wait_writes()
-        self.assertEqual(second.ctl_json("volume show v1")["volume"].get("owner", 0), 0)
+        self.assertEqual(second.record("v1").get("owner", 0), 0)
         first.machine.power_cut()
         self.wait_served_by(1, "degraded")
         load.wait_writes()
@@ -362,6 +362,6 @@ class HostViewTest(Apart):
         wait_until("the host has both paths", lambda: self.host.states() == {"live"})
         time.sleep(BELIEVED_S)
         load.wait_writes()
-        self.assertEqual(second.ctl_json("volume show v1")["volume"]["epoch"], 2)
+        self.assertEqual(second.record("v1")["epoch"], 2)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)

@@ -10,7 +10,7 @@ import re
 import time
 from contextlib import contextmanager, nullcontext
 from itertools import product
-from typing import Any, Iterator
+from typing import Iterator
 
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
@@ -97,7 +97,7 @@ class StandbyIsOutOfReachTest(Faults):
         with self.states_if_it_fails(), self.loses_power(self.nodes[0]):
             self.wait_served_by(2, "degraded")
             load.wait_writes()
-            self.assertEqual(self.nodes[2].ctl_json("volume show v1")["volume"]["epoch"], 2)
+            self.assertEqual(self.nodes[2].record("v1")["epoch"], 2)
         self.wait_whole()
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
@@ -151,11 +151,8 @@ class FrontCannotStartTest(FaultsBelowHead):
 
     leaves_guests = False
 
-    def front(self) -> dict[str, Any]:
-        return dict(self.nodes[1].ctl_json("volume show v1")["volume"])
-
     def test_its_leg_goes_to_the_other_front(self) -> None:
-        first = self.nodes[0]
+        first, second = self.nodes
         self.create()
         device, nqn = self.make_head()
         load = Load(self.host, device)
@@ -163,8 +160,8 @@ class FrontCannotStartTest(FaultsBelowHead):
         # Not all of the host: the store is there, too.
         first.machine.run("nft add rule inet connections output "
                           f"ip daddr {self.host.machine.address} tcp sport 4420-5443 drop")
-        wait_until("the head has had the front shut", lambda: int(self.front()["epoch"]) > 1)
-        wait_until("it is reopened", lambda: not self.front()["shut"])
+        wait_until("the head has had the front shut", lambda: int(second.record("v1")["epoch"]) > 1)
+        wait_until("it is reopened", lambda: not second.record("v1")["shut"])
         load.wait_writes()
         self.assertEqual([self.owner_of(leg) for leg in LEGS], ["store1", "store2"])
         with self.states_if_it_fails(), self.gets_no_blocks(first):
@@ -237,10 +234,7 @@ class LastingFaults(FaultsOfDisks):
     def syncs(self) -> set[str]:
         """Of all members."""
         return {member["sync"] for part in self.parts
-                for leg in self.record_of(part)["legs"] for member in leg["members"]}
-
-    def record_of(self, part: str) -> dict[str, Any]:
-        return dict(self.nodes[0].ctl_json(f"volume show {part}")["volume"])
+                for leg in self.nodes[0].record(part)["legs"] for member in leg["members"]}
 
     @contextmanager
     def in_handover(self) -> Iterator[None]:
@@ -250,14 +244,14 @@ class LastingFaults(FaultsOfDisks):
         request = self.nodes[0].machine.start(
             f"{BIN}/dnvmectl --timeout 30 volume activate {self.moved} --controller 1")
         wait_until("all receipts are there", self.has_receipts)
-        self.assertTrue(awaits_new_owner(self.record_of(self.moved)), "the moment was missed")
+        self.assertTrue(awaits_new_owner(self.nodes[0].record(self.moved)), "the moment was missed")
         yield
         for node in self.nodes:
             node.machine.run("nft delete table inet connections")
         request.wait()
 
     def has_receipts(self) -> bool:
-        volume = self.record_of(self.moved)
+        volume = self.nodes[0].record(self.moved)
         return volume.get("owner") == 1 and all(
             receipt.get("drained") for receipt in volume["handover"]["receipts"])
 
@@ -275,7 +269,7 @@ class LastingFaults(FaultsOfDisks):
         """So each fault meets the same owners. A move also ends the leader's pause."""
         def is_back() -> bool:
             self.nodes[0].ctl(f"volume activate {part} --controller 0", check=False)
-            return not self.record_of(part).get("owner", 0) and self.is_well()
+            return not self.nodes[0].record(part).get("owner", 0) and self.is_well()
         wait_until("it has its first owner again", is_back, WELL_S)
 
 

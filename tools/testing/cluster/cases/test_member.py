@@ -114,7 +114,7 @@ class MemberTest(ClusterCase):
 
     def sync(self, uuid: str) -> str:
         """What the store says of a member."""
-        (leg,) = self.nodes[0].ctl_json("volume show v1")["volume"]["legs"]
+        (leg,) = self.nodes[0].record("v1")["legs"]
         return str(next(member["sync"] for member in leg["members"] if member["uuid"] == uuid))
 
     def gates(self, uuid: str) -> str:

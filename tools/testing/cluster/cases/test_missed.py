@@ -52,7 +52,7 @@ class Missed(Apart):
         self.owner, self.other = self.nodes
         self.owner.ctl(f"{CREATE} {self.more_options}")
         # The disks have what earlier volumes left.
-        self.mark = self.owner.ctl_json("volume show v1")["volume"]["uuid"]
+        self.mark = self.owner.record("v1")["uuid"]
         (self.near, _), (self.far, _), *_ = self.members()
         self.owner.machine.run(self.write("old"))
         wait_until("the marks of a new array are gone", lambda: not self.has_marks())
@@ -89,7 +89,7 @@ class MissedTest(Missed):
     @soak_only
     def test_dm_raid_by_itself_forgets_that(self) -> None:
         """The negative run: the array is assembled once as by anybody, before dnvmed is there."""
-        near, _ = self.owner.ctl_json("volume show v1")["volume"]["legs"][0]["members"]
+        near, _ = self.owner.record("v1")["legs"][0]["members"]
         self.miss_a_write()
         self.owner.machine.boot()
         start, size = (int(near[key]) // SECTOR for key in ("offset_bytes", "size_bytes"))

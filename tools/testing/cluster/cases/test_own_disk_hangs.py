@@ -70,7 +70,7 @@ class OwnDiskHangsTest(Apart):
         # Not on disk1: Linux may keep a flush behind the write that hangs there.
         second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1b", check=False)
         wait_until("v2 serves", lambda: second.health("v2") == "ok")
-        uuid = second.ctl_json("volume show v2")["volume"]["uuid"]
+        uuid = second.record("v2")["uuid"]
         # Not leftovers(): nobody can list the ports of nvmet while one of them waits to go.
         self.assertIn(uuid, first.machine.run("dmsetup ls").stdout)
         second.ctl("volume delete v2 --yes", check=False)
@@ -142,7 +142,7 @@ class OwnerIsStuckTest(Apart):
         if asks:
             second.ctl("volume activate v1 --controller 1", check=False)
         self.wait_served_by(1, "degraded")
-        volume = second.ctl_json("volume show v1")["volume"]
+        volume = second.record("v1")
         self.assertEqual("own_moves" in volume, not asks, "whether the leader has begun it")
         load.wait_writes(share=1)
         self.assertIn("disk disk1 on node store1: it does not answer",

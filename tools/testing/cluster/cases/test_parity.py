@@ -16,7 +16,7 @@ FORCE = "volume activate v1 --force-stale -yy --controller"
 def parity_misfits(owner: StorageNode) -> int:
     """In the only leg of v1, when it has all its members again."""
     wait_until("it is whole", lambda: owner.health("v1") == "ok")
-    (leg,) = owner.ctl_json("volume show v1")["volume"]["legs"]
+    (leg,) = owner.record("v1")["legs"]
     return misfits(owner, f"dnvme-raid-{leg['uuid']}")
 
 

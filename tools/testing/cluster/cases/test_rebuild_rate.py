@@ -69,7 +69,8 @@ class Rebuilt(Apart):
         load.assert_verified()
 
     def hurry(self) -> None:
-        self.assertTrue(self.members(sync="rebuilding"), "the copy has ended too early")
+        rebuilt = {disk for _, disk in self.members(sync="rebuilding")}
+        self.assertTrue(rebuilt & {"disk2", "disk2b"}, "the copy has ended too early")
         self.owner.ctl("volume set v1 --rebuild-rate 1G")
         self.wait_whole()
         self.assertNotIn("dnvme-raid", self.owner.ctl(

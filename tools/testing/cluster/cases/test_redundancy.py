@@ -87,7 +87,7 @@ class RedundancyTest(NodeCase):
 
     def assert_parity_fits(self, volume: str) -> None:
         """dm-raid reads all of it and finds no stripe that does not fit."""
-        leg = self.node.ctl_json(f"volume show {volume}")["volume"]["legs"][0]["uuid"]
+        leg = self.node.record(volume)["legs"][0]["uuid"]
         self.assertEqual(misfits(self.node, f"dnvme-raid-{leg}"), 0)
 
 

@@ -43,7 +43,7 @@ class ReplaceTest(NodeCase):
         """Names, in the order of the members."""
         names = {view["disk"]["uuid"]: str(view["disk"]["name"])
                  for view in self.node.ctl_json("disk list")["disks"]}
-        (leg,) = self.node.ctl_json("volume show v1")["volume"]["legs"]
+        (leg,) = self.node.record("v1")["legs"]
         return [names[member["disk_uuid"]] for member in leg["members"]]
 
     def problem(self) -> str:

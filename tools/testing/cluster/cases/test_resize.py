@@ -81,7 +81,7 @@ class ResizeTest(NodeCase):
 
     def leg(self, volume: str) -> str:
         """Uuid of the first one."""
-        return str(self.node.ctl_json(f"volume show {volume}")["volume"]["legs"][0]["uuid"])
+        return str(self.node.record(volume)["legs"][0]["uuid"])
 
     def assert_array_is_whole(self, volume: str) -> None:
         """dm-raid counts all of the array, and so does its write-intent bitmap."""
@@ -127,7 +127,7 @@ class ThinTest(NodeCase):
 
     def pool_mib(self) -> int:
         """What the volume has taken of its disk."""
-        (leg,) = self.node.ctl_json("volume show v1")["volume"]["legs"]
+        (leg,) = self.node.record("v1")["legs"]
         return int(leg["pool_data_bytes"]) >> 20
 
 

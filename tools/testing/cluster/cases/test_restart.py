@@ -66,7 +66,7 @@ class RestartTest(ClusterCase):
         second.ctl("volume create v2 --size 64M --node store2 --place 0.0=disk2")
         nqn = argument_of(line := second.ctl("volume attach v2 host1").stdout.strip(), "-n")
         self.host.connect(line)
-        volume = second.ctl_json("volume show v2")["volume"]["uuid"]
+        volume = second.record("v2")["uuid"]
         self.assertEqual(self.last_of_two_writes(self.host.machine, volume), "B",
                          "a host writes to a volume")
 
@@ -113,12 +113,12 @@ class RestartTest(ClusterCase):
 
     def epochs(self) -> list[int]:
         """Of the volume's front, and of its leg."""
-        volume = self.nodes[1].ctl_json("volume show v1")["volume"]
+        volume = self.nodes[1].record("v1")
         return [int(volume["epoch"]), int(volume["legs"][0]["epoch"])]
 
     def assert_fenced_off(self) -> None:
         """Each member has its receipt, which its node gave after it had fenced the gate."""
-        volume = self.nodes[1].ctl_json("volume show v1")["volume"]
+        volume = self.nodes[1].record("v1")
         receipts = volume["handover"]["receipts"]
         self.assertEqual([receipt["drained"] for receipt in receipts], [True, True])
         for receipt in receipts:

@@ -40,7 +40,7 @@ class SitesOfLegs(Faults):
         names = {view["disk"]["uuid"]: view["disk"]["name"]
                  for view in first.ctl_json("disk list")["disks"]}
         return sorted(names[member["disk_uuid"]] for leg in LEGS for member in
-                      first.ctl_json(f"volume show {leg}")["volume"]["legs"][0]["members"]
+                      first.record(leg)["legs"][0]["members"]
                       if member["sync"] == "stale")
 
     def part(self) -> list[str]:

@@ -90,7 +90,7 @@ class SpreadTest(Apart):
         load.wait_writes()
         third.ctl("node maintenance store2 off")
         for leg in ("v1/0", "v1/1"):
-            if third.ctl_json(f"volume show {leg}")["volume"].get("owner"):
+            if third.record(leg).get("owner"):
                 self.hand_over(leg, 0)
         load.assert_verified()
         self.assertIn("keep a standby", third.ctl("volume set v1 --standbys 0", check=False).stderr)
@@ -157,7 +157,7 @@ class SpreadTest(Apart):
         self.host.machine.start(f"dd if=/dev/zero of={device} bs=1M count=4 oflag=direct")
         wait_until("the leg holds", lambda: "holds I/O" in first.ctl("volume show v1/0").stdout)
         wait_until("store3 is offline", lambda: self.presence("store3") == "offline")
-        front = "/dev/mapper/dnvme-front-" + second.ctl_json("volume show v1")["volume"]["uuid"]
+        front = "/dev/mapper/dnvme-front-" + second.record("v1")["uuid"]
         directory = first.machine.run(f"stat -Lc /sys/dev/block/%Hr:%Lr {front}").stdout.strip()
         wait_until("a write of the host is held", lambda: has_write(first.machine, directory))
         second.ctl("volume detach v1 host1", check=False)

@@ -110,7 +110,7 @@ class StoreReturnsTest(Apart):
     def data_path(self) -> list[Any]:
         """All that a host's I/O could have had to wait for: another owner or member, a table, a
         connection that was made anew."""
-        return [self.nodes[1].ctl_json("volume show v1")["volume"],
+        return [self.nodes[1].record("v1"),
                 self.host.machine.run(CONNECTIONS).stdout,
                 *(node.kernel_objects(events=False) + self.connections(node)
                   for node in self.nodes)]

@@ -61,7 +61,7 @@ class TwoHostsTest(Apart):
         # Longer, too, than a volume that has just moved stays anyway.
         time.sleep(3 * BELIEVED_S)
         self.loads[0].wait_writes()
-        self.assertEqual(second.ctl_json("volume show v1")["volume"]["epoch"], 2)
+        self.assertEqual(second.record("v1")["epoch"], 2)
         for node in (first, second):
             node.machine.run(MEND_LINK)
         self.finish()

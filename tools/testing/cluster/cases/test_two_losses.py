@@ -53,5 +53,5 @@ class TwoLossesTest(ClusterCase):
         wait_until(f"controller {owner} serves, {health}", is_so)
 
     def in_sync(self) -> int:
-        (leg,) = self.nodes[2].ctl_json("volume show v1")["volume"]["legs"]
+        (leg,) = self.nodes[2].record("v1")["legs"]
         return sum(member["sync"] == "in-sync" for member in leg["members"])

@@ -165,7 +165,7 @@ class ClusterCase(SharedCase):
         """Of volume v1, all or those with this sync: uuid of each, and the name of its disk."""
         disks = {view["disk"]["uuid"]: view["disk"]["name"]
                  for view in self.nodes[asked].ctl_json("disk list")["disks"]}
-        (leg,) = self.nodes[asked].ctl_json("volume show v1")["volume"]["legs"]
+        (leg,) = self.nodes[asked].record("v1")["legs"]
         return [(member["uuid"], disks[member["disk_uuid"]]) for member in leg["members"]
                 if sync in ("", member["sync"])]
 

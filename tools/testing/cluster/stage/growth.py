@@ -33,7 +33,7 @@ def resize_behind_its_back(asked: StorageNode, stopped: StorageNode, mib: int) -
         assert stopped.daemon
         stopped.daemon.kill("STOP")
         asked.ctl(resize, check=False)
-        if int(asked.ctl_json("volume show v1")["volume"]["size_bytes"]) == mib * MIB:
+        if int(asked.record("v1")["size_bytes"]) == mib * MIB:
             return True
         stopped.daemon.kill("CONT")
         wait_until("it is online again", lambda: asked.ctl(f"{resize} --dry-run", check=False).ok)

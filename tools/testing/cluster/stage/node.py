@@ -102,6 +102,10 @@ class StorageNode:
             raise CommandFailed(asked[-1])
         return json.loads(asked[-1].stdout)
 
+    def record(self, volume: str) -> dict[str, Any]:
+        """Of a volume, in the store."""
+        return dict(self.ctl_json(f"volume show {volume}")["volume"])
+
     def health(self, volume: str) -> str:
         """Of a volume, in one word."""
         return str(self.ctl_json(f"volume show {volume}")["health"])

@@ -41,7 +41,7 @@ def members_of(node: StorageNode, volume: str) -> list[Member]:
     """The members of the only leg, in the order in which dm-raid has them."""
     run = node.machine.run
     found = []
-    for record in node.ctl_json(f"volume show {volume}")["volume"]["legs"][0]["members"]:
+    for record in node.record(volume)["legs"][0]["members"]:
         words = run(f"dmsetup table dnvme-ld-{record['uuid']}").stdout.split()
         serial = run(["cat", f"/sys/dev/block/{words[3]}/serial"]).stdout.strip()
         found.append(Member(serial, int(words[4]), int(words[1])))
