@@ -60,8 +60,8 @@ same "before the controller is live" connecting "$(state_of_b)"
 end_silence
 check "it is live all the same" wait_for reads state_of_b live
 tc qdisc del dev lo root
-same "with one connection of two" 1 "$(connections | wc -l)"
+same "with those of its I/O queues only" "$(nproc)" "$(connections | wc -l)"
 check "the head uses b again" put h/paths/b enable=1
-check "b gets all of its connections" wait_for has_connections 2
+check "b gets all of its connections" wait_for has_connections $(($(nproc) + 1))
 check "and is well" wait_for path_is h b ready
 end
