@@ -173,12 +173,12 @@ static void take_expired(struct mp_head *head, struct bio_list *list, unsigned l
 	}
 }
 
-/* Jiffies until the oldest of @list expires. */
+/* Jiffies until the oldest of @list expires. Another processor may have moved the clock on. */
 static unsigned long time_left(struct bio_list *list, unsigned long timeout)
 {
 	struct bio *clone = bio_list_peek(list);
 
-	return clone ? mp_io_of(clone)->queued + timeout - jiffies : timeout;
+	return clone ? timeout - min(timeout, jiffies - mp_io_of(clone)->queued) : timeout;
 }
 
 static void rearm_expiry(struct mp_head *head, unsigned long timeout)
