@@ -13,11 +13,7 @@ lane c
 check "a third one" add_path h c /dev/mapper/c
 check "all are active" wait_for has_names h 3
 before=("$(writes a)" "$(writes b)" "$(writes c)")
-# Each processor has a turn of its own.
-(
-	taskset -p 1 "$BASHPID" >/dev/null
-	for block in {0..8}; do write_block "$DISK" "$block" x; done
-)
+for block in {0..8}; do write_in_turn "$block" x; done
 same "each has its share" "3 3 3" \
 	"$(($(writes a) - before[0])) $(($(writes b) - before[1])) $(($(writes c) - before[2]))"
 refused "no path can be chosen" put h active_path=a

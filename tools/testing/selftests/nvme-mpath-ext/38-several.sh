@@ -56,8 +56,8 @@ for side in $SIDES; do check "$side was asked" asked "$ACTIVATE" "$side"; done
 end_agent
 
 check "a holds what it gets" msg a1 hold
-in_background write_block "$DISK" 1 x
-in_background write_block "$DISK" 2 x
+in_background write_in_turn 1 x
+in_background write_in_turn 2 x
 check "one of two writes is there" wait_for is held a1 1
 check "the other one is done" wait_for one_is_done
 before=$(letters)

@@ -110,6 +110,12 @@ in_background() {
 	PIDS+=($!)
 }
 
+# write_in_turn BLOCK LETTER: through the head, and always from the same processor: each goes round the
+# active paths by itself.
+write_in_turn() (
+	taskset -p 1 "$BASHPID" >/dev/null && write_block "$DISK" "$@"
+)
+
 remove_head() {
 	local path
 	echo 0 >"$HEADS/$1/enable"
