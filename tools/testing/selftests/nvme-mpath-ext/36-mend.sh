@@ -6,6 +6,8 @@
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
 
+QUEUES=$(($(nproc) + 1))
+
 # connections: from where the host has some to target b.
 connections() { ss -Htn state established "dport = :${PORT[b]}" | awk '{ sub(".*:", "", $3); print $3 }'; }
 has_connections() { [ "$(connections | wc -l)" = "$1" ]; }
@@ -20,14 +22,15 @@ slow() { tc qdisc add dev lo root netem delay 500ms; }
 
 # hold_all_but PORT: other connections to target b begin, and get no further. Nor does it hear of the end of
 # one, or it would forget the controller, and the host would have to connect anew. What is sent now never
-# arrives, however slowly: it is dropped before it is delayed.
+# arrives, however slowly: it is dropped before it is delayed. They stop at their Connect command, for which
+# the host waits a minute; for what comes before it waits only seconds.
 hold_all_but() {
 	nft -f - <<END
 table ip dnvme {
 	chain output {
 		type filter hook output priority 0;
 		tcp dport ${PORT[b]} tcp flags & rst == rst drop
-		tcp dport ${PORT[b]} tcp sport != $1 tcp flags & syn == 0 drop
+		tcp dport ${PORT[b]} tcp sport != $1 meta length gt 1024 drop
 	}
 }
 END
@@ -54,7 +57,7 @@ link_target b
 check "the first connection is that of the admin queue" wait_for has_connections 1
 ADMIN=$(connections)
 check "the others have to wait" hold_all_but "$ADMIN"
-check "another one is there" wait_for has_connections 2
+check "they are there" wait_for has_connections "$QUEUES"
 check "the first one ends" end_connection "$ADMIN"
 same "before the controller is live" connecting "$(state_of_b)"
 end_silence
@@ -62,6 +65,6 @@ check "it is live all the same" wait_for reads state_of_b live
 tc qdisc del dev lo root
 same "with those of its I/O queues only" "$(nproc)" "$(connections | wc -l)"
 check "the head uses b again" put h/paths/b enable=1
-check "b gets all of its connections" wait_for has_connections $(($(nproc) + 1))
+check "b gets all of its connections" wait_for has_connections "$QUEUES"
 check "and is well" wait_for path_is h b ready
 end
