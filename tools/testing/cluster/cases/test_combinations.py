@@ -12,7 +12,7 @@ from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import LONG_LEASE
 from stage.growth import MIB, size_of
-from stage.host import FIO, argument_of, fio_words
+from stage.host import FIO, fio_words
 from stage.load import Load
 
 REDUNDANCIES = ("none", "raid1", "raid5", "raid6", "raid10")
@@ -52,7 +52,7 @@ class Lives(Apart):
     def go_through(self, kinds: list[Kind]) -> None:
         """A volume of each kind, side by side."""
         volumes = {kind.name: self.make(kind) for kind in kinds}
-        devices = [device for device, _ in volumes.values()]
+        devices = list(volumes.values())
         self.write_and_verify(devices, self.size_mib)
         before = self.sums(devices, self.size_mib)
         cuts = self.cuts()
@@ -64,15 +64,10 @@ class Lives(Apart):
         self.write_and_verify(devices, 2 * self.size_mib)
         self.assertEqual(self.sums(devices, self.size_mib), before)
         self.assertEqual(self.cuts(), cuts, "the host had to reconnect")
-        for name, (_, nqn) in volumes.items():
-            self.host.disconnect(nqn)
-            self.nodes[0].ctl(f"volume detach {name} host1")
-            self.nodes[1].ctl(f"volume delete {name} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
-    def make(self, kind: Kind) -> tuple[str, str]:
-        """Its device on the host, and the NQN of its subsystem."""
+    def make(self, kind: Kind) -> str:
+        """Its device on the host."""
         self.nodes[0].ctl(f"volume create {kind.name} --size {self.size_mib}M "
                           f"--redundancy {kind.redundancy} --legs {kind.legs} "
                           f"--actives {kind.actives} --standbys {kind.standbys}")
@@ -81,7 +76,7 @@ class Lives(Apart):
         device = self.host.connect(lines[0])
         for line in lines[1:]:
             self.host.machine.run(line)
-        return device, argument_of(lines[0], "-n")
+        return device
 
     def cuts(self) -> list[int]:
         """How often each node has ended connections."""
@@ -108,9 +103,9 @@ class CombinationsTest(Lives):
     """Two nodes."""
 
     def test_every_value(self) -> None:
-        """And every pair of actives and standbys."""
-        self.go_through([Kind("none", 4, 1, 1), Kind("raid1", 2, 2, 1), Kind("raid5", 2, 1, 0),
-                         Kind("raid6", 1, 1, 1), Kind("raid10", 2, 2, 0)])
+        """And every pair of actives and standbys, and two actives with every number of legs."""
+        self.go_through([Kind("none", 4, 2, 0), Kind("raid1", 2, 2, 1), Kind("raid5", 2, 1, 0),
+                         Kind("raid6", 1, 1, 1), Kind("raid10", 1, 2, 0)])
 
     @soak_only
     def test_every_two_values(self) -> None:

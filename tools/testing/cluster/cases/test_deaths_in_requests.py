@@ -63,8 +63,7 @@ class DeathsInRequestsTest(Apart):
         self.walk("volume delete v1 --yes", lambda: self.volume().get("deleting", not self.view()),
                   fewest=15)
         self.assertIsNone(self.view())
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.wait_empty(*self.nodes)
 
     def make_mortal(self) -> None:
         for node in self.nodes:

@@ -49,13 +49,7 @@ class FaultsOfManyTest(Faults):
             self.assertTrue(fill.wait().ok, "a thin volume has run full")
         for number in range(min(len(self.fills), MOST_FILLS)):
             self.host.machine.run(self.of_fill(IS_FILLED, number))
-        for name, (_, nqn) in self.connected.items():
-            self.host.disconnect(nqn)
-            self.nodes[0].ctl(f"volume detach {name} host1")
-        for name in self.healths():
-            self.nodes[0].ctl(f"volume delete {name} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
     def healths(self) -> dict[str, str]:
         views = self.nodes[1].ctl_json("volume list")["volumes"]

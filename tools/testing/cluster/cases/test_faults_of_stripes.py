@@ -36,14 +36,10 @@ class FaultsOfStripesTest(FaultsOfDisks):
         connected = {name: self.attached(name, controllers=1) for name in MEMBERS}
         self.endure(*(device for device, _ in connected.values()))
         wait_until("all is still well", self.is_well, WELL_S)
-        for name, (_, nqn) in connected.items():
+        for name in connected:
             (leg,) = first.record(name)["legs"]
             self.assertEqual(misfits(first, f"dnvme-raid-{leg['uuid']}"), 0, name)
-            self.host.disconnect(nqn)
-            first.ctl(f"volume detach {name} host1")
-            first.ctl(f"volume delete {name} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
     def are_volumes_well(self) -> bool:
         return (all(self.nodes[1].health(name) == "ok" for name in MEMBERS)

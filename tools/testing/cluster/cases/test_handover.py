@@ -164,16 +164,6 @@ class Apart(ClusterCase):
     def has_let_go(asked: StorageNode) -> bool:
         return bool(asked.record("v1").get("handover", {}).get("released"))
 
-    def delete_leaves_nothing(self, nqn: str) -> None:
-        self.host.disconnect(nqn)
-        self.nodes[1].ctl("volume detach v1 host1")
-        self.nodes[1].ctl("volume delete v1 --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
-
-    def wait_empty(self, node: StorageNode) -> None:
-        wait_until("nothing is left", lambda: self.leftovers(node) == "")
-
 
 class HandoverTest(Apart):
     """Both nodes are well, or the first one stands still for a while."""

@@ -36,11 +36,7 @@ class LeaveTest(Apart):
         load.assert_verified()
         second.ctl("disk delete disk2 --yes")
         first.ctl("node delete store2 --yes")
-        self.host.disconnect(nqn)
-        first.ctl("volume detach v1 host1")
-        first.ctl("volume delete v1 --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
     def maintain(self, node: StorageNode) -> None:
         """Its volume goes to store2, and stays there."""

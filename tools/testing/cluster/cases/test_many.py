@@ -32,13 +32,7 @@ class ManyVolumesTest(Apart):
             load.wait_writes()
             load.assert_verified()
         first.boot()
-        self.host.machine.run("nvme disconnect-all")
-        for name in used:
-            second.ctl(f"volume detach {name} host1")
-        for number in range(COUNT):
-            second.ctl(f"volume delete v{number} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
     def loaded(self, name: str) -> Load:
         return Load(self.host, self.attached(name)[0], rate=RATE // 3)

@@ -59,8 +59,7 @@ class Missed(Apart):
 
     def delete(self) -> None:
         self.owner.ctl("volume delete v1 --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.wait_empty(*self.nodes)
 
     def write(self, word: str) -> str:
         return WRITE.format(word=f"{word}-{self.mark}")

@@ -55,7 +55,7 @@ class NodesTest(ClusterCase):
         for node in self.nodes:
             self.assertNotIn("dm device", node.first_run())
         self.host.disconnect(nqn)
-        self.delete_leaves_nothing()
+        self.delete_in_order()
 
     def test_node_restarts_with_nothing_but_its_disks(self) -> None:
         """One after the other: all that it had is built again from the store."""
@@ -73,7 +73,7 @@ class NodesTest(ClusterCase):
             wait_until("all is as before", lambda: list(map(self.shape, self.nodes)) == before)
         load.assert_verified()
         self.host.disconnect(nqn)
-        self.delete_leaves_nothing()
+        self.delete_in_order()
 
     @staticmethod
     def shape(node: StorageNode) -> set[str]:
@@ -122,7 +122,7 @@ class NodesTest(ClusterCase):
             f"-n nqn.2014-08.org.nvmexpress:uuid:{uuid}", check=False)
         self.assertNotEqual(refused.status, 0)
 
-    def delete_leaves_nothing(self) -> None:
+    def delete_in_order(self) -> None:
         """store2 keeps its export until store1 has let go, and not longer."""
         first, second = self.nodes
         exported = second.leftovers()

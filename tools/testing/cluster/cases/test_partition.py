@@ -99,8 +99,7 @@ class PartitionTest(Apart):
         first.start_daemon()
         wait_until("store1 has let go", lambda: self.has_let_go(second))
         second.ctl("volume delete v1 --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.wait_empty(*self.nodes)
         return answered
 
     def reader_on(self, node: StorageNode) -> Host:

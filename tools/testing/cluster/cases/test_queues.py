@@ -18,9 +18,10 @@ from stage.case import soak_only
 from stage.cluster import LONG_LEASE, configure
 from stage.host import argument_of
 
+WORKERS = 256
 CPUS = 8
 # With as many queues again for writes, one volume more than it takes.
-VOLUMES = 256 // (2 * CPUS) + 1
+VOLUMES = WORKERS // (2 * CPUS) + 1
 ON_EACH_QUEUE = "tools/testing/cluster/guest/each_queue.py"
 ENDING = "grep -l nvmet_sq_destroy /proc/[0-9]*/stack 2>/dev/null | wc -l"
 
@@ -36,7 +37,7 @@ class ManyQueuesTest(Apart):
 
     def test_node_accepts_connections_while_many_volumes_wait(self) -> None:
         line = self.exported("own", "disk1")
-        with self.queues_that_end(VOLUMES * 8):
+        with self.queues_that_end(each=8):
             self.host.connect(line)
         self.delete_all()
 
@@ -44,7 +45,7 @@ class ManyQueuesTest(Apart):
         configure(self.nodes[0], "[export]\nio_queues = 128")
         self.addCleanup(configure, self.nodes[0])
         line = self.exported("own", "disk1")
-        with self.queues_that_end(256):
+        with self.queues_that_end(each=2 * CPUS):
             connect = self.host.machine.start(line)
             wait_until("the host has come", lambda: self.backlog(line) > 0)
             time.sleep(BEYOND_KEEP_ALIVE_S)
@@ -63,12 +64,15 @@ class ManyQueuesTest(Apart):
         return int(listening.stdout.split()[1])
 
     @contextmanager
-    def queues_that_end(self, count: int) -> Iterator[None]:
-        """So many at store1, with I/O that has timed out at the host. It is done afterwards."""
+    def queues_that_end(self, each: int) -> Iterator[None]:
+        """So many a volume, with I/O that has timed out at the host. It is done afterwards."""
         first, second = self.nodes
         options = f"--nr-write-queues {CPUS} --keep-alive-tmo 120"
         devices = [self.host.connect(f"{self.exported(f'v{i}', 'disk2')} {options}")
                    for i in range(VOLUMES)]
+        with_admin = self.host.machine.run("cat /sys/class/nvme/*/queue_count").stdout.split()
+        self.assertEqual(with_admin, [str(each + 1)] * VOLUMES)
+        count = min(each * VOLUMES, WORKERS)
         self.host.machine.run([ON_EACH_QUEUE, *devices])  # the pools have these blocks then
         self.rig.partition(first.machine, second.machine)
         load = self.host.machine.start([ON_EACH_QUEUE, *devices])
@@ -77,11 +81,3 @@ class ManyQueuesTest(Apart):
             yield
             self.rig.heal()
             self.assertTrue(load.wait().ok, load.output("stderr"))
-
-    def delete_all(self) -> None:
-        self.host.machine.run("nvme disconnect-all")
-        for view in self.nodes[0].ctl_json("volume list")["volumes"]:
-            self.nodes[0].ctl(f"volume detach {view['volume']['name']} host1")
-            self.nodes[0].ctl(f"volume delete {view['volume']['name']} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)

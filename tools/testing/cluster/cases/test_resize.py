@@ -153,13 +153,9 @@ class ThinNodesTest(Apart):
         for device in devices.values():
             fio_on_the_end(self.host, device, 170, verify_only=1)
         first.boot()
-        self.host.machine.run("nvme disconnect-all")
         for name in devices:
             wait_until(f"{name} is whole", lambda: first.health(name) == "ok")
-            first.ctl(f"volume detach {name} host1")
-            first.ctl(f"volume delete {name} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
 
 @soak_only

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from rig import Machine
-from stage import StorageNode, wait_until
+from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.guests import kernel
@@ -64,8 +64,7 @@ class RestartTest(ClusterCase):
         self.assertEqual(last, "B", "a node writes to a member")
 
         second.ctl("volume create v2 --size 64M --node store2 --place 0.0=disk2")
-        nqn = argument_of(line := second.ctl("volume attach v2 host1").stdout.strip(), "-n")
-        self.host.connect(line)
+        self.host.connect(second.ctl("volume attach v2 host1").stdout.strip())
         volume = second.record("v2")["uuid"]
         self.assertEqual(self.last_of_two_writes(self.host.machine, volume), "B",
                          "a host writes to a volume")
@@ -78,12 +77,7 @@ class RestartTest(ClusterCase):
             wait_until("the first copy lands last",
                        lambda: self.last_of_two_writes(self.host.machine, volume) == "A")
             second.start_daemon()
-        self.host.disconnect(nqn)
-        second.ctl("volume detach v2 host1")
-        for name in ("v1", "v2"):
-            first.ctl(f"volume delete {name} --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
+        self.delete_all()
 
     def last_of_two_writes(self, first: Machine, uuid: str) -> str:
         """What is there when both are done, and the disk has no more to do."""
@@ -128,13 +122,3 @@ class RestartTest(ClusterCase):
                      log.index(f"remove dm device dnvme-gate-{uuid}"),
                      log.index(f"record the receipt of member {uuid}")]
             self.assertEqual(steps, sorted(steps))
-
-    def delete_leaves_nothing(self, nqn: str) -> None:
-        self.host.disconnect(nqn)
-        self.nodes[0].ctl("volume detach v1 host1")
-        self.nodes[0].ctl("volume delete v1 --yes")
-        for node in self.nodes:
-            self.wait_empty(node)
-
-    def wait_empty(self, node: StorageNode) -> None:
-        wait_until("nothing is left", lambda: self.leftovers(node) == "")

@@ -7,7 +7,7 @@ from stage import wait_until
 from stage.case import NodeCase, without_uuids
 from stage.host import FIO, Host, argument_of
 from stage.load import Load
-from stage.node import BIN
+from stage.node import BIN, NVMET
 
 CREATE = "volume create v1 --size 256M --legs 2 --redundancy raid1"
 
@@ -40,6 +40,13 @@ class VolumeTest(NodeCase):
         self.assertEqual(self.host[1].device(nqn), "")
         self.host[0].disconnect(nqn)
         self.delete("v1", 1)
+
+    def test_export_limits_its_queues(self) -> None:
+        """What for: see test_queues."""
+        self.node.ctl(CREATE)
+        limits = self.node.machine.run(f"cat {NVMET}/subsystems/*/attr_qid_max")
+        self.assertEqual(limits.stdout.split(), ["8"])
+        self.delete("v1")
 
     def test_node_is_a_host_as_well(self) -> None:
         """Connected by dnvmectl; dnvmed leaves a connection alone that is not its own."""

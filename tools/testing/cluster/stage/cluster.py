@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from rig import Disk, Machine
 
+from stage.conditions import wait_until
 from stage.etcd import Etcd
 from stage.guests import SharedCase, kernel
 from stage.host import Host
@@ -179,3 +180,23 @@ class ClusterCase(SharedCase):
 
     def leftovers(self, node: StorageNode) -> str:
         return node.leftovers() + self.connections(node)
+
+    def wait_empty(self, *nodes: StorageNode) -> None:
+        wait_until("nothing is left", lambda: not any(map(self.leftovers, nodes)))
+
+    def delete_leaves_nothing(self, nqn: str) -> None:
+        """Of v1, which is the only volume."""
+        self.host.disconnect(nqn)
+        self.nodes[1].ctl("volume detach v1 host1")
+        self.nodes[1].ctl("volume delete v1 --yes")
+        self.wait_empty(*self.nodes)
+
+    def delete_all(self) -> None:
+        """The same of whichever volumes there are."""
+        self.host.machine.run("nvme disconnect-all")
+        for view in self.nodes[0].ctl_json("volume list")["volumes"]:
+            name = view["volume"]["name"]
+            for host in view["volume"].get("hosts", []):
+                self.nodes[0].ctl(f"volume detach {name} {host}")
+            self.nodes[0].ctl(f"volume delete {name} --yes")
+        self.wait_empty(*self.nodes)
