@@ -13,6 +13,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 
 namespace dnvme::daemon {
 
@@ -132,6 +133,9 @@ void JobFinder::add(const v1::Volume& volume) {
     const std::string owner = places_.node_of(volume);
     if (volume.deleting() || volume.retires()) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
+        return;
+    }
+    if (!model::why_senseless(places_, volume).empty()) {
         return;
     }
     if (const auto made = std::ranges::count(volume.legs(), true, &v1::Leg::formatted);

@@ -14,6 +14,7 @@
 #include "model/names.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "node_status.h"
 #include "plan/leg_paths.h"
 #include "plan/references.h"
@@ -297,6 +298,10 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
         return {v1::HEALTH_DOWN,
                 failed ? kBeingDeleted
                        : fmt::format("{}: {}", kBeingDeleted, failed.error().message())};
+    }
+    if (seen.down.contains(volume.uuid()) &&
+        !model::why_senseless(model::Places(seen.cluster), volume).empty()) {
+        return {v1::HEALTH_UNKNOWN, why_down(seen, volume)};
     }
     if (!runs(seen, volume)) {
         return {v1::HEALTH_DOWN, why_down(seen, volume)};

@@ -11,6 +11,7 @@
 #include "model/parity.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
@@ -418,6 +419,9 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     }
     if (auto stays = check_not_deleting("volume", *volume); !stays) {
         return pass(stays.error());
+    }
+    if (auto sense = model::check_sense(context.cluster, *volume); !sense) {
+        return pass(sense.error());
     }
     if (request.force() && model::is_active_active(*volume)) {
         return shut_by_force(context, *volume);

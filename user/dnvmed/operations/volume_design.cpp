@@ -43,6 +43,9 @@ Result<Wish> fill_in(const model::Cluster& cluster, const v1::CreateVolumeReques
             Code::invalid,
             fmt::format("sectors of {} bytes are not possible: expected 512 or 4096", sector));
     }
+    if (request.redundancy() == v1::REDUNDANCY_SPREAD) {
+        return fail(Code::invalid, "'spread' is no redundancy to ask for: give several actives");
+    }
     const bool unspecified = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED;
     const auto shape = model::make_shape(unspecified ? v1::REDUNDANCY_NONE : request.redundancy(),
                                          request.members());

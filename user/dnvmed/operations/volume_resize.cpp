@@ -9,6 +9,7 @@
 #include "model/growth.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"
 #include "operations/intent.h"
@@ -89,6 +90,9 @@ Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeReque
     const auto volume = find_own_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
+    }
+    if (auto sense = model::check_sense(context.cluster, *volume); !sense) {
+        return pass(sense.error());
     }
     auto grown = grow(context, *volume, request);
     if (!grown) {

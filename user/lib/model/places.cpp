@@ -20,17 +20,27 @@ bool spans_nodes(const Places& places, const v1::Volume& volume) {
     return places.nodes_of(volume).size() > 1;
 }
 
+bool stands_on_volume(const Places& places, const v1::Volume& volume) {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return std::ranges::any_of(leg.members(),
+                                   [&](const auto& one) { return places.leg(one) != nullptr; });
+    });
+}
+
 }  // namespace
 
 Places::Places(const Cluster& cluster) {
     for (const auto& [name, disk] : cluster.disks)
         disks_[disk.uuid()] = &disk;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (!volume.leg_of().empty())
+        if (!volume.leg_of().empty() && !is_spread(volume))
             legs_[volume.uuid()] = &volume;
         if (is_spread(volume) && !volume.deleting())
             above_[namespace_of(volume)].push_back(&volume);
     }
+    // Whatever the records say, the way down from a volume has an end.
+    std::erase_if(legs_,
+                  [this](const auto& entry) { return stands_on_volume(*this, *entry.second); });
     for (const auto& [name, node] : cluster.nodes) {
         if (node.has_leave())
             leaving_.insert(name);

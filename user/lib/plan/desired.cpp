@@ -13,10 +13,24 @@
 #include "model/names.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "plan/desired_builder.h"
 #include "plan/parts.h"
 
 namespace dnvme::plan {
+
+void DesiredBuilder::build(const v1::Volume& volume) {
+    std::string flaw = volume.deleting() ? "" : model::why_senseless(places(), volume);
+    const bool is_shut = volume.shut() && !volume.deleting();
+    if (!flaw.empty())
+        desired_.down[volume.uuid()] = std::move(flaw);
+    else if (places().is_served_by(volume, settings_.node) && !is_shut)
+        build_whole(volume);
+    else
+        build_part(volume);
+    if (!volume.deleting())
+        keep_ports(volume);
+}
 
 /// A volume whose owner is here.
 void DesiredBuilder::build_whole(const v1::Volume& volume) {

@@ -63,15 +63,7 @@ class DesiredBuilder {
     }
 
   private:
-    void build(const v1::Volume& volume) {
-        const bool is_shut = volume.shut() && !volume.deleting();
-        if (places().is_served_by(volume, settings_.node) && !is_shut)
-            build_whole(volume);
-        else
-            build_part(volume);
-        if (!volume.deleting())
-            keep_ports(volume);
-    }
+    void build(const v1::Volume& volume);
     void build_whole(const v1::Volume& volume);
     void build_part(const v1::Volume& volume);
     void build_exports(const v1::Volume& volume, const std::string& node);

@@ -6,7 +6,6 @@
 #include <fmt/ranges.h>
 #include <linux/dm-dnvme.h>
 
-#include "model/growth.h"
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/names.h"
@@ -15,34 +14,6 @@
 #include "plan/desired_builder.h"
 
 namespace dnvme::plan {
-
-namespace {
-
-/// A record that no daemon of ours can have written; building from it would hurt.
-std::string why_senseless(const v1::Volume& volume) {
-    const auto shape = model::shape_of(volume);
-    if (!shape)
-        return fmt::format("its record is not one of this dnvmed: {}", shape.error().message());
-    const int members = static_cast<int>(shape->members);
-    if (volume.legs().empty())
-        return "its record has no legs";
-    if (!model::has_controller(volume, volume.owner()))
-        return fmt::format("its record names controller {} as owner, and it has {}", volume.owner(),
-                           volume.standbys_size() + 1);
-    for (const v1::Leg& leg : volume.legs()) {
-        if ((leg.members_size() != members && !model::is_moving(volume, leg)) ||
-            (leg.pool_block_bytes() == 0 && !model::is_spread(volume)))
-            return fmt::format(
-                "the record of its leg {} has {} members instead of {} or no block "
-                "size",
-                leg.uuid(), leg.members_size(), members);
-        if (leg.earlier_size() != model::resizes_of(volume))
-            return "the records of its legs tell of different numbers of resizes";
-    }
-    return "";
-}
-
-}  // namespace
 
 std::string DesiredBuilder::why_unusable(const v1::LogicalDisk& member) const {
     if (std::string why = reach_.why_absent(member); !why.empty())
@@ -103,8 +74,6 @@ std::set<std::string> DesiredBuilder::missing(const v1::Volume& volume, const v1
 }
 
 std::string DesiredBuilder::why_down(const v1::Volume& volume) const {
-    if (std::string why = why_senseless(volume); !why.empty())
-        return why;
     if (!model::has_let_go(volume))
         return fmt::format("waits for node {} to let go of it",
                            places().node_of(volume, volume.handover().from()));
@@ -133,8 +102,8 @@ bool DesiredBuilder::may_build_while_connecting(const v1::Volume& volume) const 
                std::ranges::all_of(leg.members(), will_be_there);
     };
     return volume.hosts().empty() && volume.leg_of().empty() && !model::is_spread(volume) &&
-           !volume.has_handover() && !volume.has_growth() && why_senseless(volume).empty() &&
-           why_unreachable(volume).empty() && std::ranges::all_of(volume.legs(), is_new);
+           !volume.has_handover() && !volume.has_growth() && why_unreachable(volume).empty() &&
+           std::ranges::all_of(volume.legs(), is_new);
 }
 
 std::string DesiredBuilder::why_not_served(std::uint32_t port_offset) const {

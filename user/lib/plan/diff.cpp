@@ -6,6 +6,9 @@
 
 #include "model/controllers.h"
 #include "model/names.h"
+#include "model/redundancy.h"
+#include "model/sense.h"
+#include "model/spread.h"
 #include "plan/parts.h"
 #include "plan/references.h"
 
@@ -33,6 +36,16 @@ class Keeper {
                 if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))
                     keep_member(model::logical_disk_nqn(member.uuid()));
             }
+        }
+    }
+
+    /// To legs that are volumes, at both ends.
+    void keep_paths(const model::Cluster& cluster, const v1::Volume& volume) {
+        for (const v1::Leg& leg : volume.legs()) {
+            if (leg.members().empty())
+                continue;
+            for (const auto& [name, node] : cluster.nodes)
+                keep_member(model::logical_disk_nqn(model::path_uuid(leg, name)));
         }
     }
 
@@ -90,8 +103,13 @@ KernelState with_down_volumes(const model::Cluster& cluster, Desired& desired,
     KernelState wanted = std::move(desired.kernel);
     Keeper keeper(desired, actual, wanted);
     for (const auto& [name, volume] : cluster.volumes) {
-        if (desired.down.contains(volume.uuid()))
-            keeper.keep(volume, attached_hosts(cluster, volume));
+        if (!desired.down.contains(volume.uuid()))
+            continue;
+        keeper.keep(volume, attached_hosts(cluster, volume));
+        // Of any other one it is known which of them are wanted.
+        if (model::is_spread(volume) &&
+            !model::why_senseless(model::Places(cluster), volume).empty())
+            keeper.keep_paths(cluster, volume);
     }
     return wanted;
 }

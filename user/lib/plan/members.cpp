@@ -12,6 +12,7 @@
 #include "model/moves.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "model/winning_side.h"
 #include "plan/portals.h"
 
@@ -387,7 +388,8 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
                                const Reach& reach, const MemberHistory& history) {
     MemberDecisions decisions;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.deleting() || !reach.places().has_legs_on(volume, node))
+        if (volume.deleting() || !reach.places().has_legs_on(volume, node) ||
+            !model::why_senseless(reach.places(), volume).empty())
             continue;
         const bool has_raid = model::has_raid(volume.redundancy());
         if (!has_raid)

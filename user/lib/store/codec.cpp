@@ -127,6 +127,11 @@ tl::unexpected<Error> refuse(const Entry& entry, const std::string& why) {
     return fail(Code::precondition, fmt::format("store key '{}': {}", entry.key, why));
 }
 
+/// A restore changes no record that is there.
+tl::unexpected<Error> refuse_as_lost(const Entry& entry, const std::string& why) {
+    return refuse(entry, why + ": restore the last backup into an empty store");
+}
+
 }  // namespace
 
 std::string key_of(const v1::Node& node) {
@@ -189,7 +194,7 @@ std::string encode(const v1::Head& head) {
 Result<v1::Record> decode(const Entry& entry) {
     v1::Record record;
     if (!record.ParseFromString(entry.value)) {
-        return refuse(entry, "the record is damaged: put back the last backup of the store");
+        return refuse_as_lost(entry, "the record is damaged");
     }
     if (record.schema_version() > kSchemaVersion) {
         return refuse(entry,
@@ -199,12 +204,10 @@ Result<v1::Record> decode(const Entry& entry) {
     }
     const std::string expected = key_of(record);
     if (record.schema_version() == 0 || expected.empty()) {
-        return refuse(entry, "the record is empty: put back the last backup of the store");
+        return refuse_as_lost(entry, "the record is empty");
     }
     if (expected != entry.key) {
-        return refuse(entry, fmt::format("the record behind it belongs to '{}': put back the last "
-                                         "backup of the store",
-                                         expected));
+        return refuse_as_lost(entry, fmt::format("the record behind it belongs to '{}'", expected));
     }
     return record;
 }

@@ -26,6 +26,7 @@ constexpr seconds kFailback{600};
 /// As the leader sees it: once a second, for hosts that both nodes have seen already.
 struct OwnerChoiceTest : Mirror {
     OwnerChoiceTest() {
+        volume().mutable_legs(0)->set_pool_block_bytes(64 << 10);
         see("n1", {"h1", "h2", "h3"});
         see("n2", {"h1", "h2", "h3"});
         EXPECT_FALSE(moves_within(seconds(600)));

@@ -36,6 +36,8 @@ class Node final : private store::ForwardingStore {
     Status ask(const daemon::Planner& planner);
     /// At requests that wait for other nodes. @p late: for the last time.
     void look_at_requests(bool late);
+    /// What its daemon would show. Needs is_free(), too.
+    daemon::Observation observe() { return agent_->observe().value(); }
 
     const std::string name;
     Machine& machine;
@@ -65,6 +67,7 @@ class Cluster {
   public:
     Cluster(Protections protections, bool takes_heads);
 
+    store::Store& store() { return *store_; }
     [[nodiscard]] model::Cluster records() const;
     /// The store hears who is online, and what they say.
     void tell_statuses();

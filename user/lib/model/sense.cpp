@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/sense.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "model/controllers.h"
+#include "model/fronts.h"
+#include "model/growth.h"
+#include "model/moves.h"
+#include "model/redundancy.h"
+#include "model/spread.h"
+
+namespace dnvme::model {
+namespace {
+
+bool do_resizes_agree(const v1::Volume& volume) {
+    const int resizes = resizes_of(volume);
+    const auto was_made = [&](std::int64_t resize) { return resize <= resizes; };
+    return std::ranges::count(volume.legs(), resizes, &v1::Leg::earlier_size) ==
+               volume.legs_size() &&
+           was_made(volume.growth().legs()) &&
+           std::ranges::all_of(volume.growth().fronts(), was_made);
+}
+
+std::string flaw_of(const Places& places, const v1::Volume& volume, const v1::Leg& leg,
+                    int members) {
+    if (leg.members_size() != members && !is_moving(volume, leg))
+        return fmt::format("has {} members instead of {}", leg.members_size(), members);
+    if (leg.pool_block_bytes() == 0 && !is_spread(volume))
+        return "has no block size";
+    for (const v1::LogicalDisk& member : leg.members()) {
+        const v1::Volume* below = places.leg(member);
+        if (below != nullptr ? !is_spread(volume) || below->leg_of() != namespace_of(volume)
+                             : is_spread(volume) && places.disk(member.disk_uuid()) != nullptr)
+            return fmt::format("cannot stand on {}", places.where(member));
+    }
+    return "";
+}
+
+}  // namespace
+
+std::string why_senseless(const Places& places, const v1::Volume& volume) {
+    const auto shape = shape_of(volume);
+    if (!shape)
+        return fmt::format("its record is not one of this dnvmed: {}", shape.error().message());
+    if (volume.legs().empty())
+        return "its record has no legs";
+    if (!volume.leg_of().empty() && volume.legs_size() > 1)
+        return "its record is that of one leg, and has several";
+    if (!has_controller(volume, volume.owner()))
+        return fmt::format("its record names controller {} as owner, and it has {}", volume.owner(),
+                           volume.standbys_size() + 1);
+    if (volume.uuid().empty())
+        return "its record has no uuid";
+    if (!do_resizes_agree(volume))
+        return "its record tells of different numbers of resizes";
+    for (const v1::Leg& leg : volume.legs()) {
+        const std::string flaw = flaw_of(places, volume, leg, static_cast<int>(shape->members));
+        if (!flaw.empty())
+            return fmt::format("by its record leg {} {}", leg.uuid(), flaw);
+    }
+    return "";
+}
+
+Status check_sense(const Cluster& cluster, const v1::Volume& volume) {
+    const Places places(cluster);
+    std::vector<const v1::Volume*> parts{&volume};
+    std::ranges::copy(fronts_of(cluster, volume), std::back_inserter(parts));
+    const auto legs = legs_of(cluster, volume);
+    std::ranges::copy(legs, std::back_inserter(parts));
+    for (const v1::Volume* part : parts) {
+        std::string why = why_senseless(places, *part);
+        if (why.empty() && is_spread(*part) && part->legs_size() != std::ssize(legs))
+            why = fmt::format("its record has {} legs, and there are {}", part->legs_size(),
+                              legs.size());
+        if (!why.empty())
+            return fail(Code::precondition,
+                        fmt::format("volume '{}': {}: delete it, or restore the last backup into "
+                                    "an empty store",
+                                    part->name(), why));
+    }
+    return {};
+}
+
+}  // namespace dnvme::model

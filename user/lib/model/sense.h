@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "model/places.h"
+
+/// Records of volumes that can be read, and that no daemon of ours should have written. Such a
+/// volume is neither built nor changed until it is deleted; all others go on. Pure.
+namespace dnvme::model {
+
+/// What is wrong with the record of @p volume, as "its record has no legs". Empty: it has legs,
+/// each of them its members, and what it names by a number is there.
+std::string why_senseless(const Places& places, const v1::Volume& volume);
+
+/// The same of all its fronts and legs. Errors: precondition (names the record).
+Status check_sense(const Cluster& cluster, const v1::Volume& volume);
+
+}  // namespace dnvme::model
