@@ -6,10 +6,11 @@ KDIR ?=#        a kernel build directory, instead of those of both stock kernels
 KERNEL ?= 6.12#  the stock kernel of `make vm`: 6.1 or 6.12; `make bench`: both, or this
 STEPS ?=#       what `make check` runs, instead of everything
 SOAK  ?=#       what `make soak` runs, such as fence-6.12, instead of everything
+SANITIZE ?=#    address or thread: user space with that sanitizer, in a folder of its own
 JOBS  ?= $(shell nproc)
 
 clang      := $(findstring clang,$(notdir $(CXX)))
-user-build := build/user$(if $(clang),-clang)
+user-build := build/user$(if $(clang),-clang)$(if $(SANITIZE),-$(SANITIZE))
 # On both stock kernels and with a report, unless one is named.
 bench-options := $(if $(filter file,$(origin KERNEL)),--report,--kernel $(KERNEL))
 # Where more guests are busy than there are processors: no thread of an emulator pushes another
@@ -43,7 +44,8 @@ else
 endif
 
 configure-user: setup
-	@cmake -S user -B $(user-build) -G Ninja -DCMAKE_CXX_COMPILER=$(CXX) --log-level=WARNING
+	@cmake -S user -B $(user-build) -G Ninja -DCMAKE_CXX_COMPILER=$(CXX) --log-level=WARNING \
+		-DDNVME_SANITIZE=$(SANITIZE)
 
 user: configure-user ## build dnvmed and dnvmectl, and their tests
 	@cmake --build $(user-build) --parallel $(JOBS)

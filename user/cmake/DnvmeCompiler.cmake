@@ -7,7 +7,7 @@ endif()
 # Functions and lines are what a backtrace needs. All of the types of gRPC and protobuf in each object
 # would take as long to write as everything else that the compiler does.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
-set(DNVME_SANITIZE "" CACHE STRING "sanitizers to build with, such as address,undefined")
+set(DNVME_SANITIZE "" CACHE STRING "a sanitizer to build with: address or thread")
 option(DNVME_PCH "precompile headers that nearly every file includes" ON)
 option(DNVME_UNITY "compile the files of a folder eight at a time, which takes half the time" ON)
 option(DNVME_CCACHE "take from ccache, if it is installed, what was compiled before in any clone" ON)
@@ -33,7 +33,13 @@ endif()
 add_compile_options(-fPIE -pthread -fdiagnostics-color=auto)
 add_link_options(-pie -pthread)
 if(DNVME_SANITIZE)
-    add_compile_options(-fsanitize=${DNVME_SANITIZE} -fno-sanitize-recover=all
-                        -fno-omit-frame-pointer)
+    set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1 -DNDEBUG")
+    add_compile_options(-fsanitize=${DNVME_SANITIZE} -fno-omit-frame-pointer)
     add_link_options(-fsanitize=${DNVME_SANITIZE})
+endif()
+# What else a single thread can do wrong is looked for in the same build.
+if(DNVME_SANITIZE STREQUAL address)
+    add_compile_options(-fsanitize=undefined -fno-sanitize=alignment,null,vptr,object-size
+                        -fno-sanitize-recover=all -D_GLIBCXX_ASSERTIONS)
+    add_link_options(-fsanitize=undefined)
 endif()
