@@ -228,9 +228,10 @@ void Comparison::compare_handovers(const v1::Volume& old, const v1::Volume& reco
         handover.served_unix_ms() == old.handover().served_unix_ms()) {
         return;
     }
-    std::vector<std::string> words{fmt::format(
-        "is served under epoch {}, {} ms after that was decided", record.epoch(),
-        std::max<std::int64_t>(0, handover.served_unix_ms() - handover.decided_unix_ms()))};
+    const auto decided = std::max<std::int64_t>(0, handover.decided_unix_ms());
+    std::vector<std::string> words{
+        fmt::format("is served under epoch {}, {} ms after that was decided", record.epoch(),
+                    std::max(decided, handover.served_unix_ms()) - decided)};
     for (const v1::Leg& leg : record.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             const auto& receipts = handover.receipts();

@@ -24,7 +24,7 @@ constexpr std::uint32_t kMostDoublings = 10;
 
 /// Either way: a clock that was wrong then must not hold up anything for longer.
 std::int64_t since_last(const v1::Volume& volume, std::int64_t now_unix_ms) {
-    return std::abs(now_unix_ms - volume.own_moves().last_unix_ms());
+    return std::abs(now_unix_ms - std::max<std::int64_t>(0, volume.own_moves().last_unix_ms()));
 }
 
 v1::Controller first_controller(const v1::Volume& volume) {
