@@ -37,7 +37,7 @@ constexpr std::array kOnceHarmful{"legs is missing",         "legs has its last 
                                   "legs.members is missing", "owner = 3",
                                   "redundancy = 6",          "uuid = ''"};
 constexpr unsigned kSecondsOfOne = 120;
-constexpr int kMostRounds = 12;
+constexpr int kRoundsToSettle = 12;
 
 template <class Request>
 using Verb = Result<daemon::Intent> (*)(const daemon::Context&, const Request&);
@@ -105,7 +105,7 @@ class BadInput : public testing::TestWithParam<Design> {
         return any;
     }
     void settle() {
-        for (int round = 0, quiet = 0; round < kMostRounds && quiet < 2; round++) {
+        for (int round = 0, quiet = 0; round < kRoundsToSettle && quiet < 2; round++) {
             quiet = run_all() ? 0 : quiet + 1;
             asked().look_at_requests(false);
         }
