@@ -409,6 +409,13 @@ Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step me
         });
 }
 
+Status DmClient::refresh(const plan::DmDevice& device) {
+    const Result<DmInfo> live = info(device.uuid);
+    if (!live)
+        return pass(live.error());
+    return run_slowly(*live, [device] { return suspend_and_resume(device); });
+}
+
 Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,
                             const std::function<void()>& meanwhile) {
     forget(device);

@@ -71,6 +71,8 @@ class DmClient {
     /// while the device runs. Error: also conflict (a number in the table is another device's by
     /// then).
     Status reload_stopped(const plan::DmDevice& device, SlowSteps::Step meanwhile);
+    /// Suspends and resumes: its target writes down what it knows. A slow step, see is_busy().
+    Status refresh(const plan::DmDevice& device);
     /// Of two tables, one live and one that an interrupted reload loaded, the live one stays.
     Status resume(const std::string& uuid);
     /// Waits a few seconds for a scanner that has it open. A slow step, see is_busy(); while it

@@ -69,13 +69,8 @@ struct LinuxKernel::Runner {
         if (!device)
             return pass(device.error());
         kernel.fail_no_more(a.device.uuid);
-        if (!plan::is_array(a.device))
-            return kernel.dm_.reload(*device);
-        // An array that stops writes down what its members have missed. The next one reads that
-        // while it gets its table, and drops it from the bitmap if it finds it older.
-        auto prepare = kernel.preparing(a);
-        return prepare ? kernel.dm_.reload_stopped(*device, *std::move(prepare))
-                       : Status(pass(prepare.error()));
+        return plan::is_array(a.device) ? kernel.reload_array(a, *device)
+                                        : kernel.dm_.reload(*device);
     }
     Status operator()(const plan::Fence&) const { return not_mine(); }
     Status operator()(const plan::FailHeld& a) const { return kernel.fail_held(a.uuid); }

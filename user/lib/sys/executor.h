@@ -94,6 +94,8 @@ class LinuxKernel final : public Kernel {
     /// nothing.
     Result<SlowSteps::Step> preparing(const plan::CreateDm& a);
     Result<SlowSteps::Step> preparing(const plan::ReloadDm& a);
+    /// @p device: that of @p a, with_numbers().
+    Status reload_array(const plan::ReloadDm& a, const plan::DmDevice& device);
     /// @p device with a table in the kernel's words.
     Result<plan::DmDevice> with_numbers(const plan::DmDevice& device);
     /// Error: whatever is wrong with a disk. What else is missing is just not in there.

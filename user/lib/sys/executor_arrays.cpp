@@ -65,6 +65,12 @@ bool lacks_member(const plan::DmDevice& array) {
     return std::ranges::count(plan::raid_metadata(array.table[0]), "") != 0;
 }
 
+/// Whether a mirror goes on without some member, and takes none in.
+bool stays_degraded(const plan::ReloadDm& a) {
+    return has_superblocks(a.device) && !has_parity(a.device) && lacks_member(a.device) &&
+           a.returning.empty() && a.device.table[0].params.find(" rebuild ") == std::string::npos;
+}
+
 std::vector<std::string> all_of(const MetadataPaths& paths) {
     std::vector<std::string> all;
     for (const auto& [position, path] : paths)
@@ -165,6 +171,19 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
             return pass(tried.error(), fmt::format("member {}", position));
     }
     return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
+}
+
+/// An array that stops writes down what its members have missed. The next one reads that while it
+/// gets its table, and drops it from the bitmap if it finds it older.
+Status LinuxKernel::reload_array(const plan::ReloadDm& a, const plan::DmDevice& device) {
+    auto prepare = preparing(a);
+    if (!prepare)
+        return pass(prepare.error());
+    if (Status loaded = dm_.reload_stopped(device, *std::move(prepare)); !loaded)
+        return loaded;
+    // The old array ends last, and leaves its own bitmap on the members. The new one clears no mark
+    // and may have no reason to write its own for hours: a crash would then cost a whole copy.
+    return stays_degraded(a) ? dm_.refresh(device) : Status();
 }
 
 }  // namespace dnvme::sys

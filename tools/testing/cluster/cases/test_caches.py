@@ -7,6 +7,7 @@ from cases.test_handover import Apart
 from stage import StorageNode
 from stage.case import soak_only
 from stage.load import Load
+from stage.raid import wait_unmarked
 
 # At most. md flushes its members whenever it writes their superblocks, as after 200 ms without a
 # write, and a power cut that comes right then finds nothing to lose.
@@ -37,6 +38,12 @@ class Caches(Apart):
     further_disks = []
     volatile = True
 
+    def fresh_load(self) -> tuple[Load, str]:
+        """On a new volume; and its NQN. A copy of all of it would hide what the bitmap misses."""
+        device, nqn = self.connected_mirror(size=SIZE)
+        wait_unmarked(self.nodes[0])
+        return Load(self.host, device, flushes=False, fresh=SIZE), nqn
+
     def assert_loses_writes(self, kinds: str) -> None:
         """Both nodes lose their power at once, while such devices do not write through."""
         self.assertTrue(any(self.loses_writes(kinds) for _ in range(POWER_CUTS)),
@@ -44,8 +51,7 @@ class Caches(Apart):
 
     def loses_writes(self, kinds: str) -> bool:
         """Of a load on a new volume, by one power cut."""
-        device, nqn = self.connected_mirror(size=SIZE)
-        load = Load(self.host, device, flushes=False, fresh=SIZE)
+        load, nqn = self.fresh_load()
         for node in self.nodes:
             node.stop_daemon("KILL")
         for node in self.nodes:
@@ -75,8 +81,7 @@ class CachesTest(Caches):
     def test_what_was_acknowledged_stays(self) -> None:
         """The owner's node loses its power, and then the one that has taken over."""
         first, second = self.nodes
-        device, nqn = self.connected_mirror(size=SIZE)
-        load = Load(self.host, device, flushes=False, fresh=SIZE)
+        load, nqn = self.fresh_load()
         first.machine.power_cut()
         self.wait_served_by(1, "degraded")
         load.wait_writes()

@@ -14,11 +14,12 @@ from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
+from stage.raid import wait_unmarked
 
 CREATE = ("volume create v1 --size 512M --redundancy raid1 --node store1 --place 0.0=disk1 "
           "--place 0.1=disk2")
-# A quarter of that, in sectors: what a member missed is next to nothing.
-MOST_SECTORS = 1 << 18
+# A quarter of that: what a member missed is next to nothing.
+MOST_BYTES = 128 << 20
 # Long enough for dozens of writes, short enough for the time-out of the host's I/O.
 A_WHILE = 3
 
@@ -37,6 +38,7 @@ class MemberTest(ClusterCase):
         wait_until("the volume serves", lambda: self.nodes[0].health("v1") == "ok")
         line = first.ctl("volume attach v1 host1").stdout.strip()
         device = self.host.connect(line)
+        wait_unmarked(first)
         load = Load(self.host, device)
         near, far = (next(uuid for uuid, disk in self.members() if disk == name)
                      for name in ("disk1", "disk2"))
@@ -94,8 +96,7 @@ class MemberTest(ClusterCase):
         second.boot()
         wait_until("the member is rebuilt", lambda: self.sync(member) == "in-sync")
         wait_until("the volume is whole", lambda: self.nodes[0].health("v1") == "ok")
-        written = second.machine.run("cat $(dirname $(grep -lx disk2 /sys/block/*/serial))/stat")
-        self.assertLess(int(written.stdout.split()[6]), MOST_SECTORS, "all of it was copied")
+        self.assertLess(second.bytes_written("disk2"), MOST_BYTES, "all of it was copied")
 
     def lose_member_without_gates(self, member: str, load: Load) -> None:
         """The negative run: nobody lives who could record it, and writes are acknowledged."""

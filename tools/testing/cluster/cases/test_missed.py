@@ -13,7 +13,7 @@ from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.growth import fio_on_the_end
 from stage.node import CRAWL, HURRY
-from stage.raid import MEMBER, RAID_METADATA, SECTOR
+from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR, wait_unmarked
 
 CREATE = "volume create v1 --size 64M --node store1 --place 0.0=disk1 --place 0.1=disk2"
 WRITE = ("yes {word} | dd of=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*') "
@@ -27,7 +27,6 @@ PAGE = 4096
 ARRAY_EVENTS_AT = 16
 EVENTS_AT = PAGE + 24
 CLEARED_AT = PAGE + 32
-MARKS_AT = PAGE + 256
 # Of a member.
 REGIONS = 16
 STOCK = """
@@ -40,6 +39,11 @@ dmsetup create s-raid --table \\
     "0 {data} raid raid1 3 0 region_size 8192 2 /dev/mapper/s-meta /dev/mapper/s-data - -"
 dmsetup remove s-raid s-meta s-data
 """
+
+
+def number_at(head: bytes, at: int) -> int:
+    """Of 64 bits."""
+    return int(struct.unpack_from("<Q", head, at)[0])
 
 
 class Missed(Apart):
@@ -55,7 +59,7 @@ class Missed(Apart):
         self.mark = self.owner.record("v1")["uuid"]
         (self.near, _), (self.far, _), *_ = self.members()
         self.owner.machine.run(self.write("old"))
-        wait_until("the marks of a new array are gone", lambda: not self.has_marks())
+        wait_unmarked(self.owner)
 
     def delete(self) -> None:
         self.owner.ctl("volume delete v1 --yes")
@@ -73,9 +77,6 @@ class Missed(Apart):
             f"dd if={METADATA.format(member=self.near)} bs={PAGE} count=2 iflag=direct | "
             "od -An -v -tx1").stdout)
 
-    def has_marks(self) -> bool:
-        return any(self.head()[MARKS_AT:MARKS_AT + REGIONS // 8])
-
 
 class MissedTest(Missed):
     """With two copies."""
@@ -84,6 +85,14 @@ class MissedTest(Missed):
         self.miss_a_write()
         self.owner.boot()
         self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+
+    @soak_only
+    def test_it_gets_no_more_than_it_has_missed(self) -> None:
+        self.write_without_it()
+        self.owner.machine.power_cut()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+        self.assertLess(self.other.bytes_written("disk2"), REGIONS * REGION // 2)
 
     @soak_only
     def test_dm_raid_by_itself_forgets_that(self) -> None:
@@ -114,12 +123,19 @@ class MissedTest(Missed):
         self.owner.boot()
         self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
 
-    def miss_a_write(self) -> None:
-        """Then the power goes, with a bitmap that is older than the superblock. The array of the
-        table before leaves it so if it ends late; here that is done by hand, once md is at rest."""
+    def write_without_it(self) -> None:
+        """Until the array has its next table, and nothing else is left of the member."""
         self.other.machine.power_cut()
         self.owner.machine.run(self.write("new"))
-        wait_until("the array has its next table", lambda: " A- " in self.array())
+        wait_until("its gates are gone",
+                   lambda: self.far not in self.owner.machine.run("dmsetup ls").stdout)
+
+    def miss_a_write(self) -> None:
+        """Then the power goes, with a bitmap that is older than the superblock. The array of the
+        table before leaves it so for a moment; here that is done by hand, once md is at rest."""
+        self.write_without_it()
+        head = self.head()
+        self.assertGreaterEqual(number_at(head, EVENTS_AT), number_at(head, ARRAY_EVENTS_AT))
         self.owner.stop_daemon("KILL")
         self.owner.machine.run("dmsetup suspend $(dmsetup ls --target raid | cut -f 1)")
         self.set_beside_events(EVENTS_AT, -1)
@@ -137,12 +153,9 @@ class MissedTest(Missed):
     def set_beside_events(self, at: int, more: int) -> None:
         """A number of the bitmap becomes the events of the superblock, and so many more."""
         head = bytearray(self.head())
-        struct.pack_into("<Q", head, at, struct.unpack_from("<Q", head, ARRAY_EVENTS_AT)[0] + more)
+        struct.pack_into("<Q", head, at, number_at(head, ARRAY_EVENTS_AT) + more)
         self.owner.machine.run(f"dd of={METADATA.format(member=self.near)} bs={PAGE} seek=1 "
                                "iflag=fullblock oflag=direct", stdin=bytes(head[PAGE:]))
-
-    def array(self) -> str:
-        return self.owner.machine.run("dmsetup status --target raid").stdout
 
 
 @soak_only

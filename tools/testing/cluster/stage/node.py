@@ -66,6 +66,11 @@ class StorageNode:
         self.machine.run(f"echo 1 > $(readlink -f $(dirname $(grep -lx {serial} "
                          "/sys/block/*/serial)))/device/../remove")
 
+    def bytes_written(self, serial: str) -> int:
+        """To a disk, since the machine has booted."""
+        stat = self.machine.run(f"cat $(dirname $(grep -lx {serial} /sys/block/*/serial))/stat")
+        return int(stat.stdout.split()[6]) * 512
+
     def plug_disks(self) -> None:
         """Those that were pulled are back, perhaps under other names."""
         self.machine.run("echo 1 > /sys/bus/pci/rescan")

@@ -15,8 +15,8 @@ BITMAP_OFFSET = 4096
 BITMAP_HEADER = 256
 BITMAP_BYTES = 4096 - BITMAP_HEADER
 REGION = 4 * MIB
-# For a shell on a node whose disks have one member: its device.
-MEMBER = "/dev/mapper/$(dmsetup ls | grep -o '^dnvme-ld-[^[:space:]]*')"
+# For a shell on a node with members: the device of one.
+MEMBER = "/dev/mapper/$(dmsetup ls | grep -m 1 -o '^dnvme-ld-[^[:space:]]*')"
 
 
 @dataclass
@@ -56,6 +56,14 @@ def dirty_regions(node: StorageNode, member: Member) -> list[int]:
         f"count={BITMAP_BYTES} bs=4096 status=none | od -An -v -tx1 | tr -d ' \\n'").stdout
     bits = int.from_bytes(bytes.fromhex(text), "little")
     return [i for i in range(member.data_sectors * SECTOR // REGION) if bits >> i & 1]
+
+
+def wait_unmarked(node: StorageNode) -> None:
+    """Until the first 16 regions of its member are clean. All of a new array is marked for some
+    seconds, and a member that is lost then gets all of it."""
+    marks = (f"dd if={MEMBER} bs={BITMAP_OFFSET} skip=1 count=1 iflag=direct | "
+             f"od -An -tu2 -j {BITMAP_HEADER} -N 2")
+    wait_until("the marks of a new array are gone", lambda: not int(node.machine.run(marks).stdout))
 
 
 class StockArray:
