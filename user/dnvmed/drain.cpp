@@ -16,6 +16,7 @@
 #include "model/moves.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "model/spread.h"
 #include "node_status.h"
 #include "plan/new_member.h"
@@ -96,6 +97,9 @@ Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     if (volume.deleting() || volume.retires() ||
         !(owns || (for_good && places_.nodes_of(volume).contains(node_)))) {
         return std::nullopt;
+    }
+    if (std::string flaw = model::why_senseless(places_, volume); !flaw.empty()) {
+        return fail(Code::precondition, std::move(flaw));
     }
     if (model::is_active_active(volume) && owns) {
         return leave_front(volume, for_good);

@@ -6,6 +6,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/parity.h"
+#include "model/sense.h"
 #include "standby_choice.h"
 
 namespace dnvme::daemon {
@@ -147,6 +148,9 @@ std::optional<Takeover> Judge::shut_front() const {
 }
 
 std::optional<Takeover> Judge::decide() const {
+    if (model::is_senseless(places_, volume_)) {
+        return std::nullopt;
+    }
     if (model::is_active_active(volume_)) {
         return shut_front();
     }

@@ -9,6 +9,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/sense.h"
 #include "node_status.h"
 
 namespace dnvme::daemon {
@@ -58,7 +59,8 @@ std::vector<v1::Volume> FrontChoice::reopened(const model::Cluster& cluster,
     std::vector<v1::Volume> reopened;
     for (const auto& [name, volume] : cluster.volumes) {
         if (volume.deleting() || volume.retires() || !model::may_reopen(volume) ||
-            !is_online(volume) || places.takes_leave(places.node_of(volume))) {
+            !is_online(volume) || places.takes_leave(places.node_of(volume)) ||
+            model::is_senseless(places, volume)) {
             continue;
         }
         const auto seen = before.find(volume.uuid());

@@ -135,7 +135,7 @@ void JobFinder::add(const v1::Volume& volume) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
     }
-    if (!model::why_senseless(places_, volume).empty()) {
+    if (model::is_senseless(places_, volume)) {
         return;
     }
     if (const auto made = std::ranges::count(volume.legs(), true, &v1::Leg::formatted);

@@ -11,6 +11,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/sense.h"
 #include "model/winning_side.h"
 #include "node_status.h"
 #include "planned_move.h"
@@ -459,7 +460,7 @@ std::optional<Aim> Look::aim(const v1::Volume& volume, const OwnerChoice::View& 
 std::optional<v1::Volume> Look::decide(const v1::Volume& volume,
                                        const OwnerChoice::View& view) const {
     const auto next = aim(volume, view);
-    if (!next) {
+    if (!next || model::is_senseless(places_, volume)) {
         return std::nullopt;
     }
     if (next->forced_after && needs_no_other(volume) && next->owner == volume.owner()) {

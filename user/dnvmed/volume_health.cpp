@@ -300,7 +300,7 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
                        : fmt::format("{}: {}", kBeingDeleted, failed.error().message())};
     }
     if (seen.down.contains(volume.uuid()) &&
-        !model::why_senseless(model::Places(seen.cluster), volume).empty()) {
+        model::is_senseless(model::Places(seen.cluster), volume)) {
         return {v1::HEALTH_UNKNOWN, why_down(seen, volume)};
     }
     if (!runs(seen, volume)) {

@@ -99,31 +99,6 @@ Status check_not_deleting(const char* noun, const Record& record) {
     return {};
 }
 
-/// What is done with a volume as a whole is not done with one of its parts.
-inline Status check_own(const v1::Volume& volume) {
-    if (!model::is_part(volume)) {
-        return {};
-    }
-    return fail(Code::precondition, "volume '" + volume.name() + "' is a " +
-                                        (volume.leg_of().empty() ? "front" : "leg") +
-                                        " of another: do it with that one");
-}
-
-/// A volume that stays, and is no part of another. Errors: not_found, precondition.
-inline Result<v1::Volume> find_own_volume(const Context& context, const std::string& name) {
-    auto volume = find(context.cluster.volumes, "volume", name);
-    if (!volume) {
-        return volume;
-    }
-    if (auto own = check_own(*volume); !own) {
-        return pass(own.error());
-    }
-    if (auto stays = check_not_deleting("volume", *volume); !stays) {
-        return pass(stays.error());
-    }
-    return volume;
-}
-
 /// The end of a delete: the agent forgot the record.
 template <class Record>
 Result<std::optional<v1::Event>> check_gone(const std::map<std::string, Record>& records,

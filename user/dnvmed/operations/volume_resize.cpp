@@ -9,10 +9,10 @@
 #include "model/growth.h"
 #include "model/places.h"
 #include "model/redundancy.h"
-#include "model/sense.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"
 #include "operations/intent.h"
+#include "operations/volumes.h"
 #include "plan/grow_legs.h"
 
 namespace dnvme::daemon {
@@ -90,9 +90,6 @@ Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeReque
     const auto volume = find_own_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
-    }
-    if (auto sense = model::check_sense(context.cluster, *volume); !sense) {
-        return pass(sense.error());
     }
     auto grown = grow(context, *volume, request);
     if (!grown) {

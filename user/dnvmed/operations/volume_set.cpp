@@ -6,7 +6,6 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
-#include "model/sense.h"
 #include "model/spread.h"
 #include "operations/afterwards.h"
 #include "operations/controllers.h"
@@ -197,9 +196,6 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     auto volume = find_own_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
-    }
-    if (auto sense = model::check_sense(context.cluster, *volume); !sense) {
-        return pass(sense.error());
     }
     if (auto sound = check(request, *volume); !sound) {
         return pass(sound.error());

@@ -6,8 +6,35 @@
 #include "model/fronts.h"
 #include "model/handover.h"
 #include "model/places.h"
+#include "model/sense.h"
 
 namespace dnvme::daemon {
+
+Status check_own(const v1::Volume& volume) {
+    if (!model::is_part(volume)) {
+        return {};
+    }
+    return fail(Code::precondition,
+                fmt::format("volume '{}' is a {} of another: do it with that one", volume.name(),
+                            volume.leg_of().empty() ? "front" : "leg"));
+}
+
+Result<v1::Volume> find_own_volume(const Context& context, const std::string& name) {
+    auto volume = find(context.cluster.volumes, "volume", name);
+    if (!volume) {
+        return volume;
+    }
+    if (auto own = check_own(*volume); !own) {
+        return pass(own.error());
+    }
+    if (auto stays = check_not_deleting("volume", *volume); !stays) {
+        return pass(stays.error());
+    }
+    if (auto sense = model::check_sense(context.cluster, *volume); !sense) {
+        return pass(sense.error());
+    }
+    return volume;
+}
 
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume) {
     const model::Places places(context.cluster);

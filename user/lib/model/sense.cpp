@@ -31,6 +31,8 @@ std::string flaw_of(const Places& places, const v1::Volume& volume, const v1::Le
     if (leg.pool_block_bytes() == 0 && !is_spread(volume))
         return "has no block size";
     for (const v1::LogicalDisk& member : leg.members()) {
+        if (member.disk_uuid() == volume.uuid())
+            return "stands on itself";
         const v1::Volume* below = places.leg(member);
         if (below != nullptr ? !is_spread(volume) || below->leg_of() != namespace_of(volume)
                              : is_spread(volume) && places.disk(member.disk_uuid()) != nullptr)
@@ -49,9 +51,13 @@ std::string why_senseless(const Places& places, const v1::Volume& volume) {
         return "its record has no legs";
     if (!volume.leg_of().empty() && volume.legs_size() > 1)
         return "its record is that of one leg, and has several";
-    if (!has_controller(volume, volume.owner()))
-        return fmt::format("its record names controller {} as owner, and it has {}", volume.owner(),
-                           volume.standbys_size() + 1);
+    for (const auto& [controller, role] :
+         {std::pair(volume.owner(), "owner"),
+          std::pair(volume.handover().from(), "the owner before")}) {
+        if (!has_controller(volume, controller))
+            return fmt::format("its record names controller {} as {}, and it has {}", controller,
+                               role, volume.standbys_size() + 1);
+    }
     if (volume.uuid().empty())
         return "its record has no uuid";
     if (!do_resizes_agree(volume))

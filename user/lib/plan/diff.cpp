@@ -101,14 +101,14 @@ class Keeper {
 KernelState with_down_volumes(const model::Cluster& cluster, Desired& desired,
                               const KernelState& actual) {
     KernelState wanted = std::move(desired.kernel);
+    const model::Places places(cluster);
     Keeper keeper(desired, actual, wanted);
     for (const auto& [name, volume] : cluster.volumes) {
         if (!desired.down.contains(volume.uuid()))
             continue;
         keeper.keep(volume, attached_hosts(cluster, volume));
         // Of any other one it is known which of them are wanted.
-        if (model::is_spread(volume) &&
-            !model::why_senseless(model::Places(cluster), volume).empty())
+        if (model::is_spread(volume) && model::is_senseless(places, volume))
             keeper.keep_paths(cluster, volume);
     }
     return wanted;

@@ -8,6 +8,7 @@
 #include "model/handover.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "model/sense.h"
 #include "plan/placement/rebalance.h"
 #include "plan/stock.h"
 
@@ -98,10 +99,13 @@ Result<std::vector<MemberMove>> fill_node(const model::Cluster& cluster, const s
     const auto inventory = take_stock(cluster, absent);
     if (!inventory)
         return pass(inventory.error());
+    const model::Places places(cluster);
     Legs legs(cluster, absent);
     for (const auto& [name, volume] : cluster.volumes) {
         if (model::is_spread(volume))
             continue;  // its legs are volumes, too
+        if (model::is_senseless(places, volume))
+            continue;
         if (Status added = legs.add(volume); !added)
             return pass(added.error());
     }

@@ -389,7 +389,7 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
     MemberDecisions decisions;
     for (const auto& [name, volume] : cluster.volumes) {
         if (volume.deleting() || !reach.places().has_legs_on(volume, node) ||
-            !model::why_senseless(reach.places(), volume).empty())
+            model::is_senseless(reach.places(), volume))
             continue;
         const bool has_raid = model::has_raid(volume.redundancy());
         if (!has_raid)

@@ -20,6 +20,12 @@ struct DepartureTest : Mirror {
     void leave(const std::string& node) {
         cluster.nodes.at(node).mutable_leave()->set_kind(v1::Leave::MAINTENANCE);
     }
+    void add_member_on_n3() {
+        v1::Leg& leg = *volume().mutable_legs(0);
+        v1::LogicalDisk& added = *leg.add_members() = member(1);
+        added.set_disk_uuid("uuid-n3");
+        volume().set_members(static_cast<std::uint32_t>(leg.members_size()));
+    }
     /// Node @p number of the standbys has it, and all is done.
     void hand_over_to(std::uint32_t number) {
         volume().set_owner(number);
@@ -80,9 +86,7 @@ TEST_F(DepartureTest, VolumeStaysWithItsOnlyData) {
 
 TEST_F(DepartureTest, NobodyIsLeftBehind) {
     leave("n1");
-    v1::LogicalDisk third = member(1);
-    third.set_disk_uuid("uuid-n3");
-    *volume().mutable_legs(0)->add_members() = third;
+    add_member_on_n3();
     statuses.online.erase("n3");
     EXPECT_THAT(found(), IsEmpty()) << "n3 cannot say that its member is fenced off";
     volume().mutable_legs(0)->mutable_members(2)->set_sync(v1::LogicalDisk::STALE);
@@ -90,9 +94,8 @@ TEST_F(DepartureTest, NobodyIsLeftBehind) {
 }
 
 TEST_F(DepartureTest, ParityGoesWithAllItsMembers) {
-    v1::LogicalDisk third = member(1);
-    third.set_disk_uuid("uuid-n3");
-    *volume().mutable_legs(0)->add_members() = third;
+    add_member_on_n3();
+    add_member_on_n3();
     volume().set_redundancy(v1::REDUNDANCY_RAID6);
     leave("n1");
     EXPECT_THAT(found(), SizeIs(1));

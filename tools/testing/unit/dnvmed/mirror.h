@@ -37,6 +37,7 @@ struct Mirror : testing::Test {
         }
         v1::Leg& leg = *added.add_legs();
         leg.set_formatted(true);
+        leg.set_pool_block_bytes(64 << 10);
         for (const char* node : {"n1", "n2"}) {
             v1::LogicalDisk& member = *leg.add_members();
             member.set_uuid(std::string("member-") + node);

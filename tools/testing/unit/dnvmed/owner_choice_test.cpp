@@ -26,7 +26,6 @@ constexpr seconds kFailback{600};
 /// As the leader sees it: once a second, for hosts that both nodes have seen already.
 struct OwnerChoiceTest : Mirror {
     OwnerChoiceTest() {
-        volume().mutable_legs(0)->set_pool_block_bytes(64 << 10);
         see("n1", {"h1", "h2", "h3"});
         see("n2", {"h1", "h2", "h3"});
         EXPECT_FALSE(moves_within(seconds(600)));
@@ -217,8 +216,20 @@ TEST_F(SitesApartTest, VolumeOnTopGoesWhereItsLegIs) {
     v1::Leg& other = *volume().add_legs() = volume().legs(0);
     other.mutable_members()->DeleteSubrange(0, 1);
     volume().mutable_legs(0)->mutable_members()->RemoveLast();
+    for (const std::string node : {"n1", "n2"}) {
+        cluster.disks.erase("d-" + node);
+        v1::Volume& leg = cluster.volumes["on-" + node];
+        leg.set_uuid("uuid-" + node);
+        leg.set_node(node);
+        leg.set_leg_of(volume().uuid());
+    }
     ASSERT_TRUE(moves_within(OwnerChoice::kStuck + seconds(1)));
     EXPECT_EQ(moved.owner(), 1U);
+}
+
+TEST_F(SitesApartTest, NotIfItsRecordIsSenseless) {
+    volume().mutable_legs(0)->clear_pool_block_bytes();
+    EXPECT_FALSE(moves_within(seconds(60)));
 }
 
 /// n1 has lost the network, but for that to the store.

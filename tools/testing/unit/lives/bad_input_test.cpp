@@ -2,6 +2,7 @@
 // Records, statuses and requests with one field spoilt. All daemons read the same records: one that
 // ends a daemon ends them all, and every failover with them. A sample, or with DNVME_TEST_SOAK all.
 #include <array>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 
@@ -21,6 +22,7 @@
 #include "happenings.h"
 #include "inventory.h"
 #include "jobs.h"
+#include "model/places.h"
 #include "owner_choice.h"
 #include "requests.h"
 #include "spoil.h"
@@ -30,7 +32,7 @@
 namespace dnvme::lives {
 namespace {
 
-/// Of so many one is in the sample.
+/// Of so many of a message the first is in the sample.
 constexpr unsigned kSampled = 47;
 /// And these.
 constexpr std::array kOnceHarmful{"legs is missing",         "legs has its last twice",
@@ -147,9 +149,10 @@ class BadInput : public testing::TestWithParam<Design> {
 
     void for_each_spoilt(google::protobuf::Message& message, const std::string& what,
                          const std::function<void()>& work) {
+        unsigned made = 0;
         spoil(message, words_, [&](const std::string& how) {
             const bool is_sampled =
-                ++made_ % kSampled == 0 || std::ranges::count(kOnceHarmful, how) > 0;
+                made++ % kSampled == 0 || std::ranges::count(kOnceHarmful, how) > 0;
             if (!is_sampled && std::getenv("DNVME_TEST_SOAK") == nullptr)
                 return;
             tried_++;
@@ -227,7 +230,6 @@ class BadInput : public testing::TestWithParam<Design> {
 
   private:
     std::vector<std::string> words_;
-    unsigned made_ = 0;
     unsigned tried_ = 0;
 };
 
@@ -256,14 +258,36 @@ TEST_P(BadInput, SenselessVolumeIsToldOfAndLeftAloneUntilItIsDeleted) {
 
     const auto says_why = testing::HasSubstr("different numbers of resizes");
     EXPECT_THAT(daemon::view_volume(asked().observe(), record).problem(), says_why);
-    const Status changed = ask(set_rebuild_rate("v1"));
-    ASSERT_FALSE(changed);
-    EXPECT_THAT(changed.error().message(), says_why);
+    const auto renaming = parsed<v1::RenameVolumeRequest>("name: 'v1' new_name: 'v2'");
+    for (const Status& changed :
+         {ask(set_rebuild_rate("v1")), ask(daemon::rename_volume, renaming)})
+        EXPECT_THAT(changed ? "" : changed.error().message(), says_why);
 
     EXPECT_TRUE(ask(detach("v1")) && ask(delete_volume("v1")));
     EXPECT_TRUE(cluster_.records().volumes.empty());
     for (const auto& [name, node] : cluster_.nodes)
         EXPECT_TRUE(node.machine.kernel.dm.empty()) << name;
+}
+
+TEST_P(BadInput, LeaderDoesNotMoveASenselessVolume) {
+    v1::Volume record = before_.cluster.volumes.at("v1");
+    const std::string owner = model::Places(before_.cluster).node_of(record);
+    record.mutable_growth()->set_legs(~0U);
+    ASSERT_TRUE(is_taken(store::key_of(record), store::encode(record)));
+
+    v1::Node node = before_.cluster.nodes.at(owner);
+    node.mutable_leave()->set_kind(v1::Leave::DRAIN);
+    ASSERT_TRUE(is_taken(store::key_of(node), store::encode(node)));
+    EXPECT_EQ(cluster_.records().volumes.at("v1").epoch(), record.epoch());
+
+    cluster_.nodes.at(owner).lose_power();
+    run_all();
+    EXPECT_EQ(cluster_.records().volumes.at("v1").epoch(), record.epoch());
+}
+
+TEST(BadInputCheck, NoticesAnEndAndAFailure) {
+    EXPECT_FALSE(ends_well([] { kill(getpid(), SIGKILL); }));
+    EXPECT_FALSE(ends_well([] { ADD_FAILURE() << "as intended"; }));
 }
 
 TEST_P(BadInput, InAnotherRecord) {
