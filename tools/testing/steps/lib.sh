@@ -12,7 +12,7 @@ failed=0
 # may differ between kernels. `make soak` runs all on both. And those that need nodes with different ones.
 # shellcheck disable=SC2034 # for the steps that run them
 {
-	selftests_for_6_1="05 07 11 14 16 30 37 40"
+	selftests_for_6_1="05 07 11 14 16 30 37 40 43"
 	# On neither: they take long, and no negative run stands on them.
 	selftests_for_soak="01-table-errors 03-reconnect 23-races 31-log-ext4 31-answers 32-gone 33-two-heads
 		36-mend 39-failback"

@@ -71,7 +71,8 @@ same "and the read ends" n "$(cat "$TMP/read")"
 
 check "the member is back" msg member leg 0 release
 check "and is probed" probe_instead "${MEMBERS[@]}"
-load /dev/mapper/g
+# Its disk answers at once: it would leave the test a fifth of the processor.
+load /dev/mapper/g --nice=10
 check "reads go on through holds, failures and new tables" disturb
 check "the load ends" end_load g
 like "and has seen no error" "err= 0" "$(cat "$TMP/fio")"

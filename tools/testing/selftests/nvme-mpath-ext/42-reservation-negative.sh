@@ -14,5 +14,5 @@ MAY_SKIP=yes
 begin_negative
 must_fail nvme-mpath-ext activation "$HERE/41-reservation-order.sh" \
 	"no write comes before the reservation" "# but got: *early: "
-must_fail nvme-mpath-ext key "$HERE/40-reservation.sh" "the standby does not keep the key"
+must_fail nvme-mpath-ext key "$HERE/43-reservation-of-user.sh" "the standby does not keep the key"
 end_negative

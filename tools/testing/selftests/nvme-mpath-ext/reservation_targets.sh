@@ -14,8 +14,15 @@ IQN=iqn.2026-01.example:unit
 declare -A NUMBER=([a]=1 [b]=2 [c]=3)
 SERIAL=6f1b0c52-8a3e-4b0f-9d0a-3c1f5f7a0001
 # shellcheck disable=SC2034 # for who takes this file in
-# What LIO makes of it: its NAA prefix, and the first 25 digits.
-NAA=60014056-f1b0-c528-a3e4-b0f9d0a3c1f5
+{
+	# What LIO makes of it: its NAA prefix, and the first 25 digits.
+	NAA=60014056-f1b0-c528-a3e4-b0f9d0a3c1f5
+	# The key of port c, and the error of a write against somebody's reservation.
+	STRANGER=7777
+	CONFLICT="Invalid exchange"
+	# LIO loses registrations.
+	LIO_LEAKS=__core_scsi3_do_alloc_registration
+}
 # Writes take their time in the disk, so that some are on their way whenever a path is lost.
 WRITE_MS=20
 ISCSID=
