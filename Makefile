@@ -81,7 +81,7 @@ lint: ## run the lint set
 	@tools/testing/run-check lint
 
 check: ## run every test: builds, lint, unit tests, tests in virtual machines (STEPS=)
-	@tools/testing/run-check $(STEPS)
+	@$(crowded) tools/testing/run-check $(STEPS)
 
 bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes ## what dnvme costs (KERNEL=)
 
