@@ -250,7 +250,7 @@ TEST_F(FrontsTest, WhatCannotBeIsRefused) {
 
 // ---- when they may serve again ------------------------------------------------------------------
 
-/// Fronts of one volume, on n1 and n2, without legs: all receipts are there at once.
+/// Fronts of one volume, on n1 and n2, over one leg.
 struct FrontChoiceTest : testing::Test {
     FrontChoiceTest() {
         for (std::uint32_t number : {0U, 1U}) {
@@ -261,6 +261,10 @@ struct FrontChoiceTest : testing::Test {
             front.set_front(number);
             front.set_node(number == 0 ? "n1" : "n2");
             front.set_front_of(number == 0 ? "" : model::front_name("v", 0));
+            front.set_redundancy(v1::REDUNDANCY_SPREAD);
+            v1::LogicalDisk& member = *front.add_legs()->add_members();
+            member.set_uuid("gate");
+            member.set_sync(v1::LogicalDisk::IN_SYNC);
             statuses.online[front.node()] = {};
         }
     }
@@ -270,6 +274,7 @@ struct FrontChoiceTest : testing::Test {
     void shut(std::uint32_t number) {
         model::shut(front(number));
         model::record_let_go(front(number));
+        model::record_receipt(front(number), "gate");
     }
     /// Seconds until some are reopened; -1: none within a minute.
     int wait() {
@@ -326,6 +331,12 @@ TEST_F(FrontChoiceTest, WhereNobodyServesOneDoesAtOnce) {
     EXPECT_THAT(found, SizeIs(1));
 }
 
+TEST_F(FrontChoiceTest, SenselessOneStaysShut) {
+    shut(1);
+    front(1).clear_legs();
+    EXPECT_EQ(wait(), -1);
+}
+
 TEST_F(FrontChoiceTest, ItsNodeHasToBeThereAndToStay) {
     shut(1);
     statuses.online.erase("n2");
@@ -340,16 +351,15 @@ TEST_F(FrontChoiceTest, ItsNodeHasToBeThereAndToStay) {
 TEST_F(FrontChoiceTest, ANodeThatWasLostLetsGoFirst) {
     model::shut(front(1));
     model::force_handover(front(1));
+    model::record_receipt(front(1), "gate");
     EXPECT_EQ(wait(), -1);
     model::record_let_go(front(1));
     EXPECT_EQ(wait(), FrontChoice::kQuiet.count());
 }
 
 TEST_F(FrontChoiceTest, OneThatRetiresStaysShutAndGoesWithItsLastReceipt) {
-    v1::LogicalDisk& member = *front(1).add_legs()->add_members();
-    member.set_uuid("gate");
-    member.set_sync(v1::LogicalDisk::IN_SYNC);
-    shut(1);
+    model::shut(front(1));
+    model::record_let_go(front(1));
     front(1).set_retires(true);
     EXPECT_THAT(retired_fronts(cluster), IsEmpty()) << "a write of it may still land";
     model::record_receipt(front(1), "gate");
