@@ -747,6 +747,8 @@ TEST_F(OwnerChoiceTest, NothingMovesToWhereItCouldNotStart) {
     lose("n3", {});
     EXPECT_FALSE(moves_within(OwnerChoice::kNeverThere * 2)) << "no receipt from n3";
     member(0).set_sync(v1::LogicalDisk::STALE);
+    *volume().mutable_legs(0)->add_members() = member(1);
+    volume().set_members(3);
     volume().set_redundancy(v1::REDUNDANCY_RAID5);
     EXPECT_FALSE(moves_within(seconds(10))) << "parity starts with all members";
     volume().set_redundancy(v1::REDUNDANCY_RAID1);
