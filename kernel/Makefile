@@ -26,9 +26,6 @@ variant := $(if $(DNVME_BREAK),-break-$(DNVME_BREAK))$(if $(DNVME_KUNIT),-kunit)
 out := $(top)/build/modules/$(release)$(variant)
 tree := $(out)/src
 
-# Where ccache is installed, a fresh tree in the same place compiles nothing again.
-export PATH := /usr/lib/ccache:$(PATH)
-
 kbuild = $(MAKE) -C $(KDIR) M=$(tree)/kernel W=$(W) \
 	 DNVME_BREAK=$(DNVME_BREAK) DNVME_KUNIT=$(DNVME_KUNIT) \
 	 DNVME_GCOV=$(DNVME_GCOV)

@@ -40,11 +40,17 @@ try() {
 # shellcheck disable=SC2034 # for the steps that build them
 protections=$(sed -n 's/^breaks := //p' kernel/Makefile)
 
+# with_ccache COMMAND...: a fresh tree in the same place compiles no module again.
+with_ccache() {
+	PATH=/usr/lib/ccache:$PATH "$@"
+}
+
 # build_modules KDIR [PROTECTION]: the modules for a kernel, without one protection if it is named. The
 # compiler's warnings are errors already; modpost's are not.
 build_modules() {
 	local output status
-	output=$(make -C kernel -j"$(nproc)" modules KDIR="$1" KCFLAGS=-Werror DNVME_BREAK="${2:-}" 2>&1)
+	output=$(with_ccache make -C kernel -j"$(nproc)" modules KDIR="$1" KCFLAGS=-Werror \
+		DNVME_BREAK="${2:-}" 2>&1)
 	status=$?
 	echo "$output"
 	[ "$status" -eq 0 ] && ! grep -v '^make' <<<"$output" | grep -qi 'warning:'
