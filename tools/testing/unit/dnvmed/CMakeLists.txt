@@ -5,7 +5,8 @@ dnvme_add_test(dnvmed_test
             fronts_test.cpp happenings_test.cpp head_test.cpp leave_test.cpp limits_test.cpp machine.cpp
             member_test.cpp member_watch_test.cpp move_test.cpp node_status_test.cpp nodes.cpp
             offline_test.cpp old_copies_test.cpp parity_test.cpp
-            open_store_test.cpp openings_test.cpp operations_test.cpp others_test.cpp owner_choice_test.cpp
+            open_store_test.cpp openings_test.cpp operations_test.cpp others_test.cpp
+            owner_choice_disks_test.cpp owner_choice_links_test.cpp owner_choice_test.cpp
             owner_test.cpp parts_test.cpp placed_test.cpp portals_test.cpp rebuild_rate_test.cpp relay_test.cpp remote_test.cpp
             rename_test.cpp replace_test.cpp resize_test.cpp rival_test.cpp roll_call_test.cpp
             rules_test.cpp sectors_test.cpp service_test.cpp silence_test.cpp site_test.cpp

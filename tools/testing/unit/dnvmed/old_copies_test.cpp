@@ -2,7 +2,6 @@
 // All members that have the data of a volume are lost, and an old copy is there.
 #include <gmock/gmock.h>
 
-#include "model/controllers.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -53,17 +52,6 @@ TEST_F(OldCopies, AreNotTakenWhereNothingIsMissing) {
     const Status running = start_from_old(0);
     ASSERT_FALSE(running);
     EXPECT_THAT(running.error().message(), HasSubstr("runs on node 'n1'"));
-}
-
-/// That takes the change back, and no handover is left in which they could be started from.
-TEST_F(OldCopies, AreNotTakenByAnOwnerBeforeThatHasNotLetGo) {
-    stop_first();
-    v1::Volume moved = volume();
-    model::change_owner(moved, 1);
-    ASSERT_TRUE(store::Change(loaded()).put(moved).commit(*store_));
-    const Status refused = start_from_old(0);
-    ASSERT_FALSE(refused);
-    EXPECT_THAT(refused.error().message(), HasSubstr("--controller 0 --force'"));
 }
 
 TEST_F(OldCopies, StartOnAnotherNodeIfTheOwnerIsLostToo) {
