@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "model/sense.h"
 #include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/disk_checks.h"
@@ -35,6 +37,12 @@ class Replacement {
 
     Status replace_all() {
         for (const auto& [name, record] : cluster_.volumes) {
+            if (!has_member_to_replace(record)) {
+                continue;
+            }
+            if (auto sense = model::check_sense(cluster_, record); !sense) {
+                return sense;
+            }
             v1::Volume volume = record;
             const std::string node = model::Places(cluster_).node_of(record, 0);
             const std::size_t before = notes.size();
@@ -62,6 +70,12 @@ class Replacement {
   private:
     [[nodiscard]] bool is_on(const v1::LogicalDisk& member, const v1::Disk& disk) const {
         return member.disk_uuid() == disk.uuid();
+    }
+    [[nodiscard]] bool has_member_to_replace(const v1::Volume& volume) const {
+        return std::ranges::any_of(volume.legs(), [this](const v1::Leg& leg) {
+            return std::ranges::count(leg.members(), from_.uuid(), &v1::LogicalDisk::disk_uuid) !=
+                   0;
+        });
     }
 
     Status replace_in(v1::Volume& volume, int number) {

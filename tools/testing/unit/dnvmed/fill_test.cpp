@@ -78,6 +78,13 @@ TEST_F(FillTest, ItsJobTellsHowFarItIs) {
     }
 }
 
+TEST_F(FillTest, NothingMovesWhoseRecordIsSenseless) {
+    for (auto& [name, volume] : cluster.volumes) {
+        volume.mutable_legs(0)->clear_pool_block_bytes();
+    }
+    EXPECT_THAT(found().steps, IsEmpty());
+}
+
 TEST_F(FillTest, NothingMovesThatHasNoCopyOrWasPlacedByHand) {
     for (auto& [name, volume] : cluster.volumes) {
         volume.mutable_placement()->set_pinned(name != "v");

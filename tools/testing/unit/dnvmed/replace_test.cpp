@@ -172,6 +172,15 @@ TEST_F(ReplaceTest, RulesOfTheVolumeHold) {
                    "its rules (class=fast) do not let in disk 'sim3'");
 }
 
+TEST_F(ReplaceTest, NoMemberIsGivenUpByARecordThatIsSenseless) {
+    furnish_mirror();
+    const store::Loaded loaded = store::load(*store_).value();
+    v1::Volume volume = loaded.cluster.volumes.at("v1");
+    volume.mutable_legs(0)->clear_pool_block_bytes();
+    ASSERT_DONE(store::Change(loaded).put(volume).commit(*store_));
+    EXPECT_REFUSED(replace(disk_of(0), "sim3"), Code::precondition, "has no block size");
+}
+
 TEST_F(ReplaceTest, DryRunTellsThePlanAndDoesNothing) {
     furnish_mirror();
     const Fingerprint before = fingerprint();
