@@ -210,8 +210,14 @@ Result<std::optional<Pending>> Operations::carry_out(Prepared prepared, std::int
 std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& events,
                                        const store::Loaded* recent) {
     const Intent& intent = pending.intent;
+    // What was read for a change of some status may be older than the request: a node that has come
+    // since would count as offline.
+    const bool is_outdated = recent != nullptr && recent->revision < pending.revision;
+    if (is_outdated && !late) {
+        return std::nullopt;
+    }
     std::optional<store::Loaded> read;
-    if (recent == nullptr) {
+    if (recent == nullptr || is_outdated) {
         auto loaded = store::load(store_);
         if (!loaded) {
             return late ? std::optional<Status>(
@@ -220,8 +226,7 @@ std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& e
         }
         recent = &read.emplace(std::move(*loaded));
     }
-    // What was read for a change of some status may be older than the request.
-    if (intent.check_stands && recent->revision >= pending.revision) {
+    if (intent.check_stands) {
         if (auto stands = intent.check_stands(recent->cluster); !stands) {
             return pass(stands.error(), intent.what);
         }

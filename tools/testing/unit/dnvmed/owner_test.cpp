@@ -40,8 +40,8 @@ TEST_F(OwnerOfAVolume, HasAsManyControllersAsAskedFor) {
 
 TEST_F(OwnerOfAVolume, IsNotJudgedByRecordsFromBeforeTheRequest) {
     furnish_volume(1);
-    store::Loaded before = store::load(*store_).value();
-    before.statuses.online["n2"].set_revision(before.revision);
+    const store::Loaded before = store::load(*store_).value();
+    ASSERT_FALSE(before.statuses.online.contains("n2")) << "it has come just before the request";
     ASSERT_DONE(activate("v1", 1));
     Pending pending{.intent = {}, .nodes = {"n2"}, .revision = fingerprint().revision};
     pending.intent.check_stands = check_keeps_owner(volume());
