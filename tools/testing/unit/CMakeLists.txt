@@ -8,5 +8,8 @@ dnvme_add_pch(dnvme_test_pch DEPS dnvme_records fmt::fmt GTest::gmock
     HEADERS <gmock/gmock.h> <gtest/gtest.h> <map> <string> <vector> <tl/expected.hpp>
             <dnvme/v1/records.pb.h>)
 
+add_library(jitter MODULE jitter.cpp)
+target_compile_options(jitter PRIVATE -fPIC)  # behind the -fPIE that everything gets
+
 dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} base model plan plan/placement store sys
                   dnvmed lives dnvmectl torture)

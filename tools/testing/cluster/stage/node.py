@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
 from typing import Any
 
@@ -13,6 +14,9 @@ from rig.guest import Command
 from stage.conditions import wait_until
 
 BIN = "build/user/bin"
+# With DNVME_TEST_LATE=daemons their threads pause now and then: tools/testing/unit/jitter.cpp.
+LATE = os.environ.get("DNVME_TEST_LATE")
+SETTINGS = {"DNVME_TEST_LATE": LATE, "LD_PRELOAD": "build/user/unit/libjitter.so"} if LATE else {}
 NVMET = "/sys/kernel/config/nvmet"
 # What dnvmectl ends with: nobody answered; recorded, not finished, and dnvmed goes on.
 UNREACHABLE = 3
@@ -42,7 +46,7 @@ class StorageNode:
     def start_daemon(self) -> None:
         """Start dnvmed and wait until it answers."""
         self.apply_sysctls()
-        self.daemon = self.machine.start([f"{BIN}/{self.program}"])
+        self.daemon = self.machine.start([f"{BIN}/{self.program}"], env=SETTINGS)
         wait_until("dnvmed answers", self._answers)
 
     def apply_sysctls(self) -> None:
