@@ -48,6 +48,8 @@ class StorageNode:
         self.apply_sysctls()
         self.daemon = self.machine.start([f"{BIN}/{self.program}"], env=SETTINGS)
         wait_until("dnvmed answers", self._answers)
+        if LATE:  # the loader goes on without a library that it does not find
+            self.machine.run("grep -qs libjitter /proc/[0-9]*/maps")
 
     def apply_sysctls(self) -> None:
         """As the daemon's unit does."""
