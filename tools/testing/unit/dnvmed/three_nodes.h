@@ -34,6 +34,9 @@ inline v1::CreateVolumeRequest with_two_actives(const std::string& name,
 /// Three daemons on one store, whose machines reach each other.
 class ThreeNodes : public testing::Test {
   protected:
+    /// It does not run out, however busy the machine is. A daemon that ends gives it up.
+    static constexpr std::uint32_t kLeaseS = 60;
+
     /// Each node has a disk. Volume v1, a mirror, is on n1 and n2, and owned by n1.
     void SetUp() override {
         for (const char* name : {"n1", "n2", "n3"}) {
@@ -59,8 +62,9 @@ class ThreeNodes : public testing::Test {
     }
     void start(const std::string& name, int steps_to_live = kForever) {
         machines_.try_emplace(name, std::make_shared<sys::Simulator>());
-        nodes_[name] = std::make_unique<TestNode>(
-            name, std::make_unique<Line>(store_, steps_to_live), machines_.at(name));
+        nodes_[name] =
+            std::make_unique<TestNode>(name, std::make_unique<Line>(store_, steps_to_live),
+                                       machines_.at(name), std::nullopt, kLeaseS);
     }
     TestNode& node(const std::string& name) { return *nodes_.at(name); }
     store::Loaded loaded() { return store::load(*store_).value(); }

@@ -127,7 +127,8 @@ TEST_F(TroubleTest, DaemonThatStartsWithAFullStoreSaysSoAndWaits) {
     nodes_.erase("n3");
     auto line = std::make_unique<Line>(store_);
     line->full = true;
-    nodes_["n3"] = std::make_unique<TestNode>("n3", std::move(line), machines_.at("n3"));
+    nodes_["n3"] = std::make_unique<TestNode>("n3", std::move(line), machines_.at("n3"),
+                                              std::nullopt, kLeaseS);
     const Status refused = node("n3").create_host("h1");
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message(), HasSubstr("node 'n3' yet: the store is full"));
