@@ -138,6 +138,9 @@ TEST_F(TroubleTest, DaemonThatStartsWithAFullStoreSaysSoAndWaits) {
 }
 
 TEST_F(TroubleTest, CopyOfANodeWithItsNameEnds) {
+    nodes_.erase("n3");  // for one with a short lease, which the copy waits out
+    nodes_["n3"] =
+        std::make_unique<TestNode>("n3", std::make_unique<Line>(store_), machines_.at("n3"));
     Identity copied = identify("n3", true).value();
     copied.machine = loaded().statuses.online.at("n3").machine();
     TestNode copy("n3", std::make_unique<Line>(store_), std::make_shared<sys::Simulator>(), copied);
