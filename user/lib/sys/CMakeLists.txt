@@ -11,7 +11,8 @@ dnvme_add_library(dnvme_sys
             dm_task.cpp dm_text.cpp executor.cpp executor_arrays.cpp executor_gates.cpp
             executor_halt.cpp executor_probe.cpp fence_all.cpp head_configfs.cpp initiator.cpp
             kernel_log.cpp knock.cpp modules.cpp nvmet_configfs.cpp nvmet_probe.cpp peers.cpp
-            raid_superblock.cpp refused.cpp run_beside.cpp settling.cpp signatures.cpp sim.cpp
+            raid_failures.cpp raid_superblock.cpp
+            refused.cpp run_beside.cpp settling.cpp signatures.cpp sim.cpp
             sim_disks.cpp sim_gates.cpp sim_heads.cpp sim_remotes.cpp sim_rules.cpp slow_steps.cpp
             stalls.cpp text_file.cpp zero.cpp
     DEPS dnvme_plan dnvme_uapi PkgConfig::devmapper PkgConfig::kmod PkgConfig::blkid

@@ -274,7 +274,8 @@ void DmClient::forget(const DmInfo& device) {
 
 std::int32_t DmClient::opens(const std::string& uuid) {
     const Result<DmInfo> device = info(uuid);
-    return device ? device->opens - count_leaving(device->number) : 0;
+    const int ours = model::is_kind(uuid, {model::DmKind::raid}) && is_busy(uuid) ? 1 : 0;
+    return device ? std::max(0, device->opens - count_leaving(device->number) - ours) : 0;
 }
 
 Result<DmInfo> DmClient::info(const std::string& uuid) {
@@ -384,13 +385,17 @@ Status DmClient::reload(const plan::DmDevice& device) {
     });
 }
 
-Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step meanwhile) {
+Status DmClient::reload_stopped(const plan::DmDevice& device, SlowSteps::Step meanwhile,
+                                std::function<void()> before) {
     const Result<DmInfo> live = info(device.uuid);
     if (!live)
         return pass(live.error());
     return run_slowly(
         *live,
-        [device, named = devices_named(device), meanwhile = std::move(meanwhile)]() -> Status {
+        [device, named = devices_named(device), meanwhile = std::move(meanwhile),
+         runs = !live->suspended, before = std::move(before)]() -> Status {
+            if (runs)
+                before();
             if (Status suspended = DmTask::by_uuid(DM_DEVICE_SUSPEND, device.uuid).run();
                 !suspended)
                 return pass(suspended.error(), "suspend");

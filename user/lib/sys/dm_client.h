@@ -58,7 +58,8 @@ class DmClient {
     /// gate below it holds. Error: unavailable (it is not waited for).
     Result<std::vector<plan::DmTarget>> pool_status(const std::string& uuid);
     /// How often it is open now, but for devices whose removal was left alone: they wait for what
-    /// is below them to be taken down, or to answer. 0: it is gone.
+    /// is below them to be taken down, or to answer. Nor does a step count that was left alone
+    /// with an array. 0: it is gone.
     std::int32_t opens(const std::string& uuid);
 
     /// Creates, loads, resumes; a failure leaves nothing. On success the node is there. For a thin
@@ -69,8 +70,10 @@ class DmClient {
     Status reload(const plan::DmDevice& device);
     /// The same, but suspends first and does @p meanwhile before it loads: for what must not change
     /// while the device runs. Error: also conflict (a number in the table is another device's by
-    /// then).
-    Status reload_stopped(const plan::DmDevice& device, SlowSteps::Step meanwhile);
+    /// then). @p before is done in the same step unless it is suspended already, and may open it.
+    Status reload_stopped(
+        const plan::DmDevice& device, SlowSteps::Step meanwhile,
+        std::function<void()> before = [] {});
     /// Suspends and resumes: its target writes down what it knows. A slow step, see is_busy().
     Status refresh(const plan::DmDevice& device);
     /// Of two tables, one live and one that an interrupted reload loaded, the live one stays.

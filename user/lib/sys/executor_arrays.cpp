@@ -11,6 +11,7 @@
 
 #include "plan/references.h"
 #include "sys/executor.h"
+#include "sys/raid_failures.h"
 #include "sys/raid_superblock.h"
 
 namespace dnvme::sys {
@@ -179,7 +180,11 @@ Status LinuxKernel::reload_array(const plan::ReloadDm& a, const plan::DmDevice& 
     auto prepare = preparing(a);
     if (!prepare)
         return pass(prepare.error());
-    if (Status loaded = dm_.reload_stopped(device, *std::move(prepare)); !loaded)
+    const auto before = [array = a.device] {
+        if (has_parity(array) && lacks_member(array))
+            show_failures_to(array);
+    };
+    if (Status loaded = dm_.reload_stopped(device, *std::move(prepare), before); !loaded)
         return loaded;
     // The old array ends last, and leaves its own bitmap on the members. The new one clears no mark
     // and may have no reason to write its own for hours: a crash would then cost a whole copy.

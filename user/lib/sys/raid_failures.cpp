@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sys/raid_failures.h"
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "model/redundancy.h"
+#include "plan/references.h"
+#include "sys/dm_client.h"
+#include "sys/dm_task.h"
+#include "sys/dm_text.h"
+
+namespace dnvme::sys {
+namespace {
+
+constexpr std::size_t kPageBytes = 4096;
+/// Three stripes have data on every member; but md answers from its cache what it has there.
+constexpr std::size_t kReadsForEachMember = 16;
+
+/// Whether md still counts on a member for which @p wanted has no metadata device.
+bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& wanted) {
+    DmTask task = DmTask::by_uuid(DM_DEVICE_STATUS, uuid);
+    if (!task.no_flush().run() || task.targets().empty())
+        return false;
+    const auto status = parse_raid_status(task.targets().front().params);
+    if (!status || status->health.size() != wanted.size())
+        return false;
+    for (std::size_t i = 0; i < wanted.size(); i++) {
+        if (wanted[i].empty() && status->health[i] != 'D' && status->health[i] != '-')
+            return true;
+    }
+    return false;
+}
+
+bool read_in_chunk(const Fd& array, std::size_t chunk) {
+    alignas(kPageBytes) std::array<char, kPageBytes> page{};
+    return ::pread(array.get(), page.data(), page.size(),
+                   static_cast<off_t>(chunk * model::kRaidChunk)) > 0;
+}
+
+}  // namespace
+
+void show_failures_to(const plan::DmDevice& wanted) {
+    const std::vector<std::string> members = plan::raid_metadata(wanted.table.front());
+    const Fd array(::open(dm_path(wanted.name).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    for (std::size_t chunk = 0; chunk < kReadsForEachMember * members.size(); chunk++) {
+        // Once more when it knows: that read ends only when the superblocks are written.
+        const bool knows = !counts_on_leaving(wanted.uuid, members);
+        if (!read_in_chunk(array, chunk) || knows)
+            return;
+    }
+}
+
+}  // namespace dnvme::sys
