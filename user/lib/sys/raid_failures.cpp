@@ -18,7 +18,7 @@
 namespace dnvme::sys {
 namespace {
 
-constexpr std::size_t kPageBytes = 4096;
+constexpr std::size_t kReadBytes = 4096;
 /// Three stripes have data on every member; but md answers from its cache what it has there.
 constexpr std::size_t kReadsForEachMember = 16;
 
@@ -38,7 +38,7 @@ bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& 
 }
 
 bool read_in_chunk(const Fd& array, std::size_t chunk) {
-    alignas(kPageBytes) std::array<char, kPageBytes> page{};
+    alignas(kReadBytes) std::array<char, kReadBytes> page{};
     return ::pread(array.get(), page.data(), page.size(),
                    static_cast<off_t>(chunk * model::kRaidChunk)) > 0;
 }
