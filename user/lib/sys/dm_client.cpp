@@ -71,14 +71,6 @@ Result<DmInfo> ask(DmTask task) {
     return task.info();
 }
 
-Result<std::vector<plan::DmTarget>> ask_targets(int type, const std::string& uuid) {
-    DmTask task = DmTask::by_uuid(type, uuid);
-    task.no_flush();
-    if (Status done = task.run(); !done)
-        return pass(done.error(), "dm device " + uuid);
-    return task.targets();
-}
-
 Status load(const plan::DmDevice& device) {
     DmTask task = DmTask::by_uuid(DM_DEVICE_RELOAD, device.uuid);
     for (const plan::DmTarget& target : device.table)

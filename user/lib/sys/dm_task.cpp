@@ -197,4 +197,12 @@ std::vector<plan::DmTarget> DmTask::targets() const {
     return targets;
 }
 
+Result<std::vector<plan::DmTarget>> ask_targets(int type, const std::string& uuid) {
+    DmTask task = DmTask::by_uuid(type, uuid);
+    task.no_flush();
+    if (Status done = task.run(); !done)
+        return pass(done.error(), "dm device " + uuid);
+    return task.targets();
+}
+
 }  // namespace dnvme::sys

@@ -71,4 +71,7 @@ class DmTask {
     std::unique_ptr<dm_task, Destroy> task_;
 };
 
+/// The answer to DM_DEVICE_TABLE or DM_DEVICE_STATUS, without a flush. Errors name the device.
+Result<std::vector<plan::DmTarget>> ask_targets(int type, const std::string& uuid);
+
 }  // namespace dnvme::sys

@@ -24,10 +24,10 @@ constexpr std::size_t kReadsForEachMember = 16;
 
 /// Whether md still counts on a member for which @p wanted has no metadata device.
 bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& wanted) {
-    DmTask task = DmTask::by_uuid(DM_DEVICE_STATUS, uuid);
-    if (!task.no_flush().run() || task.targets().empty())
+    const auto targets = ask_targets(DM_DEVICE_STATUS, uuid);
+    if (!targets || targets->empty())
         return false;
-    const auto status = parse_raid_status(task.targets().front().params);
+    const auto status = parse_raid_status(targets->front().params);
     if (!status || status->health.size() != wanted.size())
         return false;
     for (std::size_t i = 0; i < wanted.size(); i++) {

@@ -9,7 +9,7 @@ namespace dnvme::sys {
 /// that of @p wanted, does not have. Their gates answer with errors by now. Blocks while another
 /// one holds: for a slow step.
 ///
-/// md must not find that out while it is suspended, or neither the suspend nor any I/O ever ends.
+/// md must not find that out during a suspend, or that may never end, nor any I/O.
 /// md_stop_writes() has the lock of the array while it waits for all stripes; one that writes back
 /// what could not be read outlives its bio; and after a failure no stripe goes on before the
 /// superblocks are written, which needs that lock.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An array with parity that finds a member failed while it is being suspended stops for good."""
+"""An array with parity that finds a member failed while it is being suspended can stop for good."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from stage.raid import raid_is_idle
 
 TRACE = """
 set -e
-mountpoint -q /sys/kernel/tracing || mount -t tracefs none /sys/kernel/tracing
 cd /sys/kernel/tracing
 echo p:parity/failure md_error >> kprobe_events
 echo p:parity/suspend dm_raid:raid_postsuspend >> kprobe_events
