@@ -12,12 +12,12 @@
 
 static int device_open(struct inode *inode, struct file *file)
 {
-	return pending_open() ?: stream_open(inode, file);
+	return pending_open(file) ?: stream_open(inode, file);
 }
 
 static int device_release(struct inode *inode, struct file *file)
 {
-	pending_close();
+	pending_close(file);
 	return 0;
 }
 

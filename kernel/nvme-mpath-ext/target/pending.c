@@ -3,7 +3,8 @@
 #include <linux/jiffies.h>
 #include <linux/list.h>
 #include <linux/moduleparam.h>
-#include <linux/sched.h>
+#include <linux/pid.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/spinlock.h>
 #include <linux/workqueue.h>
@@ -34,7 +35,8 @@ DECLARE_WAIT_QUEUE_HEAD(pending_wait);
 static DEFINE_SPINLOCK(lock);		/* guards what follows */
 static LIST_HEAD(all);			/* in order of arrival */
 static unsigned int nr_pending;
-static bool has_reader;
+static const struct file *reader_file;
+static struct pid *reader_pid;		/* of the process that has opened it */
 static u64 last_id;
 
 static void expire_work(struct work_struct *work);
@@ -81,6 +83,23 @@ static struct pending *make_pending(struct nvmet_req *req)
 	return pending;
 }
 
+/*
+ * A process that has died keeps its files for as long as one of its threads
+ * waits for I/O. One that is gone altogether has handed the file on.
+ */
+static bool has_reader(void)
+{
+	struct task_struct *task;
+	bool is_dead;
+
+	lockdep_assert_held(&lock);
+	rcu_read_lock();
+	task = pid_task(reader_pid, PIDTYPE_TGID);
+	is_dead = task && (READ_ONCE(task->signal->flags) & SIGNAL_GROUP_EXIT);
+	rcu_read_unlock();
+	return reader_file && !is_dead;
+}
+
 /* Returns the status with which to complete at once, or 0: it waits. */
 static u16 add(struct pending *pending)
 {
@@ -88,7 +107,7 @@ static u16 add(struct pending *pending)
 	u16 status = 0;
 
 	spin_lock_irqsave(&lock, flags);
-	if (!has_reader) {
+	if (!has_reader()) {
 		status = NVME_MPATH_EXT_SC_NO_AGENT;
 	} else if (nr_pending >= MAX_PENDING) {
 		status = NVME_MPATH_EXT_SC_IN_PROGRESS;
@@ -156,26 +175,39 @@ static void expire_work(struct work_struct *work)
 	complete_all_unanswered(&expired, true);
 }
 
-int pending_open(void)
+/* @file: NULL for none. What waited for the one before is moved to @left. */
+static void change_reader(const struct file *file, struct list_head *left)
 {
+	lockdep_assert_held(&lock);
+	put_pid(reader_pid);
+	reader_pid = file ? get_pid(task_tgid(current)) : NULL;
+	reader_file = file;
+	list_splice_init(&all, left);
+	nr_pending = 0;
+}
+
+int pending_open(const struct file *file)
+{
+	LIST_HEAD(left);
 	int r = 0;
 
 	spin_lock_irq(&lock);
-	if (has_reader)
+	if (has_reader())
 		r = -EBUSY;
-	has_reader = true;
+	else
+		change_reader(file, &left);
 	spin_unlock_irq(&lock);
+	complete_all_unanswered(&left, false);
 	return r;
 }
 
-void pending_close(void)
+void pending_close(const struct file *file)
 {
 	LIST_HEAD(left);
 
 	spin_lock_irq(&lock);
-	has_reader = false;
-	list_splice_init(&all, &left);
-	nr_pending = 0;
+	if (file == reader_file)
+		change_reader(NULL, &left);
 	spin_unlock_irq(&lock);
 	complete_all_unanswered(&left, false);
 }
@@ -273,6 +305,5 @@ int pending_answer(const struct nvmet_mpath_ext_answer *answer)
 
 void pending_exit(void)
 {
-	pending_close();
 	cancel_delayed_work_sync(&expire);
 }

@@ -11,6 +11,7 @@
 #include <linux/nvmet-mpath-ext.h>
 #include <linux/wait.h>
 
+struct file;
 struct nvmet_ctrl;
 struct nvmet_req;
 
@@ -19,9 +20,9 @@ extern struct wait_queue_head pending_wait;
 /* What nvmet executes for a command that was claimed. Any context. */
 void pending_execute(struct nvmet_req *req);
 
-/* A reader comes: -EBUSY if there is one. It goes: what waits is told so. */
-int pending_open(void);
-void pending_close(void);
+/* A reader comes: -EBUSY if there is one that lives. It goes: what waits is told so. */
+int pending_open(const struct file *file);
+void pending_close(const struct file *file);
 
 /* Its host has given the controller up: nobody waits for the answers. */
 void pending_drop(const struct nvmet_ctrl *ctrl);

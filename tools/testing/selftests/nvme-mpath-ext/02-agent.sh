@@ -10,6 +10,8 @@ NO_AGENT="0x783 80 0" IN_PROGRESS="0x780 80 0"
 # The command is with the agent.
 taken() { grep -q "$NQN" "$TMP/agent"; }
 
+is_stuck() { grep -qs blkdev_read_iter "/proc/$1"/task/*/stack; }
+
 # ask: sends a command in the background; its outcome goes to $TMP/answer.
 ask() {
 	sna 1 1 >"$TMP/answer" &
@@ -37,6 +39,20 @@ same "an agent that does not read" "$NO_AGENT" "$(sna 1 1)"
 end_agent
 
 echo 60000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
+check "a disk that does not answer" eval "dmsetup create hung --table '0 8 error' && dmsetup suspend hung"
+agent open /dev/mapper/hung
+DEAD=$AGENT
+check "a thread of an agent waits for it" wait_for is_stuck "$DEAD"
+kill -KILL "$DEAD"
+same "killed, it keeps the device open, but no command waits for it" "0x783 0 0" "$(sna 1 1)"
+check "another one comes" agent serve epoch=5
+check "while the first is still there" is_stuck "$DEAD"
+dmsetup resume hung
+wait "$DEAD" 2>/dev/null
+same "and stays when that has ended" "0x0 3 5" "$(sna 1 1)"
+end_agent
+check "the disk goes" dmsetup remove --retry hung
+
 agent serve delay=600
 ask
 wait_for taken

@@ -5,15 +5,17 @@
 agent.py serve [FIELD=VALUE]...        answer every command: status, state, retry, epoch, delay
                                        (seconds), count (then end)
 agent.py write HEX                     write these bytes; prints the error, if any
-agent.py open                          just open the device, and wait
+agent.py open [DISK]                   just open the device, and wait; another thread reads the disk
 
 Once they have the device, serve and open print "ready". serve prints each command as one line of
 words once it has it, and "late" if its answer was not wanted any more.
 """
 import errno
+import mmap
 import os
 import struct
 import sys
+import threading
 import time
 
 DEVICE = "/dev/nvmet-mpath-ext"
@@ -40,6 +42,10 @@ def serve(fd: int, wanted: dict[str, int]) -> None:
             print("late", flush=True)
 
 
+def read_directly(disk: str) -> None:
+    os.readv(os.open(disk, os.O_RDONLY | os.O_DIRECT), [mmap.mmap(-1, mmap.PAGESIZE)])
+
+
 def main() -> None:
     verb, *words = sys.argv[1:]
     try:
@@ -49,6 +55,8 @@ def main() -> None:
         if verb == "write":
             os.write(fd, bytes.fromhex(words[0]))
         elif verb == "open":
+            for disk in words:
+                threading.Thread(target=read_directly, args=(disk,)).start()
             time.sleep(3600)
         else:
             pairs = {key: int(value, 0) for key, value in (word.split("=") for word in words)}
