@@ -20,6 +20,8 @@ namespace {
 /// wakes the daemon before that.
 constexpr std::chrono::milliseconds kLookSoon{2000};
 constexpr std::chrono::milliseconds kLookLater{60000};
+/// No event tells of the end of a step that was left alone, and an orphan resumes nothing.
+constexpr std::chrono::milliseconds kLookAtBusy{10000};
 
 /// For so long nothing is expected to have changed that no event tells of.
 constexpr std::chrono::seconds kStillTrue{1};
@@ -411,6 +413,9 @@ std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) co
 
 Status Agent::record(Round& round) {
     round.outcome.again = next_look(round);
+    if (std::ranges::any_of(round.actual.dm, [](const auto& one) { return one.second.is_busy; })) {
+        round.outcome.again = std::min(round.outcome.again.value_or(kLookAtBusy), kLookAtBusy);
+    }
     round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {

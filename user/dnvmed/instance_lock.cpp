@@ -1,68 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
+// Each daemon locks the byte at its process id, and then looks who has others.
 #include "instance_lock.h"
 
-#include <array>
 #include <cerrno>
-#include <utility>
+#include <limits>
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/file.h>
+#include <spdlog/spdlog.h>
 #include <unistd.h>
+
+#include "sys/orphans.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
-std::string holder(int fd) {
-    std::array<char, 32> buffer{};
-    const ssize_t bytes = pread(fd, buffer.data(), buffer.size(), 0);
-    std::string words(buffer.data(), bytes > 0 ? static_cast<std::size_t>(bytes) : 0);
-    while (!words.empty() && words.back() == '\n') {
-        words.pop_back();
-    }
-    return words.empty() ? "unknown" : words;
+struct flock bytes_to_lock(off_t begin, off_t end) {
+    return {.l_type = F_WRLCK,
+            .l_whence = SEEK_SET,
+            .l_start = begin,
+            .l_len = end - begin,
+            .l_pid = 0};
 }
 
-/// For people only: the lock itself is what counts.
-Status write_pid(int fd) {
-    const std::string pid = fmt::format("{}\n", getpid());
-    if (ftruncate(fd, 0) != 0 ||
-        pwrite(fd, pid.data(), pid.size(), 0) != static_cast<ssize_t>(pid.size())) {
-        return fail_errno(errno, "write the process id");
+/// The kernel tells of any one holder in a range, so both sides of it are asked about again.
+Status adopt_from_holders(int fd, const std::string& path, off_t begin, off_t end) {
+    if (begin >= end) {
+        return {};
     }
-    return {};
+    struct flock held = bytes_to_lock(begin, end);
+    if (fcntl(fd, F_GETLK, &held) != 0) {
+        return fail_errno(errno, "ask who holds " + path);
+    }
+    if (held.l_type == F_UNLCK) {
+        return {};
+    }
+    if (held.l_len != 1 || !sys::adopt_orphans(fmt::format("/proc/{}", held.l_pid))) {
+        return fail(Code::precondition,
+                    fmt::format("another dnvmed (process {}) runs here and holds {}: stop it "
+                                "first. One that no signal ends waits for a disk",
+                                held.l_pid, path));
+    }
+    spdlog::warn("{}: process {} is dead, but still waits in the kernel: going on beside it", path,
+                 held.l_pid);
+    return adopt_from_holders(fd, path, begin, held.l_start).and_then([&] {
+        return adopt_from_holders(fd, path, held.l_start + 1, end);
+    });
 }
 
 }  // namespace
 
-Result<InstanceLock> InstanceLock::take(const std::string& path) {
-    const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+Status take_instance_lock(const std::string& path) {
+    const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
-        return fail_errno(errno, fmt::format("open lock file {}", path));
+        return fail_errno(errno, "open lock file " + path);
     }
-    InstanceLock lock(fd);
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        if (errno == EWOULDBLOCK) {
-            return fail(Code::precondition,
-                        fmt::format("another dnvmed (process {}) runs here and holds {}: stop it "
-                                    "first",
-                                    holder(fd), path));
-        }
-        return fail_errno(errno, fmt::format("lock {}", path));
+    struct flock own = bytes_to_lock(getpid(), getpid() + 1);
+    Status taken = fcntl(fd, F_SETLK, &own) == 0
+                       ? adopt_from_holders(fd, path, 0, std::numeric_limits<pid_t>::max())
+                       : fail_errno(errno, "lock " + path);
+    if (!taken) {
+        close(fd);
     }
-    if (auto written = write_pid(fd); !written) {
-        return pass(written.error(), path);
-    }
-    return lock;
-}
-
-InstanceLock::InstanceLock(InstanceLock&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-
-InstanceLock::~InstanceLock() {
-    if (fd_ >= 0) {
-        close(fd_);
-    }
+    return taken;
 }
 
 }  // namespace dnvme::daemon

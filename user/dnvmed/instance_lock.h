@@ -7,21 +7,10 @@
 
 namespace dnvme::daemon {
 
-/// Holds a lock file as long as it lives; the kernel lets go of it when the process dies.
-class InstanceLock {
-  public:
-    /// Errors: precondition (another daemon holds it; says which process), internal.
-    static Result<InstanceLock> take(const std::string& path);
-
-    InstanceLock(InstanceLock&& other) noexcept;
-    InstanceLock(const InstanceLock&) = delete;
-    InstanceLock& operator=(const InstanceLock&) = delete;
-    InstanceLock& operator=(InstanceLock&&) = delete;
-    ~InstanceLock();
-
-  private:
-    explicit InstanceLock(int fd) : fd_(fd) {}
-    int fd_;
-};
+/// Makes this process the only living one that holds lock file @p path, and adopts what dead ones
+/// still have under way (sys/orphans.h). It holds it until its last thread has ended, which may be
+/// long after main(). Of two that ask at the same moment both may be refused.
+/// Errors: precondition (another daemon holds it; says which process), internal.
+Status take_instance_lock(const std::string& path);
 
 }  // namespace dnvme::daemon

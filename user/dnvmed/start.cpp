@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
+#include <thread>
 
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
@@ -64,16 +65,19 @@ std::vector<std::string> lock_files(const Config& config, bool simulate) {
     return {kNodeLock, config.socket + ".lock"};
 }
 
-Result<std::vector<InstanceLock>> take_all(const std::vector<std::string>& files) {
-    std::vector<InstanceLock> locks;
-    for (const std::string& file : files) {
-        auto lock = InstanceLock::take(file);
-        if (!lock) {
-            return pass(lock.error());
-        }
-        locks.push_back(std::move(*lock));
+/// Without it systemd would not hear of a death that leaves orphans (sys/orphans.h). Not by the
+/// state thread, which may wait for disks for minutes.
+void feed_watchdog() {
+    std::uint64_t timeout_us = 0;
+    if (sd_watchdog_enabled(0, &timeout_us) <= 0) {
+        return;
     }
-    return locks;
+    std::thread([pause = std::chrono::microseconds(timeout_us / 4)] {
+        for (;;) {
+            sd_notify(0, "WATCHDOG=1");
+            std::this_thread::sleep_for(pause);
+        }
+    }).detach();
 }
 
 Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread,
@@ -102,9 +106,10 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
         return made;
     }
     umask(kUmask);
-    const auto locks = take_all(files);
-    if (!locks) {
-        return pass(locks.error());
+    for (const std::string& file : files) {
+        if (auto taken = take_instance_lock(file); !taken) {
+            return taken;
+        }
     }
     if (!simulate && std::filesystem::exists(kHalted)) {
         return fail(Code::precondition, "this node was halted for a shutdown: reboot it");
@@ -116,6 +121,7 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
     if (auto watched = (*thread)->stop_on_signals(); !watched) {
         return watched;
     }
+    feed_watchdog();
     auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
     if (!kernel) {
         return pass(kernel.error());
@@ -137,7 +143,7 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
 /// Needs neither configuration nor store: either may be what is wrong with the node.
 Status halt() {
     const auto lock =
-        make_directory_of(kNodeLock).and_then([] { return InstanceLock::take(kNodeLock); });
+        make_directory_of(kNodeLock).and_then([] { return take_instance_lock(kNodeLock); });
     if (!lock) {
         return pass(lock.error());
     }

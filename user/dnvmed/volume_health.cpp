@@ -68,6 +68,14 @@ bool has_lapsed(const Observation& seen, const v1::Volume& volume) {
     });
 }
 
+/// Some array is suspended, or stuck on the way there. What it says of its members is void then.
+bool has_stopped_array(const Observation& seen, const v1::Volume& volume) {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        const auto array = seen.kernel.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
+        return array != seen.kernel.dm.end() && (array->second.suspended || array->second.is_busy);
+    });
+}
+
 /// A leg that runs goes on without members as long as all data is on those that are left.
 bool survives(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
     std::vector<bool> there;
@@ -108,6 +116,7 @@ bool front_serves(const plan::KernelState& kernel, const v1::Volume& volume) {
 
 bool runs(const Observation& seen, const v1::Volume& volume) {
     return front_serves(seen.kernel, volume) && !has_lapsed(seen, volume) &&
+           !has_stopped_array(seen, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
                return is_leg_live(seen, volume, leg) && !is_damaged(seen, leg) &&
                       survives(seen, volume, leg);
@@ -133,6 +142,11 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     }
     if (has_lapsed(seen, volume)) {
         return "holds all I/O: some member has not answered for longer than its lease";
+    }
+    if (has_stopped_array(seen, volume)) {
+        return "holds I/O: an array of it is stuck in a change, as behind a member that does not "
+               "answer. If all do and it lasts, see the kernel's log on node " +
+               seen.node;
     }
     if (std::ranges::any_of(volume.legs(),
                             [&](const auto& leg) { return is_damaged(seen, leg); })) {
@@ -185,10 +199,10 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
         return lack_words(model::Places(seen.cluster).where(member),
                           seen.disks.trouble_of(member.disk_uuid()));
     }
-    if (letter == 'D') {
+    if (letter == plan::RaidHealth::kFailed) {
         return model::Places(seen.cluster).where(member) + " failed";
     }
-    if (letter == 'a') {
+    if (letter == plan::RaidHealth::kNotInSync) {
         return model::Places(seen.cluster).where(member) + " is being brought up to date";
     }
     return std::nullopt;
@@ -197,8 +211,8 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
 /// After a crash dm-raid calls all members out of sync while it compares what was being written.
 /// Nothing is missing then: every block that was acknowledged is on every member.
 std::string settled_letters(std::string letters) {
-    if (letters.find_first_not_of('a') == std::string::npos) {
-        std::ranges::fill(letters, 'A');
+    if (letters.find_first_not_of(plan::RaidHealth::kNotInSync) == std::string::npos) {
+        std::ranges::fill(letters, plan::RaidHealth::kInSync);
     }
     return letters;
 }
@@ -229,7 +243,7 @@ std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& l
     const std::string letters = raid == nullptr ? "" : settled_letters(raid->letters);
     for (int i = 0; i < leg.members_size(); ++i) {
         const auto at = static_cast<std::size_t>(i);
-        const char letter = at < letters.size() ? letters[at] : 'A';
+        const char letter = at < letters.size() ? letters[at] : plan::RaidHealth::kInSync;
         if (auto problem = member_problem(seen, leg.members(i), letter)) {
             return problem;
         }

@@ -32,9 +32,13 @@ struct DmTarget {
 
 /// What dm-raid says of an array.
 struct RaidHealth {
-    /// A letter per member: 'A' in sync, 'a' not in sync, 'D' failed, '-' not in the table.
-    std::string letters;
-    bool idle = false;  ///< nothing is being synchronised
+    static constexpr char kInSync = 'A';
+    static constexpr char kNotInSync = 'a';
+    static constexpr char kFailed = 'D';
+    static constexpr char kLeftOut = '-';  ///< of the table
+
+    std::string letters;  ///< one of these for each member
+    bool idle = false;    ///< nothing is being synchronised
     std::uint64_t synced_sectors = 0;
     std::uint64_t total_sectors = 0;
     bool resyncs = false;  ///< what is being synchronised is the array itself, and no member
@@ -48,6 +52,7 @@ struct DmDevice {
     bool suspended = false;  ///< actual state only; never desired
     // Actual state only, not compared:
     std::int32_t opens = 0;            ///< open count
+    bool is_busy = false;              ///< a step that changes it was left alone, and goes on
     char leg = 0;                      ///< of a dnvme target with one leg: L, H, F, E or D
     bool has_erred = false;            ///< that leg, since the device has this table
     std::optional<RaidHealth> raid{};  ///< of an array

@@ -21,8 +21,6 @@ namespace {
 
 using v1::LogicalDisk;
 
-constexpr char kInSync = 'A';
-
 /// One leg with redundancy, or one that moves, of a volume that this node serves.
 class LegJudge {
   public:
@@ -234,7 +232,7 @@ void LegJudge::judge_rebuilding(int index) {
     if ((begun && holds(member)) || errs_on_entry(member))
         return ask_once_more(member);
     const RaidHealth* raid = reach_.raid(leg_);
-    if (!begun || raid == nullptr || !raid->idle || letter(index) != kInSync)
+    if (!begun || raid == nullptr || !raid->idle || letter(index) != RaidHealth::kInSync)
         return;
     if (reach_.passes_errors(member) ||
         (model::has_lease(volume_) && !reach_.is_probed(leg_, member)))
@@ -284,7 +282,7 @@ void LegJudge::judge_move() {
     }
     const bool errs =
         holds(member) && reach_.is_there(member) && history_.released.contains(member.uuid());
-    if (errs && letter(model::kSuccessor) != kInSync)
+    if (errs && letter(model::kSuccessor) != RaidHealth::kInSync)
         return record(successor, LogicalDisk::STALE, LogicalDisk::ERRORS);
     judge_rebuilding(model::kSuccessor);
 }
@@ -415,8 +413,9 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
 MemberSigns member_signs(const KernelState& actual) {
     MemberSigns signs;
     for (const auto& [uuid, device] : actual.dm) {
-        const bool is_whole = device.raid && device.raid->idle &&
-                              device.raid->letters.find_first_not_of(kInSync) == std::string::npos;
+        const bool is_whole =
+            device.raid && device.raid->idle &&
+            device.raid->letters.find_first_not_of(RaidHealth::kInSync) == std::string::npos;
         if (device.raid && !is_whole)
             signs[uuid] = device.raid->letters + (device.raid->idle ? " idle" : "");
         else if (device.leg != 0 && device.leg != DNVME_STATE_LIVE)

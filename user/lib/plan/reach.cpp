@@ -190,7 +190,7 @@ bool Reach::has_passed_error(const v1::LogicalDisk& member) const {
 bool Reach::has_failed(const v1::Leg& leg, int index) const {
     const RaidHealth* health = raid(leg);
     return health != nullptr && index < std::ssize(health->letters) &&
-           health->letters[static_cast<std::size_t>(index)] == 'D';
+           health->letters[static_cast<std::size_t>(index)] == RaidHealth::kFailed;
 }
 
 const RaidHealth* Reach::raid(const v1::Leg& leg) const {

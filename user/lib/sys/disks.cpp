@@ -19,6 +19,7 @@
 #include "sys/block_users.h"
 #include "sys/config_fs.h"
 #include "sys/dm_names.h"
+#include "sys/orphans.h"
 #include "sys/refused.h"
 #include "sys/signatures.h"
 #include "sys/text_file.h"
@@ -88,6 +89,7 @@ Result<BlockDevice> read_device(int fd, const std::string& path) {
 /// One that cannot be read, or whose label cannot, is none that we could use: whoever waits for it
 /// is told so, and inspect() says why.
 std::optional<BlockDevice> read_labelled(const std::string& path) {
+    const StepMark mark(path);
     const auto device = open_device(path, O_RDONLY);
     auto disk = device ? read_device(device->get(), path) : pass(device.error());
     return disk && !disk->label_uuid.empty() ? std::optional(*std::move(disk)) : std::nullopt;
@@ -95,6 +97,7 @@ std::optional<BlockDevice> read_labelled(const std::string& path) {
 
 /// As BlockDevice::trouble. Of a device that cannot be opened the search for labels tells.
 std::string try_disk(const std::string& path) {
+    const StepMark mark(path);
     const auto device = open_device(path, O_RDONLY | O_DIRECT);
     alignas(kLabelBytes) LabelBlock block{};
     if (!device || ::pread(device->get(), block.data(), block.size(), 0) >= 0)

@@ -256,6 +256,8 @@ Result<std::optional<ListedDm>> DmClient::look_at(const DmName& device) {
     auto listed = known_.get(key, [&] { return ask_for_table(device.name); });
     if (is_busy || (listed && *listed && ((*listed)->table.empty() || (*listed)->info.suspended)))
         known_.forget(key);
+    if (listed && *listed)
+        (*listed)->is_busy = is_busy;
     return listed;
 }
 

@@ -24,6 +24,7 @@ namespace dnvme::sys {
 struct ListedDm {
     DmInfo info;
     std::vector<plan::DmTarget> table;  ///< the live one; empty if there is none
+    bool is_busy = false;               ///< as DmClient::is_busy(), before the rest was asked
 };
 
 /// The one door to device-mapper. Tables are in the kernel's words, with major:minor.

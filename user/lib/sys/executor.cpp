@@ -23,7 +23,7 @@ namespace dnvme::sys {
 namespace {
 
 constexpr const char* kNvmetRoot = "/sys/kernel/config/nvmet";
-constexpr char kFailedMember = 'D';
+constexpr const char* kPortsNote = "/run/dnvme/ports";
 constexpr const char* kHeadRoot = "/sys/kernel/config/nvme_mpath_ext";
 
 /// To the only leg of a gate.
@@ -175,7 +175,9 @@ LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
       dm_(hung_after),
       nvmet_(config_fs_, kNvmetRoot),
       heads_(config_fs_, kHeadRoot, "/sys"),
-      initiator_("/sys") {}
+      initiator_("/sys") {
+    nvmet_.note_ports_in(kPortsNote);
+}
 
 /// The metadata of a member alone is wiped when an array that runs is to get it.
 Status LinuxKernel::wipe(const plan::WipeDm& a) {
@@ -271,7 +273,7 @@ Status LinuxKernel::check_raid(const std::string& uuid) {
     plan::DmDevice array{.uuid = uuid, .name = device->name, .table = {}};
     if (Status read = read_status(array, /*has_had_event=*/false); !read)
         return read;
-    if (array.raid && array.raid->letters.find(kFailedMember) != std::string::npos)
+    if (array.raid && array.raid->letters.find(plan::RaidHealth::kFailed) != std::string::npos)
         return fail(Code::conflict,
                     fmt::format("of its members dm-raid has failed some: {}", array.raid->letters));
     return {};

@@ -126,7 +126,7 @@ Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
 
 // A daemon that died between load and resume left a device with an inactive table only. That table
 // holds the devices below it: it counts as the device's table, which waits to be resumed. A step
-// that was left alone resumes what it has suspended.
+// that was left alone resumes what it has suspended; after an orphan the next run does.
 Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const DeviceMap& devices) {
     const DmInfo& info = listed.info;
     const bool live = !listed.table.empty();
@@ -140,8 +140,9 @@ Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const De
     return plan::DmDevice{.uuid = info.uuid,
                           .name = info.name,
                           .table = *std::move(table),
-                          .suspended = (info.suspended || waits) && !dm_.is_busy(info.uuid),
-                          .opens = info.opens};
+                          .suspended = (info.suspended || waits) && !listed.is_busy,
+                          .opens = info.opens,
+                          .is_busy = listed.is_busy};
 }
 
 Status LinuxKernel::probe_dm(plan::KernelState& state) {

@@ -262,6 +262,7 @@ Status NvmetConfigfs::remove_port(std::uint16_t id) {
     if (auto all = list_ports(); all)
         ports_ = *std::move(all);
     std::erase(ports_, std::to_string(id));
+    note_ports();
     if (Status unmarked = fs_.remove_dir(port_mark(dir)); !unmarked)
         return unmarked;
     Status removed = removals_.run(

@@ -51,6 +51,10 @@ class NvmetConfigfs {
           known_subsystems_(memory),
           known_ports_(memory) {}
 
+    /// Nobody can list the ports while one is being removed. So the others are noted in @p file
+    /// before, for a daemon that follows meanwhile (sys/orphans.h).
+    void note_ports_in(Path file) { ports_note_ = std::move(file); }
+
     /// Empty if the module is not loaded.
     Result<NvmetState> probe();
 
@@ -117,6 +121,7 @@ class NvmetConfigfs {
 
     [[nodiscard]] Result<bool> our_subsystem_allows(const std::string& host_nqn);
     Status probe_subsystems(NvmetState& state);
+    void note_ports() const;
     Status probe_ports(NvmetState& state);
     /// Nothing if it is not ours.
     [[nodiscard]] Result<std::optional<plan::NvmetSubsystem>> read_subsystem(
@@ -139,6 +144,7 @@ class NvmetConfigfs {
     std::map<Path, Announced> announced_;  ///< by directory of the namespace
     SlowSteps removals_;                   ///< of ports, all under one name: see list_ports()
     std::vector<std::string> ports_;       ///< that stay while one is being removed
+    Path ports_note_;                      ///< has the same; empty: none
 };
 
 }  // namespace dnvme::sys

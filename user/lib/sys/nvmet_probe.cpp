@@ -2,12 +2,16 @@
 //
 // NvmetConfigfs: reading back what is there.
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include "base/whole_file.h"
+#include "base/words.h"
 #include "model/names.h"
 #include "sys/dm_names.h"
 #include "sys/number.h"
 #include "sys/nvmet_configfs.h"
 #include "sys/nvmet_names.h"
+#include "sys/orphans.h"
 
 namespace dnvme::sys {
 namespace {
@@ -112,7 +116,15 @@ Result<NvmetConfigfs::KnownPort> NvmetConfigfs::read_port(std::uint16_t id) cons
                      .is_ours = ConfigFs::exists(port_mark(dir))};
 }
 
+/// No room for it must not stop a failover. Without it the next daemon waits for the removal.
+void NvmetConfigfs::note_ports() const {
+    if (!ports_note_.empty() && !write_whole(ports_note_, join_words(ports_), IfThere::replace))
+        ::unlink(ports_note_.c_str());
+}
+
 Result<std::vector<std::string>> NvmetConfigfs::list_ports() {
+    if (has_orphan(kPorts))
+        return read_whole(ports_note_).map(split_words);
     if (removals_.is_busy(kPorts))
         return ports_;
     return ConfigFs::list(root_ / kPorts);

@@ -31,7 +31,8 @@ bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& 
     if (!status || status->health.size() != wanted.size())
         return false;
     for (std::size_t i = 0; i < wanted.size(); i++) {
-        if (wanted[i].empty() && status->health[i] != 'D' && status->health[i] != '-')
+        if (wanted[i].empty() && status->health[i] != plan::RaidHealth::kFailed &&
+            status->health[i] != plan::RaidHealth::kLeftOut)
             return true;
     }
     return false;

@@ -83,13 +83,14 @@ plan::RaidHealth Simulator::health(const plan::DmDevice& raid) const {
             });
         });
         if (words[at + 1] == "-")
-            health.letters += '-';
+            health.letters += plan::RaidHealth::kLeftOut;
         else if (dead || is_in(failed_))
-            health.letters += 'D';
+            health.letters += plan::RaidHealth::kFailed;
         else
-            health.letters += is_in(rebuilding_) ? 'a' : 'A';
+            health.letters +=
+                is_in(rebuilding_) ? plan::RaidHealth::kNotInSync : plan::RaidHealth::kInSync;
     }
-    health.idle = health.letters.find('a') == std::string::npos;
+    health.idle = health.letters.find(plan::RaidHealth::kNotInSync) == std::string::npos;
     health.synced_sectors = health.idle ? 1 : 0;
     return health;
 }
@@ -113,7 +114,8 @@ Status Simulator::run(const plan::Action& action) {
         return pass(told.error(), description);
     if (const auto* check = std::get_if<plan::HoldErrors>(&action);
         check != nullptr && model::is_kind(check->uuid, {model::DmKind::raid}) &&
-        health(kernel_.dm.at(check->uuid)).letters.find('D') != std::string::npos)
+        health(kernel_.dm.at(check->uuid)).letters.find(plan::RaidHealth::kFailed) !=
+            std::string::npos)
         return refused(EIO, description);
     apply(action);
     history_.push_back(description);

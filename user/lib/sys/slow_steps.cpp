@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sys/aside.h"
+#include "sys/orphans.h"
 
 namespace dnvme::sys {
 namespace {
@@ -23,7 +24,10 @@ tl::unexpected<Error> waits_for_member() {
 Status SlowSteps::run(const std::string& device, Step step, const std::function<bool()>& is_stuck) {
     if (is_busy(device))
         return waits_for_member();
-    std::future<Status> ended = run_aside(std::move(step));
+    std::future<Status> ended = run_aside([device, step = std::move(step)] {
+        const StepMark mark(device);
+        return step();
+    });
     while (!has_ended(ended, kPatience)) {
         if (!is_stuck())
             continue;
@@ -38,7 +42,7 @@ bool SlowSteps::is_busy(const std::string& device) {
     const MutexLock lock(mutex_);
     const auto step = left_.find(device);
     if (step == left_.end())
-        return false;
+        return has_orphan(device);
     if (!has_ended(step->second, std::chrono::milliseconds(0)))
         return true;
     left_.erase(step);  // what came of it the next run reads from the kernel

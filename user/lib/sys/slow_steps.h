@@ -33,9 +33,9 @@ class SlowSteps {
     /// Runs @p step and returns what came of it. @p is_stuck is asked now and then while it runs.
     /// Error: unavailable (it is left alone, or an earlier one for this device still is).
     Status run(const std::string& device, Step step, const std::function<bool()>& is_stuck);
-    /// Whether a step that was left alone still goes on.
+    /// Whether a step that was left alone still goes on, or one of a dead daemon (sys/orphans.h).
     [[nodiscard]] bool is_busy(const std::string& device);
-    /// Whether any does.
+    /// Whether any of this daemon does.
     [[nodiscard]] bool is_any_busy();
 
   private:

@@ -11,11 +11,35 @@ from stage.load import Load
 from stage.two_writes import TwoWrites
 
 
-@soak_only
-class OwnDiskHangsTest(Apart):
+class OwnDiskHangs(Apart):
     """v1 has its only member on disk1, where a write of the host hangs."""
 
     leaves_guests = False
+
+    def hung_volume(self) -> tuple[TwoWrites, str]:
+        """And the subsystem's NQN."""
+        first = self.nodes[0]
+        first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk1")
+        device, nqn = self.attached("v1", controllers=1)
+        return TwoWrites(self.host.machine, device, first.machine, "disk1"), nqn
+
+    def assert_other_volumes_go_on(self) -> None:
+        first, second = self.nodes
+        wait_until("v1 says what it waits for", lambda: "a member that does not answer" in
+                   second.ctl("volume show v1").stdout)
+        # Not on disk1: Linux may keep a flush behind the write that hangs there.
+        second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1b", check=False)
+        wait_until("v2 serves", lambda: second.health("v2") == "ok")
+        uuid = second.record("v2")["uuid"]
+        # Not leftovers(): nobody can list the ports of nvmet while one of them waits to go.
+        self.assertIn(uuid, first.machine.run("dmsetup ls").stdout)
+        second.ctl("volume delete v2 --yes", check=False)
+        wait_until("v2 is gone", lambda: uuid not in first.machine.run("dmsetup ls").stdout)
+
+
+@soak_only
+class OwnDiskHangsTest(OwnDiskHangs):
+    """Requests meanwhile."""
 
     def test_volume_is_resized(self) -> None:
         """A device gets a larger table only when it is idle."""
@@ -55,26 +79,6 @@ class OwnDiskHangsTest(Apart):
         wait_until("all is well", lambda: second.health("v1") == "ok" and "does not answer" not in
                    second.ctl("status", check=False).stdout)
         self.delete_leaves_nothing(nqn)
-
-    def hung_volume(self) -> tuple[TwoWrites, str]:
-        """And the subsystem's NQN."""
-        first = self.nodes[0]
-        first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk1")
-        device, nqn = self.attached("v1", controllers=1)
-        return TwoWrites(self.host.machine, device, first.machine, "disk1"), nqn
-
-    def assert_other_volumes_go_on(self) -> None:
-        first, second = self.nodes
-        wait_until("v1 says what it waits for", lambda: "a member that does not answer" in
-                   second.ctl("volume show v1").stdout)
-        # Not on disk1: Linux may keep a flush behind the write that hangs there.
-        second.ctl("volume create v2 --size 64M --node store1 --place 0.0=disk1b", check=False)
-        wait_until("v2 serves", lambda: second.health("v2") == "ok")
-        uuid = second.record("v2")["uuid"]
-        # Not leftovers(): nobody can list the ports of nvmet while one of them waits to go.
-        self.assertIn(uuid, first.machine.run("dmsetup ls").stdout)
-        second.ctl("volume delete v2 --yes", check=False)
-        wait_until("v2 is gone", lambda: uuid not in first.machine.run("dmsetup ls").stdout)
 
 
 @soak_only

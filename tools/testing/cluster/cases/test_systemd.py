@@ -6,6 +6,7 @@ from __future__ import annotations
 from rig import Disk, RigError
 
 from cases.test_handover import Apart
+from cases.test_orphans import DIRECT_IO
 from stage import StorageNode, wait_until
 from stage.case import soak_only
 from stage.cluster import join
@@ -87,6 +88,21 @@ class Installed(Apart):
 @soak_only
 class SystemdTest(Installed):
     """The last one leaves store1 switched off."""
+
+    def test_daemon_is_restarted_beside_an_orphan(self) -> None:
+        """Its process stays, so no signal tells systemd of its death."""
+        first = self.nodes[0]
+        first.ctl("volume create v1 --size 64M --node store1 --place 0.0=disk1")
+        first.machine.stall_disk("disk1")
+        first.wait_stuck_in(DIRECT_IO)
+        dead = int(first.machine.run("systemctl show -P MainPID dnvmed").stdout)
+        first.machine.run(f"kill -KILL {dead}")
+        wait_until("another one runs", lambda: first.machine.run(
+            "systemctl show -P NRestarts,ActiveState dnvmed").stdout.split() == ["1", "active"])
+        first.machine.run(f"test -d /proc/{dead}")
+        first.machine.stall_disk("disk1", stalls=False)
+        wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
+        first.ctl("volume delete v1 --yes")
 
     def test_path_is_taken_when_udev_has_made_its_link(self) -> None:
         first = self.nodes[0]

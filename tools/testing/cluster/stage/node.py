@@ -33,6 +33,12 @@ find {NVMET}/subsystems {NVMET}/ports {NVMET}/hosts -mindepth 1 -maxdepth 1 2>/d
 ls /sys/kernel/config/nvme_mpath_ext 2>/dev/null | grep ^dnvme-leg-
 true
 """
+STAYS_IN = """
+stack=$(grep -lE '{function}' /proc/$(pgrep -n dnvmed)/task/*/stack) && sleep 1 &&
+    grep -qE '{function}' $stack
+"""
+# Some thread of a dnvmed runs, or can be woken.
+LIVES = "ps -Lo stat= -p $(pgrep -d , dnvmed) | grep -q '^[RS]'"
 
 
 class StorageNode:
@@ -66,6 +72,18 @@ class StorageNode:
         daemon = self.daemon
         daemon.kill(signal)
         wait_until("dnvmed is gone", daemon.ended)
+
+    def wait_stuck_in(self, function: str) -> None:
+        """Until a thread of the newest dnvmed stays in a function of the kernel that matches."""
+        wait_until(f"dnvmed waits in {function}", lambda: self.machine.run(
+            STAYS_IN.format(function=function), check=False).ok)
+
+    def end_daemon_with_orphans(self, signal: str) -> Command:
+        """End dnvmed but for threads that no signal reaches; returns it."""
+        assert self.daemon
+        self.daemon.kill(signal)
+        wait_until("dnvmed is dead", lambda: not self.machine.run(LIVES, check=False).ok)
+        return self.daemon
 
     def pull_disk(self, serial: str) -> None:
         """It goes as if it had been pulled out."""

@@ -10,7 +10,6 @@
 #include "backoff.h"
 #include "event_sources.h"
 #include "events.h"
-#include "instance_lock.h"
 #include "model/names.h"
 #include "operations/disk_checks.h"
 #include "owners.h"
@@ -52,20 +51,6 @@ TEST(BackoffTest, DiffersBetweenNodes) {
         differs = one.next() != other.next() || differs;
     }
     EXPECT_TRUE(differs);
-}
-
-TEST(InstanceLockTest, IsHeldOnceAndFreedWhenItGoes) {
-    const std::string path = testing::TempDir() + "dnvmed-test.lock";
-    {
-        const auto first = InstanceLock::take(path);
-        ASSERT_TRUE(first) << first.error().message();
-        const auto second = InstanceLock::take(path);
-        ASSERT_FALSE(second);
-        EXPECT_EQ(second.error().code(), Code::precondition);
-        EXPECT_THAT(second.error().message(),
-                    HasSubstr("process " + std::to_string(getpid()) + ") runs here"));
-    }
-    EXPECT_TRUE(InstanceLock::take(path));
 }
 
 TEST(StateThreadTest, RunsTasksInTheirOrder) {
