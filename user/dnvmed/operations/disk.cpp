@@ -71,13 +71,7 @@ void identify_disk(const Context& context, const sys::BlockDevice& device, v1::D
 std::vector<std::string> volumes_on(const model::Cluster& cluster, const v1::Disk& disk) {
     std::vector<std::string> names;
     for (const auto& [name, volume] : cluster.volumes) {
-        bool uses = false;
-        for (const auto& leg : volume.legs()) {
-            for (const auto& member : leg.members()) {
-                uses = uses || member.disk_uuid() == disk.uuid();
-            }
-        }
-        if (uses) {
+        if (has_member_on(volume, disk)) {
             names.push_back(name);
         }
     }

@@ -99,6 +99,12 @@ bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& dev
            model::find_uuid(cluster.disks, device.label_uuid) == nullptr;
 }
 
+bool has_member_on(const v1::Volume& volume, const v1::Disk& disk) {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return std::ranges::count(leg.members(), disk.uuid(), &v1::LogicalDisk::disk_uuid) != 0;
+    });
+}
+
 Result<std::set<std::string>> present_disks(const Context& context) {
     const auto labelled = context.disks.labelled();
     if (!labelled) {

@@ -20,6 +20,9 @@ Status check_device(const model::Cluster& cluster, const sys::BlockDevice& devic
 /// by a create that did not come to its end, or the disk was deleted while it was away.
 bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& device);
 
+/// Whether any of its members is there, in sync or not.
+bool has_member_on(const v1::Volume& volume, const v1::Disk& disk);
+
 /// Uuids of the disks that some node has found and can use.
 Result<std::set<std::string>> present_disks(const Context& context);
 

@@ -37,7 +37,7 @@ class Replacement {
 
     Status replace_all() {
         for (const auto& [name, record] : cluster_.volumes) {
-            if (!has_member_to_replace(record)) {
+            if (!has_member_on(record, from_)) {
                 continue;
             }
             if (auto sense = model::check_sense(cluster_, record); !sense) {
@@ -70,12 +70,6 @@ class Replacement {
   private:
     [[nodiscard]] bool is_on(const v1::LogicalDisk& member, const v1::Disk& disk) const {
         return member.disk_uuid() == disk.uuid();
-    }
-    [[nodiscard]] bool has_member_to_replace(const v1::Volume& volume) const {
-        return std::ranges::any_of(volume.legs(), [this](const v1::Leg& leg) {
-            return std::ranges::count(leg.members(), from_.uuid(), &v1::LogicalDisk::disk_uuid) !=
-                   0;
-        });
     }
 
     Status replace_in(v1::Volume& volume, int number) {
