@@ -40,17 +40,27 @@ Status ensure_node(const std::string& name, dev_t number) {
     return refused(errno, "make " + path);
 }
 
-/// Of the device-mapper devices that hold this one open, those whose removal waits for the last of
-/// their I/O. The kernel has forgotten what they were called.
-std::int32_t count_leaving(const std::string& number) {
+/// The device-mapper devices that stand on one, and hold it open.
+struct Holders {
+    std::int32_t staying = 0;
+    /// Their removal waits for the last of their I/O. The kernel has forgotten their names.
     std::int32_t leaving = 0;
+};
+
+Holders holders_of(const DmInfo& device) {
+    Holders holders;
+    if (device.opens == 0)
+        return holders;
     std::error_code error;
-    const fs::path holders = fs::path("/sys/dev/block") / number / "holders";
-    for (const auto& holder : fs::directory_iterator(holders, error)) {
+    const fs::path all = fs::path("/sys/dev/block") / device.number / "holders";
+    for (const auto& holder : fs::directory_iterator(all, error)) {
         const fs::path dm = holder.path() / "dm";
-        leaving += fs::exists(dm, error) && text_of(dm / "name").empty() ? 1 : 0;
+        if (!text_of(dm / "name").empty())
+            holders.staying++;
+        else if (fs::exists(dm, error))
+            holders.leaving++;
     }
-    return leaving;
+    return holders;
 }
 
 /// With a flush a suspend would fail it: dm-raid its member, or the host its write.
@@ -269,7 +279,7 @@ void DmClient::forget(const DmInfo& device) {
 std::int32_t DmClient::opens(const std::string& uuid) {
     const Result<DmInfo> device = info(uuid);
     const int ours = model::is_kind(uuid, {model::DmKind::raid}) && is_busy(uuid) ? 1 : 0;
-    return device ? std::max(0, device->opens - count_leaving(device->number) - ours) : 0;
+    return device ? std::max(0, device->opens - holders_of(*device).leaving - ours) : 0;
 }
 
 Result<DmInfo> DmClient::info(const std::string& uuid) {
@@ -445,6 +455,9 @@ Status DmClient::remove(const std::string& uuid, const std::function<void()>& me
     const Result<DmInfo> device = info(uuid);
     if (!device)
         return pass(device.error());
+    // libdevmapper would try for five seconds, in each run, while other volumes wait.
+    if (holders_of(*device).staying != 0)
+        return refused(EBUSY, fmt::format("dm device {}: another one stands on it", device->name));
     Status removed = run_slowly(
         *device,
         [device = *device]() -> Status {

@@ -265,6 +265,15 @@ TEST_F(DmOnKernel, OpenDeviceIsNotRemoved) {
     EXPECT_THAT(removed.error().message(), HasSubstr("opened 1 times"));
 }
 
+TEST_F(DmOnKernel, RemovalBelowAnotherDeviceIsNotTried) {
+    const DmInfo above = make(model::DmKind::tdata, "linear", dm.info(uuid).value().number + " 0");
+    const Status removed = dm.remove(uuid);
+    EXPECT_TRUE(dm.remove(above.uuid));
+    ASSERT_FALSE(removed);
+    EXPECT_EQ(removed.error().code(), Code::precondition);
+    EXPECT_THAT(removed.error().message(), HasSubstr("another one stands on it"));
+}
+
 /// What stood on a gate that is fenced may still read and write there: whoever takes it down has
 /// that failed meanwhile, or would wait for ever.
 TEST_F(DmOnKernel, RemovalWaitsForNothingThatAFencedGateHolds) {
