@@ -58,6 +58,12 @@ std::optional<std::string> name_if_at_work(const Path& thread) {
     return stat->substr(begin, end - begin);
 }
 
+/// Its id may be another one's by now.
+bool has_ended(const Path& thread, const std::string& name) {
+    const auto now = name_if_at_work(thread);
+    return !now || (!now->empty() && *now != name);
+}
+
 }  // namespace
 
 StepMark::StepMark(const std::string& step) {
@@ -96,7 +102,7 @@ bool has_orphan(const std::string& step) {
         return thread.second == thread_name_for(step);
     };
     std::erase_if(all.threads, [&](const auto& thread) {
-        return is_in_step(thread) && !name_if_at_work(thread.first);
+        return is_in_step(thread) && has_ended(thread.first, thread.second);
     });
     return std::ranges::any_of(all.threads, is_in_step);
 }

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+from rig.guest import Command
+
 from cases.test_handover import Apart
 from cases.test_own_disk_hangs import OwnDiskHangs
 from stage import wait_until
@@ -22,7 +24,31 @@ class OrphanOfAGateTest(Apart):
     """Only the next daemon can end what the dead one waits for."""
 
     def test_next_daemon_decides_about_the_member(self) -> None:
-        """The dead one has suspended the array, and waits for a superblock of the far member."""
+        first = self.nodes[0]
+        dead, device, nqn = self.die_behind_a_gate()
+        first.start_daemon()
+        self.assertIn("going on beside it", first.first_run())
+        wait_until("the dead one is gone", dead.ended)
+        load = Load(self.host, device)
+        self.wait_whole()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    @soak_only
+    def test_node_can_be_halted(self) -> None:
+        first = self.nodes[0]
+        dead, _, nqn = self.die_behind_a_gate()
+        self.assertFalse(dead.ended())
+        first.machine.run(f"{BIN}/dnvmed --halt")
+        wait_until("the dead one is gone", dead.ended)
+        first.machine.power_cut()
+        first.boot()
+        self.wait_whole()
+        self.delete_leaves_nothing(nqn)
+
+    def die_behind_a_gate(self) -> tuple[Command, str, str]:
+        """The daemon has suspended the array, and waits for a superblock of the far member.
+        Returns it, the host's device and the subsystem's NQN."""
         first, second = self.nodes
         first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk2")
@@ -37,13 +63,7 @@ class OrphanOfAGateTest(Apart):
         dead = first.end_daemon_with_orphans("KILL")
         first.machine.run(f"ss --kill dst {second.machine.address} && nvme disconnect-all")
         second.machine.release_write("disk2")
-        first.start_daemon()
-        self.assertIn("going on beside it", first.first_run())
-        wait_until("the dead one is gone", dead.ended)
-        load = Load(self.host, device)
-        self.wait_whole()
-        load.assert_verified()
-        self.delete_leaves_nothing(nqn)
+        return dead, device, nqn
 
 
 @soak_only
@@ -118,7 +138,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
     def test_stuck_array_is_told(self) -> None:
         """The read by which md is to meet a member that leaves waits for what that member has."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid5 --node store1 "
+        first.ctl("volume create v1 --size 128M --redundancy raid5 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2")
         self.wait_whole()
         device, nqn = self.attached("v1", controllers=1)
@@ -131,6 +151,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
             return view["health"] == "down" and "stuck in a change" in view["problem"]
 
         wait_until("the volume says so", says_so)
+        self.assertNotIn("--force-stale", first.ctl("volume show v1").stdout)
         dead = first.end_daemon_with_orphans("KILL")
         first.start_daemon()
         first.first_run()
