@@ -118,6 +118,7 @@ struct dnvme {
 	enum dnvme_state state;
 	enum dnvme_suspending suspending;
 	bool hold_on_error;
+	bool fails_all;		/* instead of holding; never while live */
 	u64 epoch;
 	enum dnvme_receipt_state receipt;
 	unsigned int opens;	/* how often a fenced gate was opened */

@@ -161,6 +161,13 @@ static void shut_all(struct dnvme *d)
 		dnvme_leg_shut(leg);
 }
 
+static bool will_fail_all(const struct dnvme *d, const struct dnvme_rule *rule)
+{
+	if (dnvme_state_admits(rule->next) || (rule->flags & DNVME_DOES_FAIL_NONE))
+		return false;
+	return d->fails_all || (rule->flags & DNVME_DOES_FAIL_ALL);
+}
+
 /*
  * The only place that changes the state of a living target. Says whether
  * status changed; what may sleep or complete bios comes after the unlock.
@@ -169,7 +176,9 @@ static bool enter_state(struct dnvme *d, enum dnvme_event event, const struct dn
 			u64 epoch)
 {
 	enum dnvme_state old = d->state;
-	bool changed = old != rule->next || (rule->flags & DNVME_DOES_RAISE);
+	bool fails_all = will_fail_all(d, rule);
+	bool changed = old != rule->next || (rule->flags & DNVME_DOES_RAISE) ||
+		       fails_all != d->fails_all;
 
 	lockdep_assert_held(&d->lock);
 	if (rule->flags & DNVME_DOES_CLOSE)
@@ -179,6 +188,7 @@ static bool enter_state(struct dnvme *d, enum dnvme_event event, const struct dn
 	if (old == DNVME_FENCED && rule->next == DNVME_LIVE)
 		WRITE_ONCE(d->opens, d->opens + 1);
 	d->state = rule->next;
+	d->fails_all = fails_all;
 	set_receipt(d);
 	if (changed)
 		trace_dnvme_state(d, event, old);

@@ -30,7 +30,7 @@ static bool must_fail(const struct dnvme_leg *leg)
 {
 	const struct dnvme *d = leg->dnvme;
 
-	if (fate(leg) == DNVME_IS_FAILED)
+	if (fate(leg) == DNVME_IS_FAILED || d->fails_all)
 		return true;
 	if (fate(leg) == DNVME_IS_ADMITTED || d->suspending == DNVME_KEEP)
 		return false;

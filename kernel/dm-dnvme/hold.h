@@ -6,6 +6,7 @@
  *	release:	H1 H2 release S1 H3 S2 S3 A4 S4
  *	stopped:	H1 H2 release S1 hold H3 ... release S2 S3
  *	fail:		H1 H2 fail_held X1 X2
+ *	fail all:	H1 fail_all X1 X2 fail_none H3
  *	exchanged:	H1 H2 suspend(noflush) H2' H1' resume S1 S2
  *	on error:	A1 S1 E1 H1 H2 release S1 S2
  *	later:		A1 S1 E1 X1 A2 S2 hold_on_error E2 H2

@@ -21,6 +21,8 @@ enum dnvme_event {
 	DNVME_EV_HOLD,
 	DNVME_EV_RELEASE,
 	DNVME_EV_FAIL_HELD,
+	DNVME_EV_FAIL_ALL,
+	DNVME_EV_FAIL_NONE,
 	DNVME_EV_DRAIN,
 	DNVME_NR_EVENTS
 };
@@ -36,7 +38,9 @@ enum dnvme_event {
 #define DNVME_DOES_RAISE	BIT(9)	/* take the new epoch */
 #define DNVME_DOES_RELEASE	BIT(10)	/* issue what is held, then admit */
 #define DNVME_DOES_FAIL		BIT(11)	/* fail what is held */
-#define DNVME_DOES_DRAIN	BIT(12)	/* wait for what is in flight, answer */
+#define DNVME_DOES_FAIL_ALL	BIT(12)	/* fail instead of holding, until live */
+#define DNVME_DOES_FAIL_NONE	BIT(13)	/* hold again */
+#define DNVME_DOES_DRAIN	BIT(14)	/* wait for what is in flight, answer */
 
 struct dnvme_rule {
 	int error;		/* refused: a negative errno */

@@ -30,6 +30,8 @@ static void emit_info(struct dnvme *d, char *result, unsigned int maxlen)
 		DMEMIT(" %c %u %u %u", leg_letter(leg), dnvme_leg_in_flight(leg), leg->held,
 		       atomic_read(&leg->errors));
 	}
+	if (d->fails_all)
+		DMEMIT(" " DNVME_MSG_FAIL_ALL);
 	spin_unlock_irq(&d->lock);
 }
 
@@ -48,7 +50,7 @@ static void emit_ima(const struct dnvme *d, char *result, unsigned int maxlen)
 /*
  * INFO
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
- *         [<leg-state> <in-flight> <held> <errors>]{#legs}
+ *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
  *
  * TABLE
  * <epoch> <chunk_sectors> <#legs> [<dev> <offset>]{#legs}

@@ -360,5 +360,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.6.0");
+MODULE_VERSION("1.7.0");
 MODULE_LICENSE("GPL");

@@ -12,7 +12,7 @@
 
 /* Target version: major incompatible, minor feature, patch fix. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		6
+#define DNVME_VERSION_MINOR		7
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -65,6 +65,8 @@
 #define DNVME_MSG_HOLD			"hold"
 #define DNVME_MSG_RELEASE		"release"
 #define DNVME_MSG_FAIL_HELD		"fail_held"
+#define DNVME_MSG_FAIL_ALL		"fail_all"
+#define DNVME_MSG_FAIL_NONE		"fail_none"
 #define DNVME_MSG_DRAIN			"drain"		/* <ms> */
 #define DNVME_MSG_HOLD_ON_ERROR		"hold_on_error"
 #define DNVME_MSG_LEG			"leg"		/* <i> <verb> */
@@ -86,7 +88,7 @@
  * Status line (INFO), which only ever grows at its end:
  *
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
- *         [<leg-state> <in-flight> <held> <errors>]{#legs}
+ *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
  */
 #define DNVME_STATE_LIVE		'L'
 #define DNVME_STATE_HELD		'H'

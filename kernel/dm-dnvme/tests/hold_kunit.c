@@ -65,6 +65,29 @@ static void trace_fail(struct kunit *test)
 	stage_expect_trace(stage, "H1 H2 fail_held X1 X2 H3");
 }
 
+static void trace_fail_all(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "mode held");
+
+	stage_arrive(stage, 1);
+	stage_say(stage, "fail_all");
+	stage_arrive(stage, 2);
+	stage_say(stage, "fail_none");
+	stage_arrive(stage, 3);
+	stage_expect_trace(stage, "H1 fail_all X1 X2 fail_none H3");
+}
+
+static void a_release_ends_fail_all(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "mode held");
+
+	stage_say(stage, "fail_all");
+	stage_say(stage, "release");
+	stage_say(stage, "hold");
+	stage_arrive(stage, 1);
+	stage_expect_trace(stage, "fail_all release hold H1");
+}
+
 static void trace_exchanged(struct kunit *test)
 {
 	struct stage *stage = stage_set(test, 1, "mode held");
@@ -337,6 +360,8 @@ static struct kunit_case hold_cases[] = {
 	KUNIT_CASE(trace_release),
 	KUNIT_CASE(trace_stopped),
 	KUNIT_CASE(trace_fail),
+	KUNIT_CASE(trace_fail_all),
+	KUNIT_CASE(a_release_ends_fail_all),
 	KUNIT_CASE(trace_exchanged),
 	KUNIT_CASE(trace_on_error),
 	KUNIT_CASE(errors_queue_in_the_order_of_their_return),

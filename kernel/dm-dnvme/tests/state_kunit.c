@@ -28,6 +28,8 @@ struct gate_row {
 #define TAKE_EPOCH	DNVME_DOES_RAISE
 #define ADMIT		DNVME_DOES_RELEASE
 #define FAIL_HELD	DNVME_DOES_FAIL
+#define FAIL_ALL	DNVME_DOES_FAIL_ALL
+#define HOLD_AGAIN	DNVME_DOES_FAIL_NONE
 #define DRAIN		DNVME_DOES_DRAIN
 
 static const struct gate_row gate_rows[] = {
@@ -52,6 +54,14 @@ static const struct gate_row gate_rows[] = {
 	{ DNVME_EV_FAIL_HELD, DNVME_HELD, 0, DNVME_HELD, FAIL_HELD },
 	{ DNVME_EV_FAIL_HELD, DNVME_FENCED, 0, DNVME_FENCED, FAIL_HELD },
 
+	{ DNVME_EV_FAIL_ALL, DNVME_LIVE, -EBUSY },
+	{ DNVME_EV_FAIL_ALL, DNVME_HELD, 0, DNVME_HELD, FAIL_ALL },
+	{ DNVME_EV_FAIL_ALL, DNVME_FENCED, 0, DNVME_FENCED, FAIL_ALL },
+
+	{ DNVME_EV_FAIL_NONE, DNVME_LIVE, 0, DNVME_LIVE, 0 },
+	{ DNVME_EV_FAIL_NONE, DNVME_HELD, 0, DNVME_HELD, HOLD_AGAIN },
+	{ DNVME_EV_FAIL_NONE, DNVME_FENCED, 0, DNVME_FENCED, HOLD_AGAIN },
+
 	{ DNVME_EV_DRAIN, DNVME_LIVE, -EBUSY },
 	{ DNVME_EV_DRAIN, DNVME_HELD, 0, DNVME_HELD, DRAIN },
 	{ DNVME_EV_DRAIN, DNVME_FENCED, 0, DNVME_FENCED, DRAIN },
@@ -65,6 +75,8 @@ static void gate_row_name(const struct gate_row *row, char *name)
 		[DNVME_EV_HOLD] = "hold",
 		[DNVME_EV_RELEASE] = "release",
 		[DNVME_EV_FAIL_HELD] = "fail_held",
+		[DNVME_EV_FAIL_ALL] = "fail_all",
+		[DNVME_EV_FAIL_NONE] = "fail_none",
 		[DNVME_EV_DRAIN] = "drain",
 	};
 

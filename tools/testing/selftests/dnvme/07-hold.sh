@@ -8,6 +8,8 @@
 BLOCKS="7 3 11 0 9 1"
 COUNT=$(wc -w <<<"$BLOCKS")
 
+write_fails() { ! write_block /dev/mapper/g 0 w 2>/dev/null; }
+
 begin
 leg 0 64
 leg 1 64
@@ -45,6 +47,23 @@ check "open releases a held gate" msg g open 2
 check "every write ends well" writes_end_well
 same "in order of arrival" "$(as_sectors "$BLOCKS")" "$(written_sectors)"
 same "under the new epoch" "2 L" "$(status g 1-2)"
+
+msg g hold
+trace_start /dev/nullb0
+held_writes g 1
+check "fail_all" msg g fail_all
+check "what was held failed" writes_end_badly
+check "and so does what comes later" write_fails
+msg g fence 3 >/dev/null
+check "also behind a fence" write_fails
+same "the status says so" "3 F drained 0 0 1 F 0 0 0 fail_all" "$(status g)"
+check "fail_none" msg g fail_none
+check "it holds again" held_writes g 1
+msg g fail_all
+check "until the next fail_all" writes_end_badly
+check "open" msg g open 4
+same "ends that" "4 L - 0 0 1 L 0 0 0" "$(status g)"
+same "nothing that failed has reached the leg" "" "$(trace_stop)"
 
 create s "$(stripe_table 8 1024 /dev/nullb0 /dev/nullb1)"
 msg s hold

@@ -26,6 +26,8 @@ REFUSALS: dict[str, set[int]] = {
     "release": {errno.EBUSY},
     "drain": {errno.EBUSY},
     "fail_held": {errno.EINVAL},
+    "fail_all": {errno.EBUSY},
+    "fail_none": set(),
     "leg 0 hold": {errno.EBUSY},
     "leg 0 fail": set(),
     "leg 0 release": set(),
