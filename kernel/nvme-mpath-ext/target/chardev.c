@@ -26,8 +26,8 @@ static int take(struct file *file, struct nvmet_mpath_ext_command *command)
 {
 	int r;
 
-	while ((r = pending_take(command)) == -EAGAIN && !(file->f_flags & O_NONBLOCK)) {
-		r = wait_event_interruptible(pending_wait, pending_available());
+	while ((r = pending_take(file, command)) == -EAGAIN && !(file->f_flags & O_NONBLOCK)) {
+		r = wait_event_interruptible(pending_wait, pending_poll(file) & EPOLLIN);
 		if (r)
 			return r;
 	}
@@ -64,14 +64,14 @@ static ssize_t device_write(struct file *file, const char __user *buffer, size_t
 		return -EINVAL;
 	r = command_check_answer(&answer);
 	if (!r)
-		r = pending_answer(&answer);
+		r = pending_answer(file, &answer);
 	return r ?: len;
 }
 
 static __poll_t device_poll(struct file *file, poll_table *table)
 {
 	poll_wait(file, &pending_wait, table);
-	return EPOLLOUT | EPOLLWRNORM | (pending_available() ? EPOLLIN | EPOLLRDNORM : 0);
+	return pending_poll(file);
 }
 
 static const struct file_operations device_fops = {

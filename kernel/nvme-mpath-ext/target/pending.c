@@ -197,6 +197,7 @@ int pending_open(const struct file *file)
 	else
 		change_reader(file, &left);
 	spin_unlock_irq(&lock);
+	wake_up(&pending_wait);
 	complete_all_unanswered(&left, false);
 	return r;
 }
@@ -250,28 +251,36 @@ static struct pending *find(u64 id)
 	return NULL;
 }
 
-bool pending_available(void)
+__poll_t pending_poll(const struct file *file)
 {
-	bool available;
+	__poll_t events = EPOLLOUT | EPOLLWRNORM;
 
 	spin_lock_irq(&lock);
-	available = oldest_untaken();
+	if (file != reader_file)
+		events |= EPOLLIN | EPOLLRDNORM | EPOLLERR;
+	else if (oldest_untaken())
+		events |= EPOLLIN | EPOLLRDNORM;
 	spin_unlock_irq(&lock);
-	return available;
+	return events;
 }
 
-int pending_take(struct nvmet_mpath_ext_command *command)
+int pending_take(const struct file *file, struct nvmet_mpath_ext_command *command)
 {
 	struct pending *pending;
+	int r = 0;
 
 	spin_lock_irq(&lock);
 	pending = oldest_untaken();
-	if (pending) {
+	if (file != reader_file) {
+		r = -ESTALE;
+	} else if (!pending) {
+		r = -EAGAIN;
+	} else {
 		pending->taken = true;
 		*command = pending->command;
 	}
 	spin_unlock_irq(&lock);
-	return pending ? 0 : -EAGAIN;
+	return r;
 }
 
 void pending_untake(u64 id)
@@ -285,13 +294,13 @@ void pending_untake(u64 id)
 	spin_unlock_irq(&lock);
 }
 
-int pending_answer(const struct nvmet_mpath_ext_answer *answer)
+int pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer)
 {
 	struct pending *pending;
 
 	spin_lock_irq(&lock);
 	pending = find(answer->id);
-	if (pending && !pending->taken)
+	if (pending && (!pending->taken || file != reader_file))
 		pending = NULL;
 	if (pending)
 		remove(pending);

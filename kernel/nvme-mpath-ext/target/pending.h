@@ -9,6 +9,7 @@
 #define NVMET_MPATH_EXT_PENDING_H
 
 #include <linux/nvmet-mpath-ext.h>
+#include <linux/poll.h>
 #include <linux/wait.h>
 
 struct file;
@@ -27,17 +28,20 @@ void pending_close(const struct file *file);
 /* Its host has given the controller up: nobody waits for the answers. */
 void pending_drop(const struct nvmet_ctrl *ctrl);
 
-/* Whether pending_take() would find a command. */
-bool pending_available(void);
+/* With EPOLLIN unless pending_take() would say -EAGAIN. */
+__poll_t pending_poll(const struct file *file);
 
-/* Hands out the oldest command that was not; -EAGAIN if there is none. */
-int pending_take(struct nvmet_mpath_ext_command *command);
+/*
+ * Hands out the oldest command that was not. -EAGAIN: there is none. -ESTALE:
+ * whoever has opened @file is dead, and another reader has come.
+ */
+int pending_take(const struct file *file, struct nvmet_mpath_ext_command *command);
 
 /* Takes back what pending_take() handed out and could not be delivered. */
 void pending_untake(u64 id);
 
-/* Completes a command. -ENOENT: it has been completed already. */
-int pending_answer(const struct nvmet_mpath_ext_answer *answer);
+/* Completes a command. -ENOENT: it has been completed already, or is not for @file. */
+int pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer);
 
 /* After the last pending_execute(). May sleep. */
 void pending_exit(void);

@@ -40,13 +40,15 @@ end_agent
 
 echo 60000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 check "a disk that does not answer" eval "dmsetup create hung --table '0 8 error' && dmsetup suspend hung"
-agent open /dev/mapper/hung
+agent fork /dev/mapper/hung
 DEAD=$AGENT
+mv "$TMP/agent" "$TMP/dead"
 check "a thread of an agent waits for it" wait_for is_stuck "$DEAD"
 kill -KILL "$DEAD"
 same "killed, it keeps the device open, but no command waits for it" "0x783 0 0" "$(sna 1 1)"
 check "another one comes" agent serve epoch=5
 check "while the first is still there" is_stuck "$DEAD"
+check "whose child can read no more" wait_for grep -q ESTALE "$TMP/dead"
 dmsetup resume hung
 wait "$DEAD" 2>/dev/null
 same "and stays when that has ended" "0x0 3 5" "$(sna 1 1)"

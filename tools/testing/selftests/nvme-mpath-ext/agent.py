@@ -5,9 +5,10 @@
 agent.py serve [FIELD=VALUE]...        answer every command: status, state, retry, epoch, delay
                                        (seconds), count (then end)
 agent.py write HEX                     write these bytes; prints the error, if any
-agent.py open [DISK]                   just open the device, and wait; another thread reads the disk
+agent.py open                          just open the device, and wait
+agent.py fork DISK                     a child serves, and a second thread reads the disk
 
-Once they have the device, serve and open print "ready". serve prints each command as one line of
+Once they have the device, all but write print "ready". serve prints each command as one line of
 words once it has it, and "late" if its answer was not wanted any more.
 """
 import errno
@@ -50,11 +51,13 @@ def main() -> None:
     verb, *words = sys.argv[1:]
     try:
         fd = os.open(DEVICE, os.O_RDWR)
-        if verb in ("serve", "open"):
+        if verb != "write":
             print("ready", flush=True)
         if verb == "write":
             os.write(fd, bytes.fromhex(words[0]))
-        elif verb == "open":
+        elif verb == "fork" and os.fork() == 0:
+            serve(fd, {})
+        elif verb in ("open", "fork"):
             for disk in words:
                 threading.Thread(target=read_directly, args=(disk,)).start()
             time.sleep(3600)
