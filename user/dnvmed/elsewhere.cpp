@@ -289,10 +289,10 @@ std::string way_out(const Observation& seen, const v1::Volume& volume) {
     if (!has_owner && (!model::has_lease(volume) || model::lacks_lease(volume))) {
         return model::how_to_rescue(volume);
     }
-    // One that is built waits for something else, and has its parity right.
+    // One whose legs all run is down for another reason, and has its parity right.
     const v1::VolumeStatus* told = find_volume(seen.statuses, owner, volume.uuid());
-    const bool is_built = told != nullptr && told->built();
-    if (model::has_parity(volume.redundancy()) && !model::trusts_parity(volume) && !is_built &&
+    const bool runs = told != nullptr && told->built() && told->waits().empty();
+    if (model::has_parity(volume.redundancy()) && !model::trusts_parity(volume) && !runs &&
         model::find_gaps(volume, disks)) {
         return model::how_to_trust_parity(volume, has_owner ? std::to_string(volume.owner()) : "N");
     }

@@ -2,6 +2,7 @@
 // A volume with parity that loses a member together with its owner, or before it.
 #include <gmock/gmock.h>
 
+#include "elsewhere.h"
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "three_nodes.h"
@@ -126,6 +127,19 @@ TEST_F(Parity, StartsAgainOnItsOwnNodeWhenTold) {
     EXPECT_THAT(view().problem(), HasSubstr("activate v1 --controller 0 --force-stale"));
     ASSERT_DONE(force_stale(0));
     EXPECT_EQ(view().health(), v1::HEALTH_DEGRADED);
+}
+
+TEST_F(Parity, IsToldHowToStartOnlyIfALegWaits) {
+    degrade();
+    Observation seen;
+    seen.cluster = loaded().cluster;
+    seen.statuses = loaded().statuses;
+    v1::VolumeStatus& told = *seen.statuses.online.at("n1").mutable_volumes(0);
+    ASSERT_TRUE(told.built());
+    told.set_health(v1::HEALTH_DOWN);
+    EXPECT_THAT(volume_state(seen, volume()).problem, testing::Not(HasSubstr("--force-stale")));
+    told.set_waits("another leg waits for disk d2");
+    EXPECT_THAT(volume_state(seen, volume()).problem, HasSubstr("--force-stale"));
 }
 
 }  // namespace
