@@ -15,6 +15,7 @@ dnvme_add_library(dnvme_daemon
             rebuilds.cpp relay.cpp relayed.cpp roll_call.cpp service.cpp service_cluster.cpp
             silence.cpp stall_watch.cpp standby_choice.cpp start.cpp state_thread.cpp status_code.cpp
             store_actions.cpp store_health.cpp store_watch.cpp stuck_owner.cpp view.cpp volume_health.cpp
+            watchdog.cpp
             operations/afterwards.cpp operations/controllers.cpp operations/disk.cpp
             operations/disk_checks.cpp operations/disk_replace.cpp operations/edit.cpp
             operations/head.cpp operations/head_set.cpp operations/heads.cpp operations/host.cpp

@@ -5,13 +5,11 @@
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
-#include <thread>
 
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
-#include <systemd/sd-daemon.h>
 
 #include "archive.h"
 #include "base/log.h"
@@ -22,6 +20,7 @@
 #include "options.h"
 #include "service.h"
 #include "sys/executor.h"
+#include "watchdog.h"
 
 namespace dnvme::daemon {
 
@@ -65,21 +64,6 @@ std::vector<std::string> lock_files(const Config& config, bool simulate) {
     return {kNodeLock, config.socket + ".lock"};
 }
 
-/// Without it systemd would not hear of a death that leaves orphans (sys/orphans.h). Not by the
-/// state thread, which may wait for disks for minutes.
-void feed_watchdog() {
-    std::uint64_t timeout_us = 0;
-    if (sd_watchdog_enabled(0, &timeout_us) <= 0) {
-        return;
-    }
-    std::thread([pause = std::chrono::microseconds(timeout_us / 4)] {
-        for (;;) {
-            sd_notify(0, "WATCHDOG=1");
-            std::this_thread::sleep_for(pause);
-        }
-    }).detach();
-}
-
 Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread,
                            const std::string& socket) {
     Service service(daemon, archive, thread);
@@ -90,7 +74,7 @@ Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread
     thread.post([&daemon] { daemon.start(); });
     const Status ended = thread.run();
     spdlog::info("stopping; what was built stays and goes on serving");
-    sd_notify(0, "STOPPING=1");
+    tell_of_stop();
     daemon.stop();
     (*server)->Shutdown(std::chrono::system_clock::now() + kGrace);
     (*server)->Wait();

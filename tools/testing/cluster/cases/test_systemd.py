@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import time
+
 from rig import Disk, RigError
 
 from cases.test_handover import Apart
@@ -13,6 +15,7 @@ from stage.cluster import join
 from stage.etcd import Etcd
 from stage.guests import kernel
 from stage.host import Host, argument_of
+from stage.two_writes import directory_of, has_write
 
 INSTALL = """
 set -e
@@ -39,6 +42,8 @@ systemctl daemon-reload
 """
 # Far longer than a shutdown takes.
 HANGS_S = 120
+# Three times the unit's TimeoutStopSec.
+SLOW_STEP_S = 15
 
 
 class InstalledNode(StorageNode):
@@ -61,7 +66,7 @@ class Installed(Apart):
     def boot_guests(cls) -> None:
         first, second = (
             cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True,
-                            disks=[Disk(f"disk{i}", "1G")],
+                            disks=[Disk(f"disk{i}", "1G", can_hold=True)],
                             kernel_arguments=["rig.systemd"] if i == 1 else [])
             for i in (1, 2))
         guest = cls.rig.machine("host1", kernel=kernel())
@@ -97,11 +102,29 @@ class SystemdTest(Installed):
         first.wait_stuck_in(DIRECT_IO)
         dead = int(first.machine.run("systemctl show -P MainPID dnvmed").stdout)
         first.machine.run(f"kill -KILL {dead}")
+        killed = time.monotonic()
         wait_until("another one runs", lambda: first.machine.run(
             "systemctl show -P NRestarts,ActiveState dnvmed").stdout.split() == ["1", "active"])
+        print(f" (after {time.monotonic() - killed:.0f} s)", end="", flush=True)
         first.machine.run(f"test -d /proc/{dead}")
         first.machine.stall_disk("disk1", stalls=False)
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
+        first.ctl("volume delete v1 --yes")
+
+    def test_daemon_may_finish_a_step_when_it_is_stopped(self) -> None:
+        """A wipe, which takes longer than the unit by itself gives it."""
+        first = self.nodes[0]
+        disk = directory_of(first.machine, "disk1")
+        first.machine.hold_next_write("disk1")
+        first.machine.start("dnvmectl volume create v1 --size 64M --node store1 --place 0.0=disk1")
+        wait_until("the disk has a write", lambda: has_write(first.machine, disk))
+        stop = first.machine.start("systemctl stop dnvmed")
+        time.sleep(SLOW_STEP_S)
+        self.assertFalse(stop.ended())
+        first.machine.release_write("disk1")
+        wait_until("it has stopped", stop.ended)
+        self.assertEqual(first.machine.run("systemctl show -P Result dnvmed").stdout, "success\n")
+        first.machine.run("systemctl start dnvmed")
         first.ctl("volume delete v1 --yes")
 
     def test_path_is_taken_when_udev_has_made_its_link(self) -> None:
