@@ -38,8 +38,8 @@ struct Fence {
     std::uint64_t epoch = 0;
     std::uint32_t drain_ms = 0;
 };
-/// Fails what a front or the gate of a member holds, also what still comes while its export is
-/// taken down. Behind a cut: the answers go nowhere.
+/// Fails what a front or the gate of a member holds, and what still comes until it gets another
+/// table or is exported again. Behind a cut: the answers go nowhere.
 struct FailHeld {
     std::string uuid;
 };

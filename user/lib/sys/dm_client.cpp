@@ -425,16 +425,13 @@ Status DmClient::refresh(const plan::DmDevice& device) {
     return run_slowly(*live, [device] { return suspend_and_resume(device); });
 }
 
-Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step,
-                            const std::function<void()>& meanwhile) {
+Status DmClient::run_slowly(const DmInfo& device, SlowSteps::Step step) {
     forget(device);
     // Now: the kernel forgets the uuid of a device before it waits for the last of its I/O.
     const std::vector<dev_t> below = devices_below(device.uuid);
     const auto began = Clock::now();
-    Status done = slow_.run(device.uuid, std::move(step), [&] {
-        meanwhile();
-        return is_any_stuck(below, began);
-    });
+    Status done =
+        slow_.run(device.uuid, std::move(step), [&] { return is_any_stuck(below, began); });
     return done ? done : Status(pass(done.error(), "dm device " + device.name));
 }
 
@@ -451,22 +448,19 @@ Status DmClient::resume(const std::string& uuid) {
     return ensure_node(device->name, device->id);
 }
 
-Status DmClient::remove(const std::string& uuid, const std::function<void()>& meanwhile) {
+Status DmClient::remove(const std::string& uuid) {
     const Result<DmInfo> device = info(uuid);
     if (!device)
         return pass(device.error());
     // libdevmapper would try for five seconds, in each run, while other volumes wait.
     if (holders_of(*device).staying != 0)
         return refused(EBUSY, fmt::format("dm device {}: another one stands on it", device->name));
-    Status removed = run_slowly(
-        *device,
-        [device = *device]() -> Status {
-            if (Status gone = DmTask::by_uuid(DM_DEVICE_REMOVE, device.uuid).run(); !gone)
-                return pass(gone.error(),
-                            fmt::format("{}, opened {} times", device.number, device.opens));
-            return {};
-        },
-        meanwhile);
+    Status removed = run_slowly(*device, [device = *device]() -> Status {
+        if (Status gone = DmTask::by_uuid(DM_DEVICE_REMOVE, device.uuid).run(); !gone)
+            return pass(gone.error(),
+                        fmt::format("{}, opened {} times", device.number, device.opens));
+        return {};
+    });
     if (removed) {
         ::unlink(dm_path(device->name).c_str());  // its node, where udev did not do it
         const MutexLock lock(mutex_);

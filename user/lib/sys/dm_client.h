@@ -79,10 +79,8 @@ class DmClient {
     Status refresh(const plan::DmDevice& device);
     /// Of two tables, one live and one that an interrupted reload loaded, the live one stays.
     Status resume(const std::string& uuid);
-    /// Waits a few seconds for a scanner that has it open. A slow step, see is_busy(); while it
-    /// takes long, @p meanwhile is called again and again.
-    Status remove(
-        const std::string& uuid, const std::function<void()>& meanwhile = [] {});
+    /// Waits a few seconds for a scanner that has it open. A slow step, see is_busy().
+    Status remove(const std::string& uuid);
     /// Whether a slow step was left alone, because it is_stuck(), and goes on: see
     /// sys/slow_steps.h. Until it ends there is no other one for the device.
     bool is_busy(const std::string& uuid) { return slow_.is_busy(uuid); }
@@ -108,8 +106,7 @@ class DmClient {
     bool is_any_held(const std::vector<dev_t>& devices);
     bool is_any_stuck(const std::vector<dev_t>& devices, Clock::time_point since);
     Status start(const plan::DmDevice& device);
-    Status run_slowly(
-        const DmInfo& device, SlowSteps::Step step, const std::function<void()>& meanwhile = [] {});
+    Status run_slowly(const DmInfo& device, SlowSteps::Step step);
 
     const Clock::duration hung_after_;
     SlowSteps slow_;

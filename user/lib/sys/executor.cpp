@@ -58,7 +58,6 @@ struct LinuxKernel::Runner {
         const auto prepare = kernel.preparing(a);
         if (Status prepared = prepare ? (*prepare)() : pass(prepare.error()); !prepared)
             return prepared;
-        kernel.fail_no_more(a.device.uuid);
         return kernel.dm_.create(*device);
     }
     Status operator()(const plan::ReloadDm& a) const {
@@ -68,17 +67,13 @@ struct LinuxKernel::Runner {
         const auto device = kernel.with_numbers(a.device);
         if (!device)
             return pass(device.error());
-        kernel.fail_no_more(a.device.uuid);
         return plan::is_array(a.device) ? kernel.reload_array(a, *device)
                                         : kernel.dm_.reload(*device);
     }
     Status operator()(const plan::Fence&) const { return not_mine(); }
-    Status operator()(const plan::FailHeld& a) const { return kernel.fail_held(a.uuid); }
+    Status operator()(const plan::FailHeld& a) const { return kernel.fail_all(a.uuid); }
     Status operator()(const plan::ResumeDm& a) const { return kernel.dm_.resume(a.uuid); }
-    Status operator()(const plan::RemoveDm& a) const {
-        kernel.fail_no_more(a.uuid);
-        return kernel.dm_.remove(a.uuid, [this] { kernel.fail_again(); });
-    }
+    Status operator()(const plan::RemoveDm& a) const { return kernel.dm_.remove(a.uuid); }
     Status operator()(const plan::WipeDm& a) const { return kernel.wipe(a); }
     Status operator()(const plan::WipeRemote& a) const { return kernel.wipe_remote(a); }
     Status operator()(const plan::ResyncDirty& a) const {
@@ -113,11 +108,12 @@ struct LinuxKernel::Runner {
         return kernel.nvmet_.create_subsystem(a);
     }
     Status operator()(const plan::RemoveSubsystem& a) const {
-        return kernel.run_while_failing([&] { return kernel.nvmet_.remove_subsystem(a.nqn); });
+        return kernel.nvmet_.remove_subsystem(a.nqn);
     }
     Status operator()(const plan::CreateNamespace& a) const {
-        kernel.fail_no_more(a.ns.device_uuid);
-        return kernel.nvmet_.create_namespace(a.nqn, a.nsid, a.ns);
+        return kernel.fail_none(a.ns.device_uuid).and_then([&] {
+            return kernel.nvmet_.create_namespace(a.nqn, a.nsid, a.ns);
+        });
     }
     Status operator()(const plan::AnnounceSize& a) const { return kernel.nvmet_.announce_size(a); }
     Status operator()(const plan::RemoveNamespace& a) const {
@@ -131,14 +127,14 @@ struct LinuxKernel::Runner {
         return kernel.nvmet_.disallow_host(a.nqn, a.host_nqn);
     }
     Status operator()(const plan::CreatePort& a) const { return kernel.nvmet_.create_port(a.port); }
-    Status operator()(const plan::RemovePort& a) const {
-        return kernel.run_while_failing([&] { return kernel.nvmet_.remove_port(a.id); });
-    }
+    Status operator()(const plan::RemovePort& a) const { return kernel.nvmet_.remove_port(a.id); }
     Status operator()(const plan::SetAccess& a) const {
         return kernel.nvmet_.set_access(a.port, a.inaccessible);
     }
     Status operator()(const plan::LinkSubsystem& a) const {
-        return kernel.nvmet_.link(a.port, a.nqn);
+        return kernel.nvmet_.device_of(a.nqn)
+            .and_then([&](const std::string& uuid) { return kernel.fail_none(uuid); })
+            .and_then([&] { return kernel.nvmet_.link(a.port, a.nqn); });
     }
     Status operator()(const plan::UnlinkSubsystem& a) const {
         return kernel.nvmet_.unlink(a.port, a.nqn);
@@ -177,6 +173,12 @@ LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
       heads_(config_fs_, kHeadRoot, "/sys"),
       initiator_("/sys") {
     nvmet_.note_ports_in(kPortsNote);
+}
+
+Status LinuxKernel::check() {
+    return dm_.check()
+        .and_then([] { return check_target_version(text_of("/sys/module/dm_dnvme/version")); })
+        .and_then([this] { return release_exported(); });
 }
 
 /// The metadata of a member alone is wiped when an array that runs is to get it.

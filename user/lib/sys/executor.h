@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <map>
 #include <set>
@@ -48,11 +47,9 @@ class LinuxKernel final : public Kernel {
     /// nothing fails that anybody could still hear of.
     Status halt();
 
-    /// That device-mapper can be used at all. Also mends what a daemon that died may have left, and
-    /// no probe shows.
-    Status check() {
-        return dm_.check().and_then([this] { return release_exported(); });
-    }
+    /// That device-mapper can be used at all, and a loaded dm-dnvme is not too old. Also mends what
+    /// a daemon that died may have left, and no probe shows.
+    Status check();
     /// Runs a step that waits for all I/O of exported device @p gate, whose connections are cut,
     /// when none is below it; what comes meanwhile fails. Error: unavailable (a gate below holds
     /// some, about which only the daemon can decide, or a disk hangs: the step was not begun).
@@ -100,13 +97,10 @@ class LinuxKernel final : public Kernel {
     Result<plan::DmDevice> with_numbers(const plan::DmDevice& device);
     /// Error: whatever is wrong with a disk. What else is missing is just not in there.
     Result<DeviceMap> devices_below(const plan::DmDevice& device);
-    Status fail_held(const std::string& uuid);
-    void fail_again();
-    void fail_from_now(const std::string& uuid);
-    void fail_no_more(const std::string& uuid);
-    /// Runs a step that waits for what connections have in flight, also for what comes late to a
-    /// gate that holds: nobody else would answer that.
-    Status run_while_failing(const std::function<Status()>& step);
+    Status fail_all(const std::string& uuid);
+    /// Before hosts can reach the device again, whichever daemon has told it to fail (L7). Empty:
+    /// none.
+    Status fail_none(const std::string& uuid);
     /// Of one that admits nothing. Error: unavailable, as above.
     Status drain(const std::string& gate);
     Status release_exported();
@@ -127,10 +121,6 @@ class LinuxKernel final : public Kernel {
     mutable Mutex mutex_;    ///< for the steps of a batch
     /// Disk uuid -> path, as last seen.
     std::multimap<std::string, std::string> disk_paths_ DNVME_GUARDED_BY(mutex_);
-    /// Dm uuids of the gates that hold, and fail what they hold: hosts are cut off from them.
-    std::set<std::string> failing_ DNVME_GUARDED_BY(mutex_);
-    /// When they were last told to.
-    std::chrono::steady_clock::time_point failed_at_ DNVME_GUARDED_BY(mutex_);
     /// By the dm uuid of the gate.
     std::map<std::string, Draining> draining_ DNVME_GUARDED_BY(mutex_);
 };

@@ -7,11 +7,13 @@
 
 #include <fmt/format.h>
 #include <libkmod.h>
+#include <linux/dm-dnvme.h>
 #include <sys/utsname.h>
 
 #include "base/words.h"
 #include "sys/refused.h"
 #include "sys/text_file.h"
+#include "sys/word_reader.h"
 
 namespace dnvme::sys {
 namespace {
@@ -77,6 +79,20 @@ const std::set<std::string>& builtin_modules() {
 }
 
 }  // namespace
+
+Status check_target_version(const std::string& version) {
+    std::string numbers = version;
+    std::ranges::replace(numbers, '.', ' ');
+    WordReader words(numbers);
+    if (version.empty() || (words.number<unsigned>() == DNVME_VERSION_MAJOR &&
+                            words.number<unsigned>() >= DNVME_VERSION_MINOR))
+        return {};
+    return fail(
+        Code::precondition,
+        fmt::format("dm-dnvme {0} is loaded, and this dnvmed needs {1}.{2} or a later {1}.x: "
+                    "install the dnvme-dkms of its release, and reboot",
+                    version, DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR));
+}
 
 std::string module_name(std::string_view name) {
     std::string underscored(name);

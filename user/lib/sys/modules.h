@@ -17,6 +17,10 @@ Status load_module(const std::string& module);
 /// Loaded and built in modules.
 Result<std::set<std::string>> loaded_modules();
 
+/// Whether a dm-dnvme of this @p version ("1.7.0"; empty: none is loaded) knows all that this build
+/// may ask of it. Else that would show only in a failover. Pure. Error: precondition.
+Status check_target_version(const std::string& version);
+
 /// The kernel says dm_mod where the file is called dm-mod.ko. Pure.
 std::string module_name(std::string_view name);
 /// "kernel/drivers/md/dm-mod.ko" lines of modules.builtin to names. Pure.

@@ -57,6 +57,8 @@ class NvmetConfigfs {
 
     /// Empty if the module is not loaded.
     Result<NvmetState> probe();
+    /// The dm uuid of what a subsystem exports; empty if that is nothing, or not ours.
+    [[nodiscard]] Result<std::string> device_of(const std::string& nqn) const;
 
     Status create_host(const std::string& nqn);
     /// Success if a subsystem that is not ours still uses the entry.

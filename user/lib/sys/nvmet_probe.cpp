@@ -51,6 +51,13 @@ Result<plan::NvmetNamespace> NvmetConfigfs::read_namespace(const Path& dir) cons
                                 .grows = announced.grows};
 }
 
+Result<std::string> NvmetConfigfs::device_of(const std::string& nqn) const {
+    const Path dir = subsystem(nqn) / "namespaces" / std::to_string(model::exported_nsid);
+    if (!ConfigFs::exists(dir))
+        return std::string();
+    return ConfigFs::read(dir / "device_path").map(uuid_of_path);
+}
+
 Result<std::optional<plan::NvmetSubsystem>> NvmetConfigfs::read_subsystem(
     const std::string& nqn) const {
     const Path dir = subsystem(nqn);

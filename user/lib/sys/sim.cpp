@@ -110,8 +110,6 @@ Status Simulator::run(const plan::Action& action) {
     const SimView view{kernel_, foreign_opens_, disks_, thins_, heads_, remotes_};
     if (Status allowed = check_action(view, action); !allowed)
         return pass(allowed.error(), description);
-    if (Status told = tell_front(action); !told)
-        return pass(told.error(), description);
     if (const auto* check = std::get_if<plan::HoldErrors>(&action);
         check != nullptr && model::is_kind(check->uuid, {model::DmKind::raid}) &&
         health(kernel_.dm.at(check->uuid)).letters.find(plan::RaidHealth::kFailed) !=
@@ -133,16 +131,6 @@ std::vector<FenceResult> Simulator::fence_all(const std::vector<plan::Fence>& fe
             history_.push_back(description);
     }
     return results;
-}
-
-Status Simulator::tell_front(const plan::Action& action) {
-    if (const auto* fail = std::get_if<plan::FailHeld>(&action)) {
-        if (const auto gate = gates_.status(fail->uuid); gate && gate->state == DNVME_STATE_LIVE)
-            return {};  // it holds nothing
-        const auto done = gates_.send(fail->uuid, DNVME_MSG_FAIL_HELD);
-        return done ? Status() : pass(done.error());
-    }
-    return {};
 }
 
 void Simulator::apply(const plan::Action& action) {

@@ -108,8 +108,6 @@ class Simulator final : public Kernel {
 
   private:
     Status injected_fault(const std::string& description);
-    /// What a front answers; nothing for an action that asks none.
-    Status tell_front(const plan::Action& action);
     void apply(const plan::Action& action);
     void apply(const plan::ReloadDm& reload);
     [[nodiscard]] plan::RaidHealth health(const plan::DmDevice& raid) const;

@@ -41,24 +41,10 @@ Result<DnvmeStatus> SimGates::status(const std::string& uuid) {
     return status;
 }
 
-Result<std::string> SimGates::fail_held(const std::string& uuid) {
-    const Result<DnvmeStatus> now = status(uuid);
-    if (!now) {
-        return pass(now.error());
-    }
-    if (now->state == DNVME_STATE_LIVE) {
-        return refused(EINVAL, fmt::format("gate {} is live", uuid));
-    }
-    return std::string();
-}
-
 Result<std::string> SimGates::send(const std::string& uuid, const std::string& text) {
     const Result<std::uint64_t> current = epoch_of(uuid);
     if (!current) {
         return pass(current.error());
-    }
-    if (text == DNVME_MSG_FAIL_HELD) {
-        return fail_held(uuid);
     }
     WordReader words(text);
     const bool is_fence = words.word() == "fence";

@@ -17,7 +17,7 @@ class SimGates final : public GateMessages {
   public:
     explicit SimGates(const plan::KernelState& kernel) : kernel_(kernel) {}
 
-    /// Understands "fence <epoch> <ms>", "drain <ms>" and "fail_held"; no time passes.
+    /// Understands "fence <epoch> <ms>" and "drain <ms>"; no time passes.
     Result<std::string> send(const std::string& uuid, const std::string& text) override;
     /// Epoch and state. Errors as of a message.
     Result<DnvmeStatus> status(const std::string& uuid) override;
@@ -32,8 +32,6 @@ class SimGates final : public GateMessages {
   private:
     /// Error: ENXIO if there is no such device, EINVAL if it is no gate.
     Result<std::uint64_t> epoch_of(const std::string& uuid) const;
-    /// Error: EINVAL if it is live.
-    Result<std::string> fail_held(const std::string& uuid);
 
     const plan::KernelState& kernel_;
     std::map<std::string, std::uint64_t> fenced_;     ///< dm uuid -> epoch of the last fence

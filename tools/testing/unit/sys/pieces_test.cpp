@@ -8,7 +8,9 @@
 #include <iterator>
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
 
 #include "base/fd.h"
 #include "sys/kernel_log.h"
@@ -58,6 +60,17 @@ TEST(Modules, NamesAreThoseOfTheKernel) {
     EXPECT_EQ(parse_builtin("kernel/drivers/md/dm-mod.ko\nkernel/fs/configfs/configfs.ko\n"
                             "README\nbare.ko\n"),
               (std::set<std::string>{"bare", "configfs", "dm_mod"}));
+}
+
+TEST(Modules, TargetMayBeNewerButNotOlder) {
+    constexpr int kMajor = DNVME_VERSION_MAJOR;
+    constexpr int kMinor = DNVME_VERSION_MINOR;
+    EXPECT_TRUE(check_target_version(""));
+    EXPECT_TRUE(check_target_version(fmt::format("{}.{}.0", kMajor, kMinor)));
+    EXPECT_TRUE(check_target_version(fmt::format("{}.{}.3", kMajor, kMinor + 10)));
+    EXPECT_FALSE(check_target_version(fmt::format("{}.{}.9", kMajor, kMinor - 1)));
+    EXPECT_FALSE(check_target_version(fmt::format("{}.{}.0", kMajor + 1, kMinor)));
+    EXPECT_FALSE(check_target_version("none"));
 }
 
 TEST(Zero, OnlyTheRangeIsZeroed) {

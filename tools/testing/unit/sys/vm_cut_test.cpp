@@ -284,11 +284,53 @@ TEST_F(ExportOnKernel, PassesOnWhatComesIfItsGateIsLeftAlone) {
 
 TEST_F(ExportOnKernel, ServesAgainIfTheDaemonDiedWhileItEnded) {
     ASSERT_TRUE(dm_.message(front(), DNVME_MSG_HOLD));
+    ASSERT_TRUE(dm_.message(front(), DNVME_MSG_FAIL_ALL));
     node_.restart();
     node_.reconcile();
     EXPECT_EQ(status_of_front().state, DNVME_STATE_HELD) << "no plan sees it";
     EXPECT_TRUE(node_.kernel().check());
     EXPECT_EQ(status_of_front().state, DNVME_STATE_LIVE);
+    EXPECT_TRUE(write_to_front());
+}
+
+/// A daemon has cut the export, told its front to fail what it holds, and died.
+class FailingOnKernel : public ExportOnKernel {
+  protected:
+    void SetUp() override {
+        ASSERT_NO_FATAL_FAILURE(ExportOnKernel::SetUp());
+        ASSERT_TRUE(dm_.message(front(), DNVME_MSG_HOLD));
+        ASSERT_TRUE(node_.kernel().run(plan::UnlinkSubsystem{.port = port_.id, .nqn = nqn_}));
+        ASSERT_TRUE(node_.kernel().run(plan::FailHeld{.uuid = front()}));
+        node_.restart();
+    }
+    /// The front is released when it has the write.
+    bool fails_a_write() {
+        write_ = run_aside([this] { return write_to_front(); });
+        EXPECT_TRUE(eventually([&] {
+            return status_of_front().held > 0 || write_.wait_for(0s) == std::future_status::ready;
+        }));
+        EXPECT_TRUE(dm_.message(front(), DNVME_MSG_RELEASE));
+        return !write_.get();
+    }
+};
+
+/// A thread of the dead one may wait for that write, and keep the next one from starting. Also the
+/// negative run of those below.
+TEST_F(FailingOnKernel, NeedsNoDaemon) {
+    EXPECT_TRUE(fails_a_write());
+}
+
+TEST_F(FailingOnKernel, EndsWhenHostsCanConnect) {
+    EXPECT_TRUE(node_.kernel().run(plan::LinkSubsystem{.port = port_.id, .nqn = nqn_}));
+    EXPECT_FALSE(fails_a_write());
+}
+
+TEST_F(FailingOnKernel, EndsWithANewNamespace) {
+    const auto [nsid, ns] = *node_.actual().subsystems.at(nqn_).namespaces.begin();
+    EXPECT_TRUE(node_.kernel().run(
+        plan::RemoveNamespace{.nqn = nqn_, .nsid = nsid, .device_uuid = front()}));
+    EXPECT_TRUE(node_.kernel().run(plan::CreateNamespace{.nqn = nqn_, .nsid = nsid, .ns = ns}));
+    EXPECT_FALSE(fails_a_write());
 }
 
 }  // namespace

@@ -283,7 +283,8 @@ TEST_F(DmOnKernel, RemovalWaitsForNothingThatAFencedGateHolds) {
                                         dm.info(uuid).value().number));
     ASSERT_TRUE(dm.fence_all({{uuid, 2, 60000}})[0]);
     wait_until_held(uuid);
-    const Status removed = dm.remove(leg.uuid, [&] { (void)dm.message(uuid, "fail_held"); });
+    ASSERT_TRUE(dm.message(uuid, "fail_all"));
+    const Status removed = dm.remove(leg.uuid);
     EXPECT_TRUE(removed) << removed.error().message();
 }
 
