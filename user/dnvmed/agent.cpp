@@ -403,19 +403,19 @@ Status Agent::check(Round& round) {
 
 /// What a run has set going in an array may be through before anybody has seen it begin.
 std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) const {
+    const bool is_busy =
+        std::ranges::any_of(round.actual.dm, [](const auto& one) { return one.second.is_busy; });
     if (!round.decisions.pending() && !round.decisions.degraded) {
-        return std::nullopt;
+        return is_busy ? std::optional(kLookAtBusy) : std::nullopt;
     }
-    const auto later = std::min<std::chrono::milliseconds>(kLookLater, settings_.retry);
+    const auto later =
+        std::min<std::chrono::milliseconds>(is_busy ? kLookAtBusy : kLookLater, settings_.retry);
     const auto latest = round.decisions.pending() || !round.done.empty() ? kLookSoon : later;
     return std::min(latest, members_.due(round.decided_at).value_or(latest));
 }
 
 Status Agent::record(Round& round) {
     round.outcome.again = next_look(round);
-    if (std::ranges::any_of(round.actual.dm, [](const auto& one) { return one.second.is_busy; })) {
-        round.outcome.again = std::min(round.outcome.again.value_or(kLookAtBusy), kLookAtBusy);
-    }
     round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {

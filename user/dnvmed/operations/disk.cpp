@@ -60,7 +60,7 @@ Errand clear_label(const Context& context, const std::string& path, const std::s
 /// Labels the device, or takes over the label that it has.
 void identify_disk(const Context& context, const sys::BlockDevice& device, v1::Disk& disk,
                    Intent& intent) {
-    if (has_orphan_label(context.cluster, device)) {
+    if (has_unrecorded_label(context.cluster, device)) {
         disk.set_uuid(device.label_uuid);
         return;
     }

@@ -94,7 +94,7 @@ Status check_device(const model::Cluster& cluster, const sys::BlockDevice& devic
     return check_signature(device, force);
 }
 
-bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& device) {
+bool has_unrecorded_label(const model::Cluster& cluster, const sys::BlockDevice& device) {
     return !device.label_uuid.empty() && device.label_cluster == cluster.self.uuid() &&
            model::find_uuid(cluster.disks, device.label_uuid) == nullptr;
 }

@@ -18,7 +18,7 @@ Status check_device(const model::Cluster& cluster, const sys::BlockDevice& devic
 
 /// Whether the device carries a label of this cluster for which there is no record: it was written
 /// by a create that did not come to its end, or the disk was deleted while it was away.
-bool has_orphan_label(const model::Cluster& cluster, const sys::BlockDevice& device);
+bool has_unrecorded_label(const model::Cluster& cluster, const sys::BlockDevice& device);
 
 /// Whether any of its members is there, in sync or not.
 bool has_member_on(const v1::Volume& volume, const v1::Disk& disk);

@@ -59,7 +59,7 @@ class FaultsWithOrphans(Faults):
 
     def starts(self, node: StorageNode) -> bool:
         """Not until it answers: its first run may wait for the fault."""
-        daemon = node.daemon = node.machine.start([f"{BIN}/{node.program}"])
+        daemon = node.launch_daemon()
         wait_until("it listens, or is refused", lambda: daemon.ended() or node.machine.run(
             'ss -xlp | grep "pid=$(pgrep -n dnvmed),"', check=False).ok)
         if daemon.ended():

@@ -151,6 +151,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
             return view["health"] == "down" and "stuck in a change" in view["problem"]
 
         wait_until("the volume says so", says_so)
+        first.wait_stuck_in("blkdev_read_iter")
         self.assertNotIn("--force-stale", first.ctl("volume show v1").stdout)
         dead = first.end_daemon_with_orphans("KILL")
         first.start_daemon()

@@ -49,10 +49,15 @@ class StorageNode:
         self.program = program
         self.daemon: Command | None = None
 
-    def start_daemon(self) -> None:
-        """Start dnvmed and wait until it answers."""
+    def launch_daemon(self) -> Command:
+        """Start dnvmed and wait for nothing."""
         self.apply_sysctls()
         self.daemon = self.machine.start([f"{BIN}/{self.program}"], env=SETTINGS)
+        return self.daemon
+
+    def start_daemon(self) -> None:
+        """Start dnvmed and wait until it answers."""
+        self.launch_daemon()
         wait_until("dnvmed answers", self._answers)
         if LATE:  # the loader goes on without a library that it does not find
             self.machine.run("grep -qs libjitter /proc/[0-9]*/maps")
