@@ -170,6 +170,8 @@ class Machine:
 
     def hold_next_write(self, serial: str) -> None:
         """The disk, which can hold, keeps the next write to itself, and does all others."""
+        if not any(disk.serial == serial and disk.can_hold for disk in self.hardware.disks):
+            raise RigError(f"{self.name} has no disk {serial} that was made with can_hold=True")
         self._tell_disk(serial, "break write_aio held")
 
     def release_write(self, serial: str) -> None:
