@@ -28,12 +28,12 @@ bool is_to_stop() {
            (sigpending(&pending) == 0 && sigismember(&pending, SIGTERM) == 1);
 }
 
-[[noreturn]] void give_signs_of_life() {
-    for (std::chrono::seconds left = kLongestStop;; std::this_thread::sleep_for(kSignPeriod)) {
-        sd_notify(0, "WATCHDOG=1");
-        if (left >= kSignPeriod && is_to_stop()) {
-            sd_notify(0, "EXTEND_TIMEOUT_USEC=5000000");
-            left -= kSignPeriod;
+void give_signs_of_life() {
+    for (std::chrono::seconds stopping{0}; stopping < kLongestStop;) {
+        sd_notify(0, "WATCHDOG=1\nEXTEND_TIMEOUT_USEC=10000000");
+        std::this_thread::sleep_for(kSignPeriod);
+        if (is_to_stop()) {
+            stopping += kSignPeriod;
         }
     }
 }

@@ -3,7 +3,8 @@
 
 /// Signs of life for systemd, which hears of no death that leaves orphans (sys/orphans.h), and then
 /// lets the unit's time for a stop run out four times. So that time is short, and a daemon that
-/// lives asks for more: see sd_notify(3). Without systemd nothing happens.
+/// lives asks for more: see sd_notify(3). So it does for its first run, without limit: another
+/// daemon would have the same to do. Without systemd nothing happens.
 namespace dnvme::daemon {
 
 /// From now on, by a thread of its own: the state thread may wait for disks for minutes. SIGTERM

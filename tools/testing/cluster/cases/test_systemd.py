@@ -6,6 +6,7 @@ from __future__ import annotations
 import time
 
 from rig import Disk, RigError
+from rig.guest import Command
 
 from cases.test_handover import Apart
 from cases.test_orphans import DIRECT_IO
@@ -42,8 +43,9 @@ systemctl daemon-reload
 """
 # Far longer than a shutdown takes.
 HANGS_S = 120
-# Three times the unit's TimeoutStopSec.
-SLOW_STEP_S = 15
+# Longer than the unit by itself allows.
+SLOW_START_S, SLOW_STOP_S = 100, 15
+CREATE = "dnvmectl volume create v1 --size 64M --node store1 --place 0.0=disk1"
 
 
 class InstalledNode(StorageNode):
@@ -111,19 +113,36 @@ class SystemdTest(Installed):
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
         first.ctl("volume delete v1 --yes")
 
-    def test_daemon_may_finish_a_step_when_it_is_stopped(self) -> None:
-        """A wipe, which takes longer than the unit by itself gives it."""
+    def stuck_in_a_wipe(self, command: str) -> Command:
+        """Starts what makes the daemon write to disk1."""
+        machine = self.nodes[0].machine
+        disk = directory_of(machine, "disk1")
+        machine.hold_next_write("disk1")
+        started = machine.start(command)
+        wait_until("the disk has a write", lambda: has_write(machine, disk))
+        return started
+
+    def assert_waits_for_the_wipe(self, job: Command, seconds: int) -> None:
+        machine = self.nodes[0].machine
+        time.sleep(seconds)
+        self.assertFalse(job.ended())
+        machine.release_write("disk1")
+        self.assertTrue(job.wait().ok)
+        self.assertEqual(machine.run("systemctl show -P Result dnvmed").stdout, "success\n")
+
+    def test_daemon_may_finish_its_first_run(self) -> None:
         first = self.nodes[0]
-        disk = directory_of(first.machine, "disk1")
-        first.machine.hold_next_write("disk1")
-        first.machine.start("dnvmectl volume create v1 --size 64M --node store1 --place 0.0=disk1")
-        wait_until("the disk has a write", lambda: has_write(first.machine, disk))
-        stop = first.machine.start("systemctl stop dnvmed")
-        time.sleep(SLOW_STEP_S)
-        self.assertFalse(stop.ended())
+        self.stuck_in_a_wipe(CREATE)
+        first.machine.run("systemctl stop --no-block dnvmed && pkill -KILL -x dnvmed")
         first.machine.release_write("disk1")
-        wait_until("it has stopped", stop.ended)
-        self.assertEqual(first.machine.run("systemctl show -P Result dnvmed").stdout, "success\n")
+        first.machine.run("systemctl stop dnvmed")
+        self.assert_waits_for_the_wipe(self.stuck_in_a_wipe("systemctl start dnvmed"), SLOW_START_S)
+        first.ctl("volume delete v1 --yes")
+
+    def test_daemon_may_finish_its_last_run(self) -> None:
+        first = self.nodes[0]
+        self.stuck_in_a_wipe(CREATE)
+        self.assert_waits_for_the_wipe(first.machine.start("systemctl stop dnvmed"), SLOW_STOP_S)
         first.machine.run("systemctl start dnvmed")
         first.ctl("volume delete v1 --yes")
 
