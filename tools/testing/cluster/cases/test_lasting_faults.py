@@ -8,9 +8,7 @@ from __future__ import annotations
 import os
 import re
 import time
-from contextlib import contextmanager, nullcontext
 from itertools import product
-from typing import Iterator
 
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
@@ -35,6 +33,9 @@ table inet connections {
     chain output { type filter hook output priority 0; tcp dport 4420-5443 tcp flags syn drop; }
 }
 END"""
+# For longer that would be a second fault: member.patience_s, less one attempt to connect.
+NO_CONNECTIONS_S = 25
+ATTEMPTS = 10
 
 
 class OwnerIsCutOffTest(Faults):
@@ -210,8 +211,8 @@ class LastingFaults(FaultsOfDisks):
             print(f"\n    {name}", end="", flush=True)
             if MOMENT == "in-rebuild":
                 self.begin_slow_rebuild(node)
-            with self.in_handover() if MOMENT == "in-handover" else nullcontext():
-                under_way = UnderWay(fault(node), 0)
+            under_way = (self.begin_in_handover(fault, node) if MOMENT == "in-handover"
+                         else UnderWay(fault(node), 0))
             with self.subTest(name), self.states_if_it_fails():
                 self.go_on(load, asked=self.next_to(node))
                 print(f", {time.monotonic() - under_way.until:.0f} s", end="", flush=True)
@@ -219,10 +220,13 @@ class LastingFaults(FaultsOfDisks):
             if MOMENT == "in-rebuild":
                 for each in self.nodes:
                     each.limit_resync(HURRY)
-            wait_until("all is well again", self.is_well, WELL_S)
-            for part in self.parts:
-                self.move_back(part)
+            self.restore_owners()
         load.assert_verified()
+
+    def restore_owners(self) -> None:
+        wait_until("all is well again", self.is_well, WELL_S)
+        for part in self.parts:
+            self.move_back(part)
 
     def begin_slow_rebuild(self, node: StorageNode) -> None:
         for each in self.nodes:
@@ -236,24 +240,35 @@ class LastingFaults(FaultsOfDisks):
         return {member["sync"] for part in self.parts
                 for leg in self.nodes[0].record(part)["legs"] for member in leg["members"]}
 
-    @contextmanager
-    def in_handover(self) -> Iterator[None]:
-        """To controller 1, which does not get to the members on other nodes meanwhile."""
-        for node in self.nodes:
-            node.machine.run(NO_CONNECTIONS)
-        request = self.nodes[0].machine.start(
-            f"{BIN}/dnvmectl --timeout 30 volume activate {self.moved} --controller 1")
-        wait_until("all receipts are there", self.has_receipts)
-        self.assertTrue(awaits_new_owner(self.nodes[0].record(self.moved)), "the moment was missed")
-        yield
-        for node in self.nodes:
-            node.machine.run("nft delete table inet connections")
-        request.wait()
+    def begin_in_handover(self, fault: Fault, node: StorageNode) -> UnderWay:
+        """To controller 1, which does not get to the members on other nodes meanwhile. Once more
+        if the guests were so slow that it may have given these up."""
+        for _ in range(ATTEMPTS):
+            for each in self.nodes:
+                each.machine.run(NO_CONNECTIONS)
+            deadline = time.monotonic() + NO_CONNECTIONS_S
+            request = self.nodes[0].machine.start(
+                f"{BIN}/dnvmectl --timeout 30 volume activate {self.moved} --controller 1")
+            wait_until("all receipts are there", lambda: self.has_receipts(deadline))
+            under_way = UnderWay(fault(node), 0)
+            for each in self.nodes:
+                each.machine.run("nft delete table inet connections")
+            is_in_time = time.monotonic() < deadline
+            request.wait()
+            if is_in_time:
+                return under_way
+            print(" (too late)", end="", flush=True)
+            under_way.end()
+            self.restore_owners()
+        self.fail(f"the moment was missed {ATTEMPTS} times")
 
-    def has_receipts(self) -> bool:
+    def has_receipts(self, deadline: float) -> bool:
         volume = self.nodes[0].record(self.moved)
-        return volume.get("owner") == 1 and all(
+        has_all = volume.get("owner") == 1 and all(
             receipt.get("drained") for receipt in volume["handover"]["receipts"])
+        if has_all and time.monotonic() < deadline:
+            self.assertTrue(awaits_new_owner(volume), "it serves without its connections")
+        return has_all
 
     def go_on(self, load: Load, asked: StorageNode) -> None:
         if MOMENT in ("at-rest", "in-rebuild"):
