@@ -2,6 +2,7 @@
 //
 // A disk keeps I/O and reports no error: a slice that is suspended. In a guest: see vm_test.cpp.
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdlib>
 #include <future>
@@ -11,7 +12,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <linux/dm-dnvme.h>
+#include <unistd.h>
 
+#include "base/fd.h"
 #include "eventually.h"
 #include "sys/aside.h"
 #include "sys/executor.h"
@@ -28,6 +31,13 @@ constexpr auto kLonger = kHungAfter + 3 * SlowSteps::kPatience;
 
 bool is_left(const Status& step) {
     return !step && step.error().code() == Code::unavailable;
+}
+
+/// No flush follows: a gate that is being drained would fail that, or be released by then.
+bool write_one_bio(const std::string& path) {
+    alignas(4096) static constexpr std::array<char, 4096> kZeroes{};
+    const Fd device(::open(path.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
+    return ::write(device.get(), kZeroes.data(), kZeroes.size()) == std::ssize(kZeroes);
 }
 
 class HangOnKernel : public DmOnKernel {
@@ -49,7 +59,7 @@ class HangOnKernel : public DmOnKernel {
     }
     void hang_with_a_write() {
         hang();
-        write_ = run_aside([path = dm_path(gate.name)] { return zero_device(path, 0, 4096); });
+        write_ = run_aside([path = dm_path(gate.name)] { return write_one_bio(path); });
         wait_for_io();
     }
     /// Its probe hangs, and it is open to nobody. Returns its uuid.
@@ -83,7 +93,7 @@ class HangOnKernel : public DmOnKernel {
     int ended = 0;
 
   private:
-    std::future<Status> write_;
+    std::future<bool> write_;
 };
 
 TEST_F(HangOnKernel, ReloadIsLeftAloneAndEndsWhenTheDiskAnswers) {
