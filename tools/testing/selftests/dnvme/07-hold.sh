@@ -8,8 +8,6 @@
 BLOCKS="7 3 11 0 9 1"
 COUNT=$(wc -w <<<"$BLOCKS")
 
-write_fails() { ! write_block /dev/mapper/g 0 w 2>/dev/null; }
-
 begin
 leg 0 64
 leg 1 64
@@ -53,9 +51,9 @@ trace_start /dev/nullb0
 held_writes g 1
 check "fail_all" msg g fail_all
 check "what was held failed" writes_end_badly
-check "and so does what comes later" write_fails
+check "and so does what comes later" not write_block /dev/mapper/g 0 w
 msg g fence 3 >/dev/null
-check "also behind a fence" write_fails
+check "also behind a fence" not write_block /dev/mapper/g 0 w
 same "the status says so" "3 F drained 0 0 1 F 0 0 0 fail_all" "$(status g)"
 check "fail_none" msg g fail_none
 check "it holds again" held_writes g 1
