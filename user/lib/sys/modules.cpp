@@ -18,6 +18,8 @@
 namespace dnvme::sys {
 namespace {
 
+constexpr std::string_view kTargetModule = "dm_dnvme";
+
 struct FreeContext {
     void operator()(kmod_ctx* context) const { kmod_unref(context); }
 };
@@ -50,17 +52,35 @@ Context open_kmod(bool configured) {
 
 tl::unexpected<Error> missing(const std::string& module) {
     const std::string name = module_name(module);
-    const bool own = name == "dm_dnvme" || name.find("mpath_ext") != std::string::npos;
+    const bool own = name == kTargetModule || name.find("mpath_ext") != std::string::npos;
     return fail(Code::not_found,
                 fmt::format("module {} is missing for kernel {}: {}", module, kernel_release(),
                             own ? "install package dnvme-dkms, which builds it"
                                 : "install the kernel's own package of modules"));
 }
 
+/// As its file says; empty if that says none.
+std::string version_of(const kmod_module* module) {
+    kmod_list* fields = nullptr;
+    kmod_module_get_info(module, &fields);
+    std::string version;
+    kmod_list* field = nullptr;
+    kmod_list_foreach(field, fields) {
+        if (std::string_view(kmod_module_info_get_key(field)) == "version")
+            version = kmod_module_info_get_value(field);
+    }
+    kmod_module_info_free_list(fields);
+    return version;
+}
+
 Status insert(kmod_list* found, const std::string& module) {
     kmod_list* item = nullptr;
     kmod_list_foreach(item, found) {
         const Module each(kmod_module_get_module(item));
+        if (kmod_module_get_name(each.get()) == kTargetModule) {
+            if (Status fits = check_target_version(version_of(each.get())); !fits)
+                return fits;
+        }
         const int error =
             kmod_module_probe_insert_module(each.get(), 0, nullptr, nullptr, nullptr, nullptr);
         if (error == -ENOENT)
@@ -89,8 +109,8 @@ Status check_target_version(const std::string& version) {
         return {};
     return fail(
         Code::precondition,
-        fmt::format("dm-dnvme {0} is loaded, and this dnvmed needs {1}.{2} or a later {1}.x: "
-                    "install the dnvme-dkms of its release, and reboot",
+        fmt::format("dm-dnvme has version {0}, and this dnvmed needs {1}.{2} or a later {1}.x: "
+                    "install the dnvme-dkms of its release, and reboot if the old one is loaded",
                     version, DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR));
 }
 

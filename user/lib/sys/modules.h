@@ -11,7 +11,7 @@
 namespace dnvme::sys {
 
 /// Loads @p module and what it needs; one that is loaded or built in is success.
-/// Errors: not_found (says which package has it), internal.
+/// Errors: not_found (says which package has it), those of check_target_version(), internal.
 Status load_module(const std::string& module);
 
 /// Loaded and built in modules.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Volumes come and go, many times, and leave nothing behind."""
+"""Volumes come and go, many times, and leave nothing behind: the module can be exchanged."""
 
 from __future__ import annotations
 
@@ -11,6 +11,14 @@ from stage.host import argument_of
 
 CYCLES = int(os.environ.get("DNVME_TEST_CYCLES", "6"))  # 200 in make soak
 CONNECT_EVERY = 5
+MODULE = "$(modinfo -n dm-dnvme)"
+# In place of the target's module, one that differs in its version alone.
+OLD_MODULE = f"""
+set -e
+modprobe -r dm-dnvme
+LC_ALL=C sed 's/\\bversion=[0-9]\\./version=0./' {MODULE} >/run/old.ko
+mount --bind /run/old.ko {MODULE}
+"""
 
 
 class CyclesTest(NodeCase):
@@ -26,6 +34,17 @@ class CyclesTest(NodeCase):
         self.assertEqual(self.references(), 0)
         self.assertLessEqual(self.slab_of_module(), before)
         self.node.machine.run("modprobe -r dm-dnvme && modprobe dm-dnvme")
+
+    def test_old_module_is_refused(self) -> None:
+        machine = self.node.machine
+        machine.run(OLD_MODULE)
+        self.assert_refused("volume create v1 --size 16M", "dm-dnvme has version 0.", "dnvme-dkms")
+        machine.run("test ! -e /sys/module/dm_dnvme && modprobe dm-dnvme")
+        with self.assertRaisesRegex(RuntimeError, "dm-dnvme has version 0"):
+            self.node.restart_daemon()
+        machine.run(f"rmmod dm-dnvme && umount {MODULE}")
+        self.node.start_daemon()
+        self.cycle(connect=False)
 
     def cycle(self, connect: bool) -> None:
         self.node.ctl("volume create v1 --size 16M")
