@@ -41,7 +41,8 @@ void give_signs_of_life() {
 }  // namespace
 
 void feed_watchdog() {
-    if (sd_notify(0, "WATCHDOG=1") > 0) {
+    const bool has_systemd = sd_notify(0, "WATCHDOG=1") != 0;  // also if that one has failed
+    if (has_systemd) {
         std::thread(give_signs_of_life).detach();
     }
 }
