@@ -12,7 +12,7 @@ from stage.case import soak_only
 from stage.load import Load
 from stage.node import BIN
 from stage.raid import wait_unmarked
-from stage.two_writes import TwoWrites, directory_of, has_write
+from stage.two_writes import TwoWrites, directory_of, hang, has_write
 
 # Functions of the kernel in which a thread waits.
 DIRECT_IO = "blkdev_direct_IO"
@@ -121,11 +121,8 @@ class OrphanOfADiskTest(OwnDiskHangs):
     def test_no_daemon_starts_beside_a_wipe(self) -> None:
         """It would wipe again and go on, and the first zeroes could land on data."""
         first, second = self.nodes
-        disk = directory_of(first.machine, "disk1")
-        first.machine.hold_next_write("disk1")
-        first.machine.start(f"{BIN}/dnvmectl volume create v1 --size 64M --node store1 "
-                            "--place 0.0=disk1")
-        wait_until("the disk has a write", lambda: has_write(first.machine, disk))
+        hang(first.machine, "disk1",
+             f"{BIN}/dnvmectl volume create v1 --size 64M --node store1 --place 0.0=disk1")
         dead = first.end_daemon_with_orphans("KILL")
         with self.assertRaisesRegex(RuntimeError, "waits for a disk"):
             first.start_daemon()

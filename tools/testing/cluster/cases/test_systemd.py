@@ -16,7 +16,7 @@ from stage.cluster import join
 from stage.etcd import Etcd
 from stage.guests import kernel
 from stage.host import Host, argument_of
-from stage.two_writes import directory_of, has_write
+from stage.two_writes import hang
 
 INSTALL = """
 set -e
@@ -113,15 +113,6 @@ class SystemdTest(Installed):
         wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
         first.ctl("volume delete v1 --yes")
 
-    def stuck_in_a_wipe(self, command: str) -> Command:
-        """Starts what makes the daemon write to disk1."""
-        machine = self.nodes[0].machine
-        disk = directory_of(machine, "disk1")
-        machine.hold_next_write("disk1")
-        started = machine.start(command)
-        wait_until("the disk has a write", lambda: has_write(machine, disk))
-        return started
-
     def assert_waits_for_the_wipe(self, job: Command, seconds: int) -> None:
         machine = self.nodes[0].machine
         time.sleep(seconds)
@@ -132,16 +123,17 @@ class SystemdTest(Installed):
 
     def test_daemon_may_finish_its_first_run(self) -> None:
         first = self.nodes[0]
-        self.stuck_in_a_wipe(CREATE)
+        hang(first.machine, "disk1", CREATE)
         first.machine.run("systemctl stop --no-block dnvmed && pkill -KILL -x dnvmed")
         first.machine.release_write("disk1")
         first.machine.run("systemctl stop dnvmed")
-        self.assert_waits_for_the_wipe(self.stuck_in_a_wipe("systemctl start dnvmed"), SLOW_START_S)
+        start = hang(first.machine, "disk1", "systemctl start dnvmed")
+        self.assert_waits_for_the_wipe(start, SLOW_START_S)
         first.ctl("volume delete v1 --yes")
 
     def test_daemon_may_finish_its_last_run(self) -> None:
         first = self.nodes[0]
-        self.stuck_in_a_wipe(CREATE)
+        hang(first.machine, "disk1", CREATE)
         self.assert_waits_for_the_wipe(first.machine.start("systemctl stop dnvmed"), SLOW_STOP_S)
         first.machine.run("systemctl start dnvmed")
         first.ctl("volume delete v1 --yes")

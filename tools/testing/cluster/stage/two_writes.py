@@ -5,6 +5,7 @@ copy can land after the second one shows what orders them."""
 from __future__ import annotations
 
 from rig import Machine
+from rig.guest import Command
 
 from stage.conditions import wait_until
 
@@ -27,11 +28,14 @@ def has_write(machine: Machine, directory: str) -> bool:
     return machine.run(["cat", f"{directory}/inflight"]).stdout.split()[1] != "0"
 
 
-def hang(machine: Machine, serial: str) -> None:
-    """Returns when a disk under load has a write that it keeps until release_write()."""
+def hang(machine: Machine, serial: str, cause: str = "true") -> Command:
+    """Returns when a disk has a write that it keeps until release_write(). Where it has no load,
+    the command `cause` brings that about, and is returned."""
     disk = directory_of(machine, serial)
     machine.hold_next_write(serial)
+    started = machine.start(cause)
     wait_until(f"{serial} has a write", lambda: has_write(machine, disk))
+    return started
 
 
 class TwoWrites:
