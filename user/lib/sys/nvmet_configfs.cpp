@@ -30,10 +30,6 @@ tl::unexpected<Error> taken(const Path& dir) {
                                "another id or name");
 }
 
-Path ns_dir(const Path& subsystem, std::uint32_t nsid) {
-    return subsystem / "namespaces" / std::to_string(nsid);
-}
-
 Status disable_and_remove(ConfigFs& fs, const Path& ns) {
     return fs.write(ns / "enable", "0").and_then([&] { return fs.remove_dir(ns); });
 }

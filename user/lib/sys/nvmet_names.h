@@ -2,10 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "sys/config_fs.h"
 
 namespace dnvme::sys {
+
+inline Path ns_dir(const Path& subsystem, std::uint32_t nsid) {
+    return subsystem / "namespaces" / std::to_string(nsid);
+}
 
 /// The referral in a port's directory by which the port is known as ours.
 inline Path port_mark(const Path& port_dir) {

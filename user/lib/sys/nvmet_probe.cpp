@@ -52,7 +52,7 @@ Result<plan::NvmetNamespace> NvmetConfigfs::read_namespace(const Path& dir) cons
 }
 
 Result<std::string> NvmetConfigfs::device_of(const std::string& nqn) const {
-    const Path dir = subsystem(nqn) / "namespaces" / std::to_string(model::exported_nsid);
+    const Path dir = ns_dir(subsystem(nqn), model::exported_nsid);
     if (!ConfigFs::exists(dir))
         return std::string();
     return ConfigFs::read(dir / "device_path").map(uuid_of_path);
