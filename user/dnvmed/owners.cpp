@@ -26,7 +26,7 @@ template <class A>
 concept OnDevice = OneOf<A, plan::CreateDm, plan::ReloadDm>;
 template <class A>
 concept OnDmUuid = OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence,
-                         plan::FailHeld, plan::FailMember, plan::ReleaseMember, plan::HoldErrors>;
+                         plan::FailAll, plan::FailMember, plan::ReleaseMember, plan::HoldErrors>;
 template <class A>
 concept OnSubsystem = OneOf<A, plan::CreateSubsystem, plan::RemoveSubsystem, plan::CreateNamespace,
                             plan::AnnounceSize, plan::RemoveNamespace, plan::AllowHost,

@@ -40,7 +40,7 @@ struct Fence {
 };
 /// Fails what a front or the gate of a member holds, and what still comes until it gets another
 /// table or is exported again. Behind a cut: the answers go nowhere.
-struct FailHeld {
+struct FailAll {
     std::string uuid;
 };
 /// Resumes a device that an interrupted reload left suspended. Its table stays.
@@ -323,7 +323,7 @@ struct ForgetHead {
 };
 
 using Action =
-    std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailHeld, ResumeDm, RemoveDm, WipeDm,
+    std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
                  WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
                  CreateThin, CreateNvmetHost, RemoveNvmetHost, CreateSubsystem, RemoveSubsystem,
                  CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost, DisallowHost,

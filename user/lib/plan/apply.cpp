@@ -109,7 +109,7 @@ class Applier {
     void operator()(const RemovePath& a) const { state_.heads[a.head].paths.erase(a.path); }
     // What is on a device, in a pool, held by a front or in the store is no part of a KernelState.
     void operator()(const Fence& /*a*/) const {}
-    void operator()(const FailHeld& /*a*/) const {}
+    void operator()(const FailAll& /*a*/) const {}
     void operator()(const WipeDm& /*a*/) const {}
     void operator()(const WipeRemote& /*a*/) const {}
     void operator()(const ResyncDirty& /*a*/) const {}

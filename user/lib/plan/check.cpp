@@ -40,7 +40,7 @@ bool is_number(const std::string& word) {
 
 /// What its gate holds may be of a step that was left alone, and keeps the member open.
 bool is_about_member(const Action& action) {
-    if (const auto* failed = std::get_if<FailHeld>(&action))
+    if (const auto* failed = std::get_if<FailAll>(&action))
         return !is_front(failed->uuid);
     return std::holds_alternative<RecordMember>(action) ||
            std::holds_alternative<ReleaseMember>(action) ||
@@ -81,7 +81,7 @@ class Checker {
     Status operator()(const CreateDm& a) const;
     Status operator()(const ReloadDm& a) const;
     Status operator()(const Fence& a);
-    Status operator()(const FailHeld& a) const;
+    Status operator()(const FailAll& a) const;
     Status operator()(const RemoveDm& a) const;
     Status operator()(const WipeDm& a) const;
     Status operator()(const WipeRemote& a) const;
@@ -232,7 +232,7 @@ Status Checker::operator()(const Fence& a) {
 }
 
 /// A host that hears of a failure hands it to its user.
-Status Checker::operator()(const FailHeld& a) const {
+Status Checker::operator()(const FailAll& a) const {
     if (!model::is_kind(a.uuid, {model::DmKind::front, model::DmKind::gate}))
         return not_ours("dm device " + a.uuid);
     for (const auto& [nqn, subsystem] : state_.subsystems) {

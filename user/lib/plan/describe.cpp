@@ -56,7 +56,7 @@ std::string sentence(const Fence& a) {
                        name_of(a.uuid), a.epoch, a.drain_ms);
 }
 
-std::string sentence(const FailHeld& a) {
+std::string sentence(const FailAll& a) {
     return fmt::format("fail what dm device {} holds", name_of(a.uuid));
 }
 

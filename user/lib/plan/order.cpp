@@ -119,7 +119,7 @@ void Orderer::shut_unserved() {
     }
     for (const std::string& front : fronts) {
         shut_above(front);
-        add(FailHeld{.uuid = front});
+        add(FailAll{.uuid = front});
     }
 }
 
@@ -176,21 +176,21 @@ void Orderer::cut(bool of_undrained) {
 /// Behind the cut: no host hears of it, each retries elsewhere. And behind the end of all that
 /// stands on these gates: dm-raid writes its superblock when it hears of an error, and waits for
 /// that.
-void Orderer::fail_held() {
+void Orderer::fail_all() {
     for (const auto& [front, epoch] : diff_.fence) {
         shut_above(front);
-        add(FailHeld{.uuid = front});
+        add(FailAll{.uuid = front});
     }
     // The front of a leg may have been fenced for a planned change, before that was forced.
     for (const std::string& front : diff_.remove_dm) {
         if (goes_undrained(front) && !is_bare_front(actual_, front) &&
             !devices_above(actual_, DmKind::gate, front).empty())
-            add(FailHeld{.uuid = front});
+            add(FailAll{.uuid = front});
     }
     // An owner for whom nobody waits goes on writing.
     for (const auto& [gate, receipt] : desired_.fence) {
         if (actual_.dm.contains(gate))
-            add(FailHeld{.uuid = gate});
+            add(FailAll{.uuid = gate});
     }
 }
 
@@ -209,7 +209,7 @@ void Orderer::fail_late() {
         const std::string& front = actual_.subsystems.at(nqn).namespaces.at(nsid).device_uuid;
         if ((may_hold.contains(front) || is_bare_front(actual_, front)) &&
             (!diff_.fence.contains(front) || moved_.contains(front)))
-            add(FailHeld{.uuid = front});
+            add(FailAll{.uuid = front});
     }
 }
 
@@ -429,7 +429,7 @@ void Orderer::put_export_up() {
 void Orderer::open() {
     for (const auto& [front, epoch] : diff_.fence) {
         if (dm_devices_below(diff_.wanted.dm.at(front)).empty())
-            add(FailHeld{.uuid = front});
+            add(FailAll{.uuid = front});
     }
     set_access(false);
     for (const std::uint16_t id : diff_.create_ports)

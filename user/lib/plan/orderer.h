@@ -38,7 +38,7 @@ class Orderer {
         cut(/*of_undrained=*/false);
         fail_what_goes();
         hurry_heads();
-        fail_held();
+        fail_all();
         bare_fronts();
         take_export_down();
         take_devices_down();
@@ -66,7 +66,7 @@ class Orderer {
     void fence();
     [[nodiscard]] bool goes_undrained(const std::string& uuid) const;
     void cut(bool of_undrained);
-    void fail_held();
+    void fail_all();
     void fail_what_goes();
     void hurry_heads();
     void bare_fronts();

@@ -110,7 +110,7 @@ Status check_plan(const std::vector<Action>& plan, const KernelState& actual);
 struct Checked {
     Status verdict;
     /// So many of its first steps are taken though it is refused: up to the last decision about a
-    /// member, or FailHeld of a gate, before the step at fault, and the tables right behind that.
+    /// member, or FailAll of a gate, before the step at fault, and the tables right behind that.
     /// Held I/O waits for them, and whoever has a device open may wait for that I/O.
     std::size_t urgent = 0;
 };

@@ -71,7 +71,7 @@ struct LinuxKernel::Runner {
                                         : kernel.dm_.reload(*device);
     }
     Status operator()(const plan::Fence&) const { return not_mine(); }
-    Status operator()(const plan::FailHeld& a) const { return kernel.fail_all(a.uuid); }
+    Status operator()(const plan::FailAll& a) const { return kernel.fail_all(a.uuid); }
     Status operator()(const plan::ResumeDm& a) const { return kernel.dm_.resume(a.uuid); }
     Status operator()(const plan::RemoveDm& a) const { return kernel.dm_.remove(a.uuid); }
     Status operator()(const plan::WipeDm& a) const { return kernel.wipe(a); }

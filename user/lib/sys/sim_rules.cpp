@@ -41,15 +41,15 @@ class Rules {
     Status operator()(const plan::CreateDm& a) const;
     Status operator()(const plan::ReloadDm& a) const;
     Status operator()(const plan::Fence&) const { return not_mine(); }
-    Status operator()(const plan::FailHeld& a) const { return device_exists(a.uuid); }
+    Status operator()(const plan::FailAll& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::ResumeDm& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::RemoveDm& a) const { return device_closed(a.uuid); }
     Status operator()(const plan::WipeDm& a) const;
     Status operator()(const plan::WipeRemote& a) const;
     Status operator()(const plan::ResyncDirty& a) const { return device_closed(a.rmeta_uuid); }
     Status operator()(const plan::TrustParity& a) const { return device_closed(a.rmeta_uuid); }
-    Status operator()(const plan::FailMember& a) const { return device_exists(a.uuid); }
-    Status operator()(const plan::ReleaseMember& a) const { return device_exists(a.uuid); }
+    Status operator()(const plan::FailMember& a) const { return gate_exists(a.uuid); }
+    Status operator()(const plan::ReleaseMember& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::HoldErrors& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateThin& a) const;
     Status operator()(const plan::CreateNvmetHost& a) const;
@@ -95,6 +95,7 @@ class Rules {
         return fail(Code::internal, "an action of the store is not for the kernel");
     }
     [[nodiscard]] Status device_exists(const std::string& uuid) const;
+    [[nodiscard]] Status gate_exists(const std::string& uuid) const;
     [[nodiscard]] Status device_closed(const std::string& uuid) const;
     [[nodiscard]] Status table_loads(const std::vector<plan::DmTarget>& table) const;
     [[nodiscard]] Status target_loads(const plan::DmTarget& target) const;
@@ -116,6 +117,15 @@ class Rules {
 Status Rules::device_exists(const std::string& uuid) const {
     if (!kernel_.dm.contains(uuid))
         return refused(ENXIO, "dm device " + uuid);
+    return {};
+}
+
+Status Rules::gate_exists(const std::string& uuid) const {
+    if (Status exists = device_exists(uuid); !exists)
+        return exists;
+    const auto& table = kernel_.dm.at(uuid).table;
+    if (table.empty() || table.front().type != DNVME_TARGET_NAME)
+        return refused(EINVAL, fmt::format("dm device {} is no gate", uuid));
     return {};
 }
 

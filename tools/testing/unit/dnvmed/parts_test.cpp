@@ -309,7 +309,7 @@ TEST_F(OwnersTest, AStandbyThatGoesIsPartOfWhatExportsIt) {
     const std::string front = model::dm_uuid(model::DmKind::front, kStandby);
     plan::KernelState actual;
     actual.subsystems[model::subsystem_nqn(kVolume)].namespaces[1].device_uuid = front;
-    EXPECT_EQ(Owners(cluster_, desired_, actual).of(plan::FailHeld{.uuid = front}), kVolume);
+    EXPECT_EQ(Owners(cluster_, desired_, actual).of(plan::FailAll{.uuid = front}), kVolume);
 }
 
 }  // namespace

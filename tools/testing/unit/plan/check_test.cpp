@@ -75,7 +75,7 @@ TEST(Check, DecisionsAboutMembersAreUrgent) {
     EXPECT_EQ(urgent({reload, other}), 0U);
     EXPECT_EQ(urgent({other, ReleaseMember{gate}, other, reload}), 2U);
     EXPECT_EQ(urgent({RecordMember{}, other, FailMember{gate}, reload, reload, other}), 5U);
-    EXPECT_EQ(urgent({other, FailHeld{gate}, other}), 2U);
+    EXPECT_EQ(urgent({other, FailAll{gate}, other}), 2U);
 }
 
 TEST(Check, WhatAPlanDoesCanBeTakenBack) {

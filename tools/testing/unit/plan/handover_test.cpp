@@ -548,11 +548,11 @@ TEST(Apart, AStandbyThatGoesFailsWhatItHoldsBeforeItsExportEnds) {
     world.volume().mutable_standbys()->RemoveLast();
     const auto plan = world.plan("n4");
     const auto first = std::ranges::find_if(plan, [](const Action& action) {
-        return std::holds_alternative<FailHeld>(action) ||
+        return std::holds_alternative<FailAll>(action) ||
                std::holds_alternative<RemoveNamespace>(action);
     });
     ASSERT_NE(first, plan.end());
-    EXPECT_TRUE(std::holds_alternative<FailHeld>(*first));
+    EXPECT_TRUE(std::holds_alternative<FailAll>(*first));
 }
 
 class FirstStandby : public testing::TestWithParam<v1::Redundancy> {};

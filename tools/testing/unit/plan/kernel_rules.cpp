@@ -103,7 +103,7 @@ struct Rules {
         machine.fenced_.insert(a.uuid);
         return "";
     }
-    std::string operator()(const FailHeld& a) const {
+    std::string operator()(const FailAll& a) const {
         if (!kernel.dm.contains(a.uuid))
             return "is not there";
         if (is_written_to(a.uuid))

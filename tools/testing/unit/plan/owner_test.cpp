@@ -189,8 +189,8 @@ TEST(OwnerCheck, RefusesToTakeLegsAwayWithoutAFence) {
 TEST(OwnerCheck, RefusesToFailWhatHostsWait) {
     const model::Cluster cluster = with_standbys(1);
     const std::string uuid = "DNVME-front-" + controller(cluster, 0).uuid();
-    EXPECT_FALSE(check_plan({FailHeld{uuid}}, built(cluster)));
-    EXPECT_TRUE(check_plan({UnlinkSubsystem{1, nqn(cluster, 0)}, FailHeld{uuid}}, built(cluster)));
+    EXPECT_FALSE(check_plan({FailAll{uuid}}, built(cluster)));
+    EXPECT_TRUE(check_plan({UnlinkSubsystem{1, nqn(cluster, 0)}, FailAll{uuid}}, built(cluster)));
     EXPECT_FALSE(check_plan({Fence{"DNVME-gate-x", 2, 0}}, built(cluster)));
 }
 

@@ -130,7 +130,7 @@ TEST_P(SpreadLegs, ALegFailsWhatItHoldsWhenItsPlannedChangeIsForced) {
     model::change_owner(world.leg(0), 1);
     model::force_handover(world.leg(0));
     const auto steps = world.plan("n1");
-    const auto failed = std::ranges::find(steps, describe(FailHeld{.uuid = front}), describe);
+    const auto failed = std::ranges::find(steps, describe(FailAll{.uuid = front}), describe);
     ASSERT_NE(failed, steps.end());
     EXPECT_TRUE(std::none_of(steps.begin(), failed, [](const Action& step) {
         return std::holds_alternative<RemoveNamespace>(step) ||

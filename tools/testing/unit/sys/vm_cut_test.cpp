@@ -300,7 +300,7 @@ class FailingOnKernel : public ExportOnKernel {
         ASSERT_NO_FATAL_FAILURE(ExportOnKernel::SetUp());
         ASSERT_TRUE(dm_.message(front(), DNVME_MSG_HOLD));
         ASSERT_TRUE(node_.kernel().run(plan::UnlinkSubsystem{.port = port_.id, .nqn = nqn_}));
-        ASSERT_TRUE(node_.kernel().run(plan::FailHeld{.uuid = front()}));
+        ASSERT_TRUE(node_.kernel().run(plan::FailAll{.uuid = front()}));
         node_.restart();
     }
     /// The front is released when it has the write.

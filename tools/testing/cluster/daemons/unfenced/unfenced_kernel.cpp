@@ -48,7 +48,7 @@ struct UnfencedKernel::Runner {
         }
         return kernel.machine().run(a);
     }
-    Status operator()(const plan::FailHeld& a) const {
+    Status operator()(const plan::FailAll& a) const {
         return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);
     }
     /// What a gate that was left stands on stays, too.
