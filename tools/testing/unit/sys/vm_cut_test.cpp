@@ -138,6 +138,12 @@ class CutOnKernel : public HostOnKernel {
         ASSERT_NO_FATAL_FAILURE(connect(v1::REDUNDANCY_NONE));
         ASSERT_TRUE(fs_.write(kNiceOfResets, "19"));
     }
+    /// I/O goes round and round, at a high priority, while its controller is deleted; and that
+    /// waits for a reset.
+    void TearDown() override {
+        EXPECT_TRUE(fs_.write(kNiceOfResets, "0"));
+        HostOnKernel::TearDown();
+    }
 
     /// Asks for the cut just before the controller is live again; the host then does @p next.
     /// It gets little of the processor meanwhile, so that the target is done first.
