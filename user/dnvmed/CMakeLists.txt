@@ -10,7 +10,8 @@ dnvme_add_library(dnvme_daemon
             cluster_status.cpp concerns.cpp config.cpp coordinator.cpp daemon.cpp departure.cpp device_watch.cpp
             dm_watch.cpp drain.cpp elsewhere.cpp event_log.cpp event_sources.cpp events.cpp
             failover.cpp fill.cpp found_disks.cpp front_choice.cpp happenings.cpp identity.cpp
-            instance_lock.cpp inventory.cpp jobs.cpp member_watch.cpp node_status.cpp open_store.cpp
+            instance_lock.cpp inventory.cpp isolation.cpp jobs.cpp member_watch.cpp
+            node_status.cpp open_store.cpp
             openings.cpp options.cpp owner_choice.cpp owners.cpp planned_move.cpp presence.cpp
             rebuilds.cpp relay.cpp relayed.cpp roll_call.cpp service.cpp service_cluster.cpp
             silence.cpp stall_watch.cpp standby_choice.cpp start.cpp state_thread.cpp status_code.cpp

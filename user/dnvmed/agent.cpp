@@ -199,6 +199,7 @@ Result<Observation> Agent::observe_outcome(const Recent& recent) {
     round.paths = seen_.paths;
     round.actual = seen_.kernel;
     kernel_.ask_members(round.actual);
+    isolation_.look(round.records, round.actual);
     round.outcome = last_;
     return show(round);
 }
@@ -332,6 +333,7 @@ Status Agent::probe(Round& round) {
     round.actual = std::move(*actual);
     round.actual.takes_heads &= !has_failed_a_head(last_);
     members_.note_leases(round.actual);
+    isolation_.look(round.records, round.actual);
     return {};
 }
 

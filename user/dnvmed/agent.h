@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "concerns.h"
 #include "found_disks.h"
+#include "isolation.h"
 #include "member_watch.h"
 #include "openings.h"
 #include "plan/planner.h"
@@ -110,6 +111,7 @@ class Agent {
           settings_(std::move(settings)),
           clock_(std::move(clock)),
           members_(settings_.patience, settings_.retry, clock_),
+          isolation_(settings_.node, std::bind_front(&sys::Kernel::reaches_any, &kernel), clock_),
           openings_(kernel, clock_) {}
 
     [[nodiscard]] const std::string& node() const { return settings_.node; }
@@ -205,6 +207,7 @@ class Agent {
     const plan::Settings settings_;
     const Clock clock_;
     MemberWatch members_;
+    Isolation isolation_;
     Openings openings_;
     std::function<void(const Outcome&)> listener_;
     Outcome last_;

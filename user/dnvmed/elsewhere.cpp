@@ -73,6 +73,12 @@ std::string address_words(const v1::NodeStatus& status) {
                      fmt::join(status.lost_addresses(), ", "));
 }
 
+std::string isolation_words(const v1::NodeStatus& status) {
+    return status.isolated() ? "it is isolated: no other storage node answers it at its first "
+                               "portal; look at its link to that network"
+                             : "";
+}
+
 /// Those that are there and do not work: no volume may tell of them.
 std::string trouble_words(const model::Cluster& cluster, const v1::NodeStatus& status) {
     std::vector<std::string> words;
@@ -393,6 +399,7 @@ void view_presence(const Observation& seen, const std::string& node, v1::NodeVie
     view.set_since_unix_s(status->started_unix_s());
     std::vector problems{copy_words(seen.statuses, *status),
                          address_words(*status),
+                         isolation_words(*status),
                          reach_words(seen, node),
                          clock_words(seen.statuses, node),
                          trouble_words(seen.cluster, *status),

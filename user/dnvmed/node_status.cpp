@@ -168,6 +168,7 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     date_disks(before, now_unix_s, status);
     add_connected(seen, status);
     add_lost_addresses(seen, status);
+    status.set_isolated(seen.cluster.isolated.contains(seen.node));
     return status;
 }
 
@@ -179,6 +180,7 @@ v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, cons
         auto& failures = *before.mutable_failures();
         std::rotate(failures.begin(), failures.end() - 1, failures.end());
     }
+    before.clear_isolated();
     before.mutable_failures(0)->set_message(why.message());
     for (v1::VolumeStatus& volume : *before.mutable_volumes()) {
         if (volume.health() != v1::HEALTH_UNKNOWN) {

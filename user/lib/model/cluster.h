@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "dnvme/v1/records.pb.h"
@@ -16,6 +17,8 @@ struct Cluster {
     std::map<std::string, v1::Volume> volumes;
     std::map<std::string, v1::Host> hosts;
     std::map<std::string, v1::Head> heads;
+    /// No record: names of the nodes that say so of themselves (v1::NodeStatus::isolated).
+    std::set<std::string> isolated{};
 };
 
 }  // namespace dnvme::model

@@ -29,7 +29,7 @@ bool stands_on_volume(const Places& places, const v1::Volume& volume) {
 
 }  // namespace
 
-Places::Places(const Cluster& cluster) {
+Places::Places(const Cluster& cluster) : isolated_(cluster.isolated) {
     for (const auto& [name, disk] : cluster.disks)
         disks_[disk.uuid()] = &disk;
     for (const auto& [name, volume] : cluster.volumes) {

@@ -72,6 +72,10 @@ class Places {
     [[nodiscard]] bool takes_leave(const std::string& node) const {
         return leaving_.contains(node);
     }
+    /// As Cluster::isolated.
+    [[nodiscard]] bool is_isolated(const std::string& node) const {
+        return isolated_.contains(node);
+    }
     /// Its label `site`; empty if it has none.
     [[nodiscard]] std::string site_of(const std::string& node) const;
     /// Its site and its label `rack`: rack 3 of one site is not that of another.
@@ -88,6 +92,7 @@ class Places {
     /// By the uuid of the first front.
     std::map<std::string, std::vector<const v1::Volume*>> above_;
     std::set<std::string> leaving_;             ///< names of nodes
+    std::set<std::string> isolated_;            ///< the same
     std::map<std::string, std::string> sites_;  ///< by name of the node
     std::map<std::string, std::string> racks_;  ///< the same
 };

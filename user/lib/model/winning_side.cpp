@@ -13,50 +13,86 @@ namespace dnvme::model {
 
 WinningSide::WinningSide(const Places& places, const v1::Volume& volume)
     : places_(places), volume_(volume) {
-    if (const auto legs = places.legs_of_whole(volume); !legs.empty())
-        choose_by_legs(legs);
+    const Legs legs = places.legs_of_whole(volume);
+    if (legs.empty())
+        return;
+    const Names nodes = nodes_of(legs);
+    is_site_ = nodes.size() > 2;
+    is_the_rest_ = leaves_out_isolated(legs, nodes);
+    if (!is_the_rest_)
+        choose_of_two(legs, nodes);
 }
 
-/// A third side may reach both others, and then nothing has to move.
-void WinningSide::choose_by_legs(const std::vector<const v1::Volume*>& legs) {
-    std::set<std::string> nodes;
+WinningSide::Names WinningSide::nodes_of(const Legs& legs) const {
+    Names nodes;
     for (const v1::Volume* front : places_.above(*legs.front()))
         nodes.merge(places_.controller_nodes(*front));
     for (const v1::Volume* leg : legs)
         nodes.merge(places_.nodes_of(*leg));
-    is_site_ = nodes.size() > 2;
-    std::set<std::string> sides;
-    for (const std::string& node : nodes)
-        sides.insert(side_of(node));
-    if (sides.size() != 2 || sides.contains(""))
+    return nodes;
+}
+
+/// A site of one node is isolated whenever the sites are apart, and is no worse for that.
+bool WinningSide::leaves_out_isolated(const Legs& legs, const Names& nodes) const {
+    Names rest = nodes;
+    if (std::erase_if(rest, [this](const auto& node) { return places_.is_isolated(node); }) == 0)
+        return false;
+    const bool ends_a_side = !two_sides_of(nodes).empty() && two_sides_of(rest).empty();
+    const bool ends_preferred = count_preferred(nodes) > 0 && count_preferred(rest) == 0;
+    return !ends_a_side && !ends_preferred && !need(legs, [this](const v1::LogicalDisk& member) {
+        return places_.is_isolated(places_.node_of(member));
+    });
+}
+
+/// A third side may reach both others, and then nothing has to move.
+void WinningSide::choose_of_two(const Legs& legs, const Names& nodes) {
+    Names sides = two_sides_of(nodes);
+    if (sides.empty())
         return;
     std::erase_if(sides, [&](const std::string& side) {
-        return std::ranges::none_of(legs, [&](const v1::Volume* leg) { return needs(*leg, side); });
+        return !need(legs, [&](const v1::LogicalDisk& member) {
+            return side_of(places_.node_of(member)) == side;
+        });
     });
-    const auto is_preferred = [this](const auto& node) {
-        return places_.is_preferred(volume_, node);
-    };
-    prefers_one_ =
-        std::ranges::any_of(nodes, is_preferred) && !std::ranges::all_of(nodes, is_preferred);
+    const std::size_t preferred = count_preferred(nodes);
+    prefers_one_ = preferred > 0 && preferred < nodes.size();
     if (sides.size() == 1)
         needed_ = *sides.begin();
     is_undecided_ = sides.empty() && !prefers_one_;
+}
+
+WinningSide::Names WinningSide::two_sides_of(const Names& nodes) const {
+    Names sides;
+    for (const std::string& node : nodes)
+        sides.insert(side_of(node));
+    return sides.size() == 2 && !sides.contains("") ? sides : Names();
+}
+
+std::size_t WinningSide::count_preferred(const Names& nodes) const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        nodes, [this](const auto& node) { return places_.is_preferred(volume_, node); }));
 }
 
 std::string WinningSide::side_of(const std::string& node) const {
     return is_site_ ? places_.site_of(node) : node;
 }
 
-bool WinningSide::needs(const v1::Volume& leg, const std::string& side) const {
-    return std::ranges::any_of(leg.legs(), [&](const v1::Leg& array) {
-        std::vector<bool> rest;
-        for (const v1::LogicalDisk& member : array.members())
-            rest.push_back(side_of(places_.node_of(member)) != side);
-        return !is_enough(leg, array, rest);
-    });
+bool WinningSide::need(const Legs& legs, const MemberTest& is_lost) {
+    for (const v1::Volume* leg : legs) {
+        for (const v1::Leg& array : leg->legs()) {
+            std::vector<bool> rest;
+            for (const v1::LogicalDisk& member : array.members())
+                rest.push_back(!is_lost(member));
+            if (!is_enough(*leg, array, rest))
+                return true;
+        }
+    }
+    return false;
 }
 
 bool WinningSide::has(const std::string& node) const {
+    if (is_the_rest_)
+        return !places_.is_isolated(node);
     return needed_.empty() ? prefers_one_ && places_.is_preferred(volume_, node)
                            : side_of(node) == needed_;
 }
@@ -70,6 +106,8 @@ bool WinningSide::is_entered_at(const std::string& node, const MemberTest& is_th
 }
 
 std::string WinningSide::words() const {
+    if (is_the_rest_)
+        return "any other node";
     if (needed_.empty())
         return fmt::format("site {}, which is preferred", volume_.placement().preferred_site());
     return fmt::format("{} {}, which alone has all the data", is_site_ ? "site" : "node", needed_);

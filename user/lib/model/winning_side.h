@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,9 @@ using MemberTest = std::function<bool(const v1::LogicalDisk&)>;
 /// sites, it is the one side of these that some leg cannot do without: as a rule the first to
 /// record a member of the other stale. Else it is the preferred site. Else it is nobody, and each
 /// owner keeps what it has.
+///
+/// Before all that, where legs have owners of their own and can do without the nodes that are
+/// isolated, it is all others; unless those are a whole side of two, or the whole preferred site.
 class WinningSide {
   public:
     /// @p volume may be a leg or a front. Refers to both arguments, which must outlive it.
@@ -43,15 +47,25 @@ class WinningSide {
     [[nodiscard]] bool is_entered_at(const std::string& node, const MemberTest& is_there) const;
 
   private:
-    void choose_by_legs(const std::vector<const v1::Volume*>& legs);
+    using Legs = std::vector<const v1::Volume*>;
+    using Names = std::set<std::string>;
+
+    [[nodiscard]] Names nodes_of(const Legs& legs) const;
+    [[nodiscard]] bool leaves_out_isolated(const Legs& legs, const Names& nodes) const;
+    void choose_of_two(const Legs& legs, const Names& nodes);
+    /// None, unless they are exactly two.
+    [[nodiscard]] Names two_sides_of(const Names& nodes) const;
+    [[nodiscard]] std::size_t count_preferred(const Names& nodes) const;
+    /// Whether some leg cannot do without the members that pass the test.
+    [[nodiscard]] static bool need(const Legs& legs, const MemberTest& is_lost);
     [[nodiscard]] std::string side_of(const std::string& node) const;
-    [[nodiscard]] bool needs(const v1::Volume& leg, const std::string& side) const;
 
     const Places& places_;
     const v1::Volume& volume_;
-    std::string needed_;       ///< the side that alone has all data; empty: none
-    bool is_site_ = true;      ///< else sides are nodes
-    bool prefers_one_ = true;  ///< false: no preferred site tells two sides apart
+    std::string needed_;        ///< the side that alone has all data; empty: none
+    bool is_site_ = true;       ///< else sides are nodes
+    bool prefers_one_ = true;   ///< false: no preferred site tells two sides apart
+    bool is_the_rest_ = false;  ///< all nodes that are not isolated
     bool is_undecided_ = false;
 };
 

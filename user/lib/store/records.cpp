@@ -129,6 +129,11 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
         put(loaded.cluster, std::move(*record));
         loaded.revisions[entry.key] = entry.mod_revision;
     }
+    for (const auto& [node, status] : loaded.statuses.online) {
+        if (status.isolated()) {
+            loaded.cluster.isolated.insert(node);
+        }
+    }
     model::end_parts(loaded.cluster);
     return loaded;
 }

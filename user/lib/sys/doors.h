@@ -105,6 +105,8 @@ class Kernel {
     virtual Result<plan::KernelState> probe_exports() = 0;
     /// The connections only.
     virtual Result<plan::KernelState> probe_connections() = 0;
+    /// Whether some machine answers at one of @p portals. Takes a second and a half if none does.
+    virtual bool reaches_any(const std::vector<v1::Portal>& /*portals*/) { return true; }
     /// Runs one action on the machine. Fences are for fence_all(), and store actions
     /// (MarkFormatted, Record*, Forget*) not for here.
     /// An action that fails undoes what it began. The error carries the kernel's words.

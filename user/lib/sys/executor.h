@@ -32,6 +32,7 @@ class LinuxKernel final : public Kernel {
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override;
     Result<plan::KernelState> probe_connections() override;
+    bool reaches_any(const std::vector<v1::Portal>& portals) override;
     Status run(const plan::Action& action) override;
     void run_batch(std::span<const plan::Action> steps, const plan::Batch& batch,
                    Overseer& overseer) override;

@@ -15,6 +15,7 @@
 #include "sys/dm_refs.h"
 #include "sys/dm_text.h"
 #include "sys/executor.h"
+#include "sys/knock.h"
 #include "sys/modules.h"
 #include "sys/number.h"
 #include "sys/peers.h"
@@ -241,6 +242,11 @@ Result<plan::KernelState> LinuxKernel::probe_connections() {
         return pass(connections.error());
     state.connections = *std::move(connections);
     return state;
+}
+
+bool LinuxKernel::reaches_any(const std::vector<v1::Portal>& portals) {
+    constexpr std::chrono::milliseconds kUntilAskedTwice{1500};
+    return knock_at_all(portals, kUntilAskedTwice);
 }
 
 void LinuxKernel::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {

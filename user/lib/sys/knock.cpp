@@ -2,7 +2,9 @@
 #include "sys/knock.h"
 
 #include <cerrno>
+#include <future>
 #include <memory>
+#include <mutex>
 
 #include <fmt/format.h>
 #include <netdb.h>
@@ -10,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "base/fd.h"
+#include "sys/aside.h"
 #include "sys/refused.h"
 
 namespace dnvme::sys {
@@ -53,6 +56,24 @@ Status knock(const std::string& address, std::uint16_t port, std::chrono::millis
     if (error == 0)
         return {};
     return refused(error, fmt::format("{} port {}", address, port));
+}
+
+bool knock_at_all(const std::vector<v1::Portal>& portals, std::chrono::milliseconds patience) {
+    struct Answer {
+        std::once_flag first;
+        std::promise<void> has_come;
+    };
+    const auto answer = std::make_shared<Answer>();
+    const std::future<void> answered = answer->has_come.get_future();
+    for (const v1::Portal& portal : portals) {
+        const auto port = static_cast<std::uint16_t>(portal.port());
+        start_aside([answer, address = portal.address(), port, patience] {
+            const Status heard = knock(address, port, patience);
+            if (heard || heard.error().sys_errno() == ECONNREFUSED)
+                std::call_once(answer->first, [&] { answer->has_come.set_value(); });
+        });
+    }
+    return answered.wait_for(patience) == std::future_status::ready;
 }
 
 }  // namespace dnvme::sys

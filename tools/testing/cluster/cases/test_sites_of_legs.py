@@ -17,16 +17,16 @@ FRONTS = "--mode active-active"
 
 
 class SitesOfLegs(Faults):
-    """store2 is site b, and owns one of the legs; all other nodes are site a."""
+    """store2 owns one of the legs, and is parted from all other nodes."""
 
+    sites = "aba"  # of the nodes
     further_disks = []
     leaves_guests = False
 
     def create_in_sites(self, options: str) -> None:
         first = self.nodes[0]
-        for node in self.nodes:
-            name = node.machine.name
-            first.ctl(f"node set {name} --label site={'b' if name == 'store2' else 'a'}")
+        for node, site in zip(self.nodes, self.sites):
+            first.ctl(f"node set {node.machine.name} --label site={site}")
         first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
                   f"--standbys {len(self.nodes) - 1} --node store1 --place 0.0=disk1 "
                   f"--place 0.1=disk2 --place 1.0=disk{3 if len(self.nodes) > 2 else 1} "
@@ -55,10 +55,14 @@ class SitesOfLegs(Faults):
         self.nodes[1].machine.cut_off_from([])
         self.wait_whole()
 
+    def is_a_race(self, options: str) -> bool:
+        """Else store2 has to lose."""
+        return PREFERS_A not in options
+
     def assert_one_site_goes_on(self, load: Load, options: str) -> None:
         with self.states_if_it_fails():
             lost_by_b = self.part().count("disk2")
-            self.assertIn(lost_by_b, [len(LEGS)] if PREFERS_A in options else [0, len(LEGS)])
+            self.assertIn(lost_by_b, [0, len(LEGS)] if self.is_a_race(options) else [len(LEGS)])
             load.wait_writes()
         for name in LEGS if FRONTS in options else ("v1", *LEGS):
             self.assertEqual(self.owner_of(name) == "store2", lost_by_b == 0, name)
@@ -90,18 +94,11 @@ class SitesOfLegsTest(SitesOfLegs):
         self.endure_with_either_owner("")
 
 
-@soak_only
-class SitesOfLegsWithHeadsTest(SitesOfLegs):
+class SitesOfLegsWithHeads(SitesOfLegs):
     """A head that has lost the owner of a leg asks for it, and may come before the leader."""
 
     storage_nodes = 3
     kernel_arguments = TAKES_HEADS
-
-    def test_preferred_site_gets_all_of_the_volume(self) -> None:
-        self.endure_with_either_owner(PREFERS_A)
-
-    def test_without_one_the_faster_site_does(self) -> None:
-        self.endure_with_either_owner("")
 
     def part(self) -> list[str]:
         (owner,) = [node for node in self.nodes if node.machine.name == self.owner_of("v1")]
@@ -110,35 +107,16 @@ class SitesOfLegsWithHeadsTest(SitesOfLegs):
 
 
 @soak_only
-class ThreeSitesOfLegsTest(SitesOfLegs):
-    """store3 is a site of its own, and none is preferred: nobody wins."""
-
-    storage_nodes = 3
-
-    def test_each_owner_keeps_its_leg(self) -> None:
-        """So nobody has all of the volume. It loses nothing for that."""
-        self.create_in_sites("")
-        self.nodes[0].ctl("node set store3 --label site=c")
-        stale = ["disk1", "disk2"] if self.owner_of("v1/0") == "store2" else ["disk2", "disk3"]
-        device, nqn = self.attached("v1", controllers=3)
-        load = Load(self.host, device)
-        self.assertEqual(self.part(), stale)
-        wait_until("it is down", lambda: self.nodes[0].health("v1") == "down")
-        self.heal()
-        load.wait_writes()
-        load.assert_verified()
-        self.delete_leaves_nothing(nqn)
-
-
-@soak_only
-class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
-    """Both sites serve the host."""
-
-    def test_preferred_site_goes_on(self) -> None:
-        self.endure_with_head(f"{FRONTS} {PREFERS_A}")
+class SitesOfLegsWithHeadsTest(SitesOfLegsWithHeads):
+    def test_preferred_site_gets_all_of_the_volume(self) -> None:
+        self.endure_with_either_owner(PREFERS_A)
 
     def test_without_one_the_faster_site_does(self) -> None:
-        self.endure_with_head(FRONTS)
+        self.endure_with_either_owner("")
+
+
+class SitesOfFronts(SitesOfLegs, AskedFronts):
+    """Both sides serve the host."""
 
     def endure_with_head(self, options: str) -> None:
         self.create_in_sites(options)
@@ -148,3 +126,12 @@ class SitesOfFrontsTest(SitesOfLegs, AskedFronts):
         load.assert_verified()
         self.host.machine.run(REMOVE_HEAD)
         self.delete_leaves_nothing(nqn)
+
+
+@soak_only
+class SitesOfFrontsTest(SitesOfFronts):
+    def test_preferred_site_goes_on(self) -> None:
+        self.endure_with_head(f"{FRONTS} {PREFERS_A}")
+
+    def test_without_one_the_faster_site_does(self) -> None:
+        self.endure_with_head(FRONTS)

@@ -29,6 +29,9 @@ class ForwardingKernel : public sys::Kernel {
     void ask_members(plan::KernelState& state) override { machine_->ask_members(state); }
     Result<plan::KernelState> probe_exports() override { return machine_->probe_exports(); }
     Result<plan::KernelState> probe_connections() override { return machine_->probe_connections(); }
+    bool reaches_any(const std::vector<v1::Portal>& portals) override {
+        return machine_->reaches_any(portals);
+    }
     Status run(const plan::Action& action) override { return machine_->run(action); }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
         return machine_->fence_all(fences);

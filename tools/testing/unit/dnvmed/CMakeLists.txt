@@ -2,7 +2,8 @@
 dnvme_add_test(dnvmed_test
     SOURCES activations_test.cpp archive_test.cpp clocks_test.cpp cluster_test.cpp config_test.cpp controllers_test.cpp
             death_of_one_test.cpp death_test.cpp departure_test.cpp drain_test.cpp failover_test.cpp failure_test.cpp fill_test.cpp
-            fronts_test.cpp happenings_test.cpp head_test.cpp instance_lock_test.cpp leave_test.cpp limits_test.cpp machine.cpp
+            fronts_test.cpp happenings_test.cpp head_test.cpp instance_lock_test.cpp isolation_test.cpp
+            leave_test.cpp limits_test.cpp machine.cpp
             member_test.cpp member_watch_test.cpp move_test.cpp node_status_test.cpp nodes.cpp
             offline_test.cpp old_copies_test.cpp parity_test.cpp
             open_store_test.cpp openings_test.cpp operations_test.cpp others_test.cpp

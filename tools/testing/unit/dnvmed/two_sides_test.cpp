@@ -143,6 +143,54 @@ TEST_F(TwoSidesTest, ALegThatIsYetToBeServedIsNotOutOfReach) {
     EXPECT_THAT(taken(), IsEmpty());
 }
 
+/// n3 has a standby of the volume on top, and n1 reaches neither of the others.
+struct IsolatedSideTest : TwoSidesTest {
+    IsolatedSideTest() {
+        cluster.volumes.at("top").add_standbys()->set_node("n3");
+        cluster.isolated = {"n1"};
+    }
+};
+
+TEST_F(IsolatedSideTest, LosesAllItsParts) {
+    n1_misses("v", "member-n2");
+    n1_misses("top", "member-w");
+    EXPECT_THAT(taken("any other node"), ElementsAre("top", "v"));
+    cluster.isolated.clear();
+    EXPECT_THAT(taken(), IsEmpty());
+}
+
+TEST_F(IsolatedSideTest, NotIfItHasAnOnlyCopy) {
+    give_up("v", 1);
+    EXPECT_THAT(winners("w"), IsEmpty());
+}
+
+TEST_F(IsolatedSideTest, NotIfAllCopiesAreIsolated) {
+    cluster.isolated.insert("n2");
+    EXPECT_THAT(winners("v"), IsEmpty());
+}
+
+TEST_F(IsolatedSideTest, NotIfItIsAllOfThePreferredSite) {
+    volume().mutable_placement()->set_preferred_site("a");
+    label("n1", "a");
+    EXPECT_THAT(winners("v"), ElementsAre("n1"));
+    label("n3", "a");
+    EXPECT_THAT(winners("v"), ElementsAre("n2", "n3"));
+}
+
+TEST_F(IsolatedSideTest, NotIfItIsOneOfTwoSites) {
+    label("n1", "a");
+    label("n2", "b");
+    label("n3", "b");
+    EXPECT_THAT(winners("v"), IsEmpty()) << "they race";
+    label("n3", "a");
+    EXPECT_THAT(winners("v"), ElementsAre("n2", "n3"));
+}
+
+TEST_F(IsolatedSideTest, KeepsAVolumeThatHasOneOwner) {
+    volume().clear_leg_of();
+    EXPECT_THAT(winners("v"), IsEmpty());
+}
+
 /// Each side has a front. That of n2 is shut, and n1 has given up the member there.
 struct FrontOfLoserTest : TwoSidesTest {
     FrontOfLoserTest() {

@@ -94,6 +94,13 @@ Result<plan::KernelState> Machine::probe(const std::vector<sys::BlockDevice>& /*
     return kernel;
 }
 
+bool Machine::reaches_any(const std::vector<v1::Portal>& portals) {
+    return !is_cut_off && std::ranges::any_of(portals, [this](const v1::Portal& portal) {
+        const auto other = network_.machines.find(portal.address());
+        return other != network_.machines.end() && !other->second->is_cut_off;
+    });
+}
+
 void Machine::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
     auto holders = plan::count_holders(kernel);
     for (const std::string& uuid : uuids) {

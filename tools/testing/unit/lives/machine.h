@@ -62,6 +62,7 @@ class Machine final : public sys::Kernel {
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override { return kernel; }
     Result<plan::KernelState> probe_connections() override { return probe({}); }
+    bool reaches_any(const std::vector<v1::Portal>& portals) override;
     Status run(const plan::Action& action) override;
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
     std::uint64_t ios_done(const std::string& /*dm_uuid*/) override { return 0; }

@@ -259,6 +259,14 @@ TEST(Knock, TellsWhoIsThere) {
     EXPECT_EQ(knock("nowhere", port, kLong).error().sys_errno(), EINVAL);
 }
 
+TEST(Knock, AtAllTakesARefusalForAnAnswer) {
+    std::vector<v1::Portal> portals(2);
+    EXPECT_FALSE(knock_at_all(portals, std::chrono::milliseconds(50)));
+    portals[1].set_address("127.0.0.1");
+    portals[1].set_port(1);
+    EXPECT_TRUE(knock_at_all(portals, std::chrono::minutes(5)));
+}
+
 TEST_F(InitiatorTest, EndsItsOwnConnectionsOnly) {
     controller("nvme1", "live");
     controller("nvme2", "connecting");
