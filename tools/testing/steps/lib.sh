@@ -40,7 +40,7 @@ try() {
 # shellcheck disable=SC2034 # for the steps that build them
 protections=$(sed -n 's/^breaks := //p' kernel/Makefile)
 
-# with_ccache COMMAND...: a fresh tree in the same place compiles no module again.
+# with_ccache COMMAND...: a fresh tree in the same place compiles nothing again.
 with_ccache() {
 	PATH=/usr/lib/ccache:$PATH "$@"
 }
