@@ -14,6 +14,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
+#include "model/winning_side.h"
 #include "plan/reach.h"
 #include "store/batches.h"
 #include "store/codec.h"
@@ -49,8 +50,9 @@ std::set<std::string> out_of_reach(const store::Loaded& records, const std::stri
     const model::Places places(records.cluster);
     std::set<std::string> volumes;
     for (const auto& [name, volume] : records.cluster.volumes) {
-        if (!model::is_in_sync(volume) &&
-            is_apart_from_data(places, records.statuses, volume, node)) {
+        if (model::is_left_out(places, volume, node) ||
+            (!model::is_in_sync(volume) &&
+             is_apart_from_data(places, records.statuses, volume, node))) {
             volumes.insert(volume.uuid());
         }
     }

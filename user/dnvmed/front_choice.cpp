@@ -10,6 +10,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/sense.h"
+#include "model/winning_side.h"
 #include "node_status.h"
 
 namespace dnvme::daemon {
@@ -36,7 +37,8 @@ bool is_left_to_others(const model::Places& places, const model::Cluster& cluste
     const auto is_apart = [&](const v1::Volume* leg) {
         return gets_nothing_to(places, statuses, *leg, places.node_of(front));
     };
-    return std::ranges::any_of(places.legs_of_whole(front), is_apart) &&
+    return (model::is_left_out(places, front, places.node_of(front)) ||
+            std::ranges::any_of(places.legs_of_whole(front), is_apart)) &&
            is_served_without(cluster, statuses, front) &&
            check_hosts_have_another(cluster, statuses, front).has_value();
 }

@@ -211,7 +211,7 @@ std::optional<Aim> Look::follow_winner(const v1::Volume& volume) const {
                .forced_after = OwnerChoice::kStuck};
 }
 
-/// Not on a node that has a disk that hangs: the volume would come back.
+/// Not on a node that could not serve: the volume would come back.
 std::vector<std::uint32_t> Look::successors(const v1::Volume& volume) const {
     std::vector<std::uint32_t> able = open_to_hosts(volume);
     std::erase_if(able, [&](std::uint32_t number) {

@@ -18,9 +18,9 @@ std::optional<int> count_hosts(const store::Statuses& statuses, const std::strin
                                const v1::Volume& volume);
 
 /// Of the controllers @p able, by their numbers; nothing only if there is none. What counts, in
-/// this order: no disk of its node would hold it up (why_unfit()); most hosts are connected to it;
-/// it is in the preferred site; its node has no member that is stale, as one has that is cut off;
-/// it comes first.
+/// this order: its node could serve it (why_unfit()); most hosts are connected to it; it is in the
+/// preferred site; its node has no member that is stale, as one has that is cut off; it comes
+/// first.
 std::optional<std::uint32_t> best_standby(const model::Places& places,
                                           const store::Statuses& statuses, const v1::Volume& volume,
                                           const std::vector<std::uint32_t>& able);

@@ -9,6 +9,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/redundancy.h"
+#include "model/winning_side.h"
 #include "node_status.h"
 #include "planned_move.h"
 #include "sys/disks.h"
@@ -151,6 +152,9 @@ bool Stuck::is_cut_off() const {
 
 std::optional<std::string> why_unfit(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume, const std::string& node) {
+    if (model::is_left_out(places, volume, node)) {
+        return "it is isolated from the other nodes";
+    }
     const Stuck stuck(places, statuses, volume, node);
     auto why = stuck.trouble(Members::in_use);
     return why ? why : stuck.trouble_of_whole();

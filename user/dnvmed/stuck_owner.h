@@ -12,8 +12,8 @@
 /// the members. By what the nodes say. Pure.
 namespace dnvme::daemon {
 
-/// Which disk of @p node does not answer, so that it could not serve @p volume: that has a member
-/// in use there, or the node cannot let go of a leg of the same whole. Nothing: there is none.
+/// Why @p node could not serve @p volume: it is isolated; or a disk of it does not answer, on which
+/// that has a member in use, or for which it cannot let go of a leg of the same whole.
 std::optional<std::string> why_unfit(const model::Places& places, const store::Statuses& statuses,
                                      const v1::Volume& volume, const std::string& node);
 

@@ -70,7 +70,7 @@ Status check_fit(const Context& context, const v1::Volume& volume, const std::st
     }
     return fail(Code::precondition,
                 fmt::format("node '{}' could not serve volume '{}' ({}): choose another "
-                            "controller, or take that disk out first",
+                            "controller, or mend that first",
                             node, volume.name(), *why));
 }
 

@@ -32,6 +32,8 @@ class WinningSide {
     [[nodiscard]] bool beats_owner(const std::string& node) const;
     /// Either of two sides could still win, by the next member that is recorded stale.
     [[nodiscard]] bool is_undecided() const { return is_undecided_; }
+    /// Whether it is all nodes that are not isolated.
+    [[nodiscard]] bool is_the_rest() const { return is_the_rest_; }
     /// "site a, which is preferred". Precondition: it has some node.
     [[nodiscard]] std::string words() const;
 
@@ -62,11 +64,16 @@ class WinningSide {
 
     const Places& places_;
     const v1::Volume& volume_;
-    std::string needed_;        ///< the side that alone has all data; empty: none
-    bool is_site_ = true;       ///< else sides are nodes
-    bool prefers_one_ = true;   ///< false: no preferred site tells two sides apart
-    bool is_the_rest_ = false;  ///< all nodes that are not isolated
+    std::string needed_;       ///< the side that alone has all data; empty: none
+    bool is_site_ = true;      ///< else sides are nodes
+    bool prefers_one_ = true;  ///< false: no preferred site tells two sides apart
+    bool is_the_rest_ = false;
     bool is_undecided_ = false;
 };
+
+/// Whether @p node is isolated, and the others go on with @p volume.
+inline bool is_left_out(const Places& places, const v1::Volume& volume, const std::string& node) {
+    return places.is_isolated(node) && WinningSide(places, volume).is_the_rest();
+}
 
 }  // namespace dnvme::model

@@ -41,6 +41,9 @@ class IsolatedTest(Isolated):
 
     def heal(self) -> None:
         self.assertTrue(self.is_told())
+        standbys = [standby["node"] for standby in self.nodes[0].record("v1")["standbys"]]
+        back = f"volume activate v1 --controller {standbys.index('store2') + 1}"
+        self.assertIn("it is isolated", self.nodes[0].ctl(back, check=False).stderr)
         super().heal()
 
 

@@ -8,6 +8,7 @@
 #include "model/handover.h"
 #include "model/winning_side.h"
 #include "owner_choice.h"
+#include "standby_choice.h"
 #include "store/records.h"
 #include "store/sqlite_store.h"
 #include "store_actions.h"
@@ -159,6 +160,15 @@ TEST_F(IsolatedSideTest, LosesAllItsParts) {
     EXPECT_THAT(taken(), IsEmpty());
 }
 
+TEST_F(IsolatedSideTest, IsTheLastChoice) {
+    const auto best = [this] {
+        return best_standby(model::Places(cluster), statuses, cluster.volumes.at("top"), {1, 2});
+    };
+    EXPECT_EQ(best(), 1U);
+    cluster.isolated = {"n2"};
+    EXPECT_EQ(best(), 2U);
+}
+
 TEST_F(IsolatedSideTest, NotIfItHasAnOnlyCopy) {
     give_up("v", 1);
     EXPECT_THAT(winners("w"), IsEmpty());
@@ -253,6 +263,13 @@ TEST_F(FrontOfLoserTest, KeepsNoLegFromTheWinner) {
 TEST_F(FrontOfLoserTest, NotForADiskThatFails) {
     member(1).set_trouble(LogicalDisk::ERRORS);
     EXPECT_TRUE(is_reopened());
+}
+
+TEST_F(FrontOfLoserTest, ButWhileItsNodeIsIsolated) {
+    member(1).set_disk_uuid("uuid-n3");
+    EXPECT_TRUE(is_reopened());
+    cluster.isolated = {"n2"};
+    EXPECT_FALSE(is_reopened());
 }
 
 TEST_F(FrontOfLoserTest, NotIfTheOtherIsDown) {
