@@ -6,7 +6,9 @@ dnvme_add_test(sys_test
             peers_test.cpp pieces_test.cpp raid_superblock_test.cpp run_beside_test.cpp samples.cpp sim_test.cpp
             settling_test.cpp slow_steps_test.cpp stalls_test.cpp
     DEPS dnvme_sys)
-target_compile_definitions(sys_test PRIVATE DNVME_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
+# For that file alone: what has the path of the tree in it, no other clone takes from ccache.
+set_source_files_properties(samples.cpp PROPERTIES COMPILE_DEFINITIONS
+                            DNVME_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
 
 # Runs in guests only: tools/testing/vm/dnvme-vm run --disks 4 -- build/user/bin/dnvme_sys_vm_test
 add_executable(dnvme_sys_vm_test vm_cut_test.cpp vm_hang_test.cpp vm_node.cpp vm_test.cpp)
