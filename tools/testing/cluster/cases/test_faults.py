@@ -210,6 +210,13 @@ class Faults(Apart):
         node.machine.cut_off_from([])
 
     @contextmanager
+    def is_isolated(self, node: StorageNode) -> Iterator[None]:
+        """From all other nodes."""
+        node.machine.cut_off_from([other.machine for other in self.nodes if other is not node])
+        yield
+        node.machine.cut_off_from([])
+
+    @contextmanager
     def loses_the_host(self, node: StorageNode) -> Iterator[None]:
         """And the store."""
         node.machine.cut_off_from([self.host.machine])

@@ -198,7 +198,7 @@ class LastingFaults(FaultsOfDisks):
                 self.gets_no_large_packets, self.loses_the_store,
                 # It could not be told to connect again.
                 *([] if MOMENT == "in-handover" else [self.stands_still]),
-                self.gets_no_blocks]
+                self.gets_no_blocks, *([self.is_isolated] if len(self.nodes) > 2 else [])]
 
     def outlast(self, load: Load) -> None:
         named = {f"{node.machine.name} {fault.__name__.replace('_', ' ')}": (fault, node)
