@@ -145,7 +145,7 @@ Status load_module(const std::string& module) {
 }
 
 Result<std::set<std::string>> loaded_modules() {
-    const Context context = open_kmod(false);
+    thread_local const Context context = open_kmod(false);  // that reads files, in each probe else
     kmod_list* raw = nullptr;
     const int error = context ? kmod_module_new_from_loaded(context.get(), &raw) : -ENOMEM;
     const List loaded(raw);
