@@ -202,6 +202,7 @@ class Agent::BatchOverseer final : public sys::Overseer {
         const plan::Action& action = round_.plan[first_ + step];
         if (done) {
             agent_.note_opening(round_, action);
+            agent_.note_access(round_, action);
             round_.finish(first_ + step);
         } else if (const auto* connect = std::get_if<plan::Connect>(&action)) {
             // The volume has not failed, it waits: the other node may not be ready yet.

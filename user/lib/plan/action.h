@@ -154,6 +154,8 @@ struct RemovePort {
 struct SetAccess {
     std::uint16_t port = 0;
     bool inaccessible = false;
+    /// Dm uuid of the front behind it, where it waits for nothing else: see plan/batch.h.
+    std::string front{};
 };
 struct LinkSubsystem {
     std::uint16_t port = 0;

@@ -41,6 +41,7 @@ class Touching {
     bool touch(const HoldErrors& a) { return touch_all_of(a.uuid); }
     bool touch(const CreateThin& a) { return touch_all_of(a.pool_uuid); }
     bool touch(const RemoveNamespace& a) { return touch_all_of(a.device_uuid); }
+    bool touch(const SetAccess& a) { return !a.front.empty() && touch_all_of(a.front); }
     bool touch(const Connect& a) {
         touched_ = {kInitiator, model::uuid_in_nqn(a.connection.nqn).value_or("")};
         return !a.new_volume.empty();

@@ -19,8 +19,9 @@ using Batch = std::vector<std::vector<std::size_t>>;
 ///
 /// Two steps stay in order if they touch the same device, or one that stands on what the other
 /// touches; but devices that only stand on the same one are made side by side, and removed so. What
-/// is more than making, changing and removing device-mapper devices, removing namespaces above them
-/// and connecting below those of a new volume, stays where it is between all others.
+/// is more than making, changing and removing device-mapper devices, removing namespaces above
+/// them, opening the port of a front that was taken over and connecting below those of a new
+/// volume, stays where it is between all others.
 class Batches {
   public:
     /// @p actual: what @p plan was made for.

@@ -449,15 +449,44 @@ void Orderer::open() {
 void Orderer::set_access(bool behind_another) {
     for (const std::uint16_t id : diff_.set_access) {
         const NvmetPort& port = diff_.wanted.ports.at(id);
-        const bool is_behind =
-            !port.inaccessible &&
-            std::any_of(diff_.create_ports.begin(), diff_.create_ports.end(),
-                        [&](std::uint16_t other) {
-                            return diff_.wanted.ports.at(other).subsystems == port.subsystems;
-                        });
-        if (is_behind == behind_another)
+        if (opens_behind_another(port) == behind_another && !opened_.contains(id))
             add(SetAccess{.port = id, .inaccessible = port.inaccessible});
     }
+}
+
+bool Orderer::opens_behind_another(const NvmetPort& port) const {
+    return !port.inaccessible && std::ranges::any_of(diff_.create_ports, [&](std::uint16_t other) {
+        return diff_.wanted.ports.at(other).subsystems == port.subsystems;
+    });
+}
+
+/// Those that are to open, and whose export is complete as it is.
+void Orderer::find_waiting_ports() {
+    std::set<std::string> changing;
+    for (const auto& [port, nqn] : diff_.link)
+        changing.insert(nqn);
+    for (const auto& [nqn, nsid] : diff_.announce)
+        changing.insert(nqn);
+    for (const auto& [nqn, nsid] : diff_.create_namespaces)
+        changing.insert(nqn);
+    for (const std::uint16_t id : diff_.set_access) {
+        const NvmetPort& port = diff_.wanted.ports.at(id);
+        if (port.inaccessible || port.subsystems.size() != 1 || opens_behind_another(port) ||
+            changing.contains(*port.subsystems.begin()))
+            continue;
+        for (const auto& [nsid, ns] :
+             diff_.wanted.subsystems.at(*port.subsystems.begin()).namespaces)
+            waiting_ports_[ns.device_uuid] = id;
+    }
+}
+
+/// A node may take over hundreds of volumes in one plan. The hosts of each wait for no other one.
+void Orderer::open_early(const std::string& front) {
+    const auto port = waiting_ports_.find(front);
+    if (port == waiting_ports_.end())
+        return;
+    add(SetAccess{.port = port->second, .inaccessible = false, .front = front});
+    opened_.insert(port->second);
 }
 
 void Orderer::change_heads() {

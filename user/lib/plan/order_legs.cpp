@@ -229,6 +229,7 @@ void Orderer::revive(const v1::LogicalDisk& member) {
 
 /// Legs that are volumes first: others stand on them.
 void Orderer::build() {
+    find_waiting_ports();
     for (const bool legs : {true, false}) {
         for (const auto& [name, volume] : cluster_.volumes) {
             if (legs != volume.leg_of().empty() && !desired_.connecting.contains(volume.uuid()))
@@ -244,8 +245,11 @@ void Orderer::build(const v1::Volume& volume) {
                     [this](const v1::Leg& leg) { return is_unformatted(leg); }))
         add(MarkFormatted{
             .volume_uuid = volume.uuid(), .volume = volume.name(), .epoch = volume.epoch()});
-    for (const std::string& front : front_parts(volume))
+    for (const std::string& front : front_parts(volume)) {
         build(front);
+        if (volume.has_handover())
+            open_early(front);
+    }
 }
 
 void Orderer::build(const v1::Volume& volume, const v1::Leg& leg) {

@@ -78,6 +78,9 @@ class Orderer {
     void put_export_up();
     void open();
     void set_access(bool behind_another);
+    [[nodiscard]] bool opens_behind_another(const NvmetPort& port) const;
+    void find_waiting_ports();
+    void open_early(const std::string& front);
     void change_heads();
     void connect();
     void forget();
@@ -146,6 +149,9 @@ class Orderer {
     std::set<std::string> moved_;    ///< those that have their new table already
     std::set<std::string> shut_;     ///< gates over fronts that were fenced, or have no legs
     std::set<std::string> decided_;  ///< gates of members that were released or failed
+    /// By the dm uuid of a front: the port that opens when that has its legs.
+    std::map<std::string, std::uint16_t> waiting_ports_;
+    std::set<std::uint16_t> opened_;  ///< of these, so far
     std::vector<Action> plan_;
 };
 

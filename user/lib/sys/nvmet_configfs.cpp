@@ -55,6 +55,7 @@ Path NvmetConfigfs::change_subsystem(const std::string& nqn) {
 }
 
 Path NvmetConfigfs::change_port(std::uint16_t id) {
+    const MutexLock lock(in_batch_);
     known_ports_.forget(id);
     return port_dir(id);
 }
@@ -191,7 +192,7 @@ Status NvmetConfigfs::announce_size(const plan::AnnounceSize& a) {
 Status NvmetConfigfs::remove_namespace(const std::string& nqn, std::uint32_t nsid) {
     Path dir;
     {
-        const MutexLock lock(removing_);
+        const MutexLock lock(in_batch_);
         dir = ns_dir(change_subsystem(nqn), nsid);
         announced_.erase(dir);
     }

@@ -140,7 +140,7 @@ class NvmetConfigfs {
     Settling settling_;
     std::map<std::uint16_t, Connecting> connecting_;  ///< by TCP port, as of the last look
     Settling::Time next_look_{};                      ///< from when on that is too old
-    Mutex removing_;                                  ///< namespaces, from what is remembered
+    Mutex in_batch_;  ///< for what its steps change of all that is remembered
     Memory<std::string, std::optional<plan::NvmetSubsystem>> known_subsystems_;
     Memory<std::uint16_t, KnownPort> known_ports_;
     std::map<Path, Announced> announced_;  ///< by directory of the namespace

@@ -87,6 +87,12 @@ TEST(BatchTest, ALogicalDiskOfAnotherNodeIsWipedBeforeItIsUsed) {
                 ElementsAre(IsEmpty(), ElementsAre(0)));
 }
 
+TEST(BatchTest, APortOpensBehindItsOwnFrontOnly) {
+    EXPECT_THAT(batch({create("a", disk_reference("d")), create("b", disk_reference("d")),
+                       SetAccess{.port = 1, .front = "a"}, SetAccess{.port = 2}}),
+                ElementsAre(IsEmpty(), IsEmpty(), ElementsAre(0)));
+}
+
 TEST(BatchTest, WhatIsMoreThanADeviceIsTakenAlone) {
     const std::vector<Action> plan{create("a", disk_reference("d")), MarkFormatted{},
                                    create("on a", dm_reference("a"))};

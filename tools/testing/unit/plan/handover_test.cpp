@@ -90,6 +90,52 @@ TEST(Apart, TheOwnerChangesStepByStep) {
     expect_one_client(world);
 }
 
+/// Two volumes go to n4, which has all receipts and connections, and has yet to build them.
+struct TakingTwo : Apart {
+    TakingTwo() {
+        v1::Volume& other = add_volume(store, "v1", 1, v1::REDUNDANCY_RAID1);
+        other.set_port_offset(model::free_port_offset(store).value());
+        for (const char* node : {"n2", "n4"})
+            add_standby(other, node);
+        EXPECT_TRUE(model::settle(store, other, "n1"));
+        attach(other, "h0");
+        settle();
+        for (auto& [name, volume] : store.volumes)
+            model::change_owner(volume, 2);
+        for (int round = 0; round < 2; round++) {
+            for (const char* node : {"n1", "n2", "n3"})
+                run(node);
+        }
+        run("n4");
+    }
+    /// Of all that the plan does, when arrays are made and ports are opened.
+    [[nodiscard]] std::string arrays_and_ports() const {
+        std::string steps;
+        for (const Action& action : plan("n4")) {
+            if (const auto* create = std::get_if<CreateDm>(&action))
+                steps += is_array(create->device) ? "array " : "";
+            steps += std::holds_alternative<SetAccess>(action) ? "port " : "";
+        }
+        return steps;
+    }
+};
+
+TEST(TakingTwo, HostsOfOneDoNotWaitForTheOther) {
+    TakingTwo world;
+    EXPECT_EQ(world.arrays_and_ports(), "array port array port ");
+    world.settle();
+    EXPECT_TRUE(world.has_legs("n4", 2));
+}
+
+TEST(TakingTwo, APortStaysClosedUntilItsHostsKnowTheSize) {
+    TakingTwo world;
+    world.kernels["n4"]
+        .subsystems.at(model::subsystem_nqn(world.volume().uuid()))
+        .namespaces.at(model::exported_nsid)
+        .size_bytes = 0;
+    EXPECT_EQ(world.arrays_and_ports(), "array array port port ");
+}
+
 /// A node for which a volume is down tells a head that it cannot have it.
 TEST(Apart, AStandbyWaitsForNoDiskOfAMemberThatIsStale) {
     Apart world;
