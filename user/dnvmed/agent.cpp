@@ -152,14 +152,15 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
         own_writes_.insert(*recent.written);
     }
     last_ = run_pipeline(progress, recent);
-    for (int run = 1; run < kRuns && last_.goes_on; ++run) {
+    for (int run = 1; run < kRuns && last_.goes_on && !last_.has_served; ++run) {
         const Outcome before = last_;  // the next run looks at it
         last_ = run_pipeline(progress, {.follows = true});
         last_.done += before.done;
         last_.concern = std::max(last_.concern, before.concern);
     }
     if (last_.goes_on) {
-        last_.again = std::min(last_.again.value_or(kLookSoon), kLookSoon);
+        const auto soon = last_.has_served ? std::chrono::milliseconds(0) : kLookSoon;
+        last_.again = std::min(last_.again.value_or(soon), soon);
     }
     if (listener_) {
         listener_(last_);

@@ -50,6 +50,8 @@ struct Outcome {
     std::optional<std::chrono::milliseconds> again;
     /// Another run can build on what was done: a connection, say, or a step of a handover.
     bool goes_on = false;
+    /// A volume serves since a change of its owner: whoever has asked for that waits to hear it.
+    bool has_served = false;
     /// Of the store: what it held then is what this came of.
     std::int64_t revision = 0;
     /// What others have written since the run before means to this node.
@@ -122,8 +124,9 @@ class Agent {
         listener_ = std::move(listener);
     }
 
-    /// One run of the whole pipeline, or some more while each leads to the next. @p recent: records
-    /// are read again all the same where the agent has written since.
+    /// One run of the whole pipeline, or some more while each leads to the next, up to one that
+    /// has_served. @p recent: records are read again all the same where the agent has written
+    /// since.
     Outcome reconcile(const Progress& progress = {}, const Recent& recent = {});
     /// What reconcile() would do if the store held these records; does nothing.
     Result<Rehearsal> rehearse(store::Loaded records);

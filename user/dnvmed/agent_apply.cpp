@@ -145,6 +145,7 @@ void Agent::Round::finish(std::size_t number) {
     ++outcome.done;
     done.push_back(number);
     outcome.goes_on |= opens_the_way(plan[number], cluster, actual);
+    outcome.has_served |= std::holds_alternative<plan::RecordServed>(plan[number]);
     has_let_go |= std::holds_alternative<plan::RecordLetGo>(plan[number]);
     has_given_receipt |= std::holds_alternative<plan::RecordReceipt>(plan[number]);
     if (progress != nullptr && *progress) {

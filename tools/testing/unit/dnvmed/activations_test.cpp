@@ -12,6 +12,7 @@
 
 #include "machine.h"
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/names.h"
 
 namespace dnvme::daemon {
@@ -117,6 +118,24 @@ TEST_F(ActivationsTest, ActivationIsAnsweredWhenTheControllerServes) {
     EXPECT_EQ(volume().owner(), 2U);
     EXPECT_TRUE(agent_->last().settled());
     EXPECT_EQ(agent_->reconcile().done, 0U);
+}
+
+/// Whoever waits for one volume is answered before the node goes on with another.
+TEST_F(ActivationsTest, RunsEndWithOneThatHasServed) {
+    furnish_volume(1);
+    ASSERT_DONE(create_volume("v2"));
+    const auto loaded = store::load(*store_).value();
+    v1::Volume ready = loaded.cluster.volumes.at("v1");
+    ready.mutable_handover()->set_released(true);
+    v1::Volume late = loaded.cluster.volumes.at("v2");
+    model::restart(late, "");
+    ASSERT_TRUE(store::Change(loaded).put(ready).put(late).commit(*store_));
+
+    EXPECT_EQ(agent_->reconcile().again, std::chrono::milliseconds(0));
+    EXPECT_TRUE(model::has_served(volume()));
+    EXPECT_FALSE(model::has_served(cluster().volumes.at("v2")));
+    EXPECT_TRUE(agent_->reconcile().settled());
+    EXPECT_TRUE(model::has_served(cluster().volumes.at("v2")));
 }
 
 TEST_F(ActivationsTest, OwnerOnRecordIsNotAcknowledgedBeforeTheAgentHasFenced) {
