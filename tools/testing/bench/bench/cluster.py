@@ -104,9 +104,10 @@ class Cluster:
             self.nodes[number % len(self.nodes)].ctl(f"volume create small{number} --size 4M")
 
     def add_mirrors(self, count: int) -> None:
-        """As v1, but small, and without a host."""
+        """As v1, but small, and the host does not connect."""
         for number in range(count):
             self.nodes[0].ctl(f"volume create mirror{number} --size 4M {MIRROR}")
+            self.nodes[0].ctl(f"volume attach mirror{number} host1")
 
     def connect(self, options: str = "") -> str:
         """The host, to a mirror on store1 and store2 with a controller on each; its device."""
@@ -185,24 +186,19 @@ class Cluster:
         asked.ctl("volume delete wide --yes")
         return fences, times
 
-    def lose(self, device: str) -> float:
-        """The same while the owner's node, with one of both copies, loses its power."""
-        return self.slowest(device, self.nodes[0].machine.power_cut)
+    def lose(self, device: str) -> tuple[float, list[float]]:
+        """The same while the owner's node, with one of both copies, loses its power; and for each
+        mirror the seconds from then until the next owner has told its hosts."""
+        cut: list[float] = []
 
-    def returns(self) -> list[float]:
-        """For each mirror, seconds from when the loss of its owner was noted until it was served
-        again."""
-        handovers: list[dict[str, str]] = []
+        def power_cut() -> None:
+            cut.append(time.time())
+            self.nodes[0].machine.power_cut()
 
-        def are_served() -> bool:
-            volumes = [view["volume"] for view in self.nodes[1].ctl_json("volume list")["volumes"]]
-            handovers[:] = [volume.get("handover", {}) for volume in volumes
-                            if volume["name"].startswith("mirror")]
-            return all(int(one.get("served_unix_ms", 0)) for one in handovers)
-
-        wait_until("all mirrors are served", are_served)
-        return sorted((int(one["served_unix_ms"]) - int(one["lost_unix_ms"])) / 1000
-                      for one in handovers)
+        ahead = clock_ahead(self.nodes[1])
+        slowest = self.slowest(device, power_cut)
+        wait_until("all mirrors are served", lambda: all(self._openings()))
+        return slowest, sorted(told - ahead - cut[0] for told in self._openings())
 
     def timeline(self) -> list[list[str]]:
         """Of the last change of owner: the moment in seconds, and what happened."""
@@ -227,6 +223,12 @@ class Cluster:
 
     def _devices(self) -> list[str]:
         return [node.machine.run("ls /sys/block").stdout for node in self.nodes[1:]]
+
+    def _openings(self) -> list[float]:
+        """When store2 has made each mirror optimized, by its clock; 0: not yet."""
+        return [int(view.get("opening", {}).get("optimized_unix_ms", 0)) / 1000
+                for view in self.nodes[1].ctl_json("volume list")["volumes"]
+                if view["volume"]["name"].startswith("mirror")]
 
     def _switch(self, device: str, number: int) -> float:
         self._wait_paths()
