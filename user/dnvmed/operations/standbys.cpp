@@ -10,6 +10,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/spread.h"
+#include "node_status.h"
 #include "plan/stock.h"
 
 namespace dnvme::daemon {
@@ -18,6 +19,10 @@ namespace {
 
 std::uint32_t count_standbys(const v1::Volume& volume) {
     return static_cast<std::uint32_t>(volume.standbys_size());
+}
+
+tl::unexpected<Error> is_being_resized() {
+    return fail(Code::conflict, "it is being resized: try again when that is done");
 }
 
 /// Before the record of the last handover is given up.
@@ -29,6 +34,15 @@ Status check_over(const v1::Volume& volume) {
                 fmt::format("its last change of owner is not done on all nodes: 'dnvmectl failover "
                             "show {}' tells which one it waits for",
                             volume.name()));
+}
+
+/// Without standbys elsewhere no record tells how far a resize has come. One there would show all
+/// of the size, and hosts would stop using the owner, which does not.
+Status check_grown(const Context& context, const v1::Volume& volume, const std::string& owner) {
+    const v1::VolumeStatus* told = find_volume(context.statuses, owner, volume.uuid());
+    const bool grows =
+        told != nullptr && told->size_bytes() != 0 && told->size_bytes() < volume.size_bytes();
+    return grows ? Status(is_being_resized()) : Status();
 }
 
 /// Those that are beside controller 0 get their like.
@@ -51,6 +65,9 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
     if (!were_apart && !nodes->empty()) {
         if (!model::may_gain_lease(volume)) {
             return check_over(volume);
+        }
+        if (auto grown = check_grown(context, volume, home); !grown) {
+            return grown;
         }
         model::gain_lease(volume, unix_now_ms());
     }
@@ -108,10 +125,7 @@ std::vector<std::string> differences(const model::Places& places, const v1::Volu
 }  // namespace
 
 Status check_at_rest(const v1::Volume& volume) {
-    if (volume.has_growth()) {
-        return fail(Code::conflict, "it is being resized: try again when that is done");
-    }
-    return {};
+    return volume.has_growth() ? Status(is_being_resized()) : Status();
 }
 
 model::Cluster without(model::Cluster cluster, const std::set<std::string>& nodes) {

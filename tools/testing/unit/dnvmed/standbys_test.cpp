@@ -7,6 +7,7 @@
 #include "machine.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "node_status.h"
 #include "three_nodes.h"
 
 namespace dnvme::daemon {
@@ -84,6 +85,32 @@ TEST_F(StandbysTest, NobodyReplacesAnOwnerThatMayHaveNoLease) {
     ASSERT_TRUE(has_served());
     EXPECT_TRUE(has_lease_gate("n1"));
     EXPECT_EQ(volume().owner(), 0U);
+}
+
+/// The daemon of a member ends before that has grown, so the owner keeps the size that it had.
+TEST_F(StandbysTest, TheFirstOneWaitsForAResize) {
+    const auto owner_shows = [&](std::uint64_t bytes) {
+        const store::Loaded now = loaded();
+        const v1::VolumeStatus* told = find_volume(now.statuses, "n1", volume().uuid());
+        return told != nullptr && told->size_bytes() == bytes;
+    };
+    ASSERT_DONE(set(0));
+    const std::uint64_t before = volume().size_bytes();
+    node("n2").die_after(0);
+    v1::ResizeVolumeRequest more;
+    more.set_name("v1");
+    more.set_add_bytes(before);
+    auto asked =
+        std::async(std::launch::async, [&] { return node("n3").run(resize_volume, more); });
+    ASSERT_TRUE(eventually([&] { return volume().size_bytes() > before; }));
+    nodes_.erase("n2");
+    EXPECT_FALSE(asked.get());
+    ASSERT_TRUE(eventually([&] { return owner_shows(before); }));
+    EXPECT_THAT(refusal(1, {"n3"}), HasSubstr("it is being resized"));
+
+    start("n2");
+    ASSERT_TRUE(wires_.eventually([&] { return owner_shows(volume().size_bytes()); }));
+    ASSERT_DONE(set(1, {"n3"}));
 }
 
 TEST_F(StandbysTest, TheOwnerBeforeCanGoButNotTheOwner) {
