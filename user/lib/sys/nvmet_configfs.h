@@ -81,6 +81,7 @@ class NvmetConfigfs {
     /// takes long goes on by itself, and counts as done. Error: unavailable while an earlier one
     /// does.
     Status remove_port(std::uint16_t id);
+    /// Several threads may do so at the same time, also beside remove_namespace().
     Status set_access(std::uint16_t port, bool inaccessible);
     Status link(std::uint16_t port, const std::string& nqn);
     /// Ends every connection through the port, when hosts have settled: see sys/settling.h.

@@ -120,7 +120,7 @@ TEST_F(ActivationsTest, ActivationIsAnsweredWhenTheControllerServes) {
     EXPECT_EQ(agent_->reconcile().done, 0U);
 }
 
-/// Whoever waits for one volume is answered before the node goes on with another.
+/// Commands that wait are answered when reconcile() returns. None is sent here.
 TEST_F(ActivationsTest, RunsEndWithOneThatHasServed) {
     furnish_volume(1);
     ASSERT_DONE(create_volume("v2"));
