@@ -99,7 +99,7 @@ Status check_witness_of(const StoreConfig& to, store::WitnessedStore& from) {
         return pass(listed.error());
     }
     const std::string path = witness_path(to);
-    const auto seen = store::read_witness(path);
+    const auto seen = store::WitnessFile(path).read();
     if (!seen) {
         return pass(seen.error());
     }

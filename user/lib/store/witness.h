@@ -55,10 +55,4 @@ Witness witness_of(const Snapshot& snapshot);
 /// are. Pure. Errors: precondition.
 Status check_witness(const Witness& seen, const Witness& now);
 
-/// A file that does not exist is a witness that saw nothing. Errors: precondition (damaged),
-/// internal.
-Result<Witness> read_witness(const std::string& path);
-/// Whole or not at all, durable on return.
-Status write_witness(const std::string& path, const Witness& witness);
-
 }  // namespace dnvme::store

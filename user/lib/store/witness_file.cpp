@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <optional>
+#include "store/witness_file.h"
 
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
+#include <unistd.h>
 
+#include "base/fd.h"
 #include "base/whole_file.h"
-#include "store/witness.h"
 
 namespace dnvme::store {
 
@@ -22,7 +28,7 @@ std::string to_text(const Witness& witness) {
     return object.dump(2) + "\n";
 }
 
-std::optional<Witness> from_text(const std::string& text) try {
+std::optional<Witness> from_text(std::string_view text) try {
     const json object = json::parse(text);
     return Witness{.cluster_uuid = object.at("cluster_uuid"),
                    .revision = object.at("revision"),
@@ -33,26 +39,64 @@ std::optional<Witness> from_text(const std::string& text) try {
     return std::nullopt;
 }
 
+/// With one zero at least.
+std::size_t padded_size(std::size_t text_bytes) {
+    return (text_bytes / WitnessFile::kBlockBytes + 1) * WitnessFile::kBlockBytes;
+}
+
+/// One whose write was torn has zeros in it, and nobody has acted on it.
+std::optional<Witness> last_whole(std::string_view file) {
+    std::optional<Witness> last;
+    while (true) {
+        const std::string_view text = file.substr(0, file.find('\0'));
+        auto next = from_text(text);
+        if (!next) {
+            return last;
+        }
+        last = std::move(next);
+        file.remove_prefix(std::min(file.size(), padded_size(text.size())));
+    }
+}
+
 }  // namespace
 
-Result<Witness> read_witness(const std::string& path) {
-    const auto text = read_whole(path);
+Result<Witness> WitnessFile::read() const {
+    const auto text = read_whole(path_);
     if (!text) {
         return text.error().code() == Code::not_found ? Result<Witness>(Witness{})
                                                       : pass(text.error());
     }
-    const auto witness = from_text(*text);
+    const auto witness = last_whole(*text);
     if (!witness) {
         return fail(Code::precondition,
                     fmt::format("{} is damaged: make sure that the store is the newest one, then "
                                 "remove that file",
-                                path));
+                                path_));
     }
     return *witness;
 }
 
-Status write_witness(const std::string& path, const Witness& witness) {
-    return write_whole(path, to_text(witness), IfThere::replace);
+bool WitnessFile::append(const std::string& blocks) const {
+    if (used_ + blocks.size() > kBytes) {
+        return false;
+    }
+    const Fd file(::open(path_.c_str(), O_WRONLY | O_DSYNC | O_CLOEXEC));
+    return file.valid() && ::pwrite(file.get(), blocks.data(), blocks.size(),
+                                    static_cast<off_t>(used_)) == std::ssize(blocks);
+}
+
+Status WitnessFile::write(const Witness& witness) {
+    std::string blocks = to_text(witness);
+    const std::size_t size = padded_size(blocks.size());
+    blocks.resize(size);
+    if (append(blocks)) {
+        used_ += size;
+        return {};
+    }
+    blocks.resize(std::max(size, kBytes));
+    Status written = write_whole(path_, blocks, IfThere::replace);
+    used_ = written ? size : kBytes;
+    return written;
 }
 
 }  // namespace dnvme::store

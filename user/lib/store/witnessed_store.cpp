@@ -15,7 +15,7 @@ Result<Snapshot> WitnessedStore::list_at_least(const std::string& prefix, std::i
     }
     MutexLock lock(mutex_);
     auto snapshot = store_->list_at_least(prefix, revision);
-    if (!snapshot || path_.empty()) {
+    if (!snapshot || !has_file_) {
         return snapshot;
     }
     if (auto testified = testify(*snapshot); !testified) {
@@ -46,11 +46,11 @@ Status WitnessedStore::believe() {
 }
 
 Status WitnessedStore::recall() {
-    if (path_.empty()) {
+    if (!has_file_) {
         seen_ = Witness();
     }
     if (!seen_) {
-        auto read = read_witness(path_);
+        auto read = file_.read();
         if (!read) {
             return pass(read.error());
         }
@@ -85,7 +85,7 @@ Status WitnessedStore::testify(const Snapshot& snapshot) {
 }
 
 Status WitnessedStore::remember(Witness now) {
-    if (path_.empty()) {
+    if (!has_file_) {
         return {};
     }
     if (seen_) {
@@ -96,7 +96,7 @@ Status WitnessedStore::remember(Witness now) {
             }
         }
     }
-    if (auto written = write_witness(path_, now); !written) {
+    if (auto written = file_.write(now); !written) {
         return written;
     }
     seen_ = std::move(now);

@@ -8,7 +8,7 @@
 
 #include "base/mutex.h"
 #include "store/forwarding.h"
-#include "store/witness.h"
+#include "store/witness_file.h"
 
 namespace dnvme::store {
 
@@ -19,13 +19,16 @@ namespace dnvme::store {
 class WitnessedStore : public ForwardingStore {
   public:
     WitnessedStore(std::unique_ptr<Store> store, std::string path)
-        : ForwardingStore(*store), store_(std::move(store)), path_(std::move(path)) {}
+        : ForwardingStore(*store),
+          store_(std::move(store)),
+          has_file_(!path.empty()),
+          file_(std::move(path)) {}
 
     Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override;
 
     /// All records as they are, neither checked nor recorded: for what puts a store right.
     Result<Snapshot> look();
-    /// What the file says. Errors: those of read_witness().
+    /// What the file says. Errors: those of WitnessFile::read().
     Result<Witness> seen();
     /// Takes the store as it is now for the right one, whatever was seen before.
     Status believe();
@@ -36,8 +39,9 @@ class WitnessedStore : public ForwardingStore {
     Status remember(Witness now) DNVME_REQUIRES(mutex_);
 
     const std::unique_ptr<Store> store_;
-    const std::string path_;
+    const bool has_file_;
     Mutex mutex_;
+    WitnessFile file_ DNVME_GUARDED_BY(mutex_);
     std::optional<Witness> seen_ DNVME_GUARDED_BY(mutex_);  ///< what the file says, once read
     Testimony testimony_ DNVME_GUARDED_BY(mutex_);
     bool fits_ DNVME_GUARDED_BY(mutex_) = false;  ///< the last one, with what was seen

@@ -172,8 +172,8 @@ TEST_F(ArchiveTest, MoveThatCannotBeDoneChangesNothing) {
 
 // The next start would refuse it, when there is no way back.
 TEST_F(ArchiveTest, NodeThatHasSeenAnotherEtcdIsRefused) {
-    ASSERT_TRUE(store::write_witness(directory_ / "etcd.seen",
-                                     {.cluster_uuid = "u", .revision = 7, .epochs = {}}));
+    ASSERT_TRUE(store::WitnessFile(directory_ / "etcd.seen")
+                    .write({.cluster_uuid = "u", .revision = 7, .epochs = {}}));
     v1::MigrateStoreRequest request = to_etcd("http://127.0.0.1:1");
     request.set_config(request.config() + "path = \"" + config_.store.path + "\"\n");
     expect_refused(request, Code::precondition, "etcd.seen is of another etcd");

@@ -159,7 +159,7 @@ TEST_F(RestoreTest, NodeThatHasSeenMoreRefusesWhatCameBackForGood) {
     const Witness behind = *store_->seen();
     put(volume("v1", 4));
     const Witness other_node = *store_->seen();
-    ASSERT_TRUE(write_witness(*directory_ / "seen", behind));
+    ASSERT_TRUE(WitnessFile(*directory_ / "seen").write(behind));
     lose_store();
     restore(backup);
     put(host("h2", "nqn.2"));

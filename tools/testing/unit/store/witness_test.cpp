@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/whole_file.h"
 #include "files.h"
 #include "store/notes.h"
 #include "store/records.h"
@@ -156,7 +157,7 @@ TEST_F(WitnessedStoreTest, WhatWasDeletedIsForgotten) {
     write_epoch(7);
     ASSERT_TRUE(Change(*load(*store_)).erase(key_of(volume(7))).commit(*store_));
     ASSERT_TRUE(load(*store_));
-    EXPECT_EQ(read_witness(witness_)->epochs.size(), 0U);
+    EXPECT_EQ(WitnessFile(witness_).read()->epochs.size(), 0U);
 }
 
 TEST_F(WitnessedStoreTest, WithoutTheFileTheStoreIsBelieved) {
@@ -174,11 +175,67 @@ TEST(WitnessFile, MayBeInTheWorkingDirectory) {
     const auto before = std::filesystem::current_path();
     std::filesystem::current_path(directory / "");
     const Status written =
-        write_witness("seen", {.cluster_uuid = "u", .revision = 3, .epochs = {}});
-    const auto read = read_witness("seen");
+        WitnessFile("seen").write({.cluster_uuid = "u", .revision = 3, .epochs = {}});
+    const auto read = WitnessFile("seen").read();
     std::filesystem::current_path(before);
     ASSERT_TRUE(written) << written.error().message();
     EXPECT_EQ(read->revision, 3);
+}
+
+class WitnessFileTest : public testing::Test {
+  protected:
+    /// One that takes about so much room.
+    static Witness at(std::int64_t revision, std::size_t bytes = 1) {
+        return {.cluster_uuid = std::string(bytes, 'u'), .revision = revision, .epochs = {}};
+    }
+    [[nodiscard]] std::int64_t revision() const {
+        return WitnessFile(path_).read().value().revision;
+    }
+
+    const TempDir directory_;
+    const std::string path_ = directory_ / "seen";
+    WitnessFile file_{path_};
+};
+
+/// Some of them end just where a block does, and the file runs full several times.
+TEST_F(WitnessFileTest, LastOneCounts) {
+    for (unsigned less = 0; less < 128; ++less) {
+        ASSERT_TRUE(file_.write(at(less, WitnessFile::kBlockBytes - less)));
+        ASSERT_EQ(revision(), less);
+        ASSERT_EQ(std::filesystem::file_size(path_), WitnessFile::kBytes);
+    }
+}
+
+TEST_F(WitnessFileTest, TakesOneThatIsLargerThanItself) {
+    ASSERT_TRUE(file_.write(at(1, WitnessFile::kBytes)));
+    EXPECT_EQ(revision(), 1);
+    ASSERT_TRUE(file_.write(at(2)));
+    EXPECT_EQ(revision(), 2);
+}
+
+TEST_F(WitnessFileTest, WriteThatWasTornLeavesTheOneBefore) {
+    constexpr std::size_t kSector = 512;
+    ASSERT_TRUE(file_.write(at(1)));
+    ASSERT_TRUE(file_.write(at(2, WitnessFile::kBlockBytes)));
+    const std::string whole = read_whole(path_).value();
+    for (std::size_t lost = WitnessFile::kBlockBytes; lost <= whole.rfind('}'); lost += kSector) {
+        write_file(path_, std::string(whole).replace(lost, kSector, kSector, '\0'));
+        EXPECT_EQ(revision(), 1) << lost;
+        ASSERT_TRUE(WitnessFile(path_).write(at(3)));
+        EXPECT_EQ(revision(), 3) << lost;
+    }
+}
+
+TEST_F(WitnessFileTest, IsMadeAnewIfSomebodyHasRemovedIt) {
+    ASSERT_TRUE(file_.write(at(1)));
+    std::filesystem::remove(path_);
+    ASSERT_TRUE(file_.write(at(2)));
+    EXPECT_EQ(revision(), 2);
+}
+
+TEST_F(WitnessFileTest, ReadsThatOfAnOlderDaemon) {
+    write_file(path_, R"({"cluster_uuid": "u", "revision": 7, "epochs": {}})");
+    EXPECT_EQ(revision(), 7);
 }
 
 TEST_F(WitnessedStoreTest, DamagedFileIsNamed) {
