@@ -8,6 +8,7 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include "model/controllers.h"
+#include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "store/codec.h"
@@ -15,6 +16,9 @@
 namespace dnvme::daemon {
 
 namespace {
+
+/// One that takes longer waits for something, and the leader may have to hear of that.
+constexpr std::int64_t kUsualHandoverMs = 3000;
 
 /// Whoever has to do with the other parts has no part in this one, maybe.
 bool is_part_of_more(const v1::Volume& volume) {
@@ -25,6 +29,9 @@ bool is_part_of_more(const v1::Volume& volume) {
 /// What only the node acts on that has the legs.
 v1::Volume without_notes(v1::Volume volume) {
     volume.clear_boot();
+    if (volume.has_handover()) {
+        volume.mutable_handover()->clear_receipts();
+    }
     for (v1::Leg& leg : *volume.mutable_legs()) {
         leg.clear_formatted();
     }
@@ -106,6 +113,18 @@ Concern concern_of(const std::string& node, const store::Loaded& before, const s
         greatest = std::max(greatest, is_own(key) ? std::min(concern, Concern::note) : concern);
     }
     return greatest;
+}
+
+bool is_in_handover(const std::string& node, const model::Cluster& cluster,
+                    std::int64_t now_unix_ms) {
+    return std::ranges::any_of(cluster.volumes, [&](const auto& entry) {
+        const v1::Volume& volume = entry.second;
+        const std::int64_t decided = volume.handover().decided_unix_ms();
+        return decided > now_unix_ms - kUsualHandoverMs &&
+               decided < now_unix_ms + kUsualHandoverMs && !volume.handover().forced() &&
+               !volume.shut() && !model::has_served(volume) &&
+               model::Places(cluster).takes_part(volume, node);
+    });
 }
 
 }  // namespace dnvme::daemon

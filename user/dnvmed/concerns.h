@@ -24,4 +24,10 @@ enum class Concern {
 Concern concern_of(const std::string& node, const store::Loaded& before, const store::Loaded& now,
                    const std::set<std::int64_t>& own = {});
 
+/// Whether @p node has a part in a planned change of owner for which hosts wait: one that was
+/// decided within the last seconds. Whatever else it does meanwhile takes its own time, that of the
+/// store and that of all who watch. With a wrong clock it is only slower.
+bool is_in_handover(const std::string& node, const model::Cluster& cluster,
+                    std::int64_t now_unix_ms);
+
 }  // namespace dnvme::daemon

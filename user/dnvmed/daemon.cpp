@@ -47,6 +47,8 @@ constexpr std::chrono::milliseconds kTellAgain{10000};
 /// time goes into looking at itself.
 constexpr std::chrono::milliseconds kTellLatest{60000};
 constexpr int kLookPart = 50;
+/// The end of a handover has it told sooner.
+constexpr std::chrono::milliseconds kTellAfterHandover{1000};
 /// How soon a host that has lost one of several ways gets the next one.
 constexpr std::chrono::milliseconds kLookAtPortals{1000};
 /// How exactly the first I/O after a failover is told.
@@ -269,7 +271,7 @@ void Daemon::store_recovered() {
 void Daemon::devices_changed() {
     const auto& cluster = agent_.records().cluster;
     if (in_place_ && !(cluster.heads.empty() && cluster.volumes.empty()) &&
-        (!agent_.last().settled() || agent_.sees_devices_change())) {
+        ((!agent_.last().settled() && !hosts_wait_) || agent_.sees_devices_change())) {
         agent_.reconcile();
     }
 }
@@ -389,12 +391,21 @@ void Daemon::after_run(const Outcome& outcome) {
     activations_.refresh();
     look_for_io();
     look_at_portals();
+    hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
+                  is_in_handover(node(), agent_.records().cluster, unix_now_ms());
+    devices_.hurry(hosts_wait_ && !outcome.down.empty());
+    tell_of(outcome);
+}
+
+void Daemon::tell_of(const Outcome& outcome) {
     const store::Loaded& records = agent_.records();
     // Others may wait for it; with nobody else there is time.
     const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
     awaited_ = others ? std::max(awaited_, outcome.concern) : Concern::none;
     const bool is_calm = outcome.settled() && !tells_of_want(told_);
-    if (awaited_ == Concern::part && is_calm && told_.revision() != 0) {
+    if (hosts_wait_) {
+        tell_in(kTellAfterHandover);
+    } else if (awaited_ == Concern::part && is_calm && told_.revision() != 0) {
         tell_revision(outcome.revision);
     } else if (!is_calm && std::chrono::steady_clock::now() > told_at_ + kTellLater) {
         tell();  // runs that wait for a drain leave no idle moment, and the leader may have to act

@@ -79,6 +79,7 @@ class Daemon {
     void connections_ended();
 
     void after_run(const Outcome& outcome);
+    void tell_of(const Outcome& outcome);
     void schedule(const Outcome& outcome);
     void reconcile_in(std::chrono::milliseconds delay);
     void follow_disks(const FoundDisks& found);
@@ -129,6 +130,8 @@ class Daemon {
     FdWatch hangup_watch_;
     RollCall roll_call_;
     bool in_place_ = false;
+    bool hosts_wait_ =
+        false;  ///< after the last run, in which nothing failed: see is_in_handover()
     std::optional<Error> refusal_;
     // Their threads end first.
     Presence presence_;

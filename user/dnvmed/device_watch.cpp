@@ -64,10 +64,10 @@ void DeviceWatch::drain(const Source& source) {
         const char* name = udev_device_get_sysname(device.get());
         matters = matters || (name != nullptr && (may_be_a_path(name) || has_grown(name, *device)));
     }
-    if (!matters || settle_.is_set()) {
+    if (!matters || (settle_.is_set() && !hosts_wait_)) {
         return;
     }
-    if (auto set = settle_.set(kSettle, task_); !set) {
+    if (auto set = settle_.set(hosts_wait_ ? std::chrono::milliseconds(0) : kSettle, task_); !set) {
         spdlog::error("{}", set.error().message());
     }
 }

@@ -19,6 +19,8 @@ class DeviceWatch {
 
     /// Errors: internal. Without it paths that come back are taken with the next change.
     Status start();
+    /// While hosts wait for a device, the task follows an event at once.
+    void hurry(bool hosts_wait) { hosts_wait_ = hosts_wait; }
 
   private:
     struct Unref {
@@ -41,6 +43,7 @@ class DeviceWatch {
     Source kernel_;
     Source udevd_;
     Alarm settle_;
+    bool hosts_wait_ = false;
 };
 
 /// Whether something of this name may be, or be on the way to, a path of a head: not a head itself,

@@ -77,6 +77,37 @@ TEST(Concerns, AreLessWhereOnlyTheOneWithTheLegsHasNoted) {
     EXPECT_EQ(concern_of("n2", before, now), Concern::change);
 }
 
+TEST(Concerns, AreLessWhereOnlyAReceiptHasCome) {
+    auto before = records({1, 2});
+    before.cluster.volumes["v"].mutable_handover()->add_receipts();
+    auto now = before;
+    now.revisions["/dnvme/volumes/v"] = 6;
+    now.cluster.volumes["v"].mutable_handover()->set_released(true);
+    EXPECT_EQ(concern_of("n2", before, now), Concern::part);
+    before.cluster = now.cluster;
+    now.cluster.volumes["v"].mutable_handover()->mutable_receipts(0)->set_drained(true);
+    EXPECT_EQ(concern_of("n1", before, now), Concern::change);
+    EXPECT_EQ(concern_of("n2", before, now), Concern::note);
+}
+
+TEST(Concerns, AHandoverGoesFirstOnlyWhileItIsYoungAndPlanned) {
+    constexpr std::int64_t kDecided = 1'000'000;
+    model::Cluster cluster = records({1, 2}).cluster;
+    EXPECT_FALSE(is_in_handover("n2", cluster, kDecided));
+    v1::Handover& handover = *cluster.volumes["v"].mutable_handover();
+    handover.set_decided_unix_ms(kDecided);
+    EXPECT_TRUE(is_in_handover("n2", cluster, kDecided + 500));
+    EXPECT_FALSE(is_in_handover("n3", cluster, kDecided + 500));
+    EXPECT_FALSE(is_in_handover("n2", cluster, kDecided + 5000));
+    EXPECT_FALSE(is_in_handover("n2", cluster, kDecided - 5000)) << "a clock is wrong";
+    handover.set_forced(true);
+    EXPECT_FALSE(is_in_handover("n2", cluster, kDecided));
+    handover.set_forced(false);
+    handover.set_released(true);
+    handover.set_served_unix_ms(kDecided);
+    EXPECT_FALSE(is_in_handover("n2", cluster, kDecided));
+}
+
 TEST(Concerns, AreLessWhereTheNodeItselfHasWritten) {
     const auto before = records({1, 2});
     auto now = before;
