@@ -199,6 +199,7 @@ class Agent {
     std::size_t fence(Round& round, const Owners& owners, std::size_t first);
     std::size_t write(Round& round, const Owners& owners, std::size_t first);
     void take(Round& round, const Owners& owners, std::size_t first, const plan::Batch& batch);
+    void take_alone(Round& round, const std::string& owner, std::size_t number);
     void note_opening(const Round& round, const plan::Action& action);
     void note_access(const Round& round, const plan::Action& action);
     void keep(Round& round);

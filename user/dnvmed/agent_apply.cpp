@@ -177,17 +177,24 @@ Status Agent::apply(Round& round) {
         } else if (std::holds_alternative<plan::Fence>(round.plan[i])) {
             i += fence(round, owners, i);
         } else {
-            if (auto ran = kernel_.run(round.plan[i]); !ran) {
-                round.fail(owner, for_caller(ran.error()));
-            } else {
-                note_access(round, round.plan[i]);
-                round.finish(i);
-            }
-            ++i;
+            take_alone(round, owner, i++);
         }
     }
     round.outcome.goes_on |= round.has_made_room();
     return {};
+}
+
+void Agent::take_alone(Round& round, const std::string& owner, std::size_t number) {
+    const plan::Action& action = round.plan[number];
+    const auto* connect = std::get_if<plan::Connect>(&action);
+    if (const Status ran = kernel_.run(action); ran) {
+        note_access(round, action);
+        round.finish(number);
+    } else if (connect != nullptr && connect->is_invited) {
+        spdlog::debug("{}", ran.error().message());
+    } else {
+        round.fail(owner, for_caller(ran.error()));
+    }
 }
 
 /// A volume of which a step has failed begins no other one; what is under way already ends.

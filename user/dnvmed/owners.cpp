@@ -98,6 +98,12 @@ Owners::Owners(const model::Cluster& cluster, const plan::KernelState& desired,
         add(volume, actual);
     }
     add_paths(cluster);
+    // An owner lets go whatever comes of its invitations (plan::Desired).
+    for (const auto& [nqn, subsystem] : desired.subsystems) {
+        if (subsystem.namespaces.empty() && !actual.subsystems.contains(nqn)) {
+            volumes_.erase(nqn);
+        }
+    }
     for (const plan::KernelState* state : {&actual, &desired}) {
         add_exports(*state);
         add_ports(*state);

@@ -21,8 +21,8 @@ failed=0
 	# Steps of their own, beside the others'.
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_fronts
-		test_handover test_lasting test_lease test_missed test_move test_only_member test_orphans
-		test_partition test_unfenced)
+		test_handover test_invitation test_lasting test_lease test_missed test_move test_only_member
+		test_orphans test_partition test_unfenced)
 }
 
 # Runs a command as a test with a name.

@@ -172,6 +172,8 @@ struct Connect {
     Connection connection;
     /// Uuid of the volume that the same plan builds upon it, if any: see Desired::connecting.
     std::string new_volume{};
+    /// See Desired::invitations: no device appears yet, and nothing has failed if this does.
+    bool is_invited = false;
 };
 /// Ends what connections there are. Nothing stands on the device any more, or only a gate that
 /// holds what comes back with an error.

@@ -48,6 +48,7 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
         build_exports(volume, places().node_of(volume, volume.handover().from()));
     add_fences(volume);
     add_connections(volume);
+    accept_invitations(volume);
     tell_absent(volume);
     std::string why = why_down(volume);
     if (!why.empty() && may_build_while_connecting(volume)) {
@@ -189,10 +190,12 @@ std::vector<DmDevice> DesiredBuilder::offered(const v1::Leg& leg,
 void DesiredBuilder::build_part(const v1::Volume& volume) {
     const bool free = model::has_let_go(volume);
     const std::string client = places().node_with_legs(volume);
-    if (!free && client == settings_.node && !volume.deleting() && !model::is_spread(volume))
+    if (!free && client == settings_.node && !volume.deleting() && !model::is_spread(volume)) {
         std::ranges::move(close_members(volume), std::back_inserter(desired_.own_receipts));
-    else
+        invite(volume);
+    } else {
         build_exports(volume, client);
+    }
     if (volume.deleting())
         return;
     add_fences(volume);

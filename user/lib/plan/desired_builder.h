@@ -118,6 +118,9 @@ class DesiredBuilder {
     void add_ports(const Export& wanted);
     void keep_ports(const v1::Volume& volume);
     void keep_port(std::uint32_t port_offset);
+    [[nodiscard]] std::vector<const v1::LogicalDisk*> invited_to(const v1::Volume& volume) const;
+    void invite(const v1::Volume& volume);
+    void accept_invitations(const v1::Volume& volume);
     void add_connections(const v1::Volume& volume);
     void add_connection(const v1::LogicalDisk& member, const std::string& name,
                         const std::string& nqn);

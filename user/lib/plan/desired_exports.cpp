@@ -9,6 +9,7 @@
 #include "model/growth.h"
 #include "model/handover.h"
 #include "model/names.h"
+#include "model/redundancy.h"
 #include "plan/desired_builder.h"
 #include "plan/parts.h"
 #include "plan/portals.h"
@@ -22,6 +23,17 @@ namespace {
 bool may_be_used(const v1::Volume& volume) {
     return !model::has_let_go(volume) || model::is_released(volume) ||
            volume.handover().from() != volume.owner();
+}
+
+Export export_of(const v1::LogicalDisk& member, const v1::Node& client) {
+    return {.uuid = member.uuid(),
+            .nqn = model::logical_disk_nqn(member.uuid()),
+            .serial = model::logical_disk_serial(member.uuid()),
+            .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
+            .nguid = member.uuid(),
+            .hosts = {model::node_nqn(client.uuid())},
+            .port_offset = member.port_offset(),
+            .size_bytes = member.size_bytes()};
 }
 
 }  // namespace
@@ -127,16 +139,46 @@ void DesiredBuilder::add_member(const v1::Leg& leg, const v1::LogicalDisk& recor
         member.set_size_bytes(reach_.size_there(member));
     for (DmDevice& device : offered(leg, member))
         add(std::move(device));
-    if (client.name() == settings_.node)
-        return;
-    add_export({.uuid = member.uuid(),
-                .nqn = model::logical_disk_nqn(member.uuid()),
-                .serial = model::logical_disk_serial(member.uuid()),
-                .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
-                .nguid = member.uuid(),
-                .hosts = {model::node_nqn(client.uuid())},
-                .port_offset = member.port_offset(),
-                .size_bytes = member.size_bytes()});
+    if (client.name() != settings_.node)
+        add_export(export_of(member, client));
+}
+
+/// The members on the node of an owner that has yet to let go. Those elsewhere are exported to it.
+std::vector<const v1::LogicalDisk*> DesiredBuilder::invited_to(const v1::Volume& volume) const {
+    std::vector<const v1::LogicalDisk*> members;
+    if (model::has_let_go(volume) || model::is_spread(volume))
+        return members;
+    const std::string before = places().node_with_legs(volume);
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() == v1::LogicalDisk::IN_SYNC && places().node_of(member) == before)
+                members.push_back(&member);
+        }
+    }
+    return members;
+}
+
+void DesiredBuilder::invite(const v1::Volume& volume) {
+    const auto next = cluster_.nodes.find(places().node_of(volume));
+    for (const v1::LogicalDisk* member : invited_to(volume)) {
+        if (next == cluster_.nodes.end() || !why_not_exported(*member).empty())
+            continue;
+        const Export wanted = export_of(*member, next->second);
+        add_export(wanted);
+        desired_.kernel.subsystems.at(wanted.nqn).namespaces.clear();
+        desired_.invitations.insert(wanted.nqn);
+    }
+}
+
+void DesiredBuilder::accept_invitations(const v1::Volume& volume) {
+    for (const v1::LogicalDisk* member : invited_to(volume)) {
+        const std::string node = places().node_of(*member);
+        if (reach_.is_offline(node))
+            continue;
+        const std::string nqn = model::logical_disk_nqn(member->uuid());
+        add_connection(*member, node, nqn);
+        desired_.invitations.insert(nqn);
+    }
 }
 
 /// By its front, as it is to be.

@@ -66,12 +66,13 @@ Holders holders_in(const KernelState& state) {
     return holders;
 }
 
-/// Fronts of legs that are volumes, where their owner is to let go of them: they stay, without
-/// legs, since another volume stands on them.
+/// Fronts whose owner is to let go: they stay, without legs. Another volume may stand on them, and
+/// a new table takes less of the time that hosts wait than a new device. One over legs that are
+/// volumes may never drain.
 std::set<std::string> fronts_that_stay(const model::Cluster& cluster) {
     std::set<std::string> fronts;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.leg_of().empty() || model::has_let_go(volume))
+        if (model::is_spread(volume) || model::has_let_go(volume))
             continue;
         for (std::string& front : front_parts(volume))
             fronts.insert(std::move(front));

@@ -3,6 +3,7 @@
 
 #include "model/names.h"
 #include "plan/diff.h"
+#include "plan/parts.h"
 #include "plan/portals.h"
 
 namespace dnvme::plan {
@@ -20,6 +21,10 @@ class NvmetDiff {
 
     /// What goes decides about the cuts, and those about what is linked again.
     void run() {
+        for (const RecordLetGo& record : desired_.let_go) {
+            for (std::string& front : front_parts(cluster_.volumes.at(record.volume)))
+                letting_go_.insert(std::move(front));
+        }
         for (const auto& [nqn, subsystem] : actual_.subsystems)
             remove_from(subsystem);
         for (const auto& [id, port] : actual_.ports)
@@ -41,6 +46,7 @@ class NvmetDiff {
     [[nodiscard]] bool must_go(const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool changes_hands(const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) const;
+    [[nodiscard]] bool has_served(const std::string& nqn, const std::string& front) const;
     [[nodiscard]] bool must_go(const NvmetPort& port) const;
     [[nodiscard]] bool yields(const NvmetPort& port) const;
     [[nodiscard]] bool can_go(const NvmetPort& port) const;
@@ -54,6 +60,7 @@ class NvmetDiff {
     const Desired& desired_;
     const KernelState& wanted_;
     const KernelState& actual_;
+    std::set<std::string> letting_go_;  ///< dm uuids of fronts
 };
 
 /// Older daemons gave a logical disk that of a volume, and an upgrade disturbs no I/O.
@@ -70,6 +77,8 @@ bool NvmetDiff::must_go(const NvmetSubsystem& subsystem) const {
 /// Whether it is a member's that is fenced off, or that of a path whose gate is made anew. What is
 /// left in a connection that was cut must not find its namespace (L1). Precondition: it is wanted.
 bool NvmetDiff::changes_hands(const NvmetSubsystem& subsystem) const {
+    if (desired_.invitations.contains(subsystem.nqn))
+        return !subsystem.namespaces.empty();
     return std::ranges::any_of(wanted_.subsystems.at(subsystem.nqn).namespaces,
                                [&](const auto& ns) {
                                    const std::string& device = ns.second.device_uuid;
@@ -79,9 +88,19 @@ bool NvmetDiff::changes_hands(const NvmetSubsystem& subsystem) const {
                                });
 }
 
+/// Whether it is the export of an owner that lets go: fenced now, or cut by an earlier run. The end
+/// of its namespace waits for all that is left in the connections, which must not reach the legs
+/// when they are back (L6).
+bool NvmetDiff::has_served(const std::string& nqn, const std::string& front) const {
+    const auto is_linked = [&](const auto& port) { return port.second.subsystems.contains(nqn); };
+    return letting_go_.contains(front) &&
+           (diff_.fence.contains(front) || std::ranges::none_of(actual_.ports, is_linked));
+}
+
 bool NvmetDiff::must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) const {
     const NvmetNamespace& ns = subsystem.namespaces.at(nsid);
-    if (must_go(subsystem) || diff_.remove_dm.contains(ns.device_uuid))
+    if (must_go(subsystem) || diff_.remove_dm.contains(ns.device_uuid) ||
+        has_served(subsystem.nqn, ns.device_uuid))
         return true;
     const auto& wanted = wanted_.subsystems.at(subsystem.nqn).namespaces;
     const auto same = wanted.find(nsid);

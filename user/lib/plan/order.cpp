@@ -392,6 +392,12 @@ void Orderer::disconnect() {
     }
 }
 
+void Orderer::create_subsystem(const std::string& nqn) {
+    const NvmetSubsystem& wanted = diff_.wanted.subsystems.at(nqn);
+    add(CreateSubsystem{
+        .nqn = nqn, .serial = wanted.serial, .ids = wanted.ids, .io_queues = desired_.io_queues});
+}
+
 void Orderer::create_namespace(const std::string& nqn, std::uint32_t nsid) {
     add(CreateNamespace{
         .nqn = nqn, .nsid = nsid, .ns = diff_.wanted.subsystems.at(nqn).namespaces.at(nsid)});
@@ -401,10 +407,7 @@ void Orderer::put_export_up() {
     for (const std::string& nqn : diff_.create_hosts)
         add(CreateNvmetHost{.nqn = nqn});
     for (const std::string& nqn : diff_.create_subsystems)
-        add(CreateSubsystem{.nqn = nqn,
-                            .serial = diff_.wanted.subsystems.at(nqn).serial,
-                            .ids = diff_.wanted.subsystems.at(nqn).ids,
-                            .io_queues = desired_.io_queues});
+        create_subsystem(nqn);
     const std::set<std::string> later = nqns_of_connecting();
     for (const auto& [nqn, nsid] : diff_.create_namespaces) {
         if (!later.contains(nqn))

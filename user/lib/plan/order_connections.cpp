@@ -34,13 +34,49 @@ std::set<std::string> Orderer::nqns_of_connecting() const {
     return nqns;
 }
 
+/// While hosts are still served. What has to wait for the end of another export, or was tried
+/// before, comes with all other exports.
+void Orderer::invite() {
+    std::map<std::string, std::set<std::uint16_t>> ports;
+    for (const auto& [port, nqn] : diff_.link) {
+        if (desired_.invitations.contains(nqn) && !actual_.subsystems.contains(nqn))
+            ports[nqn].insert(port);
+    }
+    const auto is_taken = [this](std::uint16_t id) {
+        return diff_.remove_ports.contains(id) || diff_.set_access.contains(id) ||
+               (actual_.ports.contains(id) && !actual_.ports.at(id).subsystems.empty());
+    };
+    for (const auto& [nqn, ids] : ports) {
+        if (std::ranges::none_of(ids, is_taken))
+            invite(nqn, ids);
+    }
+}
+
+void Orderer::invite(const std::string& nqn, const std::set<std::uint16_t>& ports) {
+    diff_.create_subsystems.erase(nqn);
+    create_subsystem(nqn);
+    for (const std::string& host : diff_.wanted.subsystems.at(nqn).allowed_hosts) {
+        if (diff_.create_hosts.erase(host) != 0)
+            add(CreateNvmetHost{.nqn = host});
+        diff_.allow.erase({nqn, host});
+        add(AllowHost{.nqn = nqn, .host_nqn = host});
+    }
+    for (const std::uint16_t id : ports) {
+        if (diff_.create_ports.erase(id) != 0)
+            add(CreatePort{.port = diff_.wanted.ports.at(id)});
+        diff_.link.erase({id, nqn});
+        add(LinkSubsystem{.port = id, .nqn = nqn});
+    }
+}
+
 /// Late: a node that does not answer takes its time, and may itself wait for an export of this one.
 /// Only new volumes stand on them in this plan; for the others the run after it finds them.
 void Orderer::connect() {
     const std::set<std::string> later = nqns_of_connecting();
     for (const std::string& nqn : diff_.connect) {
         if (!later.contains(nqn))
-            add(Connect{.connection = diff_.wanted.connections.at(nqn)});
+            add(Connect{.connection = diff_.wanted.connections.at(nqn),
+                        .is_invited = desired_.invitations.contains(nqn)});
     }
     for (const auto& [name, volume] : cluster_.volumes) {
         if (desired_.connecting.contains(volume.uuid()))

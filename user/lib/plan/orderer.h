@@ -34,6 +34,7 @@ class Orderer {
         let_go();
         shut_unserved();
         relocate();
+        invite();
         fence();
         cut(/*of_undrained=*/false);
         fail_what_goes();
@@ -63,6 +64,8 @@ class Orderer {
     void let_go();
     void shut_unserved();
     void relocate();
+    void invite();
+    void invite(const std::string& nqn, const std::set<std::uint16_t>& ports);
     void fence();
     [[nodiscard]] bool goes_undrained(const std::string& uuid) const;
     void cut(bool of_undrained);
@@ -86,6 +89,7 @@ class Orderer {
     void forget();
 
     void connect_and_build(const v1::Volume& volume);
+    void create_subsystem(const std::string& nqn);
     void create_namespace(const std::string& nqn, std::uint32_t nsid);
     [[nodiscard]] std::set<std::string> nqns_of_connecting() const;
     void remove(const std::string& uuid);
@@ -144,7 +148,7 @@ class Orderer {
     const Desired& desired_;
     const KernelState& actual_;
     const MemberDecisions& decisions_;
-    const Diff diff_;
+    Diff diff_;                                             ///< but for what invite() has taken out
     std::map<std::string, std::set<std::string>> holders_;  ///< of what is still to be removed
     std::set<std::string> moved_;    ///< those that have their new table already
     std::set<std::string> shut_;     ///< gates over fronts that were fenced, or have no legs

@@ -63,6 +63,9 @@ struct Desired {
     /// Members of those on this node's disks. Nobody else has used their gates, which go with the
     /// legs and need no fence.
     std::vector<RecordReceipt> own_receipts;
+    /// NQNs of those that are in-sync, here and at the next owner. Their subsystems let that one in
+    /// already, and have no namespace before the receipt: it connects while the legs go down.
+    std::set<std::string> invitations;
     /// Volumes that this node serves since the owner changed, which is yet to be recorded.
     std::vector<RecordServed> served;
     /// How far volumes that are being resized have come on this node, which is yet to be recorded.

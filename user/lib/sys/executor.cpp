@@ -140,7 +140,8 @@ struct LinuxKernel::Runner {
         return kernel.nvmet_.unlink(a.port, a.nqn);
     }
     Status operator()(const plan::Connect& a) const {
-        return kernel.initiator_.connect(a.connection);
+        return a.is_invited ? kernel.initiator_.connect_invited(a.connection)
+                            : kernel.initiator_.connect(a.connection);
     }
     Status operator()(const plan::Disconnect& a) const { return kernel.initiator_.disconnect(a); }
     Status operator()(const plan::CreateHead& a) const { return kernel.heads_.create(a); }

@@ -41,6 +41,9 @@ constexpr auto kLongestPause = std::chrono::milliseconds(60);
 constexpr auto kUntilExported = std::chrono::milliseconds(1000);
 /// TCP asks again after one and three seconds.
 constexpr auto kAnswer = std::chrono::milliseconds(5000);
+/// See connect_invited().
+constexpr auto kQuickAnswer = std::chrono::milliseconds(200);
+constexpr auto kShunned = std::chrono::seconds(30);
 /// For so long a node that was connected to is taken to be there.
 constexpr auto kStillThere = std::chrono::seconds(1);
 
@@ -87,9 +90,10 @@ std::string connect_options(const plan::Connection& connection) {
         kFastFail, kForEver);
 }
 
-Status connect_by_fabrics(const plan::Connection& connection, bool has_answered) {
-    if (Status heard =
-            has_answered ? Status() : knock(connection.address, connection.service, kAnswer);
+Status connect_by_fabrics(const plan::Connection& connection, std::chrono::milliseconds knock_for) {
+    if (Status heard = knock_for.count() == 0
+                           ? Status()
+                           : knock(connection.address, connection.service, knock_for);
         !heard)
         return heard;
     const std::string options = connect_options(connection);
@@ -247,7 +251,8 @@ Status Initiator::run(const std::string& nqn, SlowSteps::Step step) {
     return done;
 }
 
-Status Initiator::connect(const plan::Connection& connection) {
+Status Initiator::try_to_connect(const plan::Connection& connection,
+                                 std::chrono::milliseconds knock_for) {
     if (silent_.contains(connection.address))
         return refused(ETIMEDOUT, connection.address);
     if (steps_.is_busy(stalled_))
@@ -260,9 +265,9 @@ Status Initiator::connect(const plan::Connection& connection) {
         const auto last = answered_.extract(connection.address);
         const bool has_answered =
             last && std::chrono::steady_clock::now() < last.mapped() + kStillThere;
-        return run(connection.nqn, [fabrics = fabrics_, connection, has_answered] {
-            return fabrics(connection, has_answered);
-        });
+        return run(connection.nqn,
+                   std::bind_front(fabrics_, connection,
+                                   has_answered ? std::chrono::milliseconds(0) : knock_for));
     };
     Status connected = attempt();
     while (!connected && connected.error().sys_errno() == ECONNREFUSED &&
@@ -273,13 +278,26 @@ Status Initiator::connect(const plan::Connection& connection) {
         connected = attempt();
     }
     stalled_ = !was_busy && steps_.is_busy(connection.nqn) ? connection.nqn : "";
-    if (connected) {
-        connected_.push_back(model::uuid_in_nqn(connection.nqn).value_or(""));
+    if (connected)
         answered_[connection.address] = std::chrono::steady_clock::now();
-    } else if (const int why = connected.error().sys_errno();
-               why == ETIMEDOUT || why == EHOSTUNREACH) {
+    return connected;
+}
+
+Status Initiator::connect(const plan::Connection& connection) {
+    Status connected = try_to_connect(connection, kAnswer);
+    if (connected)
+        connected_.push_back(model::uuid_in_nqn(connection.nqn).value_or(""));
+    else if (const int why = connected.error().sys_errno(); why == ETIMEDOUT || why == EHOSTUNREACH)
         silent_.insert(connection.address);
-    }
+    return connected;
+}
+
+Status Initiator::connect_invited(const plan::Connection& connection) {
+    if (std::chrono::steady_clock::now() < shunned_[connection.address])
+        return fail(Code::unavailable, "that node has just failed to let this one in");
+    Status connected = try_to_connect(connection, kQuickAnswer);
+    if (!connected)
+        shunned_[connection.address] = std::chrono::steady_clock::now() + kShunned;
     return connected;
 }
 

@@ -26,12 +26,12 @@ inline constexpr std::chrono::seconds kReconnectDelay{2};
 std::string connect_options(const plan::Connection& connection);
 
 /// Has the kernel connect.
-using Fabrics = std::function<Status(const plan::Connection& connection, bool has_answered)>;
-/// The real one. Unless that node has answered a moment ago it looks first whether anybody is
-/// there: the kernel would wait for minutes, and make no other connection meanwhile. Errors:
-/// unavailable (module nvme-tcp is missing), and whatever the kernel says; ETIMEDOUT if nobody
-/// answers.
-Status connect_by_fabrics(const plan::Connection& connection, bool has_answered);
+using Fabrics =
+    std::function<Status(const plan::Connection& connection, std::chrono::milliseconds knock_for)>;
+/// The real one. It looks first whether anybody is there, unless @p knock_for is 0: the kernel
+/// would wait for minutes, and make no other connection meanwhile. Errors: unavailable (module
+/// nvme-tcp is missing), and whatever the kernel says; ETIMEDOUT if nobody answers.
+Status connect_by_fabrics(const plan::Connection& connection, std::chrono::milliseconds knock_for);
 
 /// The one door to this machine as an NVMe/TCP host of logical disks. Works with either value of
 /// nvme_core.multipath.
@@ -60,6 +60,10 @@ class Initiator {
     /// answered is not asked again before that; one that refuses is for a second. Error:
     /// unavailable (it takes long, and goes on; or an earlier one does).
     Status connect(const plan::Connection& connection);
+    /// The same to a subsystem that gets its namespace later, of a node that may be about to lose
+    /// its volumes because it is dead. So that is given little time to answer, and after any
+    /// failure it is not asked in this way for half a minute.
+    Status connect_invited(const plan::Connection& connection);
     /// Waits for the devices of all that was connected since the last time, up to two seconds.
     void settle();
     /// The kernel tells the other node, and waits for its answer for up to a minute. Errors:
@@ -71,6 +75,7 @@ class Initiator {
     [[nodiscard]] plan::Connection connection_at(const Path& controller) const;
     [[nodiscard]] Result<std::string> find_device(const std::string& logical_disk) const;
     [[nodiscard]] std::uint64_t size_of(const Path& device) const;
+    Status try_to_connect(const plan::Connection& connection, std::chrono::milliseconds knock_for);
     /// For no longer than its patience.
     Status run(const std::string& nqn, SlowSteps::Step step);
     [[nodiscard]] Status check_free(const std::string& nqn) const;
@@ -88,6 +93,8 @@ class Initiator {
     std::string stalled_;  ///< NQN of the last attempt, if that was left to the kernel
     /// By address: when the last attempt ended, if it succeeded.
     std::map<std::string, std::chrono::steady_clock::time_point> answered_;
+    /// By address: until when connect_invited() does not ask there.
+    std::map<std::string, std::chrono::steady_clock::time_point> shunned_;
     std::chrono::milliseconds refused_for_{0};
     SlowSteps steps_;  ///< by NQN
 };

@@ -36,8 +36,9 @@ std::uint64_t SimRemotes::size_of(const std::string& reference) const {
 void SimRemotes::find_device(const std::string& nqn) {
     plan::Connection& connection = kernel_.connections.at(nqn);
     connection.live = true;
-    connection.device = "/dev/simld-" + model::uuid_in_nqn(nqn).value_or("");
     connection.size_bytes = offered_.at(nqn);
+    connection.device =
+        connection.size_bytes == 0 ? "" : "/dev/simld-" + model::uuid_in_nqn(nqn).value_or("");
 }
 
 }  // namespace dnvme::sys

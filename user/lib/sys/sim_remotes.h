@@ -17,7 +17,7 @@ class SimRemotes {
     explicit SimRemotes(plan::KernelState& kernel) : kernel_(kernel) {}
 
     /// Another machine exports it, or has changed its size. A connection that waits for it is live
-    /// again.
+    /// again. 0 bytes: its subsystem has no namespace yet.
     void offer(const std::string& uuid, std::uint64_t size_bytes);
     /// It does not any more, or cannot be reached.
     void withdraw(const std::string& uuid);

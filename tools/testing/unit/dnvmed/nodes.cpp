@@ -271,7 +271,9 @@ void Wires::add_exports(const plan::KernelState& kernel, std::map<std::string, O
             const plan::NvmetSubsystem& subsystem = kernel.subsystems.at(nqn);
             for (const std::string& host : subsystem.allowed_hosts) {
                 offers[host][model::uuid_in_nqn(nqn).value()] =
-                    subsystem.namespaces.at(model::exported_nsid).size_bytes;
+                    subsystem.namespaces.empty()
+                        ? 0
+                        : subsystem.namespaces.at(model::exported_nsid).size_bytes;
             }
         }
     }

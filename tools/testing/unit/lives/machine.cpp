@@ -54,29 +54,34 @@ std::vector<std::string> members_of(const plan::DmDevice& array) {
     return members;
 }
 
-std::pair<Machine*, const plan::NvmetNamespace*> Machine::other_end(
-    const plan::Connection& connection) const {
-    Machine& other = *network_.machines.at(connection.address);
+const plan::NvmetSubsystem* Machine::subsystem_behind(const plan::Connection& connection) const {
+    const Machine& other = *network_.machines.at(connection.address);
     const auto subsystem = other.kernel.subsystems.find(connection.nqn);
     const auto listens = [&](const auto& entry) {
         return entry.second.service == connection.service &&
                entry.second.subsystems.contains(connection.nqn);
     };
-    if (is_cut_off || other.is_cut_off || std::ranges::none_of(other.kernel.ports, listens) ||
-        subsystem->second.namespaces.empty())
-        return {};
+    if (is_cut_off || other.is_cut_off || std::ranges::none_of(other.kernel.ports, listens))
+        return nullptr;
     if (network_.protections.fences &&
         !subsystem->second.allowed_hosts.contains(connection.host_nqn))
+        return nullptr;
+    return &subsystem->second;
+}
+
+std::pair<Machine*, const plan::NvmetNamespace*> Machine::other_end(
+    const plan::Connection& connection) const {
+    const plan::NvmetSubsystem* subsystem = subsystem_behind(connection);
+    if (subsystem == nullptr || subsystem->namespaces.empty())
         return {};
-    return {&other, &subsystem->second.namespaces.begin()->second};
+    return {network_.machines.at(connection.address).get(), &subsystem->namespaces.begin()->second};
 }
 
 /// One that is broken keeps its device.
 void Machine::look_at_connections() {
     for (auto& [nqn, connection] : kernel.connections) {
         connection.live = false;
-        if (const auto [other, exported] = other_end(connection); other != nullptr)
-            remotes_.offer(model::uuid_in_nqn(nqn).value(), exported->size_bytes);
+        (void)connect(connection);
     }
     for (auto& [name, head] : kernel.heads) {
         for (auto& [node, path] : head.paths)
@@ -130,10 +135,12 @@ bool Machine::holds_below(const std::string& uuid, bool in_other_volumes) const 
 }
 
 Status Machine::connect(const plan::Connection& connection) {
-    const auto [other, exported] = other_end(connection);
-    if (other == nullptr)
+    const plan::NvmetSubsystem* subsystem = subsystem_behind(connection);
+    if (subsystem == nullptr)
         return sys::refused(ECONNREFUSED, "connection to " + connection.nqn);
-    remotes_.offer(model::uuid_in_nqn(connection.nqn).value(), exported->size_bytes);
+    const auto& exported = subsystem->namespaces;
+    remotes_.offer(model::uuid_in_nqn(connection.nqn).value(),
+                   exported.empty() ? 0 : exported.begin()->second.size_bytes);
     return {};
 }
 

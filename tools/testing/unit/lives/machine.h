@@ -98,6 +98,9 @@ class Machine final : public sys::Kernel {
 
   private:
     void look_at_connections();
+    /// Null if it is not reached, or does not let this one in.
+    [[nodiscard]] const plan::NvmetSubsystem* subsystem_behind(
+        const plan::Connection& connection) const;
     Status connect(const plan::Connection& connection);
     Status do_io(const plan::Action& action);
     Status end_export(const plan::RemoveNamespace& action);

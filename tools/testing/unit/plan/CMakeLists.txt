@@ -4,7 +4,7 @@ dnvme_add_test(plan_test
             coincidences_test.cpp describe_test.cpp desired_test.cpp fronts_test.cpp
             golden_test.cpp heads_test.cpp kernel_rules.cpp members_test.cpp growth_test.cpp
             handover_test.cpp leg_paths_test.cpp normalise_test.cpp owner_test.cpp parity_test.cpp
-            place_legs_test.cpp plan_test.cpp portals_test.cpp
+            place_legs_test.cpp plan_test.cpp planned_change_test.cpp portals_test.cpp
             property_test.cpp random_cluster.cpp restart_test.cpp sample.cpp spread_test.cpp
             spread_world.cpp nodes_test.cpp world.cpp size_rules.cpp
     DEPS dnvme_plan)

@@ -66,10 +66,10 @@ TEST(Apart, TheOwnerChangesStepByStep) {
     Apart world;
     model::change_owner(world.volume(), 2);
     EXPECT_EQ(world.down("n4"), "waits for node n1 to let go of it");
-    EXPECT_THAT(world.sentences_of("n4"), IsEmpty());
+    EXPECT_THAT(world.sentences_of("n4"), testing::ElementsAre(StartsWith("connect")));
     EXPECT_THAT(world.sentences_of("n2"), Not(Contains(HasSubstr("-gate-")))) << "it is n1's";
 
-    EXPECT_THAT(world.sentences_of("n1").front(), StartsWith("fence dm device dnvme-front-"));
+    EXPECT_THAT(world.sentences_of("n1"), Contains(StartsWith("fence dm device dnvme-front-")));
     EXPECT_THAT(world.sentences_of("n1"),
                 Contains("record that this node has let go of volume v0"));
     world.run("n1");
@@ -366,9 +366,11 @@ struct Leaving : Apart {
     DmDevice& gate() {
         return kernels["n1"].dm.at(model::dm_uuid(DmKind::rdata, member(1).uuid()));
     }
-    /// With what the node makes of its members.
+    /// With what the node makes of its members, and without its invitations.
     std::vector<std::string> sentences_with(const MemberDecisions& decisions) {
-        return sentences(make_plan(store, desire("n1"), probe("n1"), decisions));
+        Desired desired = desire("n1");
+        desired.invitations.clear();
+        return sentences(make_plan(store, desired, probe("n1"), decisions));
     }
 };
 

@@ -13,6 +13,7 @@
 #include "model/handover.h"
 #include "model/names.h"
 #include "model/parity.h"
+#include "model/places.h"
 #include "model/redundancy.h"
 #include "plan/members.h"
 #include "plan/references.h"
@@ -259,6 +260,8 @@ struct Rules {
     [[nodiscard]] bool lets_array_go_on(const std::string& gate) const;
     [[nodiscard]] bool stands_on_idle_front(const std::string& gate) const;
     [[nodiscard]] bool may_hold(const std::string& front) const;
+    [[nodiscard]] bool is_invitation(const v1::Volume& volume,
+                                     const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool is_served(const v1::Volume& volume) const;
     [[nodiscard]] bool has_part_of(const v1::Volume& volume) const;
     [[nodiscard]] bool suspended_anywhere() const {
@@ -674,14 +677,16 @@ std::string Rules::operator()(const CreateNamespace& a) const {
     return is_told_later ? "" : announced_size_is_right(kernel, a.ns.device_uuid, a.ns.size_bytes);
 }
 
-/// A port that listens is complete: host allowed and namespace in place.
+/// A port that listens is complete: host allowed and namespace in place. Only that of a member may
+/// come later.
 std::string Rules::operator()(const LinkSubsystem& a) const {
     const auto subsystem = kernel.subsystems.find(a.nqn);
     if (!kernel.ports.contains(a.port) || subsystem == kernel.subsystems.end())
         return "port or subsystem is not there";
     if (kernel.ports.at(a.port).subsystems.contains(a.nqn))
         return "is linked";
-    if (subsystem->second.namespaces.empty() || subsystem->second.allowed_hosts.empty())
+    if (subsystem->second.allowed_hosts.empty() ||
+        (subsystem->second.namespaces.empty() && member(tail_uuid(a.nqn)) == nullptr))
         return "is not complete";
     if (std::string why = access_is_right(a.nqn, kernel.ports.at(a.port).inaccessible);
         !why.empty())
@@ -719,13 +724,25 @@ std::string Rules::operator()(const RecordMember& a) const {
 }
 
 /// L1: whoever could still write to the member is gone, and not only told to stop.
+/// Of an owner that has let go in good order: it leads nowhere, and lets in the next one alone.
+bool Rules::is_invitation(const v1::Volume& volume, const NvmetSubsystem& subsystem) const {
+    const model::Places places(machine.cluster_);
+    const v1::Node& next = machine.cluster_.nodes.at(places.node_of(volume));
+    return !volume.handover().forced() && volume.handover().from_node() == machine.node_ &&
+           subsystem.namespaces.empty() &&
+           std::ranges::all_of(subsystem.allowed_hosts, [&](const std::string& host) {
+               return host == model::node_nqn(next.uuid());
+           });
+}
+
 std::string Rules::operator()(const RecordReceipt& a) const {
-    if (kernel.dm.contains("DNVME-gate-" + a.member_uuid) ||
-        kernel.subsystems.contains(model::logical_disk_nqn(a.member_uuid)))
-        return "AN OWNER BEFORE STILL REACHES THE MEMBER";
     v1::Volume* of = volume(a.volume_uuid);
     if (of == nullptr || of->epoch() != a.epoch || !model::has_let_go(*of))
         return "its owner before has not let go";
+    const auto exported = kernel.subsystems.find(model::logical_disk_nqn(a.member_uuid));
+    if (kernel.dm.contains("DNVME-gate-" + a.member_uuid) ||
+        (exported != kernel.subsystems.end() && !is_invitation(*of, exported->second)))
+        return "AN OWNER BEFORE STILL REACHES THE MEMBER";
     model::record_receipt(*of, a.member_uuid);
     return "";
 }

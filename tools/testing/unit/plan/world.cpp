@@ -26,7 +26,7 @@ std::set<std::string> disks_of(const model::Cluster& cluster, const std::string&
 
 bool lets_in(const KernelState& kernel, const Connection& connection) {
     const auto subsystem = kernel.subsystems.find(connection.nqn);
-    if (subsystem == kernel.subsystems.end() || subsystem->second.namespaces.empty() ||
+    if (subsystem == kernel.subsystems.end() ||
         !subsystem->second.allowed_hosts.contains(connection.host_nqn))
         return false;
     return std::any_of(kernel.ports.begin(), kernel.ports.end(), [&](const auto& entry) {
@@ -90,7 +90,7 @@ std::set<std::string> World::clients_of(const v1::LogicalDisk& member) const {
 
 std::string World::gate_behind(const Connection& connection) const {
     for (const auto& [name, kernel] : kernels) {
-        if (!lets_in(kernel, connection))
+        if (!lets_in(kernel, connection) || exported(connection.nqn) == nullptr)
             continue;
         const std::string& gate = exported(connection.nqn)->device_uuid;
         return dm_devices_below(kernel.dm.at(gate)).empty() ? "" : gate;
@@ -119,7 +119,7 @@ KernelState World::probe(const std::string& node) const {
     kernel.takes_heads = takes_heads;
     for (auto& [nqn, connection] : kernel.connections) {
         connection.live = is_exported(connection);
-        connection.device = "/dev/" + nqn;
+        connection.device = connection.live && exported(nqn) == nullptr ? "" : "/dev/" + nqn;
         connection.size_bytes = exported_bytes(nqn);
     }
     for (auto& [name, head] : kernel.heads)

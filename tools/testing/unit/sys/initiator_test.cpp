@@ -79,11 +79,12 @@ class InitiatorTest : public testing::Test {
     std::vector<std::string> asked;
     std::vector<bool> trusted;
     Status answer;
-    Initiator initiator{root, [this](const plan::Connection& connection, bool has_answered) {
-                            trusted.push_back(has_answered);
-                            asked.push_back(connect_options(connection));
-                            return answer;
-                        }};
+    Initiator initiator{
+        root, [this](const plan::Connection& connection, std::chrono::milliseconds knock_for) {
+            trusted.push_back(knock_for.count() == 0);
+            asked.push_back(connect_options(connection));
+            return answer;
+        }};
 };
 
 TEST_F(InitiatorTest, FindsNothingWithoutTheModule) {
@@ -161,7 +162,7 @@ TEST_F(InitiatorTest, AsksTheKernelToReconnectForEverAndToFailIoSoon) {
 /// It has just been told of the member, too.
 TEST_F(InitiatorTest, AsksANodeAgainThatRefuses) {
     int refusals = 3;
-    Initiator early{root, [&refusals](const plan::Connection&, bool) {
+    Initiator early{root, [&refusals](const plan::Connection&, auto) {
                         return refusals-- > 0 ? Status(refused(ECONNREFUSED, "connect")) : Status();
                     }};
     EXPECT_TRUE(early.connect(wanted));
@@ -212,6 +213,16 @@ TEST_F(InitiatorTest, AsksANodeThatDoesNotAnswerOnceInARun) {
     EXPECT_EQ(asked.size(), 2U);
 }
 
+/// It may be dead, and its volumes wait for this daemon. Or it was only slow.
+TEST_F(InitiatorTest, LooksForNoFurtherInvitationWhereOneHasFailed) {
+    answer = refused(ETIMEDOUT, wanted.address);
+    EXPECT_FALSE(initiator.connect_invited(wanted));
+    answer = {};
+    EXPECT_TRUE(initiator.connect(wanted));
+    EXPECT_FALSE(initiator.connect_invited(wanted));
+    EXPECT_EQ(asked.size(), 2U);
+}
+
 TEST_F(InitiatorTest, LooksFirstWhetherANodeIsThereUnlessItHasJustAnswered) {
     plan::Connection elsewhere = wanted;
     elsewhere.address = "2001:db8::3";
@@ -228,7 +239,7 @@ TEST_F(InitiatorTest, LeavesToTheKernelWhatTakesLong) {
     std::promise<Status> end;
     Initiator hasty{
         root,
-        [ended = end.get_future().share()](const plan::Connection&, bool) { return ended.get(); },
+        [ended = end.get_future().share()](const plan::Connection&, auto) { return ended.get(); },
         1};
     const Status left = hasty.connect(wanted);
     ASSERT_FALSE(left);

@@ -83,7 +83,7 @@ class HostOnKernel : public ::testing::Test {
         ASSERT_TRUE(load_module("nvme-tcp"));
         // The controller of the case before keeps its number until then, though it is not seen.
         ASSERT_TRUE(eventually([] { return !ConfigFs::exists(kSubsystem); }));
-        const Status connected = connect_by_fabrics(connection, true);
+        const Status connected = connect_by_fabrics(connection, {});
         ASSERT_TRUE(connected) << connected.error().message();
         ASSERT_TRUE(eventually(can_read));
         ASSERT_TRUE(eventually([] { return ConfigFs::exists(kTimeout); }));
@@ -117,7 +117,7 @@ TEST_F(RefusalOnKernel, OfAConnectionHasItsReason) {
     stranger.address = port_.address;
     stranger.service = port_.service;
     stranger.host_nqn = model::node_nqn(make_uuid());
-    EXPECT_THAT(words_of(connect_by_fabrics(stranger, true)),
+    EXPECT_THAT(words_of(connect_by_fabrics(stranger, {})),
                 ::testing::ContainsRegex("the kernel says: Connect for subsystem .* not allowed"));
 }
 
