@@ -130,8 +130,8 @@ class Daemon {
     FdWatch hangup_watch_;
     RollCall roll_call_;
     bool in_place_ = false;
-    bool hosts_wait_ =
-        false;  ///< after the last run, in which nothing failed: see is_in_handover()
+    /// After the last run, in which nothing failed: see is_in_handover().
+    bool hosts_wait_ = false;
     std::optional<Error> refusal_;
     // Their threads end first.
     Presence presence_;

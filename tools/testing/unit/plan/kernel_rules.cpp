@@ -723,7 +723,6 @@ std::string Rules::operator()(const RecordMember& a) const {
     return none ? "NOBODY IS IN-SYNC" : "";
 }
 
-/// L1: whoever could still write to the member is gone, and not only told to stop.
 /// Of an owner that has let go in good order: it leads nowhere, and lets in the next one alone.
 bool Rules::is_invitation(const v1::Volume& volume, const NvmetSubsystem& subsystem) const {
     const model::Places places(machine.cluster_);
@@ -735,6 +734,7 @@ bool Rules::is_invitation(const v1::Volume& volume, const NvmetSubsystem& subsys
            });
 }
 
+/// L1: whoever could still write to the member is gone, and not only told to stop.
 std::string Rules::operator()(const RecordReceipt& a) const {
     v1::Volume* of = volume(a.volume_uuid);
     if (of == nullptr || of->epoch() != a.epoch || !model::has_let_go(*of))
