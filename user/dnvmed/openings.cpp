@@ -11,6 +11,8 @@ namespace {
 
 /// A host that sends nothing for so long was not waiting.
 constexpr std::chrono::minutes kFirstIo{1};
+/// Looks in a run take the time of volumes that have yet to be built.
+constexpr std::chrono::milliseconds kLookInRun{500};
 
 }  // namespace
 
@@ -31,9 +33,13 @@ void Openings::note_optimized(const std::string& front) {
             openings_[volume].set_optimized_unix_ms(unix_now_ms());
         }
     }
+    if (waiting_.size() > 1 && clock_() >= looked_ + kLookInRun) {
+        look();
+    }
 }
 
 bool Openings::look() {
+    looked_ = clock_();
     std::erase_if(waiting_, [&](const auto& entry) {
         const auto& [volume, waiting] = entry;
         const bool done = kernel_.ios_done(waiting.front) > waiting.ios;

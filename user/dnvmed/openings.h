@@ -22,7 +22,8 @@ class Openings {
 
     /// The front with this dm uuid has its legs since now; no host reaches it yet.
     void note(const v1::Volume& volume, const std::string& front);
-    /// The port of that front has just told its hosts that it is optimized.
+    /// The port of that front has just told its hosts that it is optimized. Now and then it looks
+    /// for the I/O of those before it: a run that opens many takes seconds.
     void note_optimized(const std::string& front);
     /// Looks for I/O where there was none. Returns whether to look again soon: after a minute
     /// without any nobody looks any more.
@@ -43,6 +44,7 @@ class Openings {
     const Clock clock_;
     std::map<std::string, v1::Opening> openings_;
     std::map<std::string, Waiting> waiting_;  ///< by the volume's uuid
+    std::chrono::steady_clock::time_point looked_;
 };
 
 }  // namespace dnvme::daemon

@@ -42,6 +42,22 @@ TEST_F(OpeningsTest, TellWhenThePortOfThatFrontWasOptimized) {
     EXPECT_GE(opening().optimized_unix_ms(), opening().assembled_unix_ms());
 }
 
+TEST_F(OpeningsTest, LookNowAndThenWhileFurtherOnesAreOpened) {
+    openings.note(volume, kFront);
+    openings.look();
+    sim.do_io(kFront);
+    const auto open = [this](const std::string& name) {
+        volume.set_uuid(name);
+        openings.note(volume, name);
+        openings.note_optimized(name);
+    };
+    open("second");
+    EXPECT_EQ(opening().first_io_unix_ms(), 0);
+    now += std::chrono::seconds(1);
+    open("third");
+    EXPECT_GT(opening().first_io_unix_ms(), 0);
+}
+
 TEST_F(OpeningsTest, NobodyLooksForEver) {
     openings.note(volume, kFront);
     now += std::chrono::minutes(2);
