@@ -11,6 +11,8 @@ from stage.load import RATE, Load
 
 # A hundred in `make soak`.
 COUNT = int(os.environ.get("DNVME_TEST_VOLUMES", "6"))
+# So many a daemon may build side by side (sys::kHands).
+AT_ONCE = 16
 
 
 class ManyVolumesTest(Apart):
@@ -24,22 +26,24 @@ class ManyVolumesTest(Apart):
         used = dict.fromkeys(f"v{number}" for number in (0, COUNT // 2, COUNT - 1))
         loads = [self.loaded(name) for name in used]
         first.machine.power_cut()
-        wait_until("store2 serves all of them", lambda: len(self.waits()) == COUNT, 1800)
-        waits = sorted(self.waits())
-        print(f"\n    {COUNT} volumes: the first after {waits[0] / 1000:.1f} s, the last after "
-              f"{waits[-1] / 1000:.1f} s", end="", flush=True)
+        wait_until("store2 has built all", lambda: len(self.after_loss("assembled")) == COUNT, 1800)
+        built = self.after_loss("assembled")
+        print(f"\n    {COUNT} volumes: the first after {min(built):.1f} s, the last after "
+              f"{max(built):.1f} s", end="", flush=True)
         for load in loads:
             load.wait_writes()
             load.assert_verified()
+        if COUNT > 2 * AT_ONCE:
+            self.assertLess(min(self.after_loss("optimized")), max(built), "all wait for the last")
         first.boot()
         self.delete_all()
 
     def loaded(self, name: str) -> Load:
         return Load(self.host, self.attached(name)[0], rate=RATE // 3)
 
-    def waits(self) -> list[int]:
-        """Milliseconds from the loss of the node until a volume was served again, for each one."""
-        changes = [view["volume"].get("handover", {})
-                   for view in self.nodes[1].ctl_json("volume list")["volumes"]]
-        return [int(change["served_unix_ms"]) - int(change["lost_unix_ms"])
-                for change in changes if int(change.get("served_unix_ms", 0)) != 0]
+    def after_loss(self, step: str) -> list[float]:
+        """Seconds from the node's loss until that step of an Opening, for all that have had it."""
+        views = self.nodes[1].ctl_json("volume list")["volumes"]
+        taken = [(int(view.get("opening", {}).get(f"{step}_unix_ms", 0)), view["volume"])
+                 for view in views]
+        return [(at - int(volume["handover"]["lost_unix_ms"])) / 1000 for at, volume in taken if at]
