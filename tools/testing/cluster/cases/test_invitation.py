@@ -3,36 +3,66 @@
 
 from __future__ import annotations
 
-from stage import wait_until
+from contextlib import contextmanager
+from typing import Iterator
 
-from cases.test_handover import Apart
+from stage import StorageNode, wait_until
+from stage.case import soak_only
+
+from cases.test_faults import Faults
+from cases.test_handover import awaits_new_owner
 
 KEEP_OPEN = "exec 3<$(echo /dev/mapper/dnvme-thin-*) && echo open && exec sleep infinity"
 # Its inode is another one if a connection was made anew.
 CONTROLLERS = "stat -c '%n %i' /sys/class/nvme/*"
 
 
-class InvitationTest(Apart):
+class InvitationTest(Faults):
     """The owner cannot let go at first: somebody has a device of its leg open."""
 
     def test_connection_leads_nowhere_until_the_owner_has_let_go(self) -> None:
+        second = self.nodes[1]
+        with self.invited():
+            connection = second.machine.run(CONTROLLERS).stdout
+            self.assertNotIn("nvme", second.machine.run("ls /sys/block").stdout)
+            self.user.kill()
+            self.wait_served_by(1)
+            self.assertEqual(second.machine.run(CONTROLLERS).stdout, connection)
+
+    @soak_only
+    def test_owner_is_lost_before_that(self) -> None:
+        with self.invited(), self.loses_power(self.nodes[0]):
+            self.wait_served_by(1, "degraded")
+
+    @soak_only
+    def test_so_is_the_next_one_which_returns_with_its_connection(self) -> None:
+        first, second = self.nodes
+        with self.invited(), self.stands_still(second):
+            self.user.kill()
+            wait_until("store1 serves again", lambda: self.has_it_back(first))
+
+    def has_it_back(self, node: StorageNode) -> bool:
+        volume = node.record("v1")
+        return not volume.get("owner", 0) and not awaits_new_owner(volume)
+
+    @contextmanager
+    def invited(self) -> Iterator[None]:
+        """Under a load. Afterwards all has to be well."""
         first, second = self.nodes
         load, nqn = self.loaded_mirror()
-        user = first.machine.start(KEEP_OPEN)
-        wait_until("it is open", lambda: "open" in user.output("stdout"))
-        with self.states_if_it_fails():
-            def is_decided() -> bool:
-                second.ctl("volume activate v1 --controller 1", check=False)
-                return bool(second.record("v1").get("owner", 0))
+        self.user = first.machine.start(KEEP_OPEN)
+        wait_until("it is open", lambda: "open" in self.user.output("stdout"))
 
+        def is_decided() -> bool:
+            second.ctl("volume activate v1 --controller 1", check=False)
+            return bool(second.record("v1").get("owner", 0))
+
+        with self.states_if_it_fails():
             wait_until("the change is on record", is_decided)
             wait_until("store2 is connected", lambda: " live" in self.connections(second))
-            invited = second.machine.run(CONTROLLERS).stdout
             load.wait_writes()
-            self.assertNotIn("nvme", second.machine.run("ls /sys/block").stdout)
-            user.kill()
-            self.wait_served_by(1)
-        self.assertEqual(second.machine.run(CONTROLLERS).stdout, invited)
-        load.wait_writes()
+            yield
+            wait_until("all is well", self.is_well)
+            load.wait_writes()
         load.assert_verified()
         self.delete_leaves_nothing(nqn)

@@ -1,13 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The owner of a volume is lost, and the next one too, before the first is back."""
+"""Something is lost, and then something else, before the first is back."""
 
 from __future__ import annotations
 
+from cases.test_faults import FaultsBelowHead
+from cases.test_faults_of_disks import FaultsOfDisks
+from cases.test_fronts import REMOVE_HEAD
 from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
+
+# The store is with the host, and is still reached.
+NO_HOST = """nft -f - <<END
+table inet host {{
+    chain output {{ type filter hook output priority 0; ip daddr {host} tcp sport 4420-5443 drop; }}
+}}
+END"""
 
 
 @soak_only
@@ -55,3 +65,25 @@ class TwoLossesTest(ClusterCase):
     def in_sync(self) -> int:
         (leg,) = self.nodes[2].record("v1")["legs"]
         return sum(member["sync"] == "in-sync" for member in leg["members"])
+
+
+@soak_only
+class StandbyWithoutItsDiskTest(FaultsOfDisks, FaultsBelowHead):
+    """A head loses the owner, and asks a standby that waits for the disk of its member."""
+
+    policy = "active-standby"
+
+    def test_it_takes_over_when_that_member_is_stale(self) -> None:
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        first.machine.run(NO_HOST.format(host=self.host.machine.address))
+        with self.states_if_it_fails(), self.has_a_disk_pulled_out(second):
+            self.wait_served_by(1, "degraded")
+            load.wait_writes()
+        first.machine.run("nft delete table inet host")
+        wait_until("all is well again", self.is_well)
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
