@@ -22,8 +22,7 @@ class InvitationTest(Faults):
 
     def test_connection_leads_nowhere_until_the_owner_has_let_go(self) -> None:
         second = self.nodes[1]
-        with self.invited():
-            connection = second.machine.run(CONTROLLERS).stdout
+        with self.invited() as connection:
             self.assertNotIn("nvme", second.machine.run("ls /sys/block").stdout)
             self.user.kill()
             self.wait_served_by(1)
@@ -46,8 +45,8 @@ class InvitationTest(Faults):
         return not volume.get("owner", 0) and not awaits_new_owner(volume)
 
     @contextmanager
-    def invited(self) -> Iterator[None]:
-        """Under a load. Afterwards all has to be well."""
+    def invited(self) -> Iterator[str]:
+        """Under a load; gives CONTROLLERS as they were at first. Afterwards all has to be well."""
         first, second = self.nodes
         load, nqn = self.loaded_mirror()
         self.user = first.machine.start(KEEP_OPEN)
@@ -60,8 +59,9 @@ class InvitationTest(Faults):
         with self.states_if_it_fails():
             wait_until("the change is on record", is_decided)
             wait_until("store2 is connected", lambda: " live" in self.connections(second))
+            connection = second.machine.run(CONTROLLERS).stdout
             load.wait_writes()
-            yield
+            yield connection
             wait_until("all is well", self.is_well)
             load.wait_writes()
         load.assert_verified()

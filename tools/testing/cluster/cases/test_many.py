@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import os
 
-from cases.test_handover import Apart
+from cases.test_handover import Apart, awaits_new_owner
 from stage import wait_until
 from stage.load import RATE, Load
 
@@ -27,6 +27,8 @@ class ManyVolumesTest(Apart):
         loads = [self.loaded(name) for name in used]
         first.machine.power_cut()
         wait_until("store2 has built all", lambda: len(self.after_loss("assembled")) == COUNT, 1800)
+        wait_until("it serves all of them", lambda: not any(
+            awaits_new_owner(view["volume"]) for view in second.ctl_json("volume list")["volumes"]))
         built = self.after_loss("assembled")
         print(f"\n    {COUNT} volumes: the first after {min(built):.1f} s, the last after "
               f"{max(built):.1f} s", end="", flush=True)

@@ -5,19 +5,13 @@ from __future__ import annotations
 
 from cases.test_faults import FaultsBelowHead
 from cases.test_faults_of_disks import FaultsOfDisks
-from cases.test_fronts import REMOVE_HEAD
+from cases.test_fronts import ANSWER_AGAIN, LOSE_ANSWERS, REMOVE_HEAD
+from cases.test_unfenced import ANSWERS
 from stage import wait_until
 from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
-
-# The store is with the host, and is still reached.
-NO_HOST = """nft -f - <<END
-table inet host {{
-    chain output {{ type filter hook output priority 0; ip daddr {host} tcp sport 4420-5443 drop; }}
-}}
-END"""
 
 
 @soak_only
@@ -78,11 +72,11 @@ class StandbyWithoutItsDiskTest(FaultsOfDisks, FaultsBelowHead):
         first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1")
         device, nqn = self.make_head()
         load = Load(self.host, device)
-        first.machine.run(NO_HOST.format(host=self.host.machine.address))
+        first.machine.run(LOSE_ANSWERS.format(answers=ANSWERS.format(to=self.host.machine.address)))
         with self.states_if_it_fails(), self.has_a_disk_pulled_out(second):
             self.wait_served_by(1, "degraded")
             load.wait_writes()
-        first.machine.run("nft delete table inet host")
+        first.machine.run(ANSWER_AGAIN)
         wait_until("all is well again", self.is_well)
         load.assert_verified()
         self.host.machine.run(REMOVE_HEAD)
