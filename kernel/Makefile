@@ -34,7 +34,7 @@ kbuild = $(MAKE) -C $(KDIR) M=$(tree)/kernel W=$(W) \
 
 modules: tree
 	+@$(kbuild) modules
-	@find $(tree)/kernel -name '*.ko' -exec cp {} $(out)/ \;
+	@find $(tree)/kernel -name '*.ko' -exec cp -u {} $(out)/ \;
 
 # Checks every file again, also those whose object is up to date.
 sparse: tree

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 from pathlib import Path
 from typing import Callable
 
 from rig import coverage, kbuild, kernels, modules, suites
-from rig.paths import GUEST_DIR, SOURCE
+from rig.paths import GUEST_DIR, MODULES_BUILD, SOURCE, VM_DIR
 from rig.session import Rig
 
-KERNEL = "debug"
 MODULES = ("dm-dnvme.ko", "nvme-mpath-ext.ko")
 RESULTS = SOURCE / "build" / "kunit"
 # For whoever adds other runs to it.
@@ -24,28 +24,48 @@ GUEST_TIMEOUT = 1800.0
 Print = Callable[[str], None]
 
 
-def run(protection: str, out: Print) -> suites.Totals:
-    """Everything, from the kernel's source to the totals. The modules may lack a protection."""
-    kbuild.build(KERNEL, os.cpu_count() or 1, out)
-    built = modules.build_counting(kernels.find(KERNEL), kunit=True, protection=protection)
-    out(f"modules with KUnit suites: {built}")
-    results = run_guest([built / name for name in MODULES], out)
+def run_on_debug_kernel(protection: str, out: Print) -> suites.Totals:
+    """Build the debug kernel unless it is cached, run the suites there, and report line coverage.
+    `protection` names one that the modules are built without, or is empty."""
+    kbuild.build("debug", os.cpu_count() or 1, out)
+    kernel = kernels.find("debug")
+    built = modules.build_variant(kernel, gcov=True, kunit=True, protection=protection)
+    results = run_guest(kernel, built, {}, out)
     totals = judge(results, out)
     report_coverage(built, results, out)
     return totals
 
 
-def run_guest(files: list[Path], out: Print) -> Path:
-    """Load the modules in a guest; returns the directory with what came of it."""
-    shutil.rmtree(RESULTS, ignore_errors=True)
-    with Rig(RESULTS) as rig:
-        guest = rig.machine("guest", kernel=KERNEL, memory=MEMORY,
+def run_on_stock_kernel(protection: str, out: Print) -> suites.Totals:
+    """Run the suites on the stock kernel 6.12, for which KUnit is built as an external module."""
+    kernel = kernels.find("6.12")
+    sources = Path(subprocess.run([SOURCE / "tools/setup/kernel-sources"], check=True,
+                                  stdout=subprocess.PIPE, text=True).stdout.strip())
+    framework = MODULES_BUILD / f"{kernel.release}-kunit-framework"
+    for part in (sources / "lib/kunit", VM_DIR / "kunit"):
+        shutil.copytree(part, framework, dirs_exist_ok=True)
+    modules.make("-C", str(kernel.build_dir), f"M={framework}")
+    built = modules.build_variant(kernel, f"DNVME_DM_HEADERS={sources}/drivers/md",
+                                  f"KBUILD_EXTRA_SYMBOLS={framework}/Module.symvers",
+                                  kunit=True, protection=protection)
+    return judge(run_guest(kernel, built, {"DNVME_KUNIT_KO": f"{framework}/kunit.ko"}, out), out)
+
+
+def run_guest(kernel: kernels.Kernel, built: Path, env: dict[str, str], out: Print) -> Path:
+    """Load the modules of a build in a guest. Returns the directory with the guest's results."""
+    out(f"modules with KUnit suites: {built}")
+    results = RESULTS / kernel.name
+    shutil.rmtree(results, ignore_errors=True)
+    # A build without a protection contains only the module that has this protection.
+    files = [str(built / name) for name in MODULES if (built / name).exists()]
+    with Rig(results) as rig:
+        guest = rig.machine("guest", kernel=kernel.name, memory=MEMORY,
                             kernel_arguments=["log_buf_len=4M"])
         out("booting a guest")
         rig.boot()
         out("loading the modules, which runs their suites")
-        guest.run([str(GUEST_DIR / "kunit"), *map(str, files)], timeout=GUEST_TIMEOUT)
-    return RESULTS / "guest"
+        guest.run([str(GUEST_DIR / "kunit"), *files], timeout=GUEST_TIMEOUT, env=env)
+    return results / "guest"
 
 
 def judge(results: Path, out: Print) -> suites.Totals:

@@ -29,19 +29,23 @@ def build_missing(kernel: Kernel) -> None:
         raise RigError(f"the modules for {kernel.release} do not build: {' '.join(command)}")
 
 
-def build_counting(kernel: Kernel, kunit: bool = False, protection: str = "") -> Path:
-    """Build our modules so that they count which lines run; with KUnit suites if asked, and
-    without a protection if it is named. Returns the directory of this build."""
-    settings = {"DNVME_BREAK": protection, "DNVME_KUNIT": "1" if kunit else "", "DNVME_GCOV": "1"}
-    command = ["make", "-C", str(SOURCE / "kernel"), "modules", f"KDIR={kernel.build_dir}",
-               *(f"{name}={value}" for name, value in settings.items())]
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          check=False)
+def make(*arguments: str) -> None:
+    """Build modules. A warning is an error."""
+    done = subprocess.run(["make", *arguments, "modules"], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, check=False)
     output = [line for line in done.stdout.splitlines() if not line.startswith("make")]
     if done.returncode != 0 or any("warning:" in line.lower() for line in output):
         raise RigError("the modules do not build without a warning:\n" + "\n".join(output))
-    variant = (f"-break-{protection}" if protection else "") + ("-kunit" if kunit else "")
-    return MODULES_BUILD / f"{kernel.release}{variant}-gcov"
+
+
+def build_variant(kernel: Kernel, *variables: str, gcov: bool = False, kunit: bool = False,
+                  protection: str = "") -> Path:
+    """Build our modules with line coverage, with the KUnit suites, or without a protection.
+    `variables` are further NAME=VALUE arguments of make. Returns the directory of this build."""
+    make("-C", str(SOURCE / "kernel"), f"KDIR={kernel.build_dir}", f"DNVME_BREAK={protection}",
+         f"DNVME_KUNIT={'1' * kunit}", f"DNVME_GCOV={'1' * gcov}", *variables)
+    variant = f"-break-{protection}" * bool(protection) + "-kunit" * kunit + "-gcov" * gcov
+    return MODULES_BUILD / f"{kernel.release}{variant}"
 
 
 def tree_for(kernel: Kernel) -> Path:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dnvme-vm kunit: the KUnit suites of our modules, in a guest with the debug kernel."""
+"""dnvme-vm kunit: the KUnit suites of our modules, in a guest."""
 
 from __future__ import annotations
 
@@ -8,9 +8,14 @@ import argparse
 from rig import kunit, suites
 from rig.errors import RigError
 
+RUNS = {"6.12": kunit.run_on_stock_kernel, "debug": kunit.run_on_debug_kernel}
+
 
 def define(parser: argparse.ArgumentParser) -> None:
     """The verb's options."""
+    parser.add_argument("--kernel", choices=RUNS, default="debug",
+                        help="debug adds KASAN, lockdep, kmemleak and line coverage, but has to be "
+                             "built first (default: %(default)s)")
     parser.add_argument("--break", dest="protection", default="", metavar="PROTECTION",
                         help="take a module that lacks a protection (admission, drain, order): "
                              "the suites must fail then")
@@ -19,7 +24,7 @@ def define(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run them and end with the line that counts."""
     try:
-        totals = kunit.run(options.protection, say)
+        totals = RUNS[options.kernel](options.protection, say)
     except RigError as error:
         totals = suites.Totals(problems=[str(error)])
     for problem in totals.problems:

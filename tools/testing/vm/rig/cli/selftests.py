@@ -64,7 +64,7 @@ def run_scripts(runner: Runner, scripts: list[Path], table: Path | None) -> Tota
     if table is None:
         return runner.run_all(scripts)
     machine = runner.machine
-    built = modules.build_counting(machine.kernel)
+    built = modules.build_variant(machine.kernel, gcov=True)
     machine.env["DNVME_KO"] = str(built / "dm-dnvme.ko")
     runner.counts_lines = True
     totals = runner.run_all(scripts)
