@@ -7,9 +7,12 @@ endif()
 # Functions and lines are what a backtrace needs. All of the types of gRPC and protobuf in each object
 # would take as long to write as everything else that the compiler does.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+# The build type of `make demo`, which compiles faster. Warnings are left to the default type.
+set(CMAKE_CXX_FLAGS_DEMO "-Og -DNDEBUG -w")
 set(DNVME_SANITIZE "" CACHE STRING "a sanitizer to build with: address or thread")
 option(DNVME_PCH "precompile headers that nearly every file includes" ON)
-option(DNVME_UNITY "compile the files of a folder eight at a time, which takes half the time" ON)
+option(DNVME_UNITY "compile the files of a target in batches, which takes half the time" ON)
+set(DNVME_UNITY_BATCH 32 CACHE STRING "files in a batch; more speed up a full build, fewer a rebuild")
 option(DNVME_CCACHE "take from ccache, if it is installed, what was compiled before in any clone" ON)
 
 set(CMAKE_CXX_STANDARD 20)

@@ -12,7 +12,8 @@ function(dnvme_setup target)
                                              -Woverloaded-virtual
                                              $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
     target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/lib)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ${DNVME_UNITY} UNITY_BUILD_BATCH_SIZE 8)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ${DNVME_UNITY}
+                                               UNITY_BUILD_BATCH_SIZE ${DNVME_UNITY_BATCH})
 endfunction()
 
 # Shares the precompiled headers of @donor, a target built with the same options.

@@ -28,8 +28,6 @@ add_library(dnvmectl_core STATIC
     verb_volume_create.cpp verb_volume_detach.cpp verb_volume_rename.cpp verb_volume_resize.cpp
     verb_volume_set.cpp verdict.cpp words.cpp)
 dnvme_setup(dnvmectl_core)
-# CLI11 has headers only, and is compiled again with each batch.
-set_target_properties(dnvmectl_core PROPERTIES UNITY_BUILD_BATCH_SIZE 16)
 target_link_libraries(dnvmectl_core PUBLIC ${dependencies})
 dnvme_share_pch(dnvmectl_core dnvmectl_pch)
 # Found as "dnvmectl/x.h".
