@@ -1,28 +1,76 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# What steps share: a way to count their own tests, and which kernel runs what.
+# Functions for the steps that are written in bash. CONTRIBUTING.md describes the interface of a step.
 
 root=$(readlink -f "$(dirname "${BASH_SOURCE[0]}")/../../..")
 cd "$root" || exit 1
 passed=0
 failed=0
 
-# Numbers of the selftests, and names of the cluster tests, that `make check` runs on 6.1 only: what
-# may differ between kernels. `make soak` runs all on both. And those that need nodes with different ones.
+# The cluster tests are divided among steps that run in parallel. These lists hold parts of test
+# names; cluster-6.12 has all other tests. `make soak` runs the tests on both kernels.
 # shellcheck disable=SC2034 # for the steps that run them
 {
-	selftests_for_6_1="05 07 11 14 16 30 37 40 43"
-	# On neither: they take long, and no negative run stands on them.
-	selftests_for_soak="01-table-errors 03-reconnect 23-races 31-log-ext4 31-answers 32-gone 33-two-heads
-		36-mend 39-failback"
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
-	cluster_cases_for_mixed=(KernelsTest)
-	# Steps of their own, beside the others'.
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_fronts
 		test_handover test_invitation test_lasting test_lease test_missed test_move test_only_member
 		test_orphans test_partition test_unfenced)
+}
+
+# is_selected NAME: run-check has selected this test, or the step was started directly.
+is_selected() {
+	[ -z "${DNVME_TEST_SELECTION:-}" ] || grep -qxF -e "$1" "$DNVME_TEST_SELECTION"
+}
+
+# pytest_step [--list] PYTEST-ARGUMENT...: lists or runs Python tests.
+pytest_step() {
+	[ "$1" = --list ] || exec pytest-3 "$@"
+	{ pytest-3 --collect-only --list-to=/dev/fd/3 "${@:2}" >&2; } 3>&1 | cat
+	exit "${PIPESTATUS[0]}"
+}
+
+# cluster_step KERNELS [--list] PYTEST-ARGUMENT...: lists or runs cluster tests.
+cluster_step() {
+	export DNVME_TEST_KERNEL=$1
+	pytest_step "${@:2}" tools/testing/cluster/cases
+}
+
+# selftests_step [--list] SELFTESTS-OPTION...: lists or runs kernel selftests. The step defines
+# "tier_of DIRECTORY/NN-NAME", which prints nothing for a script that the step does not have.
+selftests_step() {
+	local script name tier only=()
+	for script in tools/testing/selftests/*/[0-9][0-9]-*.sh; do
+		name=${script#tools/testing/selftests/} name=${name%.sh} tier=$(tier_of "$name")
+		[ -n "$tier" ] || continue
+		[ "$1" != --list ] || echo "$name $tier"
+		! is_selected "$name" || only+=(--only "$name")
+	done
+	[ "$1" != --list ] || exit 0
+	exec tools/testing/vm/dnvme-vm selftests "$@" "${only[@]}" --report "${DNVME_TEST_REPORT:-/dev/null}"
+}
+
+# The lint tools that take minutes when their caches are empty.
+# shellcheck disable=SC2034 # for the steps that run them
+slow_checks="clang-tidy coccicheck"
+
+# lint_step [--list] TIER CHECK...: lists or runs executables of tools/testing/checks.
+lint_step() {
+	local check began output reason skipped=0
+	[ "$1" != --list ] || { printf "%s $2\n" "${@:3}" && exit; }
+	for check in "${@:2}"; do
+		is_selected "$check" || continue
+		began=$SECONDS reason=
+		output=$("tools/testing/checks/$check" 2>&1)
+		case $? in
+		0) passed=$((passed + 1)) && echo "ok $check" ;;
+		4) skipped=$((skipped + 1)) reason=$output && echo "ok $check # SKIP $reason" ;;
+		*) failed=$((failed + 1)) && printf '%s\nnot ok %s\n' "$output" "$check" ;;
+		esac
+		printf '%d\t%s\t%s\n' $((SECONDS - began)) "$check" "$reason" >>"${DNVME_TEST_REPORT:-/dev/null}"
+	done
+	finish "$skipped"
 }
 
 # Runs a command as a test with a name.
@@ -56,9 +104,9 @@ build_modules() {
 	[ "$status" -eq 0 ] && ! grep -v '^make' <<<"$output" | grep -qi 'warning:'
 }
 
-# The last line of a step, and its status.
+# finish [SKIPPED]: prints the last line of a step and exits with its status.
 finish() {
-	echo "$passed passed, $failed failed, 0 skipped"
+	echo "$passed passed, $failed failed, ${1:-0} skipped"
 	[ "$failed" -eq 0 ]
 	exit
 }

@@ -5,9 +5,11 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.host import argument_of
 from stage.load import Load
 from stage.node import GOES_ON
@@ -142,7 +144,7 @@ class ActivationTest(NodeCase):
         self.assertEqual(self.node.record("v1")["owner"], owner)
 
 
-@soak_only
+@pytest.mark.soak
 class ActivationApartTest(Apart):
     """A mirror over two nodes with a controller on each, and a head over both."""
 

@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_faults import Faults
 from stage import wait_until
-from stage.case import soak_only
 
 RECONNECTS = "dmesg | grep -c 'Successfully reconnected'; true"
 WRITES_AWAY = "awk '$2 > 0' /sys/devices/virtual/nvme-fabrics/ctl/nvme*/nvme*/inflight"
@@ -13,7 +14,7 @@ WRITES_AWAY = "awk '$2 > 0' /sys/devices/virtual/nvme-fabrics/ctl/nvme*/nvme*/in
 AT_ONCE = "while sleep 0.5; do echo 2 | tee /sys/class/nvme/*/reconnect_delay >/dev/null; done"
 
 
-@soak_only
+@pytest.mark.soak
 class SmallMtuTest(Faults):
     """Large packets from the owner of a mirror to store2 are lost, and nobody is told."""
 

@@ -6,9 +6,10 @@ from __future__ import annotations
 import re
 import time
 
+import pytest
+
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import BIN, CRAWL
 from stage.two_writes import hang
@@ -19,7 +20,7 @@ GATE_OPENS = "dmsetup info -c --noheadings -o open /dev/mapper/dnvme-gate-*"
 LEG_STATUS = "dmsetup status /dev/mapper/dnvme-leg-*"
 
 
-@soak_only
+@pytest.mark.soak
 class BadMomentsTest(Apart):
     """A mirror over both nodes under load; store1 owns it."""
 
@@ -88,7 +89,7 @@ class BadMomentsTest(Apart):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class HungDiskTest(Apart):
     """The owner dies while a disk of another node has a write of it, and does not answer."""
 
@@ -148,7 +149,7 @@ class HungDiskTest(Apart):
         return sorted(disk for _, disk in self.members(asked=1, sync="in-sync"))
 
 
-@soak_only
+@pytest.mark.soak
 class AllLeadersTest(Apart):
     """The same mirror, and a store of three members."""
 

@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode
-from stage.case import soak_only
 from stage.load import Load
 from stage.raid import wait_unmarked
 
@@ -96,7 +97,7 @@ class CachesTest(Caches):
         self.assert_loses_writes("gate rmeta rdata raid tmeta tdata pool thin leg front")
 
 
-@soak_only
+@pytest.mark.soak
 class MappingsTest(Caches):
     """All data gets to the disks, but the pool is not told to record where."""
 

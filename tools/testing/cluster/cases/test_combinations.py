@@ -7,9 +7,10 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import product
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE
 from stage.growth import MIB, size_of
 from stage.host import FIO, fio_words
@@ -107,18 +108,18 @@ class CombinationsTest(Lives):
         self.go_through([Kind("none", 4, 2, 0), Kind("raid1", 2, 2, 1), Kind("raid5", 2, 1, 0),
                          Kind("raid6", 1, 1, 1), Kind("raid10", 1, 2, 0)])
 
-    @soak_only
+    @pytest.mark.soak
     def test_every_two_values(self) -> None:
         for kinds in pairwise():
             self.go_through(kinds)
 
-    @soak_only
+    @pytest.mark.soak
     def test_every_kind_of_volume(self) -> None:
         for rest in product(LEGS, (1, 2), (0, 1)):
             self.go_through([Kind(redundancy, *rest) for redundancy in REDUNDANCIES])
 
 
-@soak_only
+@pytest.mark.soak
 class LimitsTest(Lives):
     """The most legs and the most standbys that a volume can have."""
 

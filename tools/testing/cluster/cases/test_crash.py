@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import os
 
+import pytest
+
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 
 CREATE = "volume create v1 --size 64M --legs 2 --redundancy raid1"
 
@@ -21,7 +23,7 @@ class CrashTest(NodeCase):
                 self.kill_at(step, CREATE)
                 self.settled_volume()
 
-    @soak_only
+    @pytest.mark.soak
     def test_killed_while_deleting(self) -> None:
         for step in (1, 8, 15):
             with self.subTest(step=step):
@@ -30,7 +32,7 @@ class CrashTest(NodeCase):
                 wait_until("the delete is finished", lambda: self.node.leftovers() == "")
                 self.assertNotIn("v1", self.node.ctl("volume list").stdout)
 
-    @soak_only
+    @pytest.mark.soak
     def test_killed_while_resizing(self) -> None:
         self.node.ctl(CREATE)
         resize = "volume resize v1 --size +16M"

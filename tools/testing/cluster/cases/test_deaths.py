@@ -6,9 +6,10 @@ from __future__ import annotations
 import json
 from itertools import count
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import Timeouts
 
 # See daemons/mortal/main.cpp.
@@ -17,7 +18,7 @@ STEPS_TO_LIVE = "/run/dnvme-steps-to-live"
 FEWEST_STEPS = 25
 
 
-@soak_only
+@pytest.mark.soak
 class DeathsTest(Apart):
     """store1 owns a mirror and stands still. store2 is all that is left: leader and new owner."""
 

@@ -7,9 +7,10 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE
 from stage.growth import fio_on_the_end, size_of
 from stage.load import Load
@@ -22,7 +23,7 @@ AGAIN_AND_AGAIN = f"until {BIN}/dnvmed-mortal; do [ $? = 137 ] || exit; done"
 GROWN = 80 << 20
 
 
-@soak_only
+@pytest.mark.soak
 class DeathsInRequestsTest(Apart):
     """Each is started again at once, takes the step at which it has died, and dies at the next."""
 

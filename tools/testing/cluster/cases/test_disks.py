@@ -5,10 +5,12 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from rig import Disk
 
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.host import argument_of
 
 SECTOR = 512
@@ -32,33 +34,33 @@ class DisksTest(NodeCase):
         self.assert_refused("disk create /dev/vda --name spare --force", "/dev/vda", "/run/m")
         self.node.machine.run("umount /run/m; wipefs -q -a /dev/vda")
 
-    @soak_only
+    @pytest.mark.soak
     def test_disk_held_by_another_device_is_refused(self) -> None:
         self.node.machine.run("dmsetup create foreign --table '0 2048 linear /dev/vda 0'")
         self.assert_refused("disk create /dev/vda --name spare --force", "/dev/vda", "foreign")
         self.node.machine.run("dmsetup remove foreign")
 
-    @soak_only
+    @pytest.mark.soak
     def test_swap_is_refused(self) -> None:
         self.node.machine.run("mkswap /dev/vda >/dev/null && swapon /dev/vda")
         self.assert_refused("disk create /dev/vda --name spare --force", "/dev/vda", "swap")
         self.node.machine.run("swapoff /dev/vda; wipefs -q -a /dev/vda")
 
-    @soak_only
+    @pytest.mark.soak
     def test_file_system_needs_force(self) -> None:
         self.node.machine.run("mkfs.ext4 -q /dev/vda")
         self.assert_refused("disk create /dev/vda --name spare", "ext4", "--force")
         self.node.ctl("disk create /dev/vda --name spare --force")
         self.node.ctl("disk delete spare --yes")
 
-    @soak_only
+    @pytest.mark.soak
     def test_no_disk_and_small_disk_are_refused(self) -> None:
         self.assert_refused("disk create /dev/nothing", "/dev/nothing")
         self.assert_refused("disk create /dev/null", "/dev/null", "block device")
         self.assert_refused("disk create /dev/vdb --name tiny", "/dev/vdb")
         self.assert_refused(f"disk create {self.device_of('disk0')} --name again", "d0")
 
-    @soak_only
+    @pytest.mark.soak
     def test_volume_waits_for_a_missing_disk(self) -> None:
         self.node.ctl("volume create v1 --size 64M --legs 4")
         hardware = self.node.machine.hardware
@@ -76,7 +78,7 @@ class DisksTest(NodeCase):
         self.assertIn("dnvme-front-", self.node.leftovers())
         self.delete("v1")
 
-    @soak_only
+    @pytest.mark.soak
     def test_last_good_disk_fails_while_the_other_is_replaced(self) -> None:
         """dm-raid reads its superblock then. Its gate holds that until the daemon has decided."""
         run = self.node.machine.run
@@ -125,7 +127,7 @@ class DisksTest(NodeCase):
         for i in range(2):
             self.node.ctl(f"disk delete big{i} --yes")
 
-    @soak_only
+    @pytest.mark.soak
     def test_sizes_that_do_not_fit(self) -> None:
         self.assert_refused("volume create v1 --size 5G", "5 GiB", "free", "1023 MiB")
         self.assert_refused("volume create v1 --size 0", "size")

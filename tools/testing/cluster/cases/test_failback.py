@@ -3,12 +3,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
-from stage.case import soak_only
 from stage.cluster import Timeouts
 
 
-@soak_only
+@pytest.mark.soak
 class FailbackTest(Apart):
     """With `failover.failback_s`, which is off otherwise."""
 

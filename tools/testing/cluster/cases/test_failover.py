@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from stage import wait_until
-from stage.case import soak_only
 from stage.failover import HarmlessCase
 from stage.targets import SPARE_BLOCK, connect, device_of
 
@@ -46,7 +47,7 @@ class FailoverTest(HarmlessCase):
         self.a.machine.run("nft delete table ip killed")
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_target_is_shut_down(self) -> None:
         self.a.close_port()
         self.moves_to("b")
@@ -54,7 +55,7 @@ class FailoverTest(HarmlessCase):
         self.a.open_port()
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_target_loses_its_power(self) -> None:
         self.a.machine.power_cut()
         self.moves_to("b")
@@ -62,7 +63,7 @@ class FailoverTest(HarmlessCase):
         self.a.set_up()
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_target_stands_still(self) -> None:
         self.a.machine.pause()
         self.moves_to("b")
@@ -71,7 +72,7 @@ class FailoverTest(HarmlessCase):
         self.all_well()
         self.host.writes_go_on()
 
-    @soak_only
+    @pytest.mark.soak
     def test_target_stands_still_and_its_clock_jumps(self) -> None:
         self.a.machine.freeze()
         self.moves_to("b")
@@ -89,14 +90,14 @@ class FailoverTest(HarmlessCase):
         self.a.machine.set_link(True)
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_interface_of_target(self) -> None:
         self.a.machine.run(INTERFACE.format("down"))
         self.moves_to("b")
         self.a.machine.run(INTERFACE.format("up"))
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_links_that_flap(self) -> None:
         for side, other in [("a", "b"), ("b", "a")] * FLAPS:
             machine = {"a": self.a, "b": self.b}[side].machine
@@ -107,7 +108,7 @@ class FailoverTest(HarmlessCase):
 
     # ---- both ----
 
-    @soak_only
+    @pytest.mark.soak
     def test_link_of_host(self) -> None:
         self.host.machine.set_link(False)
         wait_until("both paths are lost", lambda: self.state("a") == self.state("b") == "failed")
@@ -115,7 +116,7 @@ class FailoverTest(HarmlessCase):
         wait_until("the head is up", lambda: self.host.of("state") == "up")
         self.host.writes_go_on()
 
-    @soak_only
+    @pytest.mark.soak
     def test_interface_of_host(self) -> None:
         self.host.machine.run(INTERFACE.format("down"))
         wait_until("both paths are lost", lambda: self.state("a") == self.state("b") == "failed")
@@ -123,7 +124,7 @@ class FailoverTest(HarmlessCase):
         wait_until("the head is up", lambda: self.host.of("state") == "up")
         self.host.writes_go_on()
 
-    @soak_only
+    @pytest.mark.soak
     def test_both_are_lost_and_the_standby_is_back_first(self) -> None:
         self.b.close_port()
         self.a.close_port()
@@ -134,7 +135,7 @@ class FailoverTest(HarmlessCase):
         self.a.open_port()
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_standby_is_lost_while_it_is_asked(self) -> None:
         self.host.start_gatekeeper("linger=20")
         self.all_well()
@@ -149,7 +150,7 @@ class FailoverTest(HarmlessCase):
 
     # ---- the host ----
 
-    @soak_only
+    @pytest.mark.soak
     def test_path_is_disconnected_and_comes_back(self) -> None:
         self.host.machine.run(["nvme", "disconnect", "-n", self.a.nqn])
         self.moves_to("b")
@@ -158,7 +159,7 @@ class FailoverTest(HarmlessCase):
         self.host.add_path(self.a)
         self.all_well()
 
-    @soak_only
+    @pytest.mark.soak
     def test_stock_host_on_the_same_export(self) -> None:
         stock = self.b.machine
         connect(stock, self.a.nqn, self.a.machine.address, self.a.port)

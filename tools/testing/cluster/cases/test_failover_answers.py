@@ -6,8 +6,9 @@ Nothing is sent to a target that has not acknowledged, and no error reaches the 
 
 from __future__ import annotations
 
+import pytest
+
 from stage import wait_until
-from stage.case import soak_only
 from stage.failover import HarmlessCase
 
 ANSWER_MS = "/sys/module/nvmet_mpath_ext/parameters/answer_ms"
@@ -18,7 +19,7 @@ PATIENT_MS = 15000
 IMPATIENT_MS = 2000
 
 
-@soak_only
+@pytest.mark.soak
 class AnswersFailoverTest(HarmlessCase):
     """The gatekeeper has moods."""
 

@@ -6,15 +6,16 @@ The load sees an error only when the head goes, and never loses what was acknowl
 
 from __future__ import annotations
 
+import pytest
+
 from stage import wait_until
-from stage.case import soak_only
 from stage.failover import HarmlessCase
 
 # That of I/O, and what a write and a read get from a disk without blocks.
 ERRORS_OF_A_DISK_THAT_GOES = {"EIO", "ENOSPC", "EOF"}
 
 
-@soak_only
+@pytest.mark.soak
 class RemovalFailoverTest(HarmlessCase):
     """What a case has removed, it makes again."""
 

@@ -10,10 +10,11 @@ import time
 from contextlib import AbstractContextManager, contextmanager
 from typing import Callable, Iterator
 
+import pytest
+
 from cases.test_fronts import HEAD, REMOVE_HEAD, AskedFronts
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import Timeouts
 from stage.load import RATE, Load
 from stage.node import BIN
@@ -303,7 +304,7 @@ class FaultsTest(Faults):
 
 
 class OneOfEachTest(Faults):
-    """Those for which `make check` has no case of their own, and is not to rely on chance."""
+    """Those for which `make check-full` has no case of their own. They are not left to chance."""
 
     def test_owner_has_one_after_the_other(self) -> None:
         first = self.nodes[0]
@@ -326,14 +327,14 @@ class OneOfEachTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsInHasteTest(FaultsTest):
     """With the shortest lease and the usual roll call, which take a slow guest for dead."""
 
     timeouts = Timeouts(lease_s=2, roll_call_ms=500)
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsWithoutFencingTest(Faults):
     """The same faults, but whoever had a member can go on writing to it."""
 
@@ -361,7 +362,7 @@ class FaultsBelowHead(Faults, AskedFronts):
         return super().is_well() and self.are_paths_well()
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfFrontsTest(FaultsBelowHead):
     """Both nodes serve the volume, and each owns a leg."""
 

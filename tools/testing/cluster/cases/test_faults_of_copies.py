@@ -7,9 +7,10 @@ its mark be lost, the next write sets it again. And a host reads one copy only.
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_faults import COUNT, OF_ONE_BURST, WELL_S, Faults
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.load import BLOCK, Load
 from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR
 
@@ -45,7 +46,7 @@ done
 """
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfCopiesTest(Faults):
     """A mirror over both nodes, whose disks lose with their power what was not flushed."""
 

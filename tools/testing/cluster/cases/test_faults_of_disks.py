@@ -8,10 +8,11 @@ from __future__ import annotations
 from contextlib import AbstractContextManager, contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases import test_faults, test_faults_of_many
 from cases.test_faults import Fault, Faults
 from stage import StorageNode
-from stage.case import soak_only
 from stage.cluster import Timeouts
 
 
@@ -50,16 +51,16 @@ class FaultsOfDisks(Faults):
         node.plug_disks()
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfDisksTest(FaultsOfDisks, test_faults.FaultsTest):
     """A mirror over both nodes."""
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfDisksOfFrontsTest(FaultsOfDisks, test_faults.FaultsOfFrontsTest):
     """Both nodes serve a host that has a head."""
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfDisksOfManyTest(FaultsOfDisks, test_faults_of_many.FaultsWithHeadsTest):
     """Three nodes with volumes of several kinds, and requests meanwhile."""

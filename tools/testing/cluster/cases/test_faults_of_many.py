@@ -7,10 +7,11 @@ from __future__ import annotations
 from contextlib import AbstractContextManager, contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases.test_faults import Fault, Faults, asked
 from rig.guest import Command
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import TAKES_HEADS
 
 VOLUMES = {
@@ -32,7 +33,7 @@ MOVED = (*VOLUMES, "spread/0", "spread/1", "spread/2")
 VISITOR = "visitor"
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfManyTest(Faults):
     """All three nodes may have a fault at the same time."""
 
@@ -104,7 +105,7 @@ class FaultsOfManyTest(Faults):
         wait_until(f"the maintenance of {name} has ended", has_ended)
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsWithHeadsTest(FaultsOfManyTest):
     """The same with heads over the legs of the spread volume."""
 

@@ -6,10 +6,11 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases import test_faults, test_faults_of_many
 from cases.test_faults import Fault, Faults
 from stage import StorageNode
-from stage.case import soak_only
 
 
 class FaultsOfParts(Faults):
@@ -42,17 +43,17 @@ class FaultsOfParts(Faults):
         self.etcd.members[0] = self.etcd.start(0)
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfPartsTest(FaultsOfParts, test_faults.FaultsTest):
     """A mirror over both nodes."""
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfPartsOfFrontsTest(FaultsOfParts, test_faults.FaultsOfFrontsTest):
     """Both nodes serve a host that has a head."""
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfPartsOfManyTest(FaultsOfParts, test_faults_of_many.FaultsWithHeadsTest):
     """Three nodes with volumes of several kinds, and requests meanwhile."""
 

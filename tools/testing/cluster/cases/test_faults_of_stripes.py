@@ -5,10 +5,11 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext
 
+import pytest
+
 from cases.test_faults import WELL_S, Fault
 from cases.test_faults_of_disks import FaultsOfDisks
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.raid import misfits
 
 # By redundancy, which is the name of the volume, too.
@@ -19,7 +20,7 @@ MEMBERS = {
 }
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfStripesTest(FaultsOfDisks):
     """store1 owns them all and keeps them: with parity a leg would start only with all members."""
 

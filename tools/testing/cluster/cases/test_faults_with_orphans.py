@@ -8,10 +8,11 @@ import time
 from contextlib import AbstractContextManager, contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases import test_faults
 from cases.test_faults import Fault, Faults
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.node import BIN
 
 # From a request to the death: before and after a step would be left alone.
@@ -71,11 +72,11 @@ class FaultsWithOrphans(Faults):
         return True
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsWithOrphansTest(FaultsWithOrphans, test_faults.FaultsTest):
     """A mirror over both nodes."""
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsWithOrphansOfFrontsTest(FaultsWithOrphans, test_faults.FaultsOfFrontsTest):
     """Both nodes serve a host that has a head."""

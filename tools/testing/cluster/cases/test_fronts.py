@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.host import argument_of
 from stage.load import Load
 
@@ -134,7 +135,7 @@ class FrontsTest(AskedFronts):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class FurtherFrontTest(AskedFronts):
     """store3 has nothing of the volume at first."""
 
@@ -166,7 +167,7 @@ class FurtherFrontTest(AskedFronts):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class StockFrontsTest(Fronts):
     """With a stock host, which sends a write again at once."""
 

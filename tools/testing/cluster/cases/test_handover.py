@@ -9,8 +9,9 @@ from contextlib import contextmanager
 from itertools import chain
 from typing import Any, Iterable, Iterator
 
+import pytest
+
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE, ClusterCase, start
 from stage.growth import fio_on_the_end, grow
 from stage.host import argument_of
@@ -208,7 +209,7 @@ class HandoverTest(Apart):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class HandoverByHandTest(HandoverTest):
     """Nobody decides it but who types it."""
 
@@ -221,7 +222,7 @@ class HandoverByHandTest(HandoverTest):
         self.activate(asked, 1, "--force")
 
 
-@soak_only
+@pytest.mark.soak
 class DaemonLossTest(Apart):
     """The daemon of the owner is gone, and its kernel goes on serving hosts."""
 
@@ -253,7 +254,7 @@ dmsetup load $name --table "$table" && dmsetup resume $name
 HOLDS = "dmsetup status --noflush | grep '^dnvme-rdata-.* H [0-9]* [1-9][0-9]* [0-9]*$'; true"
 
 
-@soak_only
+@pytest.mark.soak
 class MemberHoldsTest(Apart):
     """Writes of the owner wait for a member, which is well again, when it is to let go."""
 
@@ -286,7 +287,7 @@ class MemberHoldsTest(Apart):
 class NodeLossTest(Apart):
     """A mirror over both nodes; one of them loses its power, and comes back."""
 
-    @soak_only
+    @pytest.mark.soak
     def test_standby_is_lost_with_a_copy(self) -> None:
         """What waits for the lease meanwhile must not fail when the copy is given up."""
         first, second = self.nodes
@@ -299,6 +300,7 @@ class NodeLossTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
+    @pytest.mark.check
     def test_owner_is_lost_with_a_copy(self) -> None:
         """First its daemon, for which nothing moves."""
         first, second = self.nodes
@@ -332,7 +334,7 @@ class NodeLossTest(Apart):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class HostViewTest(Apart):
     """Everybody is well, but the host has lost its way to the owner. The store is with store1."""
 

@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import BIN
 
@@ -34,7 +35,7 @@ class Forwarded(Apart):
         self.host.machine.run(f"{BIN}/dnvmectl --timeout 600 --socket {SOCKET} {arguments}")
 
 
-@soak_only
+@pytest.mark.soak
 class HostConnectTest(Forwarded):
     """A mirror with a standby."""
 
@@ -54,7 +55,7 @@ class HostConnectTest(Forwarded):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class HostFollowsTest(Forwarded):
     """store3 has nothing of the volume at first."""
 

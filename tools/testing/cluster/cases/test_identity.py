@@ -5,10 +5,11 @@ from __future__ import annotations
 
 import unittest
 
+import pytest
+
 from rig import Disk, Machine, Rig
 
 from stage import wait_until
-from stage.case import soak_only
 from stage.guests import kernel, make_rig
 from stage.targets import HEAD, WRITERS, HeadHost
 
@@ -23,7 +24,7 @@ echo 1b36 0010 ffffffff ffffffff 0 0 0 > new_id
 """
 
 
-@soak_only
+@pytest.mark.soak
 class IdentityTest(unittest.TestCase):
     """One namespace behind two controllers, and another one."""
 

@@ -6,8 +6,9 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import Iterator
 
+import pytest
+
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 
 from cases.test_faults import Faults
 from cases.test_handover import awaits_new_owner
@@ -28,12 +29,12 @@ class InvitationTest(Faults):
             self.wait_served_by(1)
             self.assertEqual(second.machine.run(CONTROLLERS).stdout, connection)
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_is_lost_before_that(self) -> None:
         with self.invited(), self.loses_power(self.nodes[0]):
             self.wait_served_by(1, "degraded")
 
-    @soak_only
+    @pytest.mark.soak
     def test_so_is_the_next_one_which_returns_with_its_connection(self) -> None:
         first, second = self.nodes
         with self.invited(), self.stands_still(second):

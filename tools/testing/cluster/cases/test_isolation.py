@@ -4,9 +4,10 @@ the store: dnvmed/isolation.h."""
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_sites_of_legs import FRONTS, SitesOfFronts, SitesOfLegs, SitesOfLegsWithHeads
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 
 # The node's own firewall answers in place of the others.
@@ -34,7 +35,7 @@ class Isolated(SitesOfLegs):
         wait_until("no node is isolated", lambda: not self.is_told())
 
 
-@soak_only
+@pytest.mark.soak
 class IsolatedTest(Isolated):
     def test_others_get_all_of_the_volume(self) -> None:
         self.endure_with_either_owner("")
@@ -47,7 +48,7 @@ class IsolatedTest(Isolated):
         super().heal()
 
 
-@soak_only
+@pytest.mark.soak
 class IsolatedWithHeadsTest(Isolated, SitesOfLegsWithHeads):
     """In two sites, of which it does not make its own the winner."""
 
@@ -57,13 +58,13 @@ class IsolatedWithHeadsTest(Isolated, SitesOfLegsWithHeads):
         self.endure_with_either_owner("")
 
 
-@soak_only
+@pytest.mark.soak
 class IsolatedFrontTest(Isolated, SitesOfFronts):
     def test_other_front_goes_on(self) -> None:
         self.endure_with_head(FRONTS)
 
 
-@soak_only
+@pytest.mark.soak
 class IsolatedUnawaresTest(Isolated):
     """The negative run."""
 

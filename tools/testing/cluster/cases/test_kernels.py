@@ -3,14 +3,13 @@
 
 from __future__ import annotations
 
-import unittest
+import pytest
 
 from cases.test_handover import Apart
-from stage.guests import kernel
 from stage.load import Load
 
 
-@unittest.skipUnless(kernel(1) != kernel(2), "needs two kernels")
+@pytest.mark.mixed_kernels
 class KernelsTest(Apart):
     """Each node has a member that the other one writes to while it owns the volume."""
 

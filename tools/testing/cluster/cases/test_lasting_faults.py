@@ -10,6 +10,8 @@ import re
 import time
 from itertools import product
 
+import pytest
+
 from cases.test_faults import BEYOND_KEEP_ALIVE_S, WELL_S, Fault, Faults, FaultsBelowHead, UnderWay
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import REMOVE_HEAD
@@ -17,7 +19,6 @@ from cases.test_handover import awaits_new_owner
 from cases.test_leg_heads import CREATE, LegHeads
 from cases.test_sites_of_legs import LEGS, PREFERS_A, SitesOfLegs
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import Timeouts
 from stage.host import argument_of
 from stage.load import Load
@@ -44,7 +45,7 @@ class OwnerIsCutOffTest(Faults):
     def test_mirror_goes_where_they_are(self) -> None:
         self.goes_to_store2(*self.connected_far_mirror())
 
-    @soak_only
+    @pytest.mark.soak
     def test_so_does_a_volume_without_redundancy(self) -> None:
         self.nodes[0].ctl("volume create v1 --size 64M --node store1 --standbys 1 "
                           "--place 0.0=disk2")
@@ -62,7 +63,7 @@ class OwnerIsCutOffTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LegIsOutOfReachTest(Faults):
     """Only store1, which serves the host, loses the owner of a leg. It has no head to ask."""
 
@@ -85,7 +86,7 @@ class LegIsOutOfReachTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class StandbyIsOutOfReachTest(Faults):
     """The host has no connection to the first of two standbys."""
 
@@ -123,7 +124,7 @@ class StandbyIsOutOfReachTest(Faults):
         return "fewer hosts" in told.stdout
 
 
-@soak_only
+@pytest.mark.soak
 class MembersAreOutOfReachTest(Faults):
     """The node of the standby has no member, so nobody knows that it would reach none."""
 
@@ -145,7 +146,7 @@ class MembersAreOutOfReachTest(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class FrontCannotStartTest(FaultsBelowHead):
     """That of store1 is reopened, and has not connected yet when its link stops bringing it blocks.
     So it sends no write by which store1 could notice."""
@@ -288,7 +289,7 @@ class LastingFaults(FaultsOfDisks):
         wait_until("it has its first owner again", is_back, WELL_S)
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsTest(LastingFaults):
     """A mirror over both nodes, with a stock host."""
 
@@ -308,7 +309,7 @@ class LastingFaultsWithHead(LastingFaults, FaultsBelowHead):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsWithHeadTest(LastingFaultsWithHead):
     """A mirror over both nodes, for which the head asks by itself."""
 
@@ -320,7 +321,7 @@ class LastingFaultsWithHeadTest(LastingFaultsWithHead):
         self.outlast_with_head()
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
     """Both nodes serve the host, and each owns a leg."""
 
@@ -332,7 +333,7 @@ class LastingFaultsOfFrontsTest(LastingFaultsWithHead):
         self.outlast_with_head()
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsOfLegsTest(LastingFaults, LegHeads):
     """Three nodes; store1 serves a stock host, and has a head over the leg that is moved."""
 
@@ -345,7 +346,7 @@ class LastingFaultsOfLegsTest(LastingFaults, LegHeads):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsOfTopTest(LastingFaults):
     """The same volume on nodes without heads; what is moved is the volume on top."""
 
@@ -359,7 +360,7 @@ class LastingFaultsOfTopTest(LastingFaults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsOfSitesTest(LastingFaults, SitesOfLegs):
     """Two nodes, each of which is a site and owns a leg; store1 serves a stock host."""
 
@@ -373,7 +374,7 @@ class LastingFaultsOfSitesTest(LastingFaults, SitesOfLegs):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LastingFaultsOfPreferredSiteTest(LastingFaultsOfSitesTest):
     """That of store1."""
 

@@ -3,14 +3,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import GOES_ON
 
 
-@soak_only
+@pytest.mark.soak
 class LeaveTest(Apart):
     """A mirror over store1 and store2, which have a controller each; store3 has nothing of it."""
 
@@ -68,7 +69,7 @@ class LeaveTest(Apart):
         self.connect_to(1, nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class FirstStandbyLeaveTest(Apart):
     """With guests of its own: of those of LeaveTest a node is deleted."""
 

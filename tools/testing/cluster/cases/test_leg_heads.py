@@ -5,10 +5,11 @@ from __future__ import annotations
 
 from itertools import cycle
 
+import pytest
+
 from cases.test_combinations import REDUNDANCIES, Kind, Lives
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE, TAKES_HEADS
 from stage.growth import fio_on_the_end, grow
 from stage.host import argument_of
@@ -63,7 +64,7 @@ class LegHeads(Apart):
         self.assertIn(done.status, (0, GOES_ON), done.stderr)
 
 
-@soak_only
+@pytest.mark.soak
 class LegHeadsTest(LegHeads):
     """No node is taken for lost, however slow."""
 
@@ -97,7 +98,7 @@ class LegHeadsTest(LegHeads):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LegHeadsAndLossesTest(LegHeads):
     """The leader takes the leg from a node that is lost, and the head finds it."""
 
@@ -177,7 +178,7 @@ class LegHeadsAndLossesTest(LegHeads):
         self.delete_leaves_nothing(argument_of(lines[0], "-n"))
 
 
-@soak_only
+@pytest.mark.soak
 class LegHeadsOfAllKindsTest(Lives):
     """From creation to deletion."""
 

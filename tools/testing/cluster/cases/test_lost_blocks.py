@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
-from stage.case import NodeCase, soak_only
+import pytest
+
+from stage.case import NodeCase
 from stage.growth import fio_on_the_end
 from stage.host import argument_of
 from stage.load import Load
@@ -13,7 +15,7 @@ MIB = 64
 POWER_CUTS = 8
 
 
-@soak_only
+@pytest.mark.soak
 class LostBlocksTest(NodeCase):
     """One node, whose volume has a block in its pool for each of its own."""
 

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
@@ -32,6 +33,7 @@ class MemberTest(ClusterCase):
     keep_state = True
     further_disks = ["b"]
 
+    @pytest.mark.check
     def test_member_is_lost_and_comes_back(self) -> None:
         first, second = self.nodes
         first.ctl(CREATE)
@@ -70,7 +72,7 @@ class MemberTest(ClusterCase):
         first.ctl("volume delete v1 --yes")
         self.assertEqual(self.leftovers(first), "")
 
-    @soak_only
+    @pytest.mark.soak
     def test_disk_of_a_member_hangs(self) -> None:
         """It answers neither with success nor with an error. The connection to it is given up, and
         the volume goes on without; what hung is no harm when it ends."""

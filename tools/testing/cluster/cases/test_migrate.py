@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from cases.test_systemd import Installed
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import CONFIG_PATH, join
 from stage.host import argument_of
 from stage.load import Load
@@ -24,7 +25,7 @@ endpoints = {endpoints}
 """
 
 
-@soak_only
+@pytest.mark.soak
 class MigrateTest(Installed):
     """store1 is installed, and has the embedded store."""
 

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import struct
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.growth import fio_on_the_end
 from stage.node import CRAWL, HURRY
 from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR, wait_unmarked
@@ -86,7 +87,7 @@ class MissedTest(Missed):
         self.owner.boot()
         self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
 
-    @soak_only
+    @pytest.mark.soak
     def test_it_gets_no_more_than_it_has_missed(self) -> None:
         self.write_without_it()
         self.owner.machine.power_cut()
@@ -94,7 +95,7 @@ class MissedTest(Missed):
         self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
         self.assertLess(self.other.bytes_written("disk2"), REGIONS * REGION // 2)
 
-    @soak_only
+    @pytest.mark.soak
     def test_dm_raid_by_itself_forgets_that(self) -> None:
         """The negative run: the array is assembled once as by anybody, before dnvmed is there."""
         near, _ = self.owner.record("v1")["legs"][0]["members"]
@@ -106,7 +107,7 @@ class MissedTest(Missed):
         self.owner.start_daemon()
         self.assertEqual(self.words_after_its_return(), [["new"], ["old"]])
 
-    @soak_only
+    @pytest.mark.soak
     def test_write_that_was_under_way_when_both_failed(self) -> None:
         """Nobody was told that it is done, but reads must not find now one and now the other.
 
@@ -158,7 +159,7 @@ class MissedTest(Missed):
                                "iflag=fullblock oflag=direct", stdin=bytes(head[PAGE:]))
 
 
-@soak_only
+@pytest.mark.soak
 class ThirdCopyTest(Missed):
     """Another one is rebuilt as a whole while it is away, for which dm-raid erases the bitmap."""
 
@@ -178,7 +179,7 @@ class ThirdCopyTest(Missed):
         self.assertEqual(found, ["new"])
 
 
-@soak_only
+@pytest.mark.soak
 class LostAgainTest(Apart):
     """A member of a raid10 is lost once more while it gets what it has missed."""
 

@@ -6,11 +6,12 @@ from __future__ import annotations
 from contextlib import ExitStack, contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases.test_caches import DO_NOT_WRITE_THROUGH
 from cases.test_faults import Fault, Faults, asked
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import CRAWL, HURRY
 
@@ -119,7 +120,7 @@ class MoveTest(Moves):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class MoveCachesTest(Moves):
     """The disk that it has come to loses its power at once, and what it had in its cache."""
 
@@ -165,7 +166,7 @@ class MoveCachesTest(Moves):
         return found
 
 
-@soak_only
+@pytest.mark.soak
 class FaultsOfMovesTest(Faults, Moves):
     """Either node can own it, and it is on its way to another disk most of the time."""
 
@@ -206,7 +207,7 @@ class FaultsOfMovesTest(Faults, Moves):
             yield
 
 
-@soak_only
+@pytest.mark.soak
 class DrainOfOnlyCopiesTest(Moves):
     """A stripe over three nodes, whose owner's node is emptied."""
 

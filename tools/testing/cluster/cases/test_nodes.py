@@ -5,8 +5,9 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
@@ -32,7 +33,7 @@ TABLES_AND_EXPORTS = f"dmsetup table; grep -rs . {NVMET}; find {NVMET} -type l"
 OF_ONE_START = r"(?<= dnvme) \d+ |(?<= raid1) .* (?=region_size)"
 
 
-@soak_only
+@pytest.mark.soak
 class NodesTest(ClusterCase):
     """store1 serves the volume. The kernel's own multipath is as the distribution has it."""
 

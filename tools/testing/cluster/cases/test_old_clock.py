@@ -5,12 +5,13 @@ from __future__ import annotations
 
 from typing import Callable
 
+import pytest
+
 from rig.guest import Command
 
 from cases.test_fronts import PATIENCE, AskedFronts
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 
 # The longest. Two thirds of it are left when the owner goes on, for the host to connect and read;
 # on a slow machine it may run out before.
@@ -26,7 +27,7 @@ READS_IN_FRONT = ("cat /sys/block/dm-$(dmsetup info -c --noheadings -o minor "
                   "$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*'))/inflight")
 
 
-@soak_only
+@pytest.mark.soak
 class OldClockTest(Apart):
     """Its daemon is gone, so nothing but its kernel is between the host and that copy."""
 
@@ -68,7 +69,7 @@ class OldClockTest(Apart):
         return read
 
 
-@soak_only
+@pytest.mark.soak
 class PausedFrontTest(AskedFronts):
     """Both nodes serve the volume, and the host keeps its connection to the one that stands still.
     Its daemon is gone, too."""

@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.host import argument_of
 from stage.load import Load
 
@@ -41,7 +43,7 @@ class OldCopiesTest(NodeCase):
         host.disconnect(argument_of(line, "-n"))
         self.delete("v1", 1)
 
-    @soak_only
+    @pytest.mark.soak
     def test_pair_of_a_raid10_starts_from_its_old_copy(self) -> None:
         """The other pair has written down that this one has failed."""
         places = " ".join(f"--place 0.{i}=d{i}" for i in range(4))
@@ -61,7 +63,7 @@ class OldCopiesTest(NodeCase):
         self.assertEqual(self.read(), "O")
         self.delete("v1")
 
-    @soak_only
+    @pytest.mark.soak
     def test_lost_copies_are_not_taken_for_new(self) -> None:
         """Two of four are lost, writing goes on, and then only those two are there."""
         self.node.ctl("volume create v1 --size 32M --redundancy raid1:4")

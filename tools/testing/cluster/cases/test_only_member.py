@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import HOLDS, Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.host import argument_of
 from stage.load import Load
 
@@ -42,7 +43,7 @@ class OnlyMemberTest(Apart):
         first.start_daemon()
         self.delete_leaves_nothing(argument_of(line, "-n"))
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_that_was_replaced_goes_on_without_its_daemon(self) -> None:
         """Its kernel finds the member gone, and nobody has cut its host off yet."""
         first, second = self.nodes

@@ -3,12 +3,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from rig.guest import Command
 
 from cases.test_handover import Apart
 from cases.test_own_disk_hangs import OwnDiskHangs
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import BIN
 from stage.raid import wait_unmarked
@@ -34,7 +35,7 @@ class OrphanOfAGateTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
-    @soak_only
+    @pytest.mark.soak
     def test_node_can_be_halted(self) -> None:
         first = self.nodes[0]
         dead, _, nqn = self.die_behind_a_gate()
@@ -66,7 +67,7 @@ class OrphanOfAGateTest(Apart):
         return dead, device, nqn
 
 
-@soak_only
+@pytest.mark.soak
 class OrphanOfADiskTest(OwnDiskHangs):
     """What it waits for lasts, and the node has other things to do."""
 

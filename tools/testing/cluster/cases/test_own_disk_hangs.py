@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_fronts import REMOVE_HEAD, AskedFronts
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.two_writes import TwoWrites
 
@@ -37,7 +38,7 @@ class OwnDiskHangs(Apart):
         wait_until("v2 is gone", lambda: uuid not in first.machine.run("dmsetup ls").stdout)
 
 
-@soak_only
+@pytest.mark.soak
 class OwnDiskHangsTest(OwnDiskHangs):
     """Requests meanwhile."""
 
@@ -81,7 +82,7 @@ class OwnDiskHangsTest(OwnDiskHangs):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class OwnerIsStuckTest(Apart):
     """A disk of the owner's node answers nothing. The mirrors have another half."""
 
@@ -160,7 +161,7 @@ class OwnerIsStuckTest(Apart):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class FrontIsStuckTest(AskedFronts):
     """The same where both nodes serve the host. Only the leg of store1 has the disk: so all that
     the load has under way comes to wait there, half of it through the front of store1."""

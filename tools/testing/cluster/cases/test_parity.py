@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from stage import StorageNode, wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
@@ -25,7 +27,7 @@ def wait_for_the_way_out(asked: StorageNode) -> None:
                lambda: "--force-stale" in asked.ctl_json("volume show v1").get("problem", ""))
 
 
-@soak_only
+@pytest.mark.soak
 class LostDiskTest(NodeCase):
     """One node loses its power, and a disk with it. No write is under way then, so nothing may be
     wrong; dm-raid knows no better than that some were."""
@@ -58,7 +60,7 @@ class LostDiskTest(NodeCase):
         self.delete("v1", 1)
 
 
-@soak_only
+@pytest.mark.soak
 class LostOwnerTest(ClusterCase):
     """Three nodes with two disks each, and a raid5 with a standby on store2."""
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.raid import raid_is_idle
 
 TRACE = """
@@ -62,7 +64,7 @@ class FailureBeforeSuspendTest(NodeCase):
         self.assertEqual(events[:2], ["failure", "suspend"])
 
 
-@soak_only
+@pytest.mark.soak
 class FailureInSuspendTest(NodeCase):
     """The negative run, on stock parts."""
 

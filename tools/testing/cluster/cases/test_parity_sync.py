@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from cases.test_parity import FORCE, parity_misfits, wait_for_the_way_out
 from stage import StorageNode, wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.growth import MIB, fio_on_the_end, resize_behind_its_back, size_of
 from stage.load import Load
 from stage.node import CRAWL, GOES_ON, HURRY
@@ -45,7 +47,7 @@ class InterruptedGrowthTest(NodeCase):
         self.delete("v1")
 
 
-@soak_only
+@pytest.mark.soak
 class LostWhileGrowingTest(Apart):
     """store1 owns a volume, usually a raid5. store2 has one member, and loses its power."""
 
@@ -145,7 +147,7 @@ class LostWhileGrowingTest(Apart):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class LostWhileSyncingTest(Apart):
     """A raid6 with a standby, and so with a lease. md goes on with its resync without a member."""
 

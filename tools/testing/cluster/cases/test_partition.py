@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import Host, StorageNode, wait_until
-from stage.case import soak_only
 
 FRONT = "$(ls /dev/mapper/dnvme-front-*)"
 LEG_HOLDS = "dmsetup status /dev/mapper/dnvme-leg-* | grep -E ' E [0-9]+ [1-9]'"
@@ -54,7 +55,7 @@ class PartitionTest(Apart):
         second.ctl("host delete reader --yes")
         self.delete_leaves_nothing(nqn)
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_does_without_what_it_does_not_reach(self) -> None:
         """Both reach the store and the host: the owner stays, and is believed."""
         load, nqn = self.loaded_mirror()
@@ -70,11 +71,11 @@ class PartitionTest(Apart):
         load.assert_verified()
         self.delete_leaves_nothing(nqn)
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_without_a_member_does_not_read_zeros(self) -> None:
         self.assertEqual(self.read_by_the_owner_before(lease_is_over=True), b"")
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_that_is_not_waited_for_reads_zeros(self) -> None:
         self.assertEqual(self.read_by_the_owner_before(lease_is_over=False), bytes(4096))
 

@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from rig import Disk
 from rig.network import partition_rules
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.host import argument_of
 from stage.load import Load
 from stage.node import NVMET
@@ -49,7 +51,7 @@ class PortalsTest(NodeCase):
         self.device = self.host[0].connect(lines[0])
         self.host[0].machine.run(lines[1])
 
-    @soak_only
+    @pytest.mark.soak
     def test_links_are_lost_under_load(self) -> None:
         """First one, and when that is back, the other."""
         load = Load(self.host[0], self.device)
@@ -63,7 +65,7 @@ class PortalsTest(NodeCase):
         load.assert_verified()
         self.delete_v1()
 
-    @soak_only
+    @pytest.mark.soak
     def test_address_is_lost(self) -> None:
         """Its port cannot listen any more once it was closed, as for the detach of another host."""
         store, address = self.node.machine, f"{ADDRESSES[1]}/24 dev eth0"
@@ -80,7 +82,7 @@ class PortalsTest(NodeCase):
         self.node.ctl("host delete other --yes")
         self.delete_v1()
 
-    @soak_only
+    @pytest.mark.soak
     def test_interface_is_renamed(self) -> None:
         """That is told for as long as it is down; under its new name it serves as before."""
         store = self.node.machine

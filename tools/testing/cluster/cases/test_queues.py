@@ -11,10 +11,11 @@ import time
 from contextlib import contextmanager
 from typing import Iterator
 
+import pytest
+
 from cases.test_faults import BEYOND_KEEP_ALIVE_S
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE, configure
 from stage.host import argument_of
 
@@ -26,7 +27,7 @@ ON_EACH_QUEUE = "tools/testing/cluster/guest/each_queue.py"
 ENDING = "grep -l nvmet_sq_destroy /proc/[0-9]*/stack 2>/dev/null | wc -l"
 
 
-@soak_only
+@pytest.mark.soak
 class ManyQueuesTest(Apart):
     """store1 serves volumes whose only members are on store2, and one of its own."""
 

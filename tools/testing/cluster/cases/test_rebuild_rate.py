@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import uuid
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 from stage.node import CRAWL, HURRY
 
@@ -87,7 +88,7 @@ class Rebuilt(Apart):
         self.delete_leaves_nothing(self.nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class RebuildRateTest(Rebuilt):
     """With two copies, or one."""
 
@@ -112,7 +113,7 @@ class RebuildRateTest(Rebuilt):
         self.assert_enough_without()
 
 
-@soak_only
+@pytest.mark.soak
 class RebuildOfManyTest(Rebuilt):
     """With three members and more."""
 

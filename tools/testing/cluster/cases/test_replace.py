@@ -3,13 +3,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.host import argument_of
 from stage.load import Load
 
 
-@soak_only
+@pytest.mark.soak
 class ReplaceTest(NodeCase):
     """One node and one host. In the end nothing of the volume is where it was."""
 

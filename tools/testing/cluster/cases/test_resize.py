@@ -5,11 +5,13 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from rig import Disk
 
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.cluster import ClusterCase
 from stage.growth import MIB, fio_on_the_end, grow, resize_behind_its_back, size_of
 from stage.host import Host, argument_of
@@ -44,7 +46,7 @@ class Volume:
         fio_on_the_end(self.host, self.device, mib, **options)
 
 
-@soak_only
+@pytest.mark.soak
 class ResizeTest(NodeCase):
     """One node, one host, every redundancy."""
 
@@ -103,7 +105,7 @@ class ResizeTest(NodeCase):
         self.assertEqual(int(status[4].split("/")[1]), sectors * SECTOR // 4096)
 
 
-@soak_only
+@pytest.mark.soak
 class ThinTest(NodeCase):
     """One node, one host, and a disk that is smaller than its volume."""
 
@@ -131,7 +133,7 @@ class ThinTest(NodeCase):
         return int(leg["pool_data_bytes"]) >> 20
 
 
-@soak_only
+@pytest.mark.soak
 class ThinNodesTest(Apart):
     """Mirrors over both nodes, of which the second, with the standby, is away for a while."""
 
@@ -158,7 +160,7 @@ class ThinNodesTest(Apart):
         self.delete_all()
 
 
-@soak_only
+@pytest.mark.soak
 class ResizeNodesTest(ClusterCase):
     """store1 serves a volume with members on both nodes."""
 
@@ -194,7 +196,7 @@ class ResizeNodesTest(ClusterCase):
         volume.grow(16)
 
 
-@soak_only
+@pytest.mark.soak
 class LateStandbyTest(Apart):
     """store1 owns it. A stock host uses no path with another size than it has seen last, until it
     looks at that path again."""

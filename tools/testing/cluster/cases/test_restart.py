@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from rig import Machine
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.guests import kernel
 from stage.host import argument_of
@@ -25,7 +26,7 @@ class RestartTest(ClusterCase):
     keep_state = True
     further_disks = ["b"]
 
-    @soak_only
+    @pytest.mark.soak
     def test_owner_loses_power_under_load(self) -> None:
         """What it had sent may still be on its way when it is back: that is fenced off first.
 

@@ -3,8 +3,9 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
-from stage.case import soak_only
 from stage.cluster import LONG_LEASE, start
 from stage.load import Load
 
@@ -13,7 +14,7 @@ NO_NEW_CONNECTIONS = """nft 'table ip closed {
 }'"""
 
 
-@soak_only
+@pytest.mark.soak
 class RollCallTest(Apart):
     """A mirror over both nodes under load; store1 owns it."""
 

@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from rig import Disk
 from stage import StorageNode, wait_until
-from stage.case import NodeCase, soak_only
+from stage.case import NodeCase
 from stage.growth import fio_on_the_end, grow
 from stage.host import Host, argument_of
 from stage.load import Load
@@ -19,7 +21,7 @@ def sector_size(host: Host, device: str) -> int:
     return int(host.machine.run(["blockdev", "--getss", device]).stdout)
 
 
-@soak_only
+@pytest.mark.soak
 class MixedSectorsTest(Apart):
     """Only a further disk of store2 has large sectors."""
 
@@ -49,7 +51,7 @@ class MixedSectorsTest(Apart):
         self.addCleanup(node.ctl, "disk delete large --yes")
 
 
-@soak_only
+@pytest.mark.soak
 class LargeSectorsTest(NodeCase):
     """One node with four such disks, and one host."""
 

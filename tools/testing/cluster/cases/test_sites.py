@@ -6,9 +6,10 @@ from __future__ import annotations
 import time
 from typing import Callable
 
+import pytest
+
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 
 # To the NVMe target of the node that runs it.
@@ -32,7 +33,7 @@ class SitesTest(Apart):
         self.endure(self.link_is_cut, self.both_links_are_cut, self.storage_switch_is_gone,
                     self.site_loses_power)
 
-    @soak_only
+    @pytest.mark.soak
     def test_their_variants(self) -> None:
         self.endure(self.unused_link_is_cut, self.both_are_cut_while_b_owns_it,
                     self.only_switch_is_gone)

@@ -3,11 +3,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_faults import Faults
 from cases.test_fronts import REMOVE_HEAD, AskedFronts
 from cases.test_leg_heads import paths_of
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import TAKES_HEADS
 from stage.load import Load
 
@@ -83,7 +84,7 @@ class SitesOfLegs(Faults):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class SitesOfLegsTest(SitesOfLegs):
     """The leader moves what there is to move."""
 
@@ -106,7 +107,7 @@ class SitesOfLegsWithHeads(SitesOfLegs):
         return super().part()
 
 
-@soak_only
+@pytest.mark.soak
 class SitesOfLegsWithHeadsTest(SitesOfLegsWithHeads):
     def test_preferred_site_gets_all_of_the_volume(self) -> None:
         self.endure_with_either_owner(PREFERS_A)
@@ -128,7 +129,7 @@ class SitesOfFronts(SitesOfLegs, AskedFronts):
         self.delete_leaves_nothing(nqn)
 
 
-@soak_only
+@pytest.mark.soak
 class SitesOfFrontsTest(SitesOfFronts):
     def test_preferred_site_goes_on(self) -> None:
         self.endure_with_head(f"{FRONTS} {PREFERS_A}")

@@ -3,16 +3,17 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.growth import fio_on_the_end, grow
 from stage.load import Load
 from stage.node import GOES_ON
 from stage.two_writes import hang, has_write
 
 
-@soak_only
+@pytest.mark.soak
 class SpreadTest(Apart):
     """Two mirrors: store1 owns v1/0 and store2 v1/1; each stands by for the other."""
 

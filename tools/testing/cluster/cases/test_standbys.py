@@ -3,13 +3,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 
 
-@soak_only
+@pytest.mark.soak
 class StandbysTest(Apart):
     """store1 owns the volume, store2 gets the standby."""
 

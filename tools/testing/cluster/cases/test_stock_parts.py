@@ -4,9 +4,10 @@ dm-stripe over dm-raid behind the kernel's target, on both nodes. The load has t
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_unfenced import SIZE, lose_answers, return_after_overwrite
 from stage import Host, StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.load import Load
 from stage.stock import NQN, export, export_as_second_path
@@ -28,7 +29,7 @@ dmsetup create volume --table "0 131072 striped 2 128 /dev/mapper/leg1 0 /dev/ma
 UNDER_WAY = "awk '{ sum += $2 } END { print sum }' /sys/block/dm-*/inflight"
 
 
-@soak_only
+@pytest.mark.soak
 class StockPartsTest(ClusterCase):
     """store2 has the disks. The host prefers store1, and falls back to store2."""
 

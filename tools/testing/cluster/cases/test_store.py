@@ -6,11 +6,12 @@ from __future__ import annotations
 import time
 from typing import Any
 
+import pytest
+
 from rig import Machine
 
 from cases.test_handover import UNDISTURBED_S, Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import CONNECTIONS, ClusterCase
 from stage.load import Load
 
@@ -19,7 +20,7 @@ SILENCE = "has not answered since"
 OUTAGE_S = 60
 
 
-@soak_only
+@pytest.mark.soak
 class StoreTest(ClusterCase):
     """etcd has three members, on the machine of the host: it shall not die with a storage node."""
 
@@ -87,7 +88,7 @@ class StoreTest(ClusterCase):
         return self.nodes[0].ctl_json("status")
 
 
-@soak_only
+@pytest.mark.soak
 class StoreReturnsTest(Apart):
     """A mirror with a standby. When the store is back the leases of all daemons have run out."""
 
@@ -128,7 +129,7 @@ class StoreReturnsTest(Apart):
             load.wait_writes()
 
 
-@soak_only
+@pytest.mark.soak
 class StoreOnTheNodesTest(Apart):
     """As the admin guide has it: each of three nodes has a member, and all ask store1's first."""
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from rig import Disk, RigError
 from rig.guest import Command
 
 from cases.test_handover import Apart
 from cases.test_orphans import DIRECT_IO
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import join
 from stage.etcd import Etcd
 from stage.guests import kernel
@@ -92,7 +93,7 @@ class Installed(Apart):
                           "systemctl poweroff")
 
 
-@soak_only
+@pytest.mark.soak
 class SystemdTest(Installed):
     """The last one leaves store1 switched off."""
 
@@ -182,7 +183,7 @@ class SystemdTest(Installed):
         load.assert_verified()
 
 
-@soak_only
+@pytest.mark.soak
 class SystemdShutdownTest(Installed):
     """The last one leaves store1 hanging."""
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from cases.test_handover import BELIEVED_S, Apart
 from cases.test_sites import CUT_LINK, MEND_LINK
 from stage import Host, StorageNode, wait_until
-from stage.case import soak_only
 from stage.load import Load
 
 
@@ -19,7 +20,7 @@ def clock_of(host: Host) -> tuple[float, float]:
     return read - time.time(), read - before
 
 
-@soak_only
+@pytest.mark.soak
 class TwoHostsTest(Apart):
     """store1 owns it; store2 has the standby, and its only member: mirrors would not order what
     both write at once. The second host is on store3, which has nothing of it."""

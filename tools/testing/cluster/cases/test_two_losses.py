@@ -3,18 +3,19 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_faults import FaultsBelowHead
 from cases.test_faults_of_disks import FaultsOfDisks
 from cases.test_fronts import ANSWER_AGAIN, LOSE_ANSWERS, REMOVE_HEAD
 from cases.test_unfenced import ANSWERS
 from stage import wait_until
-from stage.case import soak_only
 from stage.cluster import ClusterCase
 from stage.host import argument_of
 from stage.load import Load
 
 
-@soak_only
+@pytest.mark.soak
 class TwoLossesTest(ClusterCase):
     """Each of three nodes has a copy and a controller."""
 
@@ -61,7 +62,7 @@ class TwoLossesTest(ClusterCase):
         return sum(member["sync"] == "in-sync" for member in leg["members"])
 
 
-@soak_only
+@pytest.mark.soak
 class StandbyWithoutItsDiskTest(FaultsOfDisks, FaultsBelowHead):
     """A head loses the owner, and asks a standby that waits for the disk of its member."""
 

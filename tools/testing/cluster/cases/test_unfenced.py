@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+import pytest
+
 from cases.test_fronts import ANSWER_AGAIN, LOSE_ANSWERS
 from cases.test_handover import Apart
 from cases.test_leg_heads import paths_of
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import TAKES_HEADS
 from stage.load import Load
 
@@ -95,10 +96,10 @@ class Returns(Apart):
         return max((int(count) for count in counts), default=0)
 
 
-@soak_only
 class FencedTest(Returns):
     """As it is: the kernel is not let in again."""
 
+    @pytest.mark.check
     def test_old_writes_do_not_land(self) -> None:
         self.returned().assert_verified()
 
@@ -111,6 +112,7 @@ class UnfencedTest(Returns):
 
     program = "dnvmed-unfenced"
 
+    @pytest.mark.check
     def test_old_writes_land(self) -> None:
         self.returned().assert_lost_writes()
 
@@ -137,11 +139,11 @@ class ReturnsBelowHead(Returns):
                    lambda: states.items() <= paths_of(self.nodes[2]).items())
 
 
-@soak_only
+@pytest.mark.soak
 class FencedBelowHeadTest(ReturnsBelowHead, FencedTest):
     """As it is."""
 
 
-@soak_only
+@pytest.mark.soak
 class UnfencedBelowHeadTest(ReturnsBelowHead, UnfencedTest):
     """The head is acknowledged, though nobody was fenced."""

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from stage import wait_until
 from stage.case import NodeCase, without_uuids
 from stage.host import FIO, Host, argument_of
@@ -29,6 +31,7 @@ class VolumeTest(NodeCase):
                              sorted(sentences(without_uuids(told), words)))
         self.delete("v1")
 
+    @pytest.mark.check
     def test_only_attached_hosts_connect(self) -> None:
         self.node.ctl(CREATE)
         line = self.attach("v1", 1)
@@ -86,6 +89,7 @@ class VolumeTest(NodeCase):
         self.host[0].disconnect(nqn)
         self.delete("v1", 1)
 
+    @pytest.mark.check
     def test_power_cut_under_load(self) -> None:
         device, nqn = self.connected_volume()
         load = Load(self.host[0], device)

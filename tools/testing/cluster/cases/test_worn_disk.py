@@ -3,14 +3,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import StorageNode, wait_until
-from stage.case import soak_only
 from stage.cluster import Timeouts
 from stage.load import Load
 
 
-@soak_only
+@pytest.mark.soak
 class WornDiskTest(Apart):
     """It answers reads and takes no more writes, as flash does at the end of its life."""
 
@@ -77,7 +78,7 @@ class WornDiskTest(Apart):
         self.assert_carries_all(load, nqn, other=(first, "disk1"))
 
 
-@soak_only
+@pytest.mark.soak
 class DeadDiskTest(WornDiskTest):
     """It answers no read either, so that its label is lost when nothing has it open."""
 

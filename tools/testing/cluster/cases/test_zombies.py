@@ -6,9 +6,10 @@ from __future__ import annotations
 import time
 from typing import Callable
 
+import pytest
+
 from cases.test_handover import Apart
 from stage import wait_until
-from stage.case import soak_only
 from stage.load import Load
 
 # Around the lease of a leg (1), the keep-alive time-out and the lease of a daemon (5), and the
@@ -18,7 +19,7 @@ SECONDS = (1, 3, 12, 40, 70)
 REPLACED_S = 40
 
 
-@soak_only
+@pytest.mark.soak
 class ZombiesTest(Apart):
     """Both copies are on store2, where the old writes of store1 would land."""
 

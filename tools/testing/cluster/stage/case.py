@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-import os
 import re
-import unittest
 
 from rig import Disk, Result
 
@@ -14,10 +12,6 @@ from stage.host import Host
 from stage.node import StorageNode
 
 UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-
-
-# A case like others that `make check` runs.
-soak_only = unittest.skipUnless(os.environ.get("DNVME_TEST_SOAK"), "runs in make soak")
 
 
 def without_uuids(text: str) -> str:

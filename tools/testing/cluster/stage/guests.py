@@ -114,14 +114,14 @@ def close() -> None:
     _there.close()
 
 
-def in_order(cases: list[unittest.TestCase]) -> list[unittest.TestCase]:
-    """Classes that can share their guests behind each other, last the one that leaves none; all
-    behind those that never do."""
+def rank(classes: list[type]) -> dict[type, tuple[int, bool]]:
+    """A sort key for each test class. Classes that never share guests come first. Classes that can
+    share guests are adjacent, and those among them that do not leave the guests usable are last."""
     first: dict[str, int] = {}
 
-    def place(case: unittest.TestCase) -> tuple[int, bool]:
-        if not isinstance(case, SharedCase):
+    def key(case: type) -> tuple[int, bool]:
+        if not issubclass(case, SharedCase):
             return -1, False
         return first.setdefault(case.needs(), len(first)), not case.leaves_guests
 
-    return sorted(cases, key=place)
+    return {case: key(case) for case in classes}

@@ -410,11 +410,13 @@ TEST(ModulesOnKernel, MissingOneIsNamedWithAdvice) {
 
 int main(int argc, char** argv) {
     constexpr int kSkip = 4;
+    testing::InitGoogleTest(&argc, argv);
+    if (GTEST_FLAG_GET(list_tests))
+        return RUN_ALL_TESTS();
     if (dnvme::sys::text_of("/sys/class/block/vda/serial") != "disk0") {
         std::cout << "1..0 # SKIP overwrites disks: runs only in a guest of the rig\n";
         return kSkip;
     }
-    testing::InitGoogleTest(&argc, argv);
     auto kernel = dnvme::sys::open_kernel();
     if (!kernel) {
         std::cout << "Bail out! " << kernel.error().message() << '\n';

@@ -47,14 +47,19 @@ def all_directories() -> list[Path]:
     return sorted(path for path in SELFTESTS.iterdir() if path.is_dir())
 
 
+def name_of(script: Path) -> str:
+    """The unique name of a script: DIRECTORY/NN-NAME."""
+    return f"{script.parent.name}/{script.stem}"
+
+
 def find_scripts(directories: list[Path], only: list[str],
                  left_out: list[str] | None = None) -> list[Path]:
-    """The scripts of directories in order, or those with the given numbers or names."""
+    """The scripts of directories in order. `only` has prefixes of file names, or unique names."""
     scripts = [script for directory in directories
                for script in sorted(directory.glob("[0-9][0-9]-*.sh"))
                if not script.name.startswith(tuple(left_out or ()))]
     if only:
-        scripts = [s for s in scripts if any(s.name.startswith(wanted) for wanted in only)]
+        scripts = [s for s in scripts if s.name.startswith(tuple(only)) or name_of(s) in only]
     if not scripts:
         wanted = f" that match {', '.join(only)}" if only else ""
         places = ", ".join(map(str, directories))
@@ -85,6 +90,8 @@ class Runner:
 
     # Whether the modules count which lines run: what each boot counted is kept in results/gcov.
     counts_lines = False
+    # Receives a line for each script: seconds, name and skip reason, separated by tabs.
+    report_file: Path | None = None
 
     def __init__(self, rig: Rig, machine: Machine, timeout: float, out: Print) -> None:
         self.rig = rig
@@ -110,7 +117,11 @@ class Runner:
         log_start = self.machine.console.size()
         began = time.monotonic()
         report = self._execute(script)
-        self._comment(f"{time.monotonic() - began:.0f} s")
+        seconds = time.monotonic() - began
+        self._comment(f"{seconds:.0f} s")
+        if self.report_file:
+            with self.report_file.open("a", encoding="utf-8") as file:
+                file.write(f"{seconds:.1f}\t{name_of(script)}\t{report.skip_reason or ''}\n")
         if report.failed:
             self._show_failure(report, log_start)
         return report

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of the rig with real guests: 'dnvme-vm selfcheck'."""
+"""Tests of the rig with real guests: 'make check TIER=soak STEPS=rig'."""

@@ -19,7 +19,8 @@ def define(parser: argparse.ArgumentParser) -> None:
     """The verb's options."""
     add_guest_options(parser)
     parser.add_argument("--only", action="append", default=[], metavar="NN",
-                        help="run only scripts whose names begin so; may be repeated")
+                        help="run only scripts whose names begin so, or the script "
+                             "DIRECTORY/NN-NAME; may be repeated")
     parser.add_argument("--except", action="append", default=[], metavar="NN", dest="left_out",
                         help="leave out scripts whose names begin so; may be repeated")
     parser.add_argument("--set", action="append", default=[], type=setting, metavar="NAME=VALUE",
@@ -30,6 +31,8 @@ def define(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--coverage", type=Path, metavar="FILE",
                         help="write there which lines of the module ran, in these scripts and in "
                              "the last run of KUnit together (on the debug kernel only)")
+    parser.add_argument("--report", type=Path, metavar="FILE",
+                        help="append seconds, name and skip reason of each script to this file")
     parser.add_argument("--timeout", type=float, default=1800.0, metavar="SECONDS",
                         help="bound for one script (default: %(default).0f)")
 
@@ -53,6 +56,7 @@ def run(options: argparse.Namespace) -> int:
                               cpus=options.cpus, disks=disks)
         machine.env = dict(options.set)
         runner = Runner(rig, machine, options.timeout, lambda line: print(line, flush=True))
+        runner.report_file = options.report
         totals = run_scripts(runner, scripts, options.coverage)
         machine.power_cut()
     print(totals.line())
