@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The one door to dnvme. A comment after two hashes makes a line of `make help`.
+# The entry point for building and testing dnvme. A comment after two hashes makes a line of `make help`.
 
 KDIR ?=#        a kernel build directory, instead of those of both stock kernels
-KERNEL ?= 6.12#  the stock kernel of `make vm`: 6.1 or 6.12; `make bench`: both, or this
-STEPS ?=#       what `make check` runs, instead of everything
+KERNEL ?= 6.12#  the stock kernel of `make vm` and the demos: 6.1 or 6.12; `make bench`: both, or this
+TIER ?= check#  the tier of `make check`: check, full or soak
+TESTS ?=#       run only tests whose name matches one of these regular expressions
+FEATURE ?=#     run only tests of these features; see tools/testing/features
+STEPS ?=#       run only tests of these steps, such as "lint unit"
+LIST ?=#        1: list the selected tests instead of running them
 SOAK  ?=#       what `make soak` runs, such as fence-6.12, instead of everything
 SANITIZE ?=#    address or thread: user space with that sanitizer, in a folder of its own
 JOBS  ?= $(shell nproc)
@@ -16,6 +20,9 @@ bench-options := $(if $(filter file,$(origin KERNEL)),--report,--kernel $(KERNEL
 # Where more guests are busy than there are processors: no thread of an emulator pushes another
 # one aside for each packet. That saves a seventh of their time.
 crowded := chrt --batch 0
+# "value" keeps the dollar signs of regular expressions.
+test-selection = $(foreach pattern,$(value TESTS),--name '$(pattern)') \
+	$(addprefix --feature ,$(FEATURE)) $(if $(filter-out 0,$(LIST)),--list)
 
 export DESTDIR RELEASE
 MAKEFLAGS += --no-print-directory
@@ -28,8 +35,10 @@ help: ## what can be made
 	@sed -n 's/^\([A-Z]*\) *?=[^#]*# */\1\t/p' Makefile | expand -t 16
 	@echo "CXX             the C++ compiler; clang++ builds in build/user-clang"
 
-setup: ## install the Debian packages that are missing, fetch kernel headers (root or sudo)
+packages:
 	@tools/setup/install-packages
+
+setup: packages ## install the Debian packages that are missing, fetch kernel headers (root or sudo)
 	@tools/setup/stock-kernel fetch
 
 # A warning is an error with the compiler that the stock kernels come with, not with every other.
@@ -43,7 +52,7 @@ else
 	done
 endif
 
-configure-user: setup
+configure-user: packages
 	@cmake -S user -B $(user-build) -G Ninja -DCMAKE_CXX_COMPILER=$(CXX) --log-level=WARNING \
 		-DDNVME_SANITIZE=$(SANITIZE)
 
@@ -62,26 +71,32 @@ deb: setup ## build the Debian packages, into build/packages: dnvme and dnvme-dk
 vm: modules programs ## a shell in a virtual machine that has the modules and programs (KERNEL=)
 	@tools/testing/vm/dnvme-vm shell --kernel $(KERNEL)
 
-demo: modules programs ## a volume used by a host while its node loses its daemon and its power
-	@$(crowded) tools/testing/cluster/demo
+prepare-demo:
+	@tools/testing/cluster/prepare-demo $(KERNEL) $(JOBS)
 
-demo-hazard: modules programs ## a late write that destroys a newer one: without dnvme, and with it
-	@tools/testing/cluster/demo-hazard
+demo: prepare-demo ## a volume used by a host while its node loses its daemon and its power
+	@DNVME_TEST_BIN=build/demo/bin $(crowded) tools/testing/cluster/demo --kernel $(KERNEL)
+
+demo-hazard: prepare-demo ## a late write that destroys a newer one: without dnvme, and with it
+	@DNVME_TEST_BIN=build/demo/bin tools/testing/cluster/demo-hazard --kernel $(KERNEL)
 
 unit: user ## run the C++ unit and golden tests
 	@ctest --test-dir $(user-build) --output-on-failure --parallel $(JOBS)
 
-kunit: setup ## run the KUnit suites of the modules in a virtual machine, with line coverage
+kunit: setup ## run the KUnit suites of the modules on the debug kernel, with line coverage
 	@tools/testing/vm/dnvme-vm kunit
 
 selftests: ## run the tests of the modules in virtual machines, on both stock kernels
-	@tools/testing/run-check selftests-6.1 selftests-6.12
+	@tools/testing/run-check --tier full $(test-selection) selftests-6.1 selftests-6.12
 
-lint: ## run the lint set
-	@tools/testing/run-check lint
+lint: ## run all lint tools, including the slow analyzers
+	@tools/testing/run-check --tier full $(test-selection) lint analysis
 
-check: ## run every test: builds, lint, unit tests, tests in virtual machines (STEPS=)
-	@$(crowded) tools/testing/run-check $(STEPS)
+check: ## build everything and run the tests of CI (TIER=, TESTS=, FEATURE=, STEPS=, LIST=)
+	@$(crowded) tools/testing/run-check --tier '$(TIER)' $(test-selection) $(STEPS)
+
+check-full: ## the same with TIER=full: adds the debug kernel, slow analyzers and more cluster tests
+	@$(crowded) tools/testing/run-check --tier full $(test-selection) $(STEPS)
 
 bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes ## what dnvme costs (KERNEL=)
 
@@ -120,10 +135,10 @@ bench-request: configure-user ## time what dnvmed itself does for a request
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_request_bench
 	@tools/testing/bench/bench-user request --report
 
-soak: modules user ## run what takes too long for check, and record it in Documentation/evidence
+soak: modules user ## run what takes too long for check-full, and record it in Documentation/evidence
 	@tools/testing/soak $(SOAK)
 
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help setup modules configure-user user programs install deb vm demo demo-hazard unit kunit selftests lint check bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean

@@ -13,7 +13,8 @@ from rig.guest import Command
 
 from stage.conditions import wait_until
 
-BIN = "build/user/bin"
+# The directory of dnvmed and dnvmectl, relative to the source tree. `make demo` has its own.
+BIN = os.environ.get("DNVME_TEST_BIN", "build/user/bin")
 # With DNVME_TEST_LATE=daemons their threads pause now and then: tools/testing/unit/jitter.cpp.
 LATE = os.environ.get("DNVME_TEST_LATE")
 SETTINGS = {"DNVME_TEST_LATE": LATE, "LD_PRELOAD": "build/user/unit/libjitter.so"} if LATE else {}

@@ -10,6 +10,7 @@ from typing import Callable
 from rig import Rig, RigError, cleanup
 
 from stage import SOURCE, Host, StorageNode
+from stage.node import BIN
 
 
 class Failed(Exception):
@@ -34,7 +35,7 @@ class Stage:
     def show(self, where: Host | StorageNode, command: str) -> str:
         """Run a command where the audience sees it."""
         self.command(where.machine.name, command)
-        return where.machine.run(f"PATH=build/user/bin:$PATH\n{command}", sink=self._output).stdout
+        return where.machine.run(f"PATH={BIN}:$PATH\n{command}", sink=self._output).stdout
 
     def expect(self, condition: bool, sentence: str) -> None:
         """Say whether it is so; if not, this was the end."""
