@@ -5,10 +5,10 @@
 KDIR ?=#        a kernel build directory, instead of those of both stock kernels
 KERNEL ?= 6.12#  the stock kernel of `make vm` and the demos: 6.1 or 6.12; `make bench`: both, or this
 TIER ?= check#  the tier of `make check`: check, full or soak
-TESTS ?=#       run only tests whose name matches one of these regular expressions
-FEATURE ?=#     run only tests of these features; see tools/testing/features
-STEPS ?=#       run only tests of these steps, such as "lint unit"
-LIST ?=#        1: list the selected tests instead of running them
+TESTS ?=#       `make check`: only tests whose name matches one of these regular expressions
+FEATURE ?=#     `make check`: only tests of these features; see tools/testing/features
+STEPS ?=#       `make check`: only tests of these steps, such as "lint unit"
+LIST ?=#        `make check LIST=1` lists the selected tests instead of running them
 SOAK  ?=#       what `make soak` runs, such as fence-6.12, instead of everything
 SANITIZE ?=#    address or thread: user space with that sanitizer, in a folder of its own
 JOBS  ?= $(shell nproc)
@@ -21,7 +21,7 @@ bench-options := $(if $(filter file,$(origin KERNEL)),--report,--kernel $(KERNEL
 # one aside for each packet. That saves a seventh of their time.
 crowded := chrt --batch 0
 # "value" keeps the dollar signs of regular expressions.
-test-selection = $(foreach pattern,$(value TESTS),--name '$(pattern)') \
+test-selection = $(foreach pattern,$(value TESTS),--name '$(subst ','\'',$(pattern))') \
 	$(addprefix --feature ,$(FEATURE)) $(if $(filter-out 0,$(LIST)),--list)
 
 export DESTDIR RELEASE
@@ -29,11 +29,11 @@ MAKEFLAGS += --no-print-directory
 .DEFAULT_GOAL := help
 
 help: ## what can be made
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' Makefile | expand -t 16
+	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' Makefile | expand -t 18
 	@echo
 	@echo "Variables:"
-	@sed -n 's/^\([A-Z]*\) *?=[^#]*# */\1\t/p' Makefile | expand -t 16
-	@echo "CXX             the C++ compiler; clang++ builds in build/user-clang"
+	@sed -n 's/^\([A-Z]*\) *?=[^#]*# */\1\t/p' Makefile | expand -t 18
+	@echo "CXX               the C++ compiler; clang++ builds in build/user-clang"
 
 packages:
 	@tools/setup/install-packages
@@ -80,7 +80,7 @@ demo: prepare-demo ## a volume used by a host while its node loses its daemon an
 demo-hazard: prepare-demo ## a late write that destroys a newer one: without dnvme, and with it
 	@DNVME_TEST_BIN=build/demo/bin tools/testing/cluster/demo-hazard --kernel $(KERNEL)
 
-unit: user ## run the C++ unit and golden tests
+unit: user ## run all C++ unit and golden tests with ctest (CXX=, SANITIZE=)
 	@ctest --test-dir $(user-build) --output-on-failure --parallel $(JOBS)
 
 kunit: setup ## run the KUnit suites of the modules on the debug kernel, with line coverage
@@ -90,7 +90,7 @@ selftests: ## run the tests of the modules in virtual machines, on both stock ke
 	@tools/testing/run-check --tier full $(test-selection) selftests-6.1 selftests-6.12
 
 lint: ## run all lint tools, including the slow analyzers
-	@tools/testing/run-check --tier full $(test-selection) lint analysis
+	@tools/testing/run-check --tier full $(test-selection) lint sparse analysis
 
 check: ## build everything and run the tests of CI (TIER=, TESTS=, FEATURE=, STEPS=, LIST=)
 	@$(crowded) tools/testing/run-check --tier '$(TIER)' $(test-selection) $(STEPS)

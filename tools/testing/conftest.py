@@ -13,6 +13,8 @@ import pytest
 import step
 from rig import cleanup
 
+TIERS = ("check", "full", "soak")
+
 
 @dataclass
 class Outcome:
@@ -43,6 +45,8 @@ class Results:
         outcome, self.current = self.current, Outcome()
         result = "failed" if outcome.failed else "skipped" if outcome.skip_reason else "passed"
         self.counts[result] += 1
+        if outcome.failed:
+            print(f"\nnot ok {name_of(nodeid)}", flush=True)
         step.report(name_of(nodeid), outcome.seconds, outcome.skip_reason)
 
     def pytest_unconfigure(self) -> None:
@@ -57,7 +61,8 @@ def name_of(nodeid: str) -> str:
 
 
 def tier_of(item: pytest.Item, default: str) -> str:
-    return next((tier for tier in ("soak", "check") if item.get_closest_marker(tier)), default)
+    """The highest tier that the test or its classes are marked with."""
+    return next((tier for tier in reversed(TIERS) if item.get_closest_marker(tier)), default)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -66,7 +71,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
                     help="run only tests whose module.Class.method contains TEXT; may be repeated")
     group.addoption("--except", action="append", default=[], metavar="TEXT", dest="excluded",
                     help="deselect tests whose module.Class.method contains TEXT; may be repeated")
-    group.addoption("--default-tier", default="full", choices=("check", "full", "soak"),
+    group.addoption("--default-tier", default="full", choices=TIERS,
                     help="tier of the tests without a tier marker (default: full)")
     group.addoption("--list-to", type=Path, metavar="FILE",
                     help="with --collect-only: write name and tier of each test to FILE")

@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
@@ -26,7 +28,7 @@ awk '/skips/ { s++ } END { printf "%d passed, 0 failed, %d skipped\n", NR - s, s
 """
 LISTS = {
     "lint": "flake8 check\nskips check\n",
-    "failover": "OwnerLoss check\nFrozenOwner full\nZombies soak\n",
+    "failover": "OwnerLoss check\nFrozenOwner full\nZombies soak\nRelease soak\n",
     "selftests-debug": "dnvme/36-faults full\n",
 }
 
@@ -69,7 +71,7 @@ def test_default_tier_deselects_the_others_and_builds_no_debug_kernel(tree: Tree
                           "failover"}
     assert done.stdout.splitlines()[-3:] == [
         "deselected: 4 in tier full (run them with TIER=full)",
-        "deselected: 2 in tier soak (run them with TIER=soak)",
+        "deselected: 3 in tier soak (run them with TIER=soak)",
         "8 passed, 0 failed, 1 skipped"]
     assert "skipped tests:\n  lint skips: no etcd\n" in done.stdout
     assert re.findall(r"(?m)^ +\d+\.\ds +\S+ +(\S+)$", done.stdout) == [
@@ -79,7 +81,7 @@ def test_default_tier_deselects_the_others_and_builds_no_debug_kernel(tree: Tree
 def test_each_tier_includes_the_tiers_before_it(tree: Tree) -> None:
     assert tree.listed() == ["OwnerLoss"]
     assert tree.listed("--tier", "full") == ["OwnerLoss", "FrozenOwner"]
-    assert tree.listed("--tier", "soak") == ["OwnerLoss", "FrozenOwner", "Zombies"]
+    assert tree.listed("--tier", "soak") == ["OwnerLoss", "FrozenOwner", "Zombies", "Release"]
     assert tree.ran() == {"setup"}
 
 
@@ -102,6 +104,25 @@ def test_empty_selection_fails_and_names_the_tier_that_matches(tree: Tree) -> No
     done = tree.run("--name", "zombies", "failover")
     assert done.returncode == 2
     assert "1 in tier soak" in done.stderr
+
+
+def test_mistyped_name_among_others_is_refused(tree: Tree) -> None:
+    done = tree.run("--name", "flake8", "--name", "skisp", "lint")
+    assert done.returncode == 2
+    assert "'skisp' matches no test" in done.stderr
+
+
+def test_interrupt_ends_the_steps_when_the_output_is_a_closed_pipe(tree: Tree) -> None:
+    os.mkfifo(tree.root / "started")
+    (tree.steps / "setup").write_text("#!/bin/bash\ntrap 'touch ended; exit' TERM\n"
+                                      "echo >started\nwhile sleep 0.1; do :; done\n", "ascii")
+    with subprocess.Popen([tree.steps.parent / "run-check", "setup"], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT) as runner:
+        (tree.root / "started").read_bytes()
+        assert runner.stdout
+        runner.stdout.close()
+        runner.send_signal(signal.SIGTERM)
+    assert (tree.root / "ended").exists()
 
 
 def test_step_that_cannot_list_its_tests_fails_the_run(tree: Tree) -> None:

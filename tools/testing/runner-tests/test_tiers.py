@@ -64,12 +64,15 @@ def test_ci_has_the_essential_cluster_tests(tiers: dict[str, str]) -> None:
 def test_every_test_file_is_in_a_step(tiers: dict[str, str]) -> None:
     files = {path.stem for path in TESTING.glob("cluster/cases/test_*.py")}
     files |= {f"{path.parent.name}/{path.stem}" for path in TESTING.glob("selftests/*/[0-9]*.sh")}
-    assert files == {name.split(".")[0] for name in tiers}
+    assert files == {name.split(".")[0] for name in tiers}, "a file is misnamed or has no test"
 
 
 def test_every_test_has_a_feature(tiers: dict[str, str]) -> None:
     patterns = re.findall(r"(?m)^[a-z]\S* +(\S+)$", (TESTING / "features").read_text("utf-8"))
-    assert not [name for name in tiers if not re.search("|".join(patterns), name, re.IGNORECASE)]
+    feature = re.compile(f"(^|[^a-z0-9])({'|'.join(patterns)})", re.IGNORECASE)
+    words = {name: re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name) for name in tiers}
+    missing = [name for name in tiers if not feature.search(words[name])]
+    assert not missing, "extend tools/testing/features so that it matches these tests"
 
 
 def test_python_results_are_counted_and_reported(tmp_path: Path) -> None:
@@ -82,4 +85,5 @@ def test_python_results_are_counted_and_reported(tmp_path: Path) -> None:
                           env=env, check=False, capture_output=True, text=True)
     assert done.returncode == 1
     assert done.stdout.splitlines()[-1] == "1 passed, 2 failed, 1 skipped"
+    assert "\nnot ok test_outcomes.Outcomes.test_fails_in_a_subtest\n" in done.stdout
     assert "\ttest_outcomes.Outcomes.test_skips\tno TAP device\n" in report.read_text("utf-8")

@@ -29,6 +29,7 @@ def pytest_runtest_logreport(report: pytest.TestReport) -> None:
         guests.spoil()
 
 
+@pytest.hookimpl(trylast=True)  # type: ignore[misc]
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
     if guests.kernel(1) == guests.kernel(2):
         mixed = [item for item in items if item.get_closest_marker("mixed_kernels")]
