@@ -15,6 +15,15 @@
 #define NVMET_MPATH_EXT_VERSION		1
 #define NVMET_MPATH_EXT_NQN_LEN		224
 
+/*
+ * A second device with a text interface lists and evicts hosts; see
+ * Documentation/admin-guide/nvme-mpath-ext.rst.
+ */
+#define NVMET_MPATH_EXT_HOSTS_DEVICE		"nvmet-mpath-ext-hosts"
+#define NVMET_MPATH_EXT_HOSTS_EVICT		"evict"
+#define NVMET_MPATH_EXT_HOSTS_SCANNED		"scanned"
+#define NVMET_MPATH_EXT_HOSTS_DISCONNECT	"disconnect"
+
 /**
  * struct nvmet_mpath_ext_head - the beginning of each record
  * @version: NVMET_MPATH_EXT_VERSION

@@ -10,6 +10,7 @@
 #include <linux/workqueue.h>
 
 #include "hook.h"
+#include "hosts.h"
 #include "layout.h"
 #include "pending.h"
 #include "reconnect.h"
@@ -98,6 +99,26 @@ static int order(struct kprobe *probe, struct pt_regs *regs)
 
 NOKPROBE_SYMBOL(order);
 
+/* nvmet_copy_to_sgl(req, offset, data, len) */
+static int hook_filter_reply(struct kprobe *probe, struct pt_regs *regs)
+{
+	hosts_filter_reply((struct nvmet_req *)regs_get_kernel_argument(regs, 0),
+			   (void *)regs_get_kernel_argument(regs, 2),
+			   regs_get_kernel_argument(regs, 3));
+	return 0;
+}
+
+NOKPROBE_SYMBOL(hook_filter_reply);
+
+/* nvmet exports no way to find its subsystems. A read of attr_model reveals their parent. */
+static int hook_note_subsystem(struct kprobe *probe, struct pt_regs *regs)
+{
+	hosts_note_subsystem((struct config_item *)regs_get_kernel_argument(regs, 0));
+	return 0;
+}
+
+NOKPROBE_SYMBOL(hook_note_subsystem);
+
 static struct kprobe probes[] = {
 	{
 		.symbol_name = "nvmet_report_invalid_opcode",
@@ -108,6 +129,14 @@ static struct kprobe probes[] = {
 		.symbol_name = "nvmet_tcp_install_queue",
 		.pre_handler = order,
 		.post_handler = after,
+	},
+	{
+		.symbol_name = "nvmet_copy_to_sgl",
+		.pre_handler = hook_filter_reply,
+	},
+	{
+		.symbol_name = "nvmet_subsys_attr_model_show",
+		.pre_handler = hook_note_subsystem,
 	},
 };
 

@@ -107,6 +107,20 @@ static int check_field(const struct types *types, const struct field *field)
 	return -EINVAL;
 }
 
+int layout_subsys_group;
+
+static int layout_find_group(const struct types *types)
+{
+	int offset = types_offset(types, "nvmet_subsys", "group");
+
+	if (offset < 0) {
+		pr_err("the running kernel has no nvmet_subsys.group: this module was made for another kernel\n");
+		return -EINVAL;
+	}
+	layout_subsys_group = offset;
+	return 0;
+}
+
 int layout_check(void)
 {
 	struct types types[ARRAY_SIZE(btf)];
@@ -118,6 +132,8 @@ int layout_check(void)
 		r = read_types(btf[i], &data[i], &types[i], i ? &types[i - 1] : NULL);
 	for (i = 0; i < ARRAY_SIZE(fields) && !r; i++)
 		r = check_field(&types[btf_count - 1], &fields[i]);
+	if (!r)
+		r = layout_find_group(&types[btf_count - 1]);
 	for (i = 0; i < btf_count; i++)
 		vfree(data[i]);
 	return r;

@@ -65,6 +65,9 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
  */
 int layout_check(void);
 
+/* Byte offset of nvmet_subsys.group in the running kernel; set by layout_check(). */
+extern int layout_subsys_group;
+
 static inline void *layout_pointer(const void *object, unsigned int offset)
 {
 	return *(void * const *)(object + offset);

@@ -11,6 +11,7 @@
 
 #include "chardev.h"
 #include "hook.h"
+#include "hosts.h"
 #include "pending.h"
 #include "reconnect.h"
 
@@ -26,13 +27,25 @@ static void leave_nvmet(void)
 	synchronize_rcu_tasks();
 }
 
-/* The device comes last: once somebody has opened it, loading must not fail. */
+static int __init nvmet_mpath_ext_register_devices(void)
+{
+	int r = hosts_register();
+
+	if (r)
+		return r;
+	r = chardev_register();
+	if (r)
+		hosts_unregister();
+	return r;
+}
+
+/* The devices come last: loading must not fail while one of them is open. */
 static int __init nvmet_mpath_ext_init(void)
 {
 	int r = hook_init();
 
 	if (!r)
-		r = chardev_register();
+		r = nvmet_mpath_ext_register_devices();
 	if (r)
 		leave_nvmet();
 	return r;
@@ -41,6 +54,7 @@ static int __init nvmet_mpath_ext_init(void)
 static void __exit nvmet_mpath_ext_exit(void)
 {
 	chardev_unregister();
+	hosts_unregister();
 	leave_nvmet();
 }
 

@@ -13,6 +13,7 @@
 #include <linux/xarray.h>
 #include <net/ipv6.h>
 
+#include "hosts.h"
 #include "layout.h"
 #include "pending.h"
 #include "reconnect.h"
@@ -181,7 +182,9 @@ u16 reconnect_install(struct nvmet_sq *sq)
 	u16 status = NVME_SC_CONNECT_CTRL_BUSY;
 
 	atomic_inc(&running);
-	if (!remember_route(sq) && wait_for_replaced(layout_ctrl(sq)))
+	if (hosts_is_evicted(layout_ctrl(sq)))
+		status = NVME_SC_CONNECT_INVALID_HOST | NVMET_MPATH_EXT_DNR;
+	else if (!remember_route(sq) && wait_for_replaced(layout_ctrl(sq)))
 		status = install(sq);
 	if (atomic_dec_and_test(&running))
 		wake_up_var(&running);
