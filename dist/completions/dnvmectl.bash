@@ -46,6 +46,7 @@ _dnvmectl_options() {
 	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
 	events) echo "--follow" ;;
+	status) echo "--check" ;;
 	failover\ show) echo "--epoch" ;;
 	host\ connect | host\ disconnect) echo "--all --dry-run" ;;
 	cluster\ backup) echo "--force" ;;
@@ -53,7 +54,7 @@ _dnvmectl_options() {
 	volume\ delete) echo "--yes --force --dry-run" ;;
 	*\ delete | *\ remove | *\ migrate-store) echo "--yes --dry-run" ;;
 	volume\ attach) echo "--retries --dry-run" ;;
-	volume\ detach) echo "--dry-run" ;;
+	volume\ detach) echo "--force --dry-run" ;;
 	esac
 	echo "--help --version --output --no-headers --quiet --verbose --socket --timeout"
 }

@@ -25,6 +25,8 @@ Exit codes:
   2  failed: the message says why and what to do
   3  daemon unreachable
   4  try again: another change or the time limit came first
+  5  status --check found a warning
+  6  status --check found an error
 
 Environment:
   DNVME_SOCKET  as --socket

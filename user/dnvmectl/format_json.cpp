@@ -55,7 +55,7 @@ class JsonFormatter final : public Formatter {
     void show(const v1::ClusterView& view) override { print(to_json(view)); }
     void status(const v1::ClusterStatus& status) override {
         ordered_json document = to_json(status);
-        document["verdict"] = verdict(status).text;
+        document["health"] = verdict(status).health;
         print(document);
     }
     void list(const v1::JobList& jobs) override { print(to_json(jobs)); }

@@ -248,30 +248,8 @@ void add_store(Table& table, const v1::StoreView& store) {
     const std::string where =
         fmt::format("{} at {}", store.kind(), fmt::join(store.places(), ", "));
     table.row({"store", store.reachable() ? where : Cell(where + " does not answer", Tone::bad)});
-    if (!store.reachable()) {
-        table.note(
-            fmt::format("  ! no answer{}: {}", since_words(store.since_unix_s()), store.problem()));
-    }
 }
 
-struct Problem {
-    std::string name;
-    std::string words;
-};
-
-/// No more than leave room for the rest on one screen. @p noun: whose list has all.
-void add_first_problems(Table& table, const std::vector<Problem>& problems, const char* noun) {
-    constexpr std::size_t kMost = 8;
-    for (std::size_t i = 0; i < std::min(problems.size(), kMost); ++i) {
-        add_problem(table, problems[i].name, problems[i].words);
-    }
-    if (problems.size() > kMost) {
-        table.note(
-            fmt::format("  ! and {} more: see 'dnvmectl {} list'", problems.size() - kMost, noun));
-    }
-}
-
-/// How many there are of each kind, and what is wrong with whom.
 void add_nodes(Table& table, const v1::ClusterStatus& status) {
     std::map<v1::Presence, int> numbers;
     for (const v1::NodeView& view : status.nodes()) {
@@ -283,38 +261,59 @@ void add_nodes(Table& table, const v1::ClusterStatus& status) {
         texts.push_back(fmt::format("{} {}", number, word(presence)));
     }
     table.row({"nodes", or_dash(fmt::format("{}", fmt::join(texts, ", ")))});
-    std::vector<v1::NodeView> views(status.nodes().begin(), status.nodes().end());
-    std::stable_partition(views.begin(), views.end(), [](const v1::NodeView& view) {
-        return view.presence() != v1::PRESENCE_ONLINE;
-    });
-    std::vector<Problem> problems;
-    for (const v1::NodeView& view : views) {
-        if (std::string words = node_problem(view); !words.empty()) {
-            problems.push_back({view.node().name(), std::move(words)});
-        }
-    }
-    add_first_problems(table, problems, "node");
 }
 
-/// The worst first.
-void add_volumes(Table& table, const v1::ClusterStatus& status) {
-    const auto bad = static_cast<std::uint32_t>(status.volumes_size());
-    table.row({"volumes", bad == 0
-                              ? std::to_string(status.volume_count())
-                              : fmt::format("{}, of which {} not as {} should be",
-                                            status.volume_count(), bad, bad == 1 ? "it" : "they")});
-    std::vector<v1::VolumeView> views(status.volumes().begin(), status.volumes().end());
-    std::ranges::stable_sort(views, {}, [](const v1::VolumeView& view) {
-        return std::pair(view.health() != v1::HEALTH_DOWN, view.health() != v1::HEALTH_UNKNOWN);
-    });
-    std::vector<Problem> problems;
-    problems.reserve(views.size());
-    for (const v1::VolumeView& view : views) {
-        problems.push_back(
-            {view.volume().name(), fmt::format("{}{}: {}", health_cell(view).text,
-                                               since_words(view.since_unix_s()), view.problem())});
+/// "3 (1 degraded, 1 down)"
+std::string volume_summary(const v1::ClusterStatus& status) {
+    std::map<std::string, int> numbers;
+    for (const v1::VolumeView& view : status.volumes()) {
+        ++numbers[health_cell(view).text];
     }
-    add_first_problems(table, problems, "volume");
+    std::string details;
+    for (const auto& [health, number] : numbers) {
+        details += fmt::format("{}{} {}", details.empty() ? "" : ", ", number, health);
+    }
+    return std::to_string(status.volume_count()) + (details.empty() ? "" : " (" + details + ")");
+}
+
+/// Shows only the first problems of each code, so that a frequent one cannot hide the others.
+Table problem_table(const v1::ClusterStatus& status) {
+    constexpr int kRowsPerCode = 5;
+    Table table({"SEVERITY", "CODE", "OBJECT", "PROBLEM"});
+    std::map<std::string, int> numbers;
+    for (const v1::Problem& problem : status.problems()) {
+        if (++numbers[problem.code()] <= kRowsPerCode) {
+            const std::int64_t since = problem.since_unix_s();
+            table.row(
+                {word(problem.severity()), problem.code(),
+                 problem.noun() + (problem.name().empty() ? "" : " " + problem.name()),
+                 problem.message() + (since == 0 ? "" : " (since " + time_words(since) + ")")});
+        }
+    }
+    for (const auto& [code, number] : numbers) {
+        if (number > kRowsPerCode) {
+            table.note(fmt::format("{} more of {}: see 'dnvmectl -o json status'",
+                                   number - kRowsPerCode, code));
+        }
+    }
+    return table;
+}
+
+/// The nodes that serve the volume now.
+std::string active_nodes(const v1::VolumeView& view) {
+    std::vector<std::string> nodes;
+    for (const v1::ControllerView& controller : view.controllers()) {
+        if (controller.role() == v1::ROLE_ACTIVE) {
+            nodes.push_back(controller.node());
+        }
+    }
+    return joined(nodes);
+}
+
+/// ", 1 standby", or nothing.
+std::string and_standbys(const v1::VolumeView& view) {
+    const int count = (view.legs().empty() ? view : view.legs(0)).volume().standbys_size();
+    return count == 0 ? "" : fmt::format(", {} standby{}", count, count == 1 ? "" : "s");
 }
 
 /// Those that were given; the others are the module's.
@@ -391,9 +390,13 @@ class TableFormatter final : public Formatter {
         add_store(table, status.store());
         table.row({"leader", or_dash(status.leader())});
         add_nodes(table, status);
-        add_volumes(table, status);
-        table.row({"verdict", verdict(status)});
+        table.row({"volumes", volume_summary(status)});
+        table.row({"health", verdict(status).summary});
         print(table);
+        if (!status.problems().empty()) {
+            out_ << '\n';
+            print(problem_table(status));
+        }
     }
 
     void list(const v1::JobList& jobs) override {
@@ -532,7 +535,7 @@ class TableFormatter final : public Formatter {
         }
         // Only where that is not said by its disks.
         if (!volume.node().empty()) {
-            table.row({"node", volume.node()});
+            table.row({"node", active_nodes(view)});
         }
         if (const std::string placement = placement_text(volume.placement()); !placement.empty()) {
             table.row({"placement", placement});
@@ -620,9 +623,9 @@ class TableFormatter final : public Formatter {
 
     void created(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
-        say("volume {} created: {}, {} {}, redundancy {}{}", volume.name(),
+        say("volume {} created: {}, {} {}, redundancy {}{}{}", volume.name(),
             format_size(volume.size_bytes()), volume.legs_size(),
-            volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view),
+            volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view), and_standbys(view),
             and_sectors(sector_bytes(volume)));
     }
 

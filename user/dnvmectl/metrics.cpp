@@ -53,6 +53,17 @@ void add_cluster(const v1::ClusterStatus& status, Exposition& out) {
     }
 }
 
+void add_problems(const v1::ClusterStatus& status, Exposition& out) {
+    std::map<Labels, int> counts;
+    for (const v1::Problem& problem : status.problems()) {
+        ++counts[{{"code", problem.code()}, {"severity", word(problem.severity())}}];
+    }
+    out.begin("problems", "Number of problems that the health checks found, by code.");
+    for (const auto& [labels, count] : counts) {
+        out.add(labels, count);
+    }
+}
+
 void add_disks(const v1::DiskList& disks, Exposition& out) {
     const auto each = [&](const auto& number) {
         for (const v1::DiskView& view : disks.disks()) {
@@ -161,6 +172,7 @@ void add_jobs(const v1::JobList& jobs, Exposition& out) {
 std::string metrics(const Readings& readings) {
     Exposition out;
     add_cluster(readings.status, out);
+    add_problems(readings.status, out);
     add_disks(readings.disks, out);
     add_volumes(readings.volumes, out);
     add_jobs(readings.jobs, out);

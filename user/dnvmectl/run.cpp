@@ -21,7 +21,7 @@ void refuse_empty(int argc, const char* const* argv) {
     }
 }
 
-Status run_verb(const CommandLine& line, const Streams& streams) {
+Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
     auto client = Client::connect(line.options);
     if (!client) {
         return tl::unexpected(client.error());
@@ -32,7 +32,7 @@ Status run_verb(const CommandLine& line, const Streams& streams) {
     if (done && !streams.out.flush()) {
         return fail(Code::internal, "it was done, but standard output cannot be written to");
     }
-    return done;
+    return done.map([&] { return session.exit_code; });
 }
 
 }  // namespace
@@ -47,12 +47,12 @@ int run_command(int argc, const char* const* argv, const Streams& streams) {
     } catch (const CLI::ParseError& stop) {
         return report_parse_stop(app, stop, streams);
     }
-    const Status done = run_verb(line, streams);
+    const auto done = run_verb(line, streams);
     if (!done) {
         streams.err << fmt::format("dnvmectl: {}: {}\n", line.command, done.error().message());
         return static_cast<int>(exit_code(done.error().code()));
     }
-    return static_cast<int>(ExitCode::ok);
+    return static_cast<int>(*done);
 }
 
 }  // namespace dnvme::ctl

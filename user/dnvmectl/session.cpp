@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "dnvmectl/text.h"
+
 namespace dnvme::ctl {
 
 Result<DisksByUuid> disks_by_uuid(Session& session) {
@@ -34,6 +36,12 @@ void EventSink::take(const v1::Event& event) {
 Outcome EventSink::finish() {
     progress_.finish();
     return std::move(outcome_);
+}
+
+void print_warnings(const Session& session, const v1::Plan& plan) {
+    for (const std::string& warning : plan.warnings()) {
+        session.streams.err << "dnvmectl: warning: " << printable(warning) << '\n';
+    }
 }
 
 Status confirm(const Session& session, const std::string& question) {

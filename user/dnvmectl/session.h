@@ -4,6 +4,7 @@
 #include <string>
 
 #include "dnvmectl/client.h"
+#include "dnvmectl/exit_code.h"
 #include "dnvmectl/formatter.h"
 #include "dnvmectl/options.h"
 #include "dnvmectl/progress.h"
@@ -17,6 +18,7 @@ struct Session {
     const Streams& streams;
     Client& client;
     Formatter& formatter;
+    ExitCode exit_code = ExitCode::ok;  ///< used if the verb succeeds
 };
 
 /// All disks of the cluster.
@@ -41,6 +43,9 @@ class EventSink {
     Outcome outcome_;
 };
 
+/// Prints to standard error, in every output format.
+void print_warnings(const Session& session, const v1::Plan& plan);
+
 template <class Request>
 Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc,
                            const Request& request) {
@@ -51,6 +56,7 @@ Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc,
     if (!done) {
         return tl::unexpected(done.error());
     }
+    print_warnings(session, outcome.plan);
     return outcome;
 }
 

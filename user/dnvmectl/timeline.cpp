@@ -164,10 +164,10 @@ std::int64_t begin_of(const v1::Handover& handover) {
 }
 
 std::optional<std::int64_t> duration_of(const v1::Handover& handover) {
-    if (begin_of(handover) == 0 || handover.served_unix_ms() == 0) {
+    if (begin_of(handover) == 0 || handover.served_unix_ms() < begin_of(handover)) {
         return std::nullopt;
     }
-    return std::max<std::int64_t>(0, handover.served_unix_ms() - begin_of(handover));
+    return handover.served_unix_ms() - begin_of(handover);
 }
 
 /// What it says may be of an earlier time when that node was the owner.

@@ -22,7 +22,7 @@ struct VolumeCreateOptions {
     std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 1;
     v1::Mode mode = v1::MODE_UNSPECIFIED;
-    std::uint32_t standbys = 0;
+    std::optional<std::uint32_t> standbys;
     std::optional<std::uint32_t> lease_ms;
     std::string node;                        ///< empty: the daemon's choice
     std::vector<std::string> standby_nodes;  ///< empty: the daemon's choice
@@ -47,7 +47,9 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
-    request.set_standbys(arguments.standbys);
+    if (arguments.standbys) {
+        request.set_standbys(*arguments.standbys);
+    }
     if (arguments.lease_ms) {
         request.set_lease_ms(*arguments.lease_ms);
     }
@@ -171,8 +173,10 @@ void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
     add_parsed(verb, "--mode", arguments.mode, "Who serves hosts: active-standby or active-active",
                parse_mode)
         ->type_name("WORD");
-    add_parsed(verb, "--standbys", arguments.standbys,
-               "Controllers that can take over, 0 (usual) to 4", parse_standbys)
+    add_taken(
+        verb, "--standbys", parse_standbys,
+        [&arguments](std::uint32_t count) { arguments.standbys = count; },
+        "Standby controllers, 0-4 (default: 1 if possible)")
         ->type_name("N");
     verb.add_option("--node", arguments.node,
                     "Of its first controller (where most of its disks are)")
@@ -197,7 +201,7 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
     add_parsed(*verb, "--legs", arguments->legs, "Legs to stripe over, 1 (usual) to 64", parse_legs)
         ->type_name("N");
     add_parsed(*verb, "--redundancy", arguments->redundancy,
-               "Of each leg: none (usual), raid1, raid5, raid6, raid10", parse_redundancy)
+               "none, raid1 (default), raid5, raid6 or raid10", parse_redundancy)
         ->type_name("WORD[:MEMBERS]");
     add_size(*verb, "--chunk", arguments->chunk_bytes, "Stripe unit, 4K to 1G, a power of 2 (64K)");
     add_parsed(*verb, "--sector-size", arguments->sector_bytes,

@@ -18,9 +18,12 @@ Status detach(Session& session, const v1::AttachRequest& request) {
 
 void add_volume_detach(CLI::App& volume, CommandLine& line) {
     const auto request = std::make_shared<v1::AttachRequest>();
-    CLI::App* verb = add_verb(volume, line, "detach", "Cut a host off from a volume",
+    CLI::App* verb = add_verb(volume, line, "detach", "Revoke a host's access to a volume",
                               [request](Session& session) { return detach(session, *request); });
     add_attachment(*verb, *request);
+    verb->add_flag_callback(
+        "--force", [request] { request->set_force(true); },
+        "Detach a connected host; its I/O fails");
 }
 
 }  // namespace dnvme::ctl

@@ -12,11 +12,6 @@ namespace dnvme::ctl {
 
 namespace {
 
-std::size_t count(const v1::ClusterStatus& status, v1::Health health) {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        status.volumes(), [&](const v1::VolumeView& view) { return view.health() == health; }));
-}
-
 std::string volumes(std::size_t number) {
     return fmt::format("{} volume{}", number, number == 1 ? "" : "s");
 }
@@ -42,24 +37,23 @@ std::string leave_words(const v1::NodeView& view) {
                : fmt::format("being drained{}: {} left", since, volumes(view.volume_count()));
 }
 
-/// The worst that there is, and only that.
-Cell verdict(const v1::ClusterStatus& status) {
-    if (!status.store().reachable()) {
-        return {"nothing can be changed until the store answers; what was built goes on serving",
-                Tone::bad};
+Verdict verdict(const v1::ClusterStatus& status) {
+    const auto has = [&](v1::Problem::Severity severity) {
+        return std::ranges::count(status.problems(), severity, &v1::Problem::severity) != 0;
+    };
+    if (has(v1::Problem::ERROR)) {
+        return {"error",
+                {"error: data may be unavailable or damaged", Tone::bad},
+                ExitCode::health_error};
     }
-    if (const auto down = count(status, v1::HEALTH_DOWN); down != 0) {
-        return {fmt::format("of {} not all data can be reached", volumes(down)), Tone::bad};
+    if (has(v1::Problem::WARNING)) {
+        return {"warning",
+                {"warning: all volumes are served, but the cluster needs attention", Tone::warning},
+                ExitCode::health_warning};
     }
-    if (const auto unknown = count(status, v1::HEALTH_UNKNOWN); unknown != 0) {
-        return {fmt::format("nobody who is online knows how {} fare", volumes(unknown)), Tone::bad};
-    }
-    if (const auto degraded = count(status, v1::HEALTH_DEGRADED); degraded != 0) {
-        return {fmt::format("all data is there, that of {} with less redundancy than asked for",
-                            volumes(degraded)),
-                Tone::warning};
-    }
-    return {"all data is safe: every volume serves with all the redundancy asked for", Tone::good};
+    return {"ok",
+            {status.problems().empty() ? "ok: no problems found" : "ok, with notices", Tone::good},
+            ExitCode::ok};
 }
 
 }  // namespace dnvme::ctl

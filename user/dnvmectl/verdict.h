@@ -4,6 +4,7 @@
 #include <string>
 
 #include "dnvme/v1/api.pb.h"
+#include "dnvmectl/exit_code.h"
 #include "dnvmectl/table.h"
 
 /// What a status comes to. Pure.
@@ -18,7 +19,12 @@ std::string presence_words(const v1::NodeView& view);
 /// "in maintenance since ..." of a node that takes its leave.
 std::string leave_words(const v1::NodeView& view);
 
-/// The one sentence for whoever reads nothing else.
-Cell verdict(const v1::ClusterStatus& status);
+/// The summary of all problems of a cluster.
+struct Verdict {
+    std::string health;  ///< "ok", "warning" or "error"
+    Cell summary;
+    ExitCode exit_code;  ///< of `status --check`
+};
+Verdict verdict(const v1::ClusterStatus& status);
 
 }  // namespace dnvme::ctl

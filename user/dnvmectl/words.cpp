@@ -132,6 +132,10 @@ std::string word(v1::Health health) {
     return enum_word(health);
 }
 
+std::string word(v1::Problem::Severity severity) {
+    return enum_word(severity);
+}
+
 std::string redundancy_word(const v1::Volume& volume) {
     const std::string word = enum_word(volume.redundancy());
     return volume.members() == 0 ? word : fmt::format("{}:{}", word, volume.members());

@@ -17,6 +17,7 @@ std::string word(v1::Health health);
 std::string redundancy_word(const v1::Volume& volume);
 /// That of its legs, where they are volumes of their own.
 std::string redundancy_word(const v1::VolumeView& view);
+std::string word(v1::Problem::Severity severity);
 std::string word(v1::Role role);
 std::string word(v1::Presence presence);
 std::string word(v1::LogicalDisk::Sync sync);
@@ -24,7 +25,7 @@ std::string word(v1::Job::Kind kind);
 
 /// What somebody asks for: "raid5" or "raid5:4".
 struct RedundancyWish {
-    v1::Redundancy kind = v1::REDUNDANCY_NONE;
+    v1::Redundancy kind = v1::REDUNDANCY_UNSPECIFIED;
     std::uint32_t members = 0;  ///< 0: as many as are usual
 };
 /// Errors: invalid (lists what there is).

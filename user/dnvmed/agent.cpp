@@ -252,6 +252,7 @@ Status Agent::load(Round& round) {
         return pass(loaded.error());
     }
     round.records = std::move(*loaded);
+    failover_clock_.observe(round.records.cluster, unix_now_ms());
     return {};
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/result.h"
 #include "concerns.h"
+#include "failover_clock.h"
 #include "found_disks.h"
 #include "isolation.h"
 #include "member_watch.h"
@@ -212,6 +213,7 @@ class Agent {
     const Clock clock_;
     MemberWatch members_;
     Isolation isolation_;
+    FailoverClock failover_clock_;
     Openings openings_;
     std::function<void(const Outcome&)> listener_;
     Outcome last_;

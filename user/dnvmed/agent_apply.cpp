@@ -290,7 +290,7 @@ void Agent::note_opening(const Round& round, const plan::Action& action) {
     for (const auto& [name, volume] : round.cluster.volumes) {
         if (volume.has_handover() &&
             device.uuid == model::dm_uuid(model::DmKind::front, model::owner_of(volume).uuid())) {
-            openings_.note(volume, device.uuid);
+            openings_.note(volume, device.uuid, failover_clock_.offset_ms(volume.uuid()));
         }
     }
 }
@@ -322,7 +322,7 @@ std::size_t Agent::write(Round& round, const Owners& owners, std::size_t first) 
     }
     const Recorded recorded =
         run_store_actions(store_, std::exchange(round.has_written, true) ? nullptr : &round.records,
-                          std::span(round.plan).subspan(first, end - first));
+                          std::span(round.plan).subspan(first, end - first), failover_clock_);
     own_writes_.insert(recorded.revision);
     for (std::size_t i = first; i < first + recorded.count; ++i) {
         round.finish(i);

@@ -3,7 +3,18 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
+#include "elsewhere.h"
+#include "failover.h"
+#include "health_checks.h"
+#include "host_paths.h"
+#include "model/handover.h"
 #include "model/places.h"
+#include "model/redundancy.h"
+#include "model/sense.h"
+#include "model/spread.h"
+#include "node_status.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -19,6 +30,152 @@ v1::NodeView unknown_node(const v1::Node& node) {
     *view.mutable_node() = node;
     view.set_problem("the store does not say how it is");
     return view;
+}
+
+/// Runs the health checks and adds their findings to a status.
+class HealthReport {
+  public:
+    HealthReport(const Observation& seen, v1::ClusterStatus& status)
+        : seen_(seen), places_(seen.cluster), paths_(seen), status_(status) {}
+
+    void check_store();
+    void check_node(const v1::NodeView& view);
+    void check_disk(const v1::Disk& disk);
+    void check_volume(const v1::VolumeView& view);
+    /// Whether the volume and its hosts would survive a failure.
+    void check_protection(const v1::Volume& volume);
+
+  private:
+    void check_failover(const v1::Volume& part);
+    void add(const health::Check& check, const std::string& name, const std::string& message,
+             std::int64_t since_unix_s = 0) {
+        *status_.add_problems() = health::problem(check, name, message, since_unix_s);
+    }
+    template <class Range>
+    void add_all(const Range& problems) {
+        status_.mutable_problems()->Add(problems.begin(), problems.end());
+    }
+
+    const Observation& seen_;
+    const model::Places places_;
+    const HostPaths paths_;
+    v1::ClusterStatus& status_;
+};
+
+void HealthReport::check_store() {
+    constexpr int kSmallestRedundantEtcd = 3;
+    const v1::StoreView& store = status_.store();
+    if (!store.reachable()) {
+        add(health::kStoreUnreachable, "",
+            "changes and failovers wait until the store answers: " + store.problem(),
+            store.since_unix_s());
+        return;
+    }
+    if (seen_.cluster.nodes.size() < 2) {
+        return;
+    }
+    if (seen_.statuses.leader.empty()) {
+        add(health::kNoLeader, "", "no node is the leader, so volumes do not fail over");
+    }
+    if (store.kind() == "etcd" && store.places_size() < kSmallestRedundantEtcd) {
+        add(health::kStoreNotRedundant, "",
+            "store.endpoints lists fewer than 3 etcd members; losing one can prevent all "
+            "failovers");
+    }
+}
+
+void HealthReport::check_node(const v1::NodeView& view) {
+    const v1::Node& node = view.node();
+    add_all(node_problems(seen_, node.name()));
+    if (seen_.statuses.online.contains(node.name())) {
+        add_all(seen_.statuses.online.at(node.name()).problems());
+    }
+    if (node.leave().kind() == v1::Leave::DRAIN) {
+        add(health::kNodeDraining, node.name(),
+            fmt::format("volumes that still use the node: {}", view.volume_count()),
+            node.leave().since_unix_s());
+    } else if (node.has_leave()) {
+        add(health::kNodeMaintenance, node.name(), "the node is in maintenance",
+            node.leave().since_unix_s());
+    }
+}
+
+void HealthReport::check_disk(const v1::Disk& disk) {
+    if (const v1::DiskView view = view_disk(seen_, disk); view.health() == v1::HEALTH_DOWN) {
+        const v1::FoundDisk* reported = find_disk(seen_.statuses, &disk);
+        add(health::kDiskDown, disk.name(), view.problem(),
+            reported == nullptr ? 0 : reported->since_unix_s());
+    }
+}
+
+void HealthReport::check_volume(const v1::VolumeView& view) {
+    const auto report = [&](const health::Check& check) {
+        add(check, view.volume().name(), view.problem(), view.since_unix_s());
+    };
+    if (view.volume().deleting()) {
+        report(health::kVolumeDeleting);
+    } else if (view.health() == v1::HEALTH_DOWN) {
+        report(health::kVolumeDown);
+    } else if (view.health() == v1::HEALTH_DEGRADED) {
+        report(health::kVolumeDegraded);
+    } else if (view.health() != v1::HEALTH_OK) {
+        report(health::kVolumeUnknown);
+    }
+}
+
+void HealthReport::check_failover(const v1::Volume& part) {
+    if (!model::are_apart(part) || model::is_active_active(part) ||
+        model::is_senseless(places_, part)) {
+        return;
+    }
+    if (const std::string why = failover_obstacle(places_, seen_.statuses, part); !why.empty()) {
+        add(health::kFailoverBlocked, part.name(),
+            fmt::format("cannot fail over from node {}: {}", places_.node_of(part), why));
+    }
+}
+
+void HealthReport::check_protection(const v1::Volume& volume) {
+    if (volume.deleting() || model::is_senseless(places_, volume)) {
+        return;
+    }
+    add_all(paths_.problems(volume));
+    check_failover(volume);
+    const auto legs = model::legs_of(seen_.cluster, volume);
+    for (const v1::Volume* leg : legs) {
+        check_failover(*leg);
+    }
+    const v1::Volume& on_disks = legs.empty() ? volume : *legs.front();
+    if (on_disks.redundancy() == v1::REDUNDANCY_NONE) {
+        add(health::kVolumeNoRedundancy, volume.name(),
+            "there is only one copy, so a disk failure loses data");
+    }
+    if (seen_.cluster.nodes.size() > 1 && !model::are_apart(on_disks)) {
+        add(health::kVolumeNoStandby, volume.name(),
+            "there is no standby on another node: add one with " +
+                model::how_to_get_a_standby(volume));
+    }
+}
+
+void add_volume_views(const Observation& seen, bool current, HealthReport& report,
+                      v1::ClusterStatus& status) {
+    const model::Places places(seen.cluster);
+    for (const auto& [name, volume] : seen.cluster.volumes) {
+        if (model::is_part(volume)) {
+            continue;
+        }
+        status.set_volume_count(status.volume_count() + 1);
+        if (!current && !places.takes_part(volume, seen.node)) {
+            continue;
+        }
+        v1::VolumeView view = view_volume(seen, volume);
+        report.check_volume(view);
+        if (current) {
+            report.check_protection(volume);
+        }
+        if (!is_right(view)) {
+            *status.add_volumes() = std::move(view);
+        }
+    }
 }
 
 }  // namespace
@@ -42,24 +199,39 @@ v1::StoreView view_store(const StoreConfig& config,
 
 void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) {
     status.set_cluster_uuid(seen.cluster.self.uuid());
+    status.set_leader(current ? seen.statuses.leader : "");
+    HealthReport report(seen, status);
+    report.check_store();
     for (const auto& [name, node] : seen.cluster.nodes) {
-        const bool known = current || name == seen.node;
-        *status.add_nodes() = known ? view_node(seen, node) : unknown_node(node);
-    }
-    if (current) {
-        status.set_leader(seen.statuses.leader);
-    }
-    const model::Places places(seen.cluster);
-    const auto is_own = [](const auto& entry) { return !model::is_part(entry.second); };
-    status.set_volume_count(
-        static_cast<std::uint32_t>(std::ranges::count_if(seen.cluster.volumes, is_own)));
-    for (const auto& entry : seen.cluster.volumes) {
-        const v1::Volume& volume = entry.second;
-        if (!is_own(entry) || (!current && !places.takes_part(volume, seen.node))) {
-            continue;
+        if (current || name == seen.node) {
+            report.check_node(*status.add_nodes() = view_node(seen, node));
+        } else {
+            *status.add_nodes() = unknown_node(node);
         }
-        if (auto view = view_volume(seen, volume); !is_right(view)) {
-            *status.add_volumes() = std::move(view);
+    }
+    for (const auto& [name, disk] : seen.cluster.disks) {
+        if (current || disk.node() == seen.node) {
+            report.check_disk(disk);
+        }
+    }
+    add_volume_views(seen, current, report, status);
+    std::ranges::stable_sort(*status.mutable_problems(), std::greater(), &v1::Problem::severity);
+}
+
+void add_local_problems(const Config& config, const Observation& seen, v1::NodeStatus& status) {
+    if (!config.automatic && seen.cluster.nodes.size() > 1) {
+        *status.add_problems() = health::problem(health::kFailoverDisabled, seen.node,
+                                                 "failover.automatic is false, so volumes do not "
+                                                 "fail over while this node is the leader");
+    }
+    for (const auto& [name, head] : seen.cluster.heads) {
+        const v1::HeadView view = view_head(seen, head);
+        if (view.health() == v1::HEALTH_DOWN) {
+            *status.add_problems() =
+                health::problem(health::kHeadDown, name,
+                                view.problem().empty() ? "no path is active" : view.problem());
+        } else if (view.health() == v1::HEALTH_DEGRADED) {
+            *status.add_problems() = health::problem(health::kHeadDegraded, name, view.problem());
         }
     }
 }

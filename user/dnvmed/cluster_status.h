@@ -14,8 +14,12 @@ namespace dnvme::daemon {
 v1::StoreView view_store(const StoreConfig& config,
                          const std::optional<StoreHealth::Outage>& outage);
 
-/// Adds what was seen; all that is not as it should be. @p current: the store was read for it. If
-/// it was not, only this node is told of: nobody knows how the others are.
+/// Adds the nodes, the unhealthy volumes and the results of all health checks to @p status, whose
+/// store is already filled in. @p current is false if the store could not be read; then only this
+/// node and its volumes are examined.
 void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status);
+
+/// Adds the problems with the configuration and the heads of this node to its @p status.
+void add_local_problems(const Config& config, const Observation& seen, v1::NodeStatus& status);
 
 }  // namespace dnvme::daemon

@@ -126,6 +126,7 @@ const std::vector<Key>& keys() {
         {"gate", "confirm_reads", yes_or_no(&Config::confirm_reads)},
         {"member", "patience_s", number(&Config::patience_s, 0, kMaxPatience)},
         {"member", "retry_s", number(&Config::retry_s, kMinRetry, kMaxPatience)},
+        {"member", "replace_after_s", number(&Config::replace_after_s, 0, 30 * kDayS)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
         {"failover", "failback_s", number(&Config::failback_s, 0, kDayS)},
         {"failover", "offline_s", number(&Config::offline_s, 0, kDayS)},

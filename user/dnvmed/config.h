@@ -36,11 +36,12 @@ struct Config {
     std::uint32_t drain_ms = 3000;
     std::uint32_t patience_s = 30;
     std::uint32_t retry_s = 600;
-    bool automatic = true;                ///< as leader, give volumes another owner by itself
-    std::uint32_t failback_s = 0;         ///< the same for volumes that can go home; 0: never
-    std::uint32_t offline_s = 0;          ///< and for owners that are only offline; 0: never
-    std::uint32_t roll_call_ms = 500;     ///< patience of a RollCall; 0: nobody is called
-    std::optional<bool> confirm_reads{};  ///< none: where the machine can be paused
+    std::uint32_t replace_after_s = 1800;  ///< delay of AutoRebuild; 0: never
+    bool automatic = true;                 ///< as leader, give volumes another owner by itself
+    std::uint32_t failback_s = 0;          ///< the same for volumes that can go home; 0: never
+    std::uint32_t offline_s = 0;           ///< and for owners that are only offline; 0: never
+    std::uint32_t roll_call_ms = 500;      ///< patience of a RollCall; 0: nobody is called
+    std::optional<bool> confirm_reads{};   ///< none: where the machine can be paused
     std::string log_level = "info";
 };
 

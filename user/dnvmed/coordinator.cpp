@@ -142,6 +142,7 @@ void Coordinator::campaign(store::LeaseId lease) {
             spdlog::info("node {} leads the cluster", node_);
             choice_.forget();
             fronts_.forget();
+            auto_rebuild_.reset();
         }
         led = *elected;
         if (!led) {
@@ -193,7 +194,12 @@ Status Coordinator::judge(const store::Election& election, Clocks& clocks, bool 
             return pass(written.error());
         }
     }
-    return nodes.size() > 1 ? change_volumes(election, has_changed) : Status();
+    if (auto done = nodes.size() > 1 ? change_volumes(election, has_changed) : Status(); !done) {
+        return done;
+    }
+    // A step that conflicts with a change just made fails, and is found again in the next round.
+    return move_parts(election, auto_rebuild_.steps(records_.cluster, records_.statuses,
+                                                    std::chrono::steady_clock::now()));
 }
 
 /// One kind of change at a time: the next one is judged by what came of it.

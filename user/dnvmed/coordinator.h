@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "auto_rebuild.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "clocks.h"
@@ -32,19 +33,20 @@ std::vector<store::Write> note_absences(const std::set<std::string>& nodes,
 /// its own: it notes since when nodes are offline and whose clocks are wrong, and gives volumes
 /// another owner whose node is lost (failover.h), takes its leave (drain.h) or is not the best one
 /// any more (owner_choice.h). It gives new nodes their share (fill.h), and lets fronts serve again
-/// that were shut (front_choice.h).
+/// that were shut (front_choice.h). It replaces lost members (auto_rebuild.h).
 class Coordinator {
   public:
     /// @p presence holds the lease under which this leads. @p replaces_owners: by itself. @p
     /// offline: after how long a node is lost for that alone; 0: never.
     Coordinator(store::Store& store, Presence& presence, std::string node, bool replaces_owners,
-                OwnerChoice choice, std::chrono::seconds offline)
+                OwnerChoice choice, std::chrono::seconds offline, AutoRebuild auto_rebuild)
         : store_(store),
           presence_(presence),
           node_(std::move(node)),
           replaces_owners_(replaces_owners),
           offline_(offline),
-          choice_(std::move(choice)) {}
+          choice_(std::move(choice)),
+          auto_rebuild_(std::move(auto_rebuild)) {}
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
     /// Gives up leading.
@@ -81,6 +83,7 @@ class Coordinator {
     std::int64_t read_ = 0;  ///< revision of the store at which all records were read
     store::Loaded records_;
     OwnerChoice choice_;
+    AutoRebuild auto_rebuild_;
     FrontChoice fronts_;
     Mutex mutex_;
     CondVar wake_;

@@ -14,6 +14,8 @@
 #include "base/version.h"
 #include "cluster_status.h"
 #include "happenings.h"
+#include "health_checks.h"
+#include "host_paths.h"
 #include "model/names.h"
 #include "node_status.h"
 #include "plan/portals.h"
@@ -110,7 +112,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       coordinator_(observed_, presence_, config.node, config.automatic,
                    OwnerChoice(std::chrono::seconds(config.failback_s),
                                std::chrono::seconds(config.patience_s)),
-                   std::chrono::seconds(config.offline_s)),
+                   std::chrono::seconds(config.offline_s),
+                   AutoRebuild(std::chrono::seconds(config.replace_after_s))),
       watch_(observed_, watch_listener()),
       relay_(observed_, presence_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
@@ -330,6 +333,10 @@ Result<v1::ClusterStatus> Daemon::status() {
     const auto current = agent_.observe();
     *status.mutable_store() = view_store(config_.store, health_.outage());
     if (current) {
+        if (!in_place_) {
+            *status.add_problems() =
+                health::problem(health::kNodeStarting, node(), why_not_in_place());
+        }
         add_seen(*current, true, status);
         for (v1::NodeView& view : *status.mutable_nodes()) {
             if (!in_place_ && view.node().name() == node()) {
@@ -342,12 +349,20 @@ Result<v1::ClusterStatus> Daemon::status() {
     if (!known) {
         return pass(known.error());
     }
-    add_seen(*known, false, status);
     if (status.store().reachable()) {
         status.mutable_store()->set_reachable(false);
         status.mutable_store()->set_problem(current.error().message());
     }
+    add_seen(*known, false, status);
     return status;
+}
+
+Result<v1::HostConnections> Daemon::list_host_connections() {
+    return thread_.ask<v1::HostConnections>([this] {
+        return agent_.observe().map([](const Observation& seen) {
+            return host_connections(seen).value_or(v1::HostConnections());
+        });
+    });
 }
 
 std::string Daemon::why_not_in_place() {
@@ -477,6 +492,7 @@ void Daemon::publish(v1::NodeStatus status, bool is_awaited) {
 
 void Daemon::tell(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, told_, unix_now());
+    add_local_problems(config_, seen, status);
     silence_.tell(seen.cluster, seen.statuses, seen.kernel.peers, status);
     look_failed_ = false;
     told_at_ = std::chrono::steady_clock::now();

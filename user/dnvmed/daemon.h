@@ -50,6 +50,8 @@ class Daemon {
     Result<v1::Info> info();
     /// Also while the store does not answer.
     Result<v1::ClusterStatus> status();
+    /// The hosts that are connected to this node now. Any thread but the state thread.
+    Result<v1::HostConnections> list_host_connections();
     /// Carries a request out and tells @p sink how it ends, maybe later.
     void operate(const Planner& planner, bool dry_run, const std::shared_ptr<QueueSink>& sink);
     /// The same for any thread but the state thread, which waits for the end. The operation goes on

@@ -383,29 +383,44 @@ void view_disk_elsewhere(const Observation& seen, const v1::Disk& disk, v1::Disk
     view.set_health(is_sound(*found) ? v1::HEALTH_OK : v1::HEALTH_DOWN);
 }
 
+health::Problems node_problems(const Observation& seen, const std::string& node) {
+    health::Problems found;
+    const auto add = [&](const health::Check& check, const std::string& message) {
+        if (!message.empty()) {
+            found.push_back(health::problem(check, node, message));
+        }
+    };
+    if (const v1::NodeStatus* status = find_status(seen, node)) {
+        add(health::kNodeDuplicateId, copy_words(seen.statuses, *status));
+        add(health::kNodeAddressMissing, address_words(*status));
+        add(health::kNodeIsolated, isolation_words(*status));
+        add(health::kNodeUnreachable, reach_words(seen, node));
+        add(health::kNodeClockSkew, clock_words(seen.statuses, node));
+        add(health::kNodeActionFailed, failure_words(seen.cluster, *status));
+    } else if (node != seen.node) {
+        add(health::kNodeOffline, "its dnvmed does not run, or does not reach the store" +
+                                      silence_words(seen.statuses, node));
+        found.back().set_since_unix_s(absent_since(seen, node));
+    }
+    return found;
+}
+
 void view_presence(const Observation& seen, const std::string& node, v1::NodeView& view) {
     const v1::NodeStatus* status = find_status(seen, node);
     const bool online = status != nullptr || node == seen.node;
     view.set_presence(online ? v1::PRESENCE_ONLINE : v1::PRESENCE_OFFLINE);
-    if (!online) {
+    std::vector<std::string> messages;
+    for (const v1::Problem& problem : node_problems(seen, node)) {
+        messages.push_back(problem.message());
+    }
+    if (status != nullptr) {
+        view.set_since_unix_s(status->started_unix_s());
+        messages.push_back(trouble_words(seen.cluster, *status));
+    } else if (!online) {
         view.set_since_unix_s(absent_since(seen, node));
-        view.set_problem("its dnvmed does not run, or does not reach the store" +
-                         silence_words(seen.statuses, node));
-        return;
     }
-    if (status == nullptr) {
-        return;
-    }
-    view.set_since_unix_s(status->started_unix_s());
-    std::vector problems{copy_words(seen.statuses, *status),
-                         address_words(*status),
-                         isolation_words(*status),
-                         reach_words(seen, node),
-                         clock_words(seen.statuses, node),
-                         trouble_words(seen.cluster, *status),
-                         failure_words(seen.cluster, *status)};
-    std::erase(problems, "");
-    view.set_problem(fmt::format("{}", fmt::join(problems, "; ")));
+    std::erase(messages, "");
+    view.set_problem(fmt::format("{}", fmt::join(messages, "; ")));
 }
 
 std::set<std::string> disks_elsewhere(const store::Statuses& statuses, const std::string& self) {

@@ -7,6 +7,7 @@
 
 #include "agent.h"
 #include "dnvme/v1/api.pb.h"
+#include "health_checks.h"
 
 /// What this node knows of others from what their daemons say in the store. Pure.
 namespace dnvme::daemon {
@@ -27,6 +28,9 @@ std::string missing_words(const Observation& seen, const v1::Disk& disk);
 
 /// Fills in where a disk of another node is, as that node says.
 void view_disk_elsewhere(const Observation& seen, const v1::Disk& disk, v1::DiskView& view);
+
+/// The problems of @p node itself, without those of its disks and without NodeStatus::problems.
+health::Problems node_problems(const Observation& seen, const std::string& node);
 
 /// Fills in whether a node is online.
 void view_presence(const Observation& seen, const std::string& node, v1::NodeView& view);

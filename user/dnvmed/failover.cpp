@@ -6,6 +6,7 @@
 #include "model/controllers.h"
 #include "model/handover.h"
 #include "model/parity.h"
+#include "model/redundancy.h"
 #include "model/sense.h"
 #include "standby_choice.h"
 
@@ -24,6 +25,7 @@ class Judge {
           given_up_unix_s_(given_up_unix_s) {}
 
     [[nodiscard]] std::optional<Takeover> decide() const;
+    [[nodiscard]] std::string obstacle() const;
 
   private:
     [[nodiscard]] bool is_online(const std::string& node) const {
@@ -176,7 +178,35 @@ std::optional<Takeover> Judge::decide() const {
     return takeover(std::move(volume), before);
 }
 
+std::string Judge::obstacle() const {
+    if (!successor()) {
+        return "no standby is ready; each one is offline, in maintenance, draining or still "
+               "starting";
+    }
+    const auto survives_owner = [&](const v1::Leg& leg) {
+        std::vector<bool> remaining;
+        for (const auto& member : leg.members()) {
+            const std::string node = places_.node_of(member);
+            remaining.push_back(is_online(node) && node != places_.node_of(volume_));
+        }
+        return model::is_enough(volume_, leg, remaining);
+    };
+    // Legs that are volumes fail over by themselves.
+    if (model::is_spread(volume_) || (model::outlives_its_owner(volume_) &&
+                                      std::ranges::all_of(volume_.legs(), survives_owner))) {
+        return "";
+    }
+    return model::has_parity(volume_.redundancy())
+               ? "raid5 and raid6 fail over only if all members are in sync on other nodes"
+               : "the other online nodes have no complete in-sync copy";
+}
+
 }  // namespace
+
+std::string failover_obstacle(const model::Places& places, const store::Statuses& statuses,
+                              const v1::Volume& volume) {
+    return Judge(places, statuses, volume, std::nullopt).obstacle();
+}
 
 std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses,
                                 std::optional<std::int64_t> given_up_unix_s) {

@@ -32,6 +32,11 @@ struct Takeover {
 std::vector<Takeover> takeovers(const model::Cluster& cluster, const store::Statuses& statuses,
                                 std::optional<std::int64_t> given_up_unix_s = std::nullopt);
 
+/// Why @p volume would not fail over if the node of its owner were lost now; empty if it would.
+/// Precondition: it has a standby on another node, and its record is valid.
+std::string failover_obstacle(const model::Places& places, const store::Statuses& statuses,
+                              const v1::Volume& volume);
+
 /// Nodes that are offline and have members of the volume that are in-sync, if without them the
 /// others are not enough for another owner; else none.
 std::set<std::string> nodes_missed(const model::Places& places, const store::Statuses& statuses,

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/unix_time.h"
+#include "host_paths.h"
 #include "model/controllers.h"
 #include "model/fronts.h"
 #include "model/moves.h"
@@ -167,6 +168,9 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     add_disks(seen, status);
     date_disks(before, now_unix_s, status);
     add_connected(seen, status);
+    if (auto connections = host_connections(seen)) {
+        *status.mutable_host_connections() = std::move(*connections);
+    }
     add_lost_addresses(seen, status);
     status.set_isolated(seen.cluster.isolated.contains(seen.node));
     return status;
@@ -181,6 +185,7 @@ v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, cons
         std::rotate(failures.begin(), failures.end() - 1, failures.end());
     }
     before.clear_isolated();
+    before.clear_host_connections();
     before.mutable_failures(0)->set_message(why.message());
     for (v1::VolumeStatus& volume : *before.mutable_volumes()) {
         if (volume.health() != v1::HEALTH_UNKNOWN) {

@@ -16,21 +16,23 @@ constexpr std::chrono::milliseconds kLookInRun{500};
 
 }  // namespace
 
-void Openings::note(const v1::Volume& volume, const std::string& front) {
+void Openings::note(const v1::Volume& volume, const std::string& front, std::int64_t offset_ms) {
     v1::Opening opening;
-    opening.set_assembled_unix_ms(unix_now_ms());
+    opening.set_assembled_unix_ms(unix_now_ms() + offset_ms);
     openings_[volume.uuid()] = opening;
     waiting_.erase(volume.uuid());
     if (!volume.hosts().empty()) {
-        waiting_[volume.uuid()] = {
-            .front = front, .ios = kernel_.ios_done(front), .since = clock_()};
+        waiting_[volume.uuid()] = {.front = front,
+                                   .ios = kernel_.ios_done(front),
+                                   .since = clock_(),
+                                   .offset_ms = offset_ms};
     }
 }
 
 void Openings::note_optimized(const std::string& front) {
     for (const auto& [volume, waiting] : waiting_) {
         if (waiting.front == front) {
-            openings_[volume].set_optimized_unix_ms(unix_now_ms());
+            openings_[volume].set_optimized_unix_ms(unix_now_ms() + waiting.offset_ms);
         }
     }
     if (waiting_.size() > 1 && clock_() >= looked_ + kLookInRun) {
@@ -44,7 +46,7 @@ bool Openings::look() {
         const auto& [volume, waiting] = entry;
         const bool done = kernel_.ios_done(waiting.front) > waiting.ios;
         if (done) {
-            openings_[volume].set_first_io_unix_ms(unix_now_ms());
+            openings_[volume].set_first_io_unix_ms(unix_now_ms() + waiting.offset_ms);
         }
         return done || clock_() - waiting.since > kFirstIo;
     });

@@ -21,7 +21,8 @@ class Openings {
     Openings(sys::Kernel& kernel, Clock clock) : kernel_(kernel), clock_(std::move(clock)) {}
 
     /// The front with this dm uuid has its legs since now; no host reaches it yet.
-    void note(const v1::Volume& volume, const std::string& front);
+    /// @p offset_ms is added to its timestamps; see FailoverClock.
+    void note(const v1::Volume& volume, const std::string& front, std::int64_t offset_ms = 0);
     /// The port of that front has just told its hosts that it is optimized. Now and then it looks
     /// for the I/O of those before it: a run that opens many takes seconds.
     void note_optimized(const std::string& front);
@@ -38,6 +39,7 @@ class Openings {
         std::string front;
         std::uint64_t ios = 0;  ///< done before
         std::chrono::steady_clock::time_point since;
+        std::int64_t offset_ms = 0;
     };
 
     sys::Kernel& kernel_;

@@ -24,6 +24,7 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
             return node_of_record(cluster.heads, request.activate_path().head());
         case v1::RelayedRequest::kCreateHead:
             return request.create_head().node();
+        case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
@@ -49,6 +50,7 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
             return run(daemon, activate_path, request.activate_path(), listener);
         case v1::RelayedRequest::kCreateHead:
             return run(daemon, create_head, request.create_head(), listener);
+        case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
@@ -87,6 +89,14 @@ grpc::Status carry_out_there(Daemon& daemon, const v1::RelayedRequest& request,
 
 v1::RelayedAnswer answer_relayed(Daemon& daemon, const v1::RelayedRequest& request) {
     v1::RelayedAnswer answer;
+    if (request.list_host_connections()) {
+        auto connections = daemon.list_host_connections();
+        if (!connections) {
+            return to_relayed(connections.error());
+        }
+        *answer.mutable_host_connections() = std::move(*connections);
+        return answer;
+    }
     const Status done = carry_out(daemon, request, [&](const Burst& burst) {
         answer.mutable_events()->Add(burst.begin(), burst.end());
         return true;

@@ -9,6 +9,7 @@
 #include <grpcpp/server_builder.h>
 #include <sys/stat.h>
 
+#include "detach_guard.h"
 #include "events.h"
 #include "inventory.h"
 #include "jobs.h"
@@ -163,8 +164,13 @@ grpc::Status Service::AttachVolume(Context* /*context*/, const v1::AttachRequest
     return change(attach_volume, *request, *events);
 }
 
-grpc::Status Service::DetachVolume(Context* /*context*/, const v1::AttachRequest* request,
+grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* request,
                                    Events* events) {
+    const Status unused =
+        check_host_disconnected(daemon_, *request, [&] { return !context->IsCancelled(); });
+    if (!unused) {
+        return to_grpc(for_client(unused.error()));
+    }
     return change(detach_volume, *request, *events);
 }
 

@@ -26,8 +26,14 @@ constexpr const char* kOwnerChanged = "its owner has changed again: it is looked
 /// What actions make of the records, before any of it is written.
 class Draft {
   public:
-    explicit Draft(const store::Loaded& loaded) : loaded_(loaded) {}
+    Draft(const store::Loaded& loaded, const FailoverClock& clock)
+        : loaded_(loaded), clock_(clock) {}
 
+    /// A time of this node's clock, as the timeline of the volume's failover records it.
+    [[nodiscard]] std::int64_t timestamp(const v1::Volume& volume,
+                                         std::int64_t unix_ms = unix_now_ms()) const {
+        return unix_ms == 0 ? 0 : unix_ms + clock_.offset_ms(volume.uuid());
+    }
     [[nodiscard]] const model::Cluster& cluster() const { return loaded_.cluster; }
     /// As it is by now; null if there is none.
     [[nodiscard]] const v1::Volume* volume(const std::string& uuid) const {
@@ -75,6 +81,7 @@ class Draft {
 
   private:
     const store::Loaded& loaded_;
+    const FailoverClock& clock_;
     std::map<std::string, v1::Volume> volumes_;  ///< by uuid
     std::vector<std::string> erased_;            ///< keys
     std::size_t bytes_ = 0;                      ///< of the volumes
@@ -137,19 +144,22 @@ Status run(Draft& draft, const plan::MarkFormatted& action) {
 
 Status run(Draft& draft, const plan::RecordReceipt& action) {
     return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
-        model::record_receipt(volume, action.member_uuid, unix_now_ms(), action.said);
+        v1::Receipt receipt = action.said;
+        receipt.set_fenced_unix_ms(draft.timestamp(volume, receipt.fenced_unix_ms()));
+        model::record_receipt(volume, action.member_uuid, draft.timestamp(volume), receipt);
     });
 }
 
 Status run(Draft& draft, const plan::RecordLetGo& action) {
     return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
-        model::record_let_go_of(volume, action.node, unix_now_ms());
+        model::record_let_go_of(volume, action.node, draft.timestamp(volume));
     });
 }
 
 Status run(Draft& draft, const plan::RecordServed& action) {
-    return take_step(draft, action.volume_uuid, action.epoch,
-                     [](v1::Volume& volume) { model::record_served(volume, unix_now_ms()); });
+    return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
+        model::record_served(volume, draft.timestamp(volume));
+    });
 }
 
 Status run(Draft& draft, const plan::RecordGrowth& action) {
@@ -215,8 +225,8 @@ Status run(Draft& /*draft*/, const Action& /*action*/) {
 
 /// Up to the first that fails, or that does not fit any more. Errors: those of Store.
 Result<Recorded> run_upon(const store::Loaded& loaded, store::Store& store,
-                          std::span<const plan::Action> actions) {
-    Draft draft(loaded);
+                          std::span<const plan::Action> actions, const FailoverClock& clock) {
+    Draft draft(loaded, clock);
     Recorded recorded;
     for (const plan::Action& action : actions) {
         if (draft.is_full()) {
@@ -239,9 +249,9 @@ Result<Recorded> run_upon(const store::Loaded& loaded, store::Store& store,
 
 /// Upon the records as of @p revision at least.
 Result<Recorded> run_once(store::Store& store, std::span<const plan::Action> actions,
-                          std::int64_t revision = store::kNewest) {
+                          const FailoverClock& clock, std::int64_t revision = store::kNewest) {
     const auto loaded = store::load(store, revision);
-    return loaded ? run_upon(*loaded, store, actions) : pass(loaded.error());
+    return loaded ? run_upon(*loaded, store, actions, clock) : pass(loaded.error());
 }
 
 }  // namespace
@@ -263,19 +273,19 @@ bool is_store_action(const plan::Action& action) {
 /// Somebody who did the same at the same time is no reason to fail. Where one of many records
 /// changes all the time, the first is written alone.
 Recorded run_store_actions(store::Store& store, const store::Loaded* known,
-                           std::span<const plan::Action> actions) {
+                           std::span<const plan::Action> actions, const FailoverClock& clock) {
     // What they say may be old: only what was written upon them counts.
     if (known != nullptr) {
-        auto recorded = run_upon(*known, store, actions);
+        auto recorded = run_upon(*known, store, actions, clock);
         if (!recorded && recorded.error().code() == Code::conflict) {
-            recorded = run_once(store, actions, known->revision + 1);
+            recorded = run_once(store, actions, clock, known->revision + 1);
         }
         if (recorded && recorded->revision != 0) {
             return *recorded;
         }
     }
     for (int tries = 1;; ++tries) {
-        auto recorded = run_once(store, actions);
+        auto recorded = run_once(store, actions, clock);
         if (recorded) {
             return *std::move(recorded);
         }

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/result.h"
+#include "failover_clock.h"
 #include "plan/action.h"
 #include "store/records.h"
 #include "store/store.h"
@@ -28,6 +29,6 @@ struct Recorded {
 /// first that fails. What was done already is success. @p known: the records that these actions
 /// come of, if nothing is known to have changed since; else null. Precondition: there is one.
 Recorded run_store_actions(store::Store& store, const store::Loaded* known,
-                           std::span<const plan::Action> actions);
+                           std::span<const plan::Action> actions, const FailoverClock& clock = {});
 
 }  // namespace dnvme::daemon

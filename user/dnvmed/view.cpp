@@ -20,8 +20,7 @@ namespace dnvme::daemon {
 namespace {
 
 /// Where hosts reach this very controller: see Volume.port_offset.
-template <class View>
-void add_portals(const v1::Node* node, const v1::Controller& controller, View& view) {
+void add_portals(const v1::Node* node, const v1::Controller& controller, v1::ControllerView& view) {
     if (node == nullptr) {
         return;
     }
@@ -194,10 +193,14 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     if (state.opening.ByteSizeLong() != 0) {
         *view.mutable_opening() = state.opening;
     }
-    view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
-    const std::string node = model::Places(seen.cluster).node_of(volume, 0);
-    add_portals(find_node(seen.cluster, node), model::controllers_of(volume).front(), view);
     add_controllers(seen.cluster, volume, view);
+    view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
+    for (const v1::ControllerView& controller : view.controllers()) {
+        if (controller.role() == v1::ROLE_ACTIVE) {
+            view.set_subsystem_nqn(controller.subsystem_nqn());
+            view.mutable_portals()->MergeFrom(controller.portals());
+        }
+    }
     for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
         *view.add_legs() = view_volume(seen, *leg);
     }

@@ -31,6 +31,8 @@ struct Intent {
     std::string what;
     /// What was decided; one sentence each.
     std::vector<std::string> notes;
+    /// As v1::Plan::warnings.
+    std::vector<std::string> warnings{};
     std::vector<Errand> errands;
     std::vector<Edit> edits;
     /// Each of them is a volume, and right without the others: there may be more than one

@@ -79,6 +79,8 @@ Status check(const Intent& intent, const Outcome& rehearsed) {
 v1::Event plan_event(const Intent& intent, const std::vector<std::string>& sentences) {
     v1::Event event;
     event.mutable_plan()->mutable_notes()->Assign(intent.notes.begin(), intent.notes.end());
+    event.mutable_plan()->mutable_warnings()->Assign(intent.warnings.begin(),
+                                                     intent.warnings.end());
     event.mutable_plan()->mutable_actions()->Assign(sentences.begin(), sentences.end());
     return event;
 }

@@ -185,6 +185,17 @@ std::set<std::string> nodes_without_controller(const model::Cluster& cluster,
     return nodes;
 }
 
+/// Adds a warning for each offline node with a controller of @p volume.
+void warn_of_offline_paths(const Context& context, const v1::Volume& volume,
+                           const char* consequence, Intent& intent) {
+    const auto uninvolved = nodes_without_controller(context.cluster, volume);
+    for (const std::string& node : offline_nodes(context)) {
+        if (!uninvolved.contains(node)) {
+            intent.warnings.push_back(fmt::format("node '{}' is offline: {}", node, consequence));
+        }
+    }
+}
+
 /// The two that a request attaches or detaches.
 struct Attachment {
     v1::Volume volume;
@@ -227,6 +238,7 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
     Intent intent;
     intent.what = fmt::format("create volume '{}'", volume.name());
     intent.notes = std::move(designed->notes);
+    intent.warnings = std::move(designed->warnings);
     record_own_boot(context, designed->volumes.front());
     for (const v1::Volume& made : designed->volumes) {
         intent.edits.emplace_back(made);
@@ -300,6 +312,9 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
         intent.notes.emplace_back(words);
     }
     change_hosts(context, volume, host, intent);
+    warn_of_offline_paths(context, volume,
+                          "connect the host to it when it is back, or the host cannot fail over",
+                          intent);
     intent.needs = volume.uuid();
     intent.undo = [uuid = volume.uuid(), host = host.name()](const model::Cluster& cluster) {
         return edit_again(cluster.volumes, uuid, [&](v1::Volume& v) { remove_host(v, host); });
@@ -322,6 +337,11 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     Intent intent;
     intent.what = fmt::format("detach volume '{}' from host '{}'", volume.name(), host.name());
     change_hosts(context, volume, host, intent);
+    if (request.force()) {
+        warn_of_offline_paths(
+            context, volume, "the host may queue I/O for that path until you run 'nvme disconnect'",
+            intent);
+    }
     intent.without.merge(nodes_without_controller(context.cluster, volume));
     intent.finish = [volume = volume, nqn = host.nqn(),
                      shown = show(volume)](const Observation& seen) {

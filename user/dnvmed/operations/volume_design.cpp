@@ -35,6 +35,29 @@ struct Wish {
     std::uint32_t sector;
 };
 
+/// Whether the request allows enough disks for a mirror. Free space, outages and maintenance are
+/// ignored: a temporary shortage must not cost a volume its redundancy for good.
+bool allows_mirror(const model::Cluster& cluster, const v1::CreateVolumeRequest& request,
+                   std::uint32_t sector) {
+    if (!request.pins().empty()) {
+        return std::ranges::any_of(request.pins(),
+                                   [](const auto& pin) { return pin.member() > 0; });
+    }
+    model::Cluster empty;
+    empty.nodes = cluster.nodes;
+    empty.disks = cluster.disks;
+    for (const std::string& node : model::nodes_on_leave(cluster, v1::Leave::MAINTENANCE)) {
+        empty.nodes.at(node).clear_leave();
+    }
+    plan::LegsWanted smallest{.shape = {.redundancy = v1::REDUNDANCY_RAID1, .members = 2},
+                              .layout = {},
+                              .rules = request.placement(),
+                              .pins = {},
+                              .sector_bytes = sector};
+    smallest.layout.member = 1 << 20;
+    return plan::place_legs(empty, smallest).has_value();
+}
+
 Result<Wish> fill_in(const model::Cluster& cluster, const v1::CreateVolumeRequest& request) {
     const std::uint32_t sector =
         request.sector_bytes() == 0 ? model::largest_sector(cluster) : request.sector_bytes();
@@ -46,9 +69,12 @@ Result<Wish> fill_in(const model::Cluster& cluster, const v1::CreateVolumeReques
     if (request.redundancy() == v1::REDUNDANCY_SPREAD) {
         return fail(Code::invalid, "'spread' is no redundancy to ask for: give several actives");
     }
-    const bool unspecified = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED;
-    const auto shape = model::make_shape(unspecified ? v1::REDUNDANCY_NONE : request.redundancy(),
-                                         request.members());
+    v1::Redundancy redundancy = request.redundancy();
+    if (redundancy == v1::REDUNDANCY_UNSPECIFIED) {
+        redundancy =
+            allows_mirror(cluster, request, sector) ? v1::REDUNDANCY_RAID1 : v1::REDUNDANCY_NONE;
+    }
+    const auto shape = model::make_shape(redundancy, request.members());
     if (!shape) {
         return pass(shape.error());
     }
@@ -64,6 +90,39 @@ NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
     const auto named = static_cast<std::uint32_t>(request.standby_nodes_size());
     return {.count = request.standbys() == 0 ? named : request.standbys(),
             .nodes = {request.standby_nodes().begin(), request.standby_nodes().end()}};
+}
+
+bool has_default_standbys(const v1::CreateVolumeRequest& request) {
+    return !request.has_standbys() && request.standby_nodes().empty();
+}
+
+bool legs_span_nodes(const model::Cluster& cluster, const v1::Volume& volume) {
+    const model::Places places(cluster);
+    return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            return places.node_of(member) != places.node_of(leg.members(0));
+        });
+    });
+}
+
+/// For a volume that has its legs: where the defaults fall short of a mirror with a standby.
+std::vector<std::string> warn_of_defaults(const model::Cluster& cluster,
+                                          const v1::CreateVolumeRequest& request,
+                                          const v1::Volume& volume) {
+    if (request.redundancy() == v1::REDUNDANCY_NONE) {
+        return {};
+    }
+    if (volume.redundancy() == v1::REDUNDANCY_NONE) {
+        return {
+            "the volume has no redundancy because only one disk is eligible for each leg: "
+            "a disk failure loses its data"};
+    }
+    if (has_default_standbys(request) && !legs_span_nodes(cluster, volume)) {
+        return {
+            "the volume has no standby because its copies are on one node: it is unavailable "
+            "while that node is down"};
+    }
+    return {};
 }
 
 /// The cluster with only those disks that are sound, and the names of the others. One of another
@@ -209,7 +268,10 @@ Result<std::vector<v1::Volume>> with_controllers(const Context& context,
     if (auto preferred = check_site(context.cluster, volume, home); !preferred) {
         return pass(preferred.error());
     }
-    const NewStandbys standbys = standbys_of(request);
+    NewStandbys standbys = standbys_of(request);
+    if (has_default_standbys(request) && legs_span_nodes(cluster, volume)) {
+        standbys.count = 1;
+    }
     if (request.actives() > 1) {
         return design_spread(cluster, request, std::move(volume), home, standbys.count);
     }
@@ -267,7 +329,7 @@ Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDe
 
 /// Whoever asks for standbys expects them to take over.
 void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>& volumes,
-                    std::vector<std::string>& notes) {
+                    std::vector<std::string>& warnings) {
     const model::Places places(cluster);
     for (const v1::Volume& volume : volumes) {
         const std::string node = places.node_of(volume);
@@ -277,7 +339,7 @@ void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>
         };
         if (model::has_parity(volume.redundancy()) && model::are_apart(volume) &&
             std::ranges::any_of(volume.legs(), has_member_there)) {
-            notes.push_back(
+            warnings.push_back(
                 fmt::format("no standby takes over {} by itself if node {} is lost, which has "
                             "members of it: {}",
                             volume.name(), node, model::how_to_trust_parity(volume, "N")));
@@ -313,7 +375,11 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     }
     auto legs = place(context, request, *wish, *layout);
     if (!legs) {
-        return pass(legs.error());
+        const bool is_default_mirror = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED &&
+                                       wish->shape.redundancy == v1::REDUNDANCY_RAID1;
+        return is_default_mirror && legs.error().code() != Code::invalid
+                   ? pass(legs.error(), "cannot place a mirror (the default for --redundancy)")
+                   : pass(legs.error());
     }
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
@@ -321,13 +387,16 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     if (auto possible = model::set_rebuild_rate(volume, request.rebuild_bytes_per_s()); !possible) {
         return pass(possible.error());
     }
+    auto warnings = warn_of_defaults(context.cluster, request, volume);
     auto volumes = with_controllers(context, request, std::move(volume));
     if (!volumes) {
         return pass(volumes.error());
     }
     *volumes->front().mutable_labels() = request.labels();
-    warn_of_parity(context.cluster, *volumes, legs->notes);
-    return with_lease(request, {.volumes = std::move(*volumes), .notes = std::move(legs->notes)});
+    warn_of_parity(context.cluster, *volumes, warnings);
+    return with_lease(request, {.volumes = std::move(*volumes),
+                                .notes = std::move(legs->notes),
+                                .warnings = std::move(warnings)});
 }
 
 }  // namespace dnvme::daemon

@@ -15,6 +15,8 @@ struct VolumeDesign {
     std::vector<v1::Volume> volumes;
     /// Where its members go; one sentence each.
     std::vector<std::string> notes;
+    /// Protection that the volume lacks although the request did not decline it.
+    std::vector<std::string> warnings{};
 };
 
 /// Pure but for the uuids that it makes, and a look at the disks of this node. Errors: invalid,

@@ -139,10 +139,13 @@ struct AllowHost {
     std::string nqn;
     std::string host_nqn;
 };
-/// Takes effect for new connections only; CutSubsystem ends the live ones.
+/// Refuses new connections of a host.
 struct DisallowHost {
     std::string nqn;
     std::string host_nqn;
+    /// Also withdraws the namespace from the host and closes its connections, without disturbing
+    /// other hosts. Otherwise UnlinkSubsystem must have closed all connections before.
+    bool evicts = false;
 };
 struct CreatePort {
     NvmetPort port;  ///< its subsystems are linked by LinkSubsystem

@@ -66,6 +66,11 @@ class Applier {
         state_.subsystems[a.nqn].allowed_hosts.insert(a.host_nqn);
     }
     void operator()(const DisallowHost& a) const {
+        if (a.evicts && state_.connected_hosts && state_.connected_hosts->contains(a.nqn)) {
+            state_.connected_hosts->at(a.nqn).erase(a.host_nqn);
+            if (state_.connected_hosts->at(a.nqn).empty())
+                state_.connected_hosts->erase(a.nqn);
+        }
         state_.subsystems[a.nqn].allowed_hosts.erase(a.host_nqn);
     }
     void operator()(const CreatePort& a) const {

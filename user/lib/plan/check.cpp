@@ -307,11 +307,11 @@ Status Checker::operator()(const RemoveNamespace& a) const {
     return is_cut(a.nqn);
 }
 
-/// Without the cut the host would stay connected.
+/// Without an eviction or a cut the host would stay connected.
 Status Checker::operator()(const DisallowHost& a) const {
     if (Status known = knows_subsystem(a.nqn); !known)
         return known;
-    return is_cut(a.nqn);
+    return a.evicts ? Status() : is_cut(a.nqn);
 }
 
 Status Checker::operator()(const UnlinkSubsystem& a) const {

@@ -143,6 +143,8 @@ std::string sentence(const AllowHost& a) {
 }
 
 std::string sentence(const DisallowHost& a) {
+    if (a.evicts)
+        return fmt::format("evict host {} from nvmet subsystem {}", a.host_nqn, a.nqn);
     return fmt::format("disallow host {} on nvmet subsystem {}", a.host_nqn, a.nqn);
 }
 

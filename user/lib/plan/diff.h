@@ -37,6 +37,7 @@ struct Diff {
     std::set<Namespace> remove_namespaces, create_namespaces;
     std::set<Namespace> announce;  ///< of those that stay: whose hosts do not know their size
     std::set<Permission> disallow, allow;
+    std::set<Permission> evict;  ///< disallowed without a cut; see DisallowHost::evicts
     std::set<std::string> remove_subsystems, create_subsystems;
     std::set<std::string> remove_hosts, create_hosts;
 

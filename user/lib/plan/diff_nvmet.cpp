@@ -51,6 +51,7 @@ class NvmetDiff {
     [[nodiscard]] bool yields(const NvmetPort& port) const;
     [[nodiscard]] bool can_go(const NvmetPort& port) const;
     [[nodiscard]] bool waits_for_address(const NvmetPort& port) const;
+    [[nodiscard]] bool can_evict(const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool must_cut(const std::string& nqn) const;
     [[nodiscard]] bool is_fenced(const std::string& nqn) const;
     [[nodiscard]] bool is_ours(const std::string& host_nqn) const;
@@ -141,8 +142,18 @@ void NvmetDiff::remove_from(const NvmetSubsystem& subsystem) {
     }
     for (const std::string& host : subsystem.allowed_hosts) {
         if (whole || !wanted_.subsystems.at(subsystem.nqn).allowed_hosts.contains(host))
-            diff_.disallow.emplace(subsystem.nqn, host);
+            (can_evict(subsystem) ? diff_.evict : diff_.disallow).emplace(subsystem.nqn, host);
     }
+}
+
+/// Hosts of a volume are evicted one by one. Exports of members change their client by a cut, and
+/// the cut of a fenced frontend must not wait for an eviction.
+bool NvmetDiff::can_evict(const NvmetSubsystem& subsystem) const {
+    const auto is_frontend = [](const auto& ns) {
+        return model::is_kind(ns.second.device_uuid, {model::DmKind::front});
+    };
+    return actual_.connected_hosts && !is_fenced(subsystem.nqn) && !must_go(subsystem) &&
+           std::ranges::any_of(subsystem.namespaces, is_frontend);
 }
 
 /// Its front will fail what it holds, and no host may see that.

@@ -157,6 +157,10 @@ struct Endpoint {
 /// there; no endpoint without any.
 using Peers = std::map<Endpoint, std::map<std::string, std::chrono::milliseconds>>;
 
+/// The NQNs of the connected hosts, once for each connection, by subsystem NQN. A subsystem without
+/// connections has no entry.
+using HostsBySubsystem = std::map<std::string, std::multiset<std::string>>;
+
 /// Everything in one kernel that belongs to dnvme, actual or desired. A value: diff() compares two.
 struct KernelState {
     std::map<std::string, DmDevice> dm;                ///< by dm uuid
@@ -172,6 +176,9 @@ struct KernelState {
     std::optional<std::set<std::string>> addresses{};
     /// Actual state only: a head that asks its targets can be made here.
     bool takes_heads = false;
+    /// Actual state only. Not set if nvmet-mpath-ext is unavailable; then hosts can be neither
+    /// listed nor evicted.
+    std::optional<HostsBySubsystem> connected_hosts{};
 
     bool operator==(const KernelState&) const = default;
 };

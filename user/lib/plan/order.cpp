@@ -154,6 +154,12 @@ void Orderer::fence() {
     }
 }
 
+/// Before the cut, which closes the port after the last host: an eviction needs the connection.
+void Orderer::evict() {
+    for (const auto& [nqn, host] : diff_.evict)
+        add(DisallowHost{.nqn = nqn, .host_nqn = host, .evicts = true});
+}
+
 /// Whether it is a front that goes, whatever it has in flight.
 bool Orderer::goes_undrained(const std::string& uuid) const {
     return diff_.remove_dm.contains(uuid) && model::is_kind(uuid, {DmKind::front}) &&

@@ -36,6 +36,7 @@ class Orderer {
         relocate();
         invite();
         fence();
+        evict();
         cut(/*of_undrained=*/false);
         fail_what_goes();
         hurry_heads();
@@ -67,6 +68,7 @@ class Orderer {
     void invite();
     void invite(const std::string& nqn, const std::set<std::uint16_t>& ports);
     void fence();
+    void evict();
     [[nodiscard]] bool goes_undrained(const std::string& uuid) const;
     void cut(bool of_undrained);
     void fail_all();

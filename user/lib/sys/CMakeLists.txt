@@ -10,6 +10,7 @@ dnvme_add_library(dnvme_sys
             disks.cpp dm_client.cpp dm_control.cpp dm_events.cpp dm_names.cpp dm_refs.cpp
             dm_task.cpp dm_text.cpp executor.cpp executor_arrays.cpp executor_gates.cpp
             executor_halt.cpp executor_probe.cpp fence_all.cpp head_configfs.cpp initiator.cpp
+            hosts_device.cpp
             kernel_log.cpp knock.cpp modules.cpp nvmet_configfs.cpp nvmet_probe.cpp orphans.cpp
             peers.cpp raid_failures.cpp raid_superblock.cpp
             refused.cpp run_beside.cpp settling.cpp signatures.cpp sim.cpp

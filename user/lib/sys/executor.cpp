@@ -124,7 +124,8 @@ struct LinuxKernel::Runner {
         return kernel.nvmet_.allow_host(a.nqn, a.host_nqn);
     }
     Status operator()(const plan::DisallowHost& a) const {
-        return kernel.nvmet_.disallow_host(a.nqn, a.host_nqn);
+        return a.evicts ? kernel.nvmet_.evict_host(a.nqn, a.host_nqn)
+                        : kernel.nvmet_.disallow_host(a.nqn, a.host_nqn);
     }
     Status operator()(const plan::CreatePort& a) const { return kernel.nvmet_.create_port(a.port); }
     Status operator()(const plan::RemovePort& a) const { return kernel.nvmet_.remove_port(a.id); }

@@ -215,6 +215,7 @@ Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& lab
         return pass(read.error());
     probe_peers(state);
     state.addresses = own_addresses();
+    state.connected_hosts = nvmet_.connected_hosts(state.subsystems);
     return state;
 }
 

@@ -10,6 +10,7 @@
 
 #include "model/names.h"
 #include "sys/dm_client.h"
+#include "sys/hosts_device.h"
 #include "sys/kernel_log.h"
 #include "sys/number.h"
 #include "sys/nvmet_names.h"
@@ -32,6 +33,18 @@ tl::unexpected<Error> taken(const Path& dir) {
 
 Status disable_and_remove(ConfigFs& fs, const Path& ns) {
     return fs.write(ns / "enable", "0").and_then([&] { return fs.remove_dir(ns); });
+}
+
+/// Polls @p is_done until it is true or @p timeout has passed. Returns its last result.
+template <class Condition>
+bool poll_until(std::chrono::milliseconds timeout, const Condition& is_done) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (!is_done()) {
+        if (std::chrono::steady_clock::now() >= deadline)
+            return false;
+        std::this_thread::sleep_for(kNextLook);
+    }
+    return true;
 }
 
 std::string path_of_uuid(const std::string& dm_uuid) {
@@ -205,6 +218,42 @@ Status NvmetConfigfs::allow_host(const std::string& nqn, const std::string& host
 
 Status NvmetConfigfs::disallow_host(const std::string& nqn, const std::string& host_nqn) {
     return fs_.unlink(change_subsystem(nqn) / "allowed_hosts" / host_nqn);
+}
+
+/// The host leaves allowed_hosts last, so that the next daemon repeats an interrupted eviction.
+Status NvmetConfigfs::evict_host(const std::string& nqn, const std::string& host_nqn) {
+    constexpr int kRescans = 10;
+    constexpr std::chrono::milliseconds kScanTimeout{500};
+    constexpr std::chrono::milliseconds kDrainTimeout{1000};
+    const auto eviction = Eviction::begin(nqn, host_nqn);
+    if (!eviction)
+        return pass(eviction.error());
+    const auto has_scanned = [&] { return eviction->has_host_scanned(); };
+    for (int i = 0; i < kRescans && !has_scanned(); ++i) {
+        // If this fails, the host is still disconnected below.
+        (void)remove_passing(nqn).and_then(
+            [&] { return have_hosts_rescan(nqn, model::exported_nsid); });
+        poll_until(kScanTimeout, has_scanned);
+    }
+    if (Status closed = eviction->disconnect(); !closed)
+        return closed;
+    poll_until(kDrainTimeout, [&] {
+        return !list_connected_hosts().value_or(plan::HostsBySubsystem())[nqn].contains(host_nqn);
+    });
+    return disallow_host(nqn, host_nqn);
+}
+
+std::optional<plan::HostsBySubsystem> NvmetConfigfs::connected_hosts(
+    const std::map<std::string, plan::NvmetSubsystem>& subsystems) const {
+    if (subsystems.empty())
+        return plan::HostsBySubsystem();
+    // This read shows a newly loaded module where the subsystems are.
+    (void)ConfigFs::read(subsystem(subsystems.begin()->first) / "attr_model");
+    auto hosts = list_connected_hosts();
+    if (!hosts)
+        return std::nullopt;
+    std::erase_if(*hosts, [&](const auto& entry) { return !subsystems.contains(entry.first); });
+    return *std::move(hosts);
 }
 
 Status NvmetConfigfs::fill_port(const Path& dir, const plan::NvmetPort& port) {

@@ -74,6 +74,12 @@ class NvmetConfigfs {
     Status remove_namespace(const std::string& nqn, std::uint32_t nsid);
     Status allow_host(const std::string& nqn, const std::string& host_nqn);
     Status disallow_host(const std::string& nqn, const std::string& host_nqn);
+    /// As plan::DisallowHost::evicts. Waits up to five seconds for a connected host to remove the
+    /// namespace, and one second for its commands in flight; neither timeout is an error.
+    Status evict_host(const std::string& nqn, const std::string& host_nqn);
+    /// The hosts that are connected to @p subsystems. Not set if the kernel cannot report them.
+    [[nodiscard]] std::optional<plan::HostsBySubsystem> connected_hosts(
+        const std::map<std::string, plan::NvmetSubsystem>& subsystems) const;
     /// Error: unavailable while the removal of another one waits.
     Status create_port(const plan::NvmetPort& port);
     /// One without subsystems. The kernel waits until every connection that was cut, through

@@ -94,6 +94,10 @@ class Simulator final : public Kernel {
     /// Addresses from where somebody is connected to a portal. Until then nobody can tell.
     void have_peers(const std::set<std::string>& addresses,
                     const plan::Endpoint& at = {.address = "", .service = 4420});
+    /// The connected hosts from now on. Until the first call the kernel cannot report them.
+    void have_connected_hosts(plan::HostsBySubsystem hosts) {
+        kernel_.connected_hosts = std::move(hosts);
+    }
     /// The addresses of its interfaces from now on. Until then nobody can tell.
     void have_addresses(std::set<std::string> addresses) {
         kernel_.addresses = std::move(addresses);

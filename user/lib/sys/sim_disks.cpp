@@ -34,6 +34,9 @@ bool holds(const plan::DmDevice& device, const std::string& reference) {
 SimDisks::SimDisks(const plan::KernelState& kernel) : kernel_(kernel) {
     for (int number = 0; number < 8; ++number)
         add(make_disk(fmt::format("/dev/sim{}", number), kTiB));
+    // The disks of Documentation/admin-guide/getting-started.md.
+    add(make_disk("/dev/disk/by-id/nvme-A", kTiB));
+    add(make_disk("/dev/disk/by-id/nvme-B", kTiB));
     add(make_disk("/dev/sim8", 32 * kTiB));
     BlockDevice large = make_disk("/dev/sim4k", kTiB);
     large.sector_bytes = 4096;

@@ -22,7 +22,7 @@ from rig import Disk, Rig  # noqa: E402
 from bench import SOURCE  # noqa: E402
 
 NODES = 4
-WIDE = "--size 64M --legs 16 --redundancy raid1"
+WIDE = "--size 64M --legs 16 --redundancy raid1 --standbys 0"
 MIRROR = ("--redundancy raid1 --node store1 --standby-nodes store2 --place 0.0=disk1 "
           "--place 0.1=disk2")
 # Before and after what is measured.
@@ -101,7 +101,8 @@ class Cluster:
     def fill(self, count: int) -> None:
         """With so many small volumes, which stay."""
         for number in range(count):
-            self.nodes[number % len(self.nodes)].ctl(f"volume create small{number} --size 4M")
+            self.nodes[number % len(self.nodes)].ctl(f"volume create small{number} --size 4M "
+                                                     "--redundancy none")
 
     def add_mirrors(self, count: int) -> None:
         """As v1, but small, and the host does not connect."""

@@ -83,7 +83,7 @@ class ActivationTest(NodeCase):
 
     def connected_head(self) -> list[str]:
         """Volume v1 with one standby, both connected, and head h over them that serves."""
-        self.node.ctl("volume create v1 --size 64M --standbys 1")
+        self.node.ctl("volume create v1 --size 64M --redundancy none --standbys 1")
         lines = self.attach("v1").splitlines()
         self.assertEqual(len(lines), 2)
         for line in lines:
@@ -98,7 +98,7 @@ class ActivationTest(NodeCase):
 
     def assert_other_volume_is_refused(self) -> None:
         """Through its standby, whose namespace tells the block layer no identity."""
-        self.node.ctl("volume create v2 --size 4M --standbys 1")
+        self.node.ctl("volume create v2 --size 4M --redundancy none --standbys 1")
         line = self.attach("v2").splitlines()[1]
         nqn = argument_of(line, "-n")
         self.host[0].connect(f"{line} {CONNECT}")

@@ -38,7 +38,8 @@ class CyclesTest(NodeCase):
     def test_old_module_is_refused(self) -> None:
         machine = self.node.machine
         machine.run(OLD_MODULE)
-        self.assert_refused("volume create v1 --size 16M", "dm-dnvme has version 0.", "dnvme-dkms")
+        self.assert_refused("volume create v1 --size 16M "
+                            "--redundancy none", "dm-dnvme has version 0.", "dnvme-dkms")
         machine.run("test ! -e /sys/module/dm_dnvme && modprobe dm-dnvme")
         with self.assertRaisesRegex(RuntimeError, "dm-dnvme has version 0"):
             self.node.restart_daemon()
@@ -47,7 +48,7 @@ class CyclesTest(NodeCase):
         self.cycle(connect=False)
 
     def cycle(self, connect: bool) -> None:
-        self.node.ctl("volume create v1 --size 16M")
+        self.node.ctl("volume create v1 --size 16M --redundancy none")
         line = self.attach("v1")
         if connect:
             device = self.host[0].connect(line)

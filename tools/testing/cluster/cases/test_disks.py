@@ -62,7 +62,7 @@ class DisksTest(NodeCase):
 
     @pytest.mark.soak
     def test_volume_waits_for_a_missing_disk(self) -> None:
-        self.node.ctl("volume create v1 --size 64M --legs 4")
+        self.node.ctl("volume create v1 --size 64M --redundancy none --legs 4")
         hardware = self.node.machine.hardware
         (missing,) = [disk for disk in hardware.disks if disk.serial == "disk0"]
         self.node.machine.power_cut()
@@ -113,7 +113,7 @@ class DisksTest(NodeCase):
     def test_sizes_beyond_16_tib(self) -> None:
         for i in range(2):
             self.node.ctl(f"disk create /dev/vd{'cd'[i]} --name big{i}")
-        self.node.ctl("volume create huge --size 18T --legs 2 --chunk 1M")
+        self.node.ctl("volume create huge --size 18T --redundancy none --legs 2 --chunk 1M")
         front = self.front_table()
         self.assertEqual(int(front[1]), 18 * TIB // SECTOR)
         self.assertEqual(self.size_of("thin"), [9 * TIB, 9 * TIB])
@@ -129,7 +129,8 @@ class DisksTest(NodeCase):
 
     @pytest.mark.soak
     def test_sizes_that_do_not_fit(self) -> None:
-        self.assert_refused("volume create v1 --size 5G", "5 GiB", "free", "1023 MiB")
+        self.assert_refused("volume create v1 --size 5G "
+                            "--redundancy none", "5 GiB", "free", "1023 MiB")
         self.assert_refused("volume create v1 --size 0", "size")
         self.assert_refused("volume create v1 --size 9000P", "too large", "4 PiB")
 

@@ -31,7 +31,8 @@ class FaultsOfStripesTest(FaultsOfDisks):
         first = self.nodes[0]
         for name, disks in MEMBERS.items():
             places = " ".join(f"--place 0.{number}={disk}" for number, disk in enumerate(disks))
-            first.ctl(f"volume create {name} --size 32M --redundancy {name}:{len(disks)} "
+            first.ctl(f"volume create {name} --size 32M --standbys 0 "
+                      f"--redundancy {name}:{len(disks)} "
                       f"--node store1 {places}")
         wait_until("parity is computed", self.is_well)
         connected = {name: self.attached(name, controllers=1) for name in MEMBERS}

@@ -83,6 +83,6 @@ class HostFollowsTest(Forwarded):
         self.activate(second, 1)
         load.wait_writes()
         load.assert_verified()
-        second.ctl("volume detach v1 host1")
+        second.ctl("volume detach v1 host1 --force")
         self.ctl("host disconnect --all")
         self.assertEqual(self.host.connections(), "")

@@ -80,8 +80,8 @@ class FirstStandbyLeaveTest(Apart):
     def test_volume_without_a_standby_leaves(self) -> None:
         """It is given one, and stays where it is until its host has connected there."""
         first, second, third = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --exclude "
-                  "node=store3")
+        first.ctl("volume create v1 --size 64M --standbys 0 --redundancy raid1 --node store1 "
+                  "--exclude node=store3")
         device, nqn = self.attached("v1", controllers=1)
         load = Load(self.host, device)
         refused = third.ctl("node maintenance store1 on", check=False)

@@ -20,7 +20,7 @@ class LostBlocksTest(NodeCase):
     """One node, whose volume has a block in its pool for each of its own."""
 
     def test_volume_is_filled_after_a_crash_amid_first_writes(self) -> None:
-        self.node.ctl(f"volume create v1 --size {MIB}M")
+        self.node.ctl(f"volume create v1 --size {MIB}M --redundancy none")
         line, host = self.attach("v1"), self.host[0]
         device = host.connect(line)
         for _ in range(POWER_CUTS):

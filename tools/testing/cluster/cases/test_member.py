@@ -17,8 +17,8 @@ from stage.host import argument_of
 from stage.load import Load
 from stage.raid import wait_unmarked
 
-CREATE = ("volume create v1 --size 512M --redundancy raid1 --node store1 --place 0.0=disk1 "
-          "--place 0.1=disk2")
+CREATE = ("volume create v1 --size 512M --standbys 0 --redundancy raid1 --node store1 "
+          "--place 0.0=disk1 --place 0.1=disk2")
 # A quarter of that: what a member missed is next to nothing.
 MOST_BYTES = 128 << 20
 # Long enough for dozens of writes, short enough for the time-out of the host's I/O.

@@ -64,5 +64,5 @@ class MigrateTest(Installed):
         disk = first.machine.run("grep -lx disk1 /sys/block/*/serial").stdout.split("/")[3]
         first.ctl(f"disk create /dev/{disk} --name disk1")
         first.ctl(f"host create host1 --nqn {self.host.nqn}")
-        first.ctl("volume create v1 --size 64M")
+        first.ctl("volume create v1 --size 64M --redundancy none")
         return first.ctl("volume attach v1 host1").stdout.strip()

@@ -16,7 +16,8 @@ from stage.growth import fio_on_the_end
 from stage.node import CRAWL, HURRY
 from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR, wait_unmarked
 
-CREATE = "volume create v1 --size 64M --node store1 --place 0.0=disk1 --place 0.1=disk2"
+CREATE = "volume create v1 --size 64M --standbys 0 --node store1 --place 0.0=disk1 "
+         "--place 0.1=disk2"
 WRITE = ("yes {word} | dd of=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*') "
          "bs=4k count=1 iflag=fullblock oflag=direct")
 # Those of the two words that are on the node's member.
@@ -187,7 +188,7 @@ class LostAgainTest(Apart):
 
     def test_it_gets_all_of_that_in_the_end(self) -> None:
         first, second = self.nodes
-        first.ctl("volume create v1 --size 128M --redundancy raid10 --node store1 "
+        first.ctl("volume create v1 --size 128M --standbys 0 --redundancy raid10 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk2 --place 0.2=disk1b --place 0.3=disk1c")
         device, nqn = self.attached("v1", controllers=1)
         self.rig.partition(first.machine, second.machine)

@@ -217,7 +217,8 @@ class DrainOfOnlyCopiesTest(Moves):
 
     def test_member_and_owner_leave_under_load(self) -> None:
         first, second, _ = self.nodes
-        first.ctl("volume create v1 --size 48M --legs 3 --node store1 --standby-nodes store2")
+        first.ctl("volume create v1 --size 48M --redundancy none --legs 3 --node store1 "
+                  "--standby-nodes store2")
         device, nqn = self.connected_volume()
         written = self.put_at_rest(device)
         load = Load(self.host, device)

@@ -13,8 +13,8 @@ from stage.host import argument_of
 from stage.load import Load
 from stage.node import NVMET
 
-CREATE = ("volume create v1 --size 64M --redundancy raid1 --node store1 --place 0.0=disk1 "
-          "--place 0.1=disk2")
+CREATE = ("volume create v1 --size 64M --standbys 0 --redundancy raid1 --node store1 "
+          "--place 0.0=disk1 --place 0.1=disk2")
 EXT4 = """
 set -e
 mkfs.ext4 -q {device}
@@ -127,7 +127,7 @@ class NodesTest(ClusterCase):
         """store2 keeps its export until store1 has let go, and not longer."""
         first, second = self.nodes
         exported = second.leftovers()
-        first.ctl("volume detach v1 host1")
+        first.ctl("volume detach v1 host1 --force")
         self.assertEqual(second.leftovers(), exported)
         first.ctl("volume delete v1 --yes")
         self.assertEqual(self.leftovers(first), "")

@@ -51,7 +51,7 @@ class OrphanOfAGateTest(Apart):
         """The daemon has suspended the array, and waits for a superblock of the far member.
         Returns it, the host's device and the subsystem's NQN."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+        first.ctl("volume create v1 --size 64M --standbys 0 --redundancy raid1 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk2")
         device, nqn = self.attached("v1", controllers=1)
         disk = directory_of(second.machine, "disk2")
@@ -101,7 +101,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
         device, other = self.attached("other", controllers=1)
         load = Load(self.host, device)
         writes, nqn = self.hung_volume()
-        second.ctl("volume detach v1 host1", check=False)
+        second.ctl("volume detach v1 host1 --force", check=False)
         second.ctl("volume delete v1 --yes", check=False)
         first.wait_stuck_in(PORT_REMOVAL)
         dead = first.end_daemon_with_orphans("TERM")
@@ -115,7 +115,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
         writes.writes.kill()
         for subsystem in (nqn, other):
             self.host.disconnect(subsystem)
-        second.ctl("volume detach other host1", check=False)
+        second.ctl("volume detach other host1 --force", check=False)
         second.ctl("volume delete other --yes", check=False)
         self.wait_empty(first)
 
@@ -136,7 +136,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
     def test_stuck_array_is_told(self) -> None:
         """The read by which md is to meet a member that leaves waits for what that member has."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 128M --redundancy raid5 --node store1 "
+        first.ctl("volume create v1 --size 128M --standbys 0 --redundancy raid5 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2")
         self.wait_whole()
         device, nqn = self.attached("v1", controllers=1)

@@ -57,7 +57,7 @@ class OwnDiskHangsTest(OwnDiskHangs):
         """An export ends only when it is idle."""
         first, second = self.nodes
         writes, nqn = self.hung_volume()
-        second.ctl("volume detach v1 host1", check=False)
+        second.ctl("volume detach v1 host1 --force", check=False)
         second.ctl("volume delete v1 --yes", check=False)
         self.assert_other_volumes_go_on()
         first.machine.release_write("disk1")

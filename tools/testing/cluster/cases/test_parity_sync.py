@@ -125,7 +125,8 @@ class LostWhileGrowingTest(Apart):
                           for number, disk in enumerate(disks or ("disk1", "disk1b", "disk2")))
         for node in self.nodes:
             node.machine.run(LITTER)
-        first.ctl(f"volume create v1 --size 32M --redundancy {redundancy} --node store1 {places}")
+        first.ctl(f"volume create v1 --size 32M --standbys 0 --redundancy {redundancy} "
+                  f"--node store1 {places}")
         device, nqn = self.attached("v1", controllers=1)
         wait_until("parity is computed", lambda: raid_is_idle(first))
         return Load(self.host, device), nqn
@@ -178,7 +179,7 @@ class LostWhileSyncingTest(Apart):
         for node in self.nodes:
             node.machine.run(LITTER)
         first.limit_resync(CRAWL)
-        first.ctl("volume create v1 --size 96M --redundancy raid6 --node store1 "
+        first.ctl("volume create v1 --size 96M --standbys 0 --redundancy raid6 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk1c")
         device, nqn = self.attached("v1", controllers=1)
         first.ctl("disk replace disk1b disk2b", check=False)

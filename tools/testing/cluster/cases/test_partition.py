@@ -51,7 +51,7 @@ class PartitionTest(Apart):
         self.wait_served_by(1)
         load.wait_writes()
         load.assert_verified()
-        second.ctl("volume detach v1 reader")
+        second.ctl("volume detach v1 reader --force")
         second.ctl("host delete reader --yes")
         self.delete_leaves_nothing(nqn)
 

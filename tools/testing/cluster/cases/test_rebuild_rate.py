@@ -29,8 +29,8 @@ class Rebuilt(Apart):
     def create(self, redundancy: str, *disks: str) -> None:
         self.owner = self.nodes[0]
         places = " ".join(f"--place 0.{number}={disk}" for number, disk in enumerate(disks))
-        self.owner.ctl(f"volume create v1 --size 128M --redundancy {redundancy} --node store1 "
-                       f"--rebuild-rate 1G {places}")
+        self.owner.ctl(f"volume create v1 --size 128M --standbys 0 --redundancy {redundancy} "
+                       f"--node store1 --rebuild-rate 1G {places}")
         self.owner.limit_resync(CRAWL)
         self.addCleanup(self.owner.limit_resync, HURRY)
         self.device, self.nqn = self.attached("v1", controllers=1)

@@ -166,7 +166,8 @@ class ResizeNodesTest(ClusterCase):
 
     def test_grow_over_two_nodes(self) -> None:
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --node store1")
+        first.ctl("volume create v1 --size 64M --standbys 0 --legs 2 --redundancy raid1 "
+                  "--node store1")
         wait_until("the volume serves", lambda: self.nodes[0].health("v1") == "ok")
         volume = Volume(first, self.host, "v1")
         volume.grow(16)

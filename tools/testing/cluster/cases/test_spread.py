@@ -76,8 +76,8 @@ class SpreadTest(Apart):
     def test_legs_get_standbys_and_their_node_takes_its_leave(self) -> None:
         """They were made without any."""
         first, second, third = self.nodes
-        first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
-                  "--node store1 --exclude node=store3")
+        first.ctl("volume create v1 --size 64M --standbys 0 --legs 2 --redundancy raid1 "
+                  "--actives 2 --node store1 --exclude node=store3")
         device, nqn = self.connected_volume()
         load = Load(self.host, device)
         refused = third.ctl("node maintenance store2 on", check=False)
@@ -161,7 +161,7 @@ class SpreadTest(Apart):
         front = "/dev/mapper/dnvme-front-" + second.record("v1")["uuid"]
         directory = first.machine.run(f"stat -Lc /sys/dev/block/%Hr:%Lr {front}").stdout.strip()
         wait_until("a write of the host is held", lambda: has_write(first.machine, directory))
-        second.ctl("volume detach v1 host1", check=False)
+        second.ctl("volume detach v1 host1 --force", check=False)
         second.ctl("volume delete v1 --yes", check=False)
         self.wait_empty(first)
         self.wait_empty(second)

@@ -24,7 +24,7 @@ class StandbysTest(Apart):
     def test_mirror_whose_owner_is_gone_already(self) -> None:
         """The host's writes wait until it has the new controller, and it sees no error."""
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --node store1 --redundancy raid1 "
+        first.ctl("volume create v1 --size 64M --standbys 0 --node store1 --redundancy raid1 "
                   "--place 0.0=disk1 --place 0.1=disk2")
         device, nqn = self.attached("v1", controllers=1)
         load = Load(self.host, device)
@@ -45,7 +45,7 @@ class StandbysTest(Apart):
 
     def get_one_and_lose_it(self, options: str) -> None:
         first, second = self.nodes
-        first.ctl(f"volume create v1 --size 64M --node store1 {options}")
+        first.ctl(f"volume create v1 --size 64M --standbys 0 --node store1 {options}")
         device, nqn = self.attached("v1", controllers=1)
         load = Load(self.host, device)
         second.ctl("volume set v1 --standbys 1")

@@ -44,7 +44,7 @@ class StoreTest(ClusterCase):
                                              check=False).status == 0)
         load.wait_writes()
         load.assert_verified()
-        wait_until("all is well", lambda: "all data is safe" in self.status()["verdict"])
+        wait_until("all is well", lambda: bool(self.status()["health"] == "ok"))
         self.assert_dead_node_is_told()
 
     def volume_on_the_second_node(self) -> str:
@@ -52,7 +52,7 @@ class StoreTest(ClusterCase):
         first, second = self.nodes
         wait_until("the first node knows the disk",
                    lambda: bool(first.ctl_json("disk show disk2")["health"] == "ok"))
-        first.ctl("volume create v1 --size 128M --include node=store2")
+        first.ctl("volume create v1 --size 128M --redundancy none --include node=store2")
         self.assertEqual(first.ctl_json("volume show v1")["health"], "ok")
         line = first.ctl("volume attach v1 host1").stdout.strip()
         self.assertIn(second.machine.address, line)
@@ -75,7 +75,7 @@ class StoreTest(ClusterCase):
         status = self.status()
         self.assertEqual(status["leader"], "store1")
         self.assertIn("node 'store2' is offline", status["volumes"][0]["problem"])
-        self.assertIn("nobody who is online knows", status["verdict"])
+        self.assertIn("VOLUME_UNKNOWN", self.nodes[0].problems())
         self.assertIn("node store2 is offline", self.nodes[0].ctl("events").stdout)
         refused = self.nodes[0].ctl("volume detach v1 host1", check=False)
         self.assertIn("node 'store2' is offline since", refused.stderr)

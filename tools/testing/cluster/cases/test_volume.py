@@ -12,6 +12,7 @@ from stage.load import Load
 from stage.node import BIN, NVMET
 
 CREATE = "volume create v1 --size 256M --legs 2 --redundancy raid1"
+CONNECTIONS = "ss -Htn state established | awk '{print $3, $4}' | sort"
 
 
 class VolumeTest(NodeCase):
@@ -99,22 +100,29 @@ class VolumeTest(NodeCase):
         self.host[0].disconnect(nqn)
         self.delete("v1", 1)
 
-    def test_detach_cuts_one_host_and_spares_the_other(self) -> None:
+    @pytest.mark.check
+    def test_forced_detach_fails_one_host_and_spares_the_other(self) -> None:
         device, nqn = self.connected_volume()
-        second = self.attach("v1", 2)
-        other = self.host[1].connect(second)
+        line = self.attach("v1", 2)
+        read = f"dd if={self.host[1].connect(line)} of=/dev/null count=1 iflag=direct"
         load = Load(self.host[0], device)
-        self.node.ctl("volume detach v1 host2")
-        load.wait_writes()
-        load.assert_verified()
+        connections = self.host[0].machine.run(CONNECTIONS).stdout
+        self.assertIn(self.node.machine.address, connections)
+        self.assert_refused("volume detach v1 host2", "still connected", "--force")
+        self.host[1].machine.run(read)
+
+        self.node.ctl("volume detach v1 host2 --force")
+        self.assertFalse(self.host[1].machine.run(read, check=False).ok)
         wait_until("the detached host has lost its connection",
                    lambda: "live" not in self.controller_states(1))
-        read = self.host[1].machine.start(f"dd if={other} of=/dev/null count=1 iflag=direct")
         self.host[1].disconnect(nqn)
-        self.assertNotEqual(read.wait().status, 0)
-        self.assertNotEqual(self.host[1].machine.run(second, check=False).status, 0)
+        self.assertFalse(self.host[1].machine.run(line, check=False).ok)
+        load.wait_writes()
+        load.assert_verified()
+        self.assertEqual(self.host[0].machine.run(CONNECTIONS).stdout, connections)
         self.host[0].disconnect(nqn)
-        self.delete("v1", 1)
+        self.node.ctl("volume detach v1 host1")
+        self.delete("v1")
 
     def connected_volume(self) -> tuple[str, str]:
         """Volume v1 on host 1: its device there and the subsystem's NQN."""

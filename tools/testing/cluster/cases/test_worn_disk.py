@@ -55,7 +55,7 @@ class WornDiskTest(Apart):
 
     def test_owner_that_restarts_does_without_it(self) -> None:
         first, second = self.nodes
-        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 "
+        first.ctl("volume create v1 --size 64M --standbys 0 --redundancy raid1 --node store1 "
                   "--place 0.0=disk1 --place 0.1=disk2")
         device, nqn = self.attached("v1", controllers=1)
         load = Load(self.host, device)

@@ -57,7 +57,7 @@ class NodeCase(SharedCase):
         for view in self.node.ctl_json("volume list")["volumes"]:
             name = view["volume"]["name"]
             for host in view["volume"].get("hosts", []):
-                self.node.ctl(f"volume detach {name} {host}")
+                self.node.ctl(f"volume detach {name} {host} --force")
             self.node.ctl(f"volume delete {name} --yes")
 
     @classmethod
@@ -98,7 +98,7 @@ class NodeCase(SharedCase):
     def delete(self, volume: str, *hosts: int) -> None:
         """Detach and delete a volume; nothing at all may be left."""
         for number in hosts:
-            self.node.ctl(f"volume detach {volume} host{number}")
+            self.node.ctl(f"volume detach {volume} host{number} --force")
         self.node.ctl(f"volume delete {volume} --yes")
         self.assertEqual(self.node.leftovers(), "")
 

@@ -23,6 +23,7 @@ kind = "etcd"
 endpoints = {endpoints}
 [member]
 retry_s = {retry_s}
+replace_after_s = {replace_after_s}
 [failover]
 automatic = {automatic}
 roll_call_ms = {roll_call_ms}
@@ -47,6 +48,7 @@ class Timeouts(NamedTuple):
     failback_s: int = 0
     offline_s: int = 0
     retry_s: int = 600
+    replace_after_s: int = 0
 
 
 # As long as a test waits for anything.
@@ -187,7 +189,7 @@ class ClusterCase(SharedCase):
     def delete_leaves_nothing(self, nqn: str) -> None:
         """Of v1, which is the only volume."""
         self.host.disconnect(nqn)
-        self.nodes[1].ctl("volume detach v1 host1")
+        self.nodes[1].ctl("volume detach v1 host1 --force")
         self.nodes[1].ctl("volume delete v1 --yes")
         self.wait_empty(*self.nodes)
 
@@ -197,6 +199,6 @@ class ClusterCase(SharedCase):
         for view in self.nodes[0].ctl_json("volume list")["volumes"]:
             name = view["volume"]["name"]
             for host in view["volume"].get("hosts", []):
-                self.nodes[0].ctl(f"volume detach {name} {host}")
+                self.nodes[0].ctl(f"volume detach {name} {host} --force")
             self.nodes[0].ctl(f"volume delete {name} --yes")
         self.wait_empty(*self.nodes)

@@ -145,6 +145,12 @@ class StorageNode:
         """Of a volume, in one word."""
         return str(self.ctl_json(f"volume show {volume}")["health"])
 
+    def problems(self) -> dict[str, str]:
+        """The warnings and errors in `status`: one message for each code."""
+        return {problem["code"]: problem["message"]
+                for problem in self.ctl_json("status")["problems"]
+                if problem["severity"] != "notice"}
+
     def log(self, up_to: str = "") -> str:
         """What the running dnvmed has logged. Lines come a moment late: it waits for these
         words."""

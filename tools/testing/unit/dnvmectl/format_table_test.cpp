@@ -5,6 +5,7 @@
 
 #include "dnvmectl/formatter.h"
 #include "dnvmectl/timeline.h"
+#include "dnvmectl/verdict.h"
 #include "views.h"
 
 namespace dnvme::ctl {
@@ -235,57 +236,54 @@ v1::ClusterStatus make_status() {
     return status;
 }
 
+v1::Problem& add_problem(v1::ClusterStatus& status, v1::Problem::Severity severity,
+                         const char* code) {
+    v1::Problem& problem = *status.add_problems();
+    problem.set_severity(severity);
+    problem.set_code(code);
+    problem.set_noun("volume");
+    problem.set_name("v1");
+    problem.set_message("why");
+    return problem;
+}
+
 TEST_F(FormatTableTest, StatusSaysWhatIsWrongAndSinceWhen) {
     v1::ClusterStatus status = make_status();
-    v1::NodeView& offline = *status.mutable_nodes(1);
-    offline.set_presence(v1::PRESENCE_OFFLINE);
-    offline.set_since_unix_s(86400);
-    offline.set_problem("its dnvmed does not run");
-    v1::VolumeView& volume = *status.add_volumes() = make_volume_view();
-    volume.set_health(v1::HEALTH_DEGRADED);
-    volume.set_since_unix_s(86401);
-    volume.set_problem("disk d2 on node n2 failed");
+    status.mutable_nodes(1)->set_presence(v1::PRESENCE_OFFLINE);
+    status.add_volumes()->set_health(v1::HEALTH_DEGRADED);
+    add_problem(status, v1::Problem::WARNING, "VOLUME_DEGRADED").set_since_unix_s(86401);
     EXPECT_EQ(text([&](Formatter& formatter) { formatter.status(status); }),
               "cluster  c\n"
               "store    etcd at http://192.0.2.9:2379\n"
               "leader   n1\n"
               "nodes    1 online, 1 offline\n"
-              "  ! n2: offline since 1970-01-02 00:00:00 UTC: its dnvmed does not run\n"
-              "volumes  3, of which 1 not as it should be\n"
-              "  ! v1: degraded since 1970-01-02 00:00:01 UTC: disk d2 on node n2 failed\n"
-              "verdict  all data is there, that of 1 volume with less redundancy than asked for\n");
+              "volumes  3 (1 degraded)\n"
+              "health   warning: all volumes are served, but the cluster needs attention\n\n"
+              "SEVERITY  CODE             OBJECT     PROBLEM\n"
+              "warning   VOLUME_DEGRADED  volume v1  why (since 1970-01-02 00:00:01 UTC)\n");
 }
 
 TEST_F(FormatTableTest, StatusFitsOnOneScreen) {
     v1::ClusterStatus status = make_status();
     for (int i = 0; i < 200; ++i) {
-        v1::VolumeView& volume = *status.add_volumes() = make_volume_view();
-        volume.set_health(i == 100 ? v1::HEALTH_DOWN : v1::HEALTH_DEGRADED);
-        volume.set_problem("why");
-        *status.add_nodes() = status.nodes(0);
-        status.mutable_nodes()->rbegin()->set_problem("why");
+        add_problem(status, v1::Problem::WARNING, "VOLUME_DEGRADED");
     }
+    add_problem(status, v1::Problem::WARNING, "HOST_PATH_MISSING");
     const std::string said = text([&](Formatter& formatter) { formatter.status(status); });
     EXPECT_LE(std::ranges::count(said, '\n'), 24);
-    EXPECT_THAT(said, HasSubstr("should be\n  ! v1: down: why\n"));
-    EXPECT_THAT(said, HasSubstr("! and 192 more: see 'dnvmectl volume list'"));
+    EXPECT_THAT(said, HasSubstr("HOST_PATH_MISSING"));
+    EXPECT_THAT(said, HasSubstr("195 more of VOLUME_DEGRADED"));
 }
 
 TEST_F(FormatTableTest, StatusNamesTheWorst) {
     v1::ClusterStatus status = make_status();
-    const auto verdict = [&] {
-        const std::string said = text([&](Formatter& formatter) { formatter.status(status); });
-        return said.substr(said.find("verdict"));
-    };
-    EXPECT_THAT(verdict(), HasSubstr("all data is safe"));
-    status.add_volumes()->set_health(v1::HEALTH_DEGRADED);
-    EXPECT_THAT(verdict(), HasSubstr("less redundancy"));
-    status.add_volumes()->set_health(v1::HEALTH_UNKNOWN);
-    EXPECT_THAT(verdict(), HasSubstr("nobody who is online knows how 1 volume fare"));
-    status.add_volumes()->set_health(v1::HEALTH_DOWN);
-    EXPECT_THAT(verdict(), HasSubstr("of 1 volume not all data can be reached"));
-    status.mutable_store()->set_reachable(false);
-    EXPECT_THAT(verdict(), HasSubstr("until the store answers"));
+    const auto worst = [&] { return std::pair(verdict(status).health, verdict(status).exit_code); };
+    add_problem(status, v1::Problem::NOTICE, "VOLUME_NO_STANDBY");
+    EXPECT_THAT(worst(), testing::Pair("ok", ExitCode::ok));
+    add_problem(status, v1::Problem::WARNING, "VOLUME_DEGRADED");
+    EXPECT_THAT(worst(), testing::Pair("warning", ExitCode::health_warning));
+    add_problem(status, v1::Problem::ERROR, "VOLUME_DOWN");
+    EXPECT_THAT(worst(), testing::Pair("error", ExitCode::health_error));
 }
 
 TEST_F(FormatTableTest, VolumeThatIsBeingDeletedSaysSo) {

@@ -20,8 +20,6 @@ GUIDES = {FOLDER / "getting-started.md": "$ dnvmectl volume attach",
           FOLDER / "store.md": "$ dnvmectl cluster restore"}
 BLOCK = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PROMPT = re.compile(r"^[\w-]+[#$] ")
-# The guide's disks, and which of the simulated machine's stand in for them.
-DISKS = {"/dev/disk/by-id/nvme-A": "/dev/sim0", "/dev/disk/by-id/nvme-B": "/dev/sim1"}
 
 
 def to_script(guide: str) -> str:
@@ -33,10 +31,7 @@ def to_script(guide: str) -> str:
         elif not PROMPT.match(line) and line:
             error = line.startswith(("dnvmectl: ", "= "))
             lines.append(line if line.startswith("= ") else f"{'!' if error else '>'} {line}")
-    script = "\n".join(lines) + "\n"
-    for shown, simulated in DISKS.items():
-        script = script.replace(shown, simulated)
-    return script
+    return "\n".join(lines) + "\n"
 
 
 def replays(guide: Path, indispensable: str) -> bool:

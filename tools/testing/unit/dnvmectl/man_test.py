@@ -69,7 +69,7 @@ class ManPage(unittest.TestCase):
 
     def test_every_exit_code(self) -> None:
         codes = [line.split()[0] for line in section(help_of(PROGRAM), "Exit codes")]
-        self.assertEqual(codes, ["0", "1", "2", "3", "4"])
+        self.assertEqual(codes, ["0", "1", "2", "3", "4", "5", "6"])
         self.assertEqual(man_items("EXIT STATUS"), codes)
 
     def test_every_environment_variable(self) -> None:

@@ -13,6 +13,7 @@ dnvme_add_test(dnvmed_test
             rules_test.cpp sectors_test.cpp service_test.cpp silence_test.cpp site_test.cpp
             spread_test.cpp standbys_test.cpp store_actions_test.cpp store_health_test.cpp
             store_watch_test.cpp stuck_owner_test.cpp thin_test.cpp trouble_test.cpp two_sides_test.cpp view_test.cpp
+            auto_rebuild_test.cpp defaults_test.cpp failover_clock_test.cpp health_checks_test.cpp
             ../store/etcd_server.cpp
     DEPS dnvme_daemon)
 target_include_directories(dnvmed_test PRIVATE ../store ../../cluster/daemons)

@@ -133,6 +133,7 @@ INSTANTIATE_TEST_SUITE_P(Daemon, DeathsInDrain,
 TEST_F(LeaveTest, SoDoesThatOfAnOnlyCopy) {
     ASSERT_DONE(wires_.during([&] { return node("n1").delete_volume("v1"); }));
     v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_NONE);
     request.set_name("v1");
     request.set_size_bytes(1ULL << 30);
     request.set_legs(3);

@@ -140,6 +140,7 @@ TEST_F(LimitsTest, SeventeenActivesAreRefused) {
 TEST_F(LimitsTest, DiskOfMoreVolumesThanOneTransactionTakesIsReplaced) {
     furnish();
     v1::CreateVolumeRequest wanted;
+    wanted.set_redundancy(v1::REDUNDANCY_NONE);
     wanted.set_size_bytes(4U << 20);
     wanted.add_pins()->set_disk("sim0");
     for (std::size_t i = 0; i <= kMostOperations; ++i) {

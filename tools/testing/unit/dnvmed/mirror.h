@@ -68,6 +68,13 @@ struct Mirror : testing::Test {
             told.add_addresses("192.0.2." + std::to_string(100 + host));
         }
     }
+    /// The owner reports this health.
+    void report_health(v1::Health health) {
+        statuses.online.at("n1").clear_volumes();
+        v1::VolumeStatus& reported = *statuses.online.at("n1").add_volumes();
+        reported.set_uuid(volume().uuid());
+        reported.set_health(health);
+    }
 
     model::Cluster cluster;
     store::Statuses statuses;

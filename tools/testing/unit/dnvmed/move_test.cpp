@@ -27,6 +27,7 @@ class MoveTest : public Machine {
     void SetUp() override {
         furnish();
         v1::CreateVolumeRequest request;
+        request.set_redundancy(v1::REDUNDANCY_NONE);
         request.set_name("v1");
         request.set_size_bytes(8ULL << 30);
         request.set_thin(true);

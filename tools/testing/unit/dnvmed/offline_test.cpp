@@ -82,6 +82,7 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
     stop("n1");
     stop("n2");
     v1::CreateVolumeRequest request;
+    request.set_standbys(0);
     request.set_redundancy(v1::REDUNDANCY_RAID1);
     EXPECT_REFUSED(create(request), Code::precondition, "node 'n2' is offline");
 }
@@ -96,6 +97,7 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreInMaintenance) {
         ASSERT_DONE(wires_.during([&] { return node("n3").run(set_maintenance, pause); }));
     }
     v1::CreateVolumeRequest request;
+    request.set_standbys(0);
     request.set_redundancy(v1::REDUNDANCY_RAID1);
     EXPECT_REFUSED(create(request), Code::precondition, "node 'n2' is in maintenance");
 }
@@ -124,6 +126,7 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersMissTheirDisks) {
                is_unsound(now.statuses, &now.cluster.disks.at("d2"));
     }));
     v1::CreateVolumeRequest request;
+    request.set_standbys(0);
     request.set_redundancy(v1::REDUNDANCY_RAID1);
     const Status refused = create(request);
     ASSERT_FALSE(refused);
@@ -175,6 +178,7 @@ TEST_F(OfflineTest, DiskIsReplacedWhoseNodeIsGoneWithAStandby) {
 
 TEST_F(OfflineTest, DiskIsNotReplacedWithoutTheOwner) {
     v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_NONE);
     request.set_node("n1");
     request.add_pins()->set_disk("d2");
     ASSERT_DONE(remove(delete_volume, "v1"));
@@ -186,6 +190,7 @@ TEST_F(OfflineTest, DiskIsNotReplacedWithoutTheOwner) {
 
 TEST_F(OfflineTest, StandbyGoesToNoNodeThatIsExcluded) {
     v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_NONE);
     request.set_standbys(1);
     request.mutable_placement()->add_rules("node!=n1");
     ASSERT_DONE(create(request));

@@ -53,7 +53,7 @@ class Parity : public ThreeNodes {
 };
 
 TEST_F(Parity, WhoeverMakesItIsToldWhatItsStandbyCannotDo) {
-    EXPECT_THAT(node("n1").events.front().plan().notes(),
+    EXPECT_THAT(node("n1").events.front().plan().warnings(),
                 Contains(HasSubstr("no standby takes over v1 by itself if node n1 is lost")));
 }
 

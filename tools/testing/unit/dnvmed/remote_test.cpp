@@ -47,6 +47,7 @@ class Remote : public Machine {
     }
     Status create(const std::string& node = "") {
         v1::CreateVolumeRequest request;
+        request.set_standbys(0);
         request.set_name("v1");
         request.set_size_bytes(1 << 30);
         request.set_redundancy(v1::REDUNDANCY_RAID1);

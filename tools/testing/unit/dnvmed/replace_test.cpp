@@ -46,6 +46,7 @@ class ReplaceTest : public Machine {
     }
     Status create_on(const std::string& disk) {
         v1::CreateVolumeRequest request;
+        request.set_redundancy(v1::REDUNDANCY_NONE);
         request.set_name("v2");
         request.set_size_bytes(1ULL << 30);
         request.add_pins()->set_disk(disk);
@@ -218,6 +219,7 @@ TEST_F(ReplaceTest, ItNeedsRoom) {
     ASSERT_DONE(create_volume("v1", 600ULL << 30, 1, v1::REDUNDANCY_RAID1));
     ASSERT_DONE(create_disk("/dev/sim4"));
     v1::CreateVolumeRequest request;
+    request.set_redundancy(v1::REDUNDANCY_NONE);
     request.set_name("v2");
     request.set_size_bytes(600ULL << 30);
     request.add_pins()->set_disk("sim4");

@@ -31,6 +31,7 @@ class SectorsTest : public Machine {
     Status create(std::uint32_t sector_bytes, const std::string& disk = "",
                   const std::string& rule = "") {
         v1::CreateVolumeRequest request;
+        request.set_redundancy(v1::REDUNDANCY_NONE);
         request.set_name("v1");
         request.set_size_bytes(1ULL << 30);
         request.set_standbys(1);

@@ -112,6 +112,7 @@ TEST_F(ThinTest, NoTwoVolumesGetTheSamePlace) {
     furnish();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::CreateVolumeRequest request;
+    request.set_standbys(0);
     request.set_name("v2");
     request.set_size_bytes(16 * model::kGiB);
     request.set_redundancy(v1::REDUNDANCY_RAID1);

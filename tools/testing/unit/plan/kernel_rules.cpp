@@ -187,7 +187,7 @@ struct Rules {
         if (!kernel.subsystems.contains(a.nqn) ||
             !kernel.subsystems.at(a.nqn).allowed_hosts.contains(a.host_nqn))
             return "is not allowed";
-        return linked(a.nqn);
+        return a.evicts ? "" : linked(a.nqn);
     }
     std::string operator()(const CreatePort& a) const {
         return kernel.ports.contains(a.port.id) ? "is there" : needs_module("nvmet");

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "dnvme/v1/status.pb.h"
+
+/// The codes and severities of all problems that `dnvmectl status` reports. Scripts depend on them,
+/// so they never change. Each one has a row in Documentation/admin-guide/health-checks.md.
+///
+/// cluster_status.cpp runs the checks. A finding that only one node can make reaches it through
+/// v1::NodeStatus::problems.
+namespace dnvme::daemon::health {
+
+struct Check {
+    const char* code;
+    v1::Problem::Severity severity;
+    const char* noun;  ///< the kind of object that it examines
+};
+
+inline constexpr auto kNotice = v1::Problem::NOTICE;
+inline constexpr auto kWarning = v1::Problem::WARNING;
+inline constexpr auto kError = v1::Problem::ERROR;
+
+inline constexpr Check kStoreUnreachable{"STORE_UNREACHABLE", kError, "cluster"};
+inline constexpr Check kStoreNotRedundant{"STORE_NOT_REDUNDANT", kNotice, "cluster"};
+inline constexpr Check kNoLeader{"NO_LEADER", kWarning, "cluster"};
+
+inline constexpr Check kNodeOffline{"NODE_OFFLINE", kWarning, "node"};
+inline constexpr Check kNodeStarting{"NODE_STARTING", kWarning, "node"};
+inline constexpr Check kNodeMaintenance{"NODE_MAINTENANCE", kNotice, "node"};
+inline constexpr Check kNodeDraining{"NODE_DRAINING", kNotice, "node"};
+inline constexpr Check kNodeDuplicateId{"NODE_DUPLICATE_ID", kWarning, "node"};
+inline constexpr Check kNodeAddressMissing{"NODE_ADDRESS_MISSING", kWarning, "node"};
+inline constexpr Check kNodeIsolated{"NODE_ISOLATED", kWarning, "node"};
+inline constexpr Check kNodeUnreachable{"NODE_UNREACHABLE", kWarning, "node"};
+inline constexpr Check kNodeClockSkew{"NODE_CLOCK_SKEW", kWarning, "node"};
+inline constexpr Check kNodeActionFailed{"NODE_ACTION_FAILED", kWarning, "node"};
+inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
+
+inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
+
+inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
+inline constexpr Check kVolumeUnknown{"VOLUME_UNKNOWN", kError, "volume"};
+inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};
+inline constexpr Check kVolumeDeleting{"VOLUME_DELETING", kNotice, "volume"};
+inline constexpr Check kVolumeNoRedundancy{"VOLUME_NO_REDUNDANCY", kNotice, "volume"};
+inline constexpr Check kVolumeNoStandby{"VOLUME_NO_STANDBY", kNotice, "volume"};
+inline constexpr Check kFailoverBlocked{"FAILOVER_BLOCKED", kWarning, "volume"};
+inline constexpr Check kHostNoActivePath{"HOST_NO_ACTIVE_PATH", kError, "volume"};
+inline constexpr Check kHostNotConnected{"HOST_NOT_CONNECTED", kWarning, "volume"};
+inline constexpr Check kHostPathMissing{"HOST_PATH_MISSING", kWarning, "volume"};
+inline constexpr Check kHostPortalUnused{"HOST_PORTAL_UNUSED", kNotice, "volume"};
+
+inline constexpr Check kHeadDown{"HEAD_DOWN", kError, "head"};
+inline constexpr Check kHeadDegraded{"HEAD_DEGRADED", kWarning, "head"};
+
+using Problems = std::vector<v1::Problem>;
+
+/// A finding about the object called @p name. @p since_unix_s is 0 if the time is unknown.
+v1::Problem problem(const Check& check, const std::string& name, const std::string& message,
+                    std::int64_t since_unix_s = 0);
+
+}  // namespace dnvme::daemon::health
