@@ -107,7 +107,8 @@ TEST_F(TroubleTest, LeaderThatCannotTakeTheRecordsMakesRoom) {
     ASSERT_TRUE(eventually([&] { return !loaded().statuses.leader.empty(); }));
     const std::string first = loaded().statuses.leader;
     const std::string other = first == "n1" ? "n2" : "n1";
-    node(first).line().garbled = true;
+    // In the state thread, so that no read that is already in progress returns the new record.
+    node(first).hurt([&](sys::Simulator&) { node(first).line().garbled = true; });
     ASSERT_DONE(node(other).create_host("h1"));
     EXPECT_TRUE(eventually([&] {
         const std::string leader = loaded().statuses.leader;
