@@ -67,19 +67,18 @@ class PortalsTest(NodeCase):
 
     @pytest.mark.soak
     def test_address_is_lost(self) -> None:
-        """Its port cannot listen any more once it was closed, as for the detach of another host."""
+        """Once its port is closed, it cannot listen again."""
         store, address = self.node.machine, f"{ADDRESSES[1]}/24 dev eth0"
         load = Load(self.host[0], self.device)
-        self.node.ctl("host create other --nqn nqn.2026-01.org.example:other")
-        self.node.ctl("volume attach v1 other")
         store.run(f"ip address delete {address}")
-        self.node.ctl("volume detach v1 other", check=False)
+        self.node.stop_daemon()
+        store.run(f"rm {NVMET}/ports/*/subsystems/*")
+        self.node.start_daemon()
         self.wait_open(16385)
         load.wait_writes()
         store.run(f"ip address add {address}")
         self.heal()
         load.assert_verified()
-        self.node.ctl("host delete other --yes")
         self.delete_v1()
 
     @pytest.mark.soak

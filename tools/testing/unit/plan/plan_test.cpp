@@ -64,6 +64,15 @@ TEST(Plan, DetachCutsBeforeTheHostLosesItsPermission) {
                     "remove nvmet host " + kHost0, "link nvmet subsystem " + kNqn + " to port 1"));
 }
 
+TEST(Plan, DetachEvictsOneHostIfTheKernelCan) {
+    KernelState actual = built(one_volume({"h0", "h1"}));
+    actual.connected_hosts.emplace();
+    const std::string eviction = "evict host " + kHost0 + " from nvmet subsystem " + kNqn;
+    EXPECT_THAT(plan_for(one_volume({"h1"}), actual),
+                ElementsAre(eviction, "remove nvmet host " + kHost0));
+    EXPECT_EQ(plan_for(one_volume({}), actual).at(0), eviction) << "before the port is closed";
+}
+
 TEST(Plan, DetachOfTheLastHostClosesThePort) {
     EXPECT_THAT(
         plan_for(one_volume({}), built(one_volume({"h0"}))),
