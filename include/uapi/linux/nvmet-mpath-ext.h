@@ -15,6 +15,9 @@
 #define NVMET_MPATH_EXT_VERSION		1
 #define NVMET_MPATH_EXT_NQN_LEN		224
 
+/* The module acts only on subsystems with this attr_model. */
+#define NVMET_MPATH_EXT_MODEL		"dnvme"
+
 /*
  * A second device with a text interface lists and evicts hosts; see
  * Documentation/admin-guide/nvme-mpath-ext.rst.

@@ -14,6 +14,7 @@
 #include "layout.h"
 #include "pending.h"
 #include "reconnect.h"
+#include "scope.h"
 
 #define FIRST_VENDOR_OPCODE 0xc0
 
@@ -61,7 +62,8 @@ static bool is_ours(const struct nvmet_req *req)
 	const struct nvme_common_command *cmd = &layout_cmd(req)->common;
 
 	return cmd->opcode == opcode && !cmd->dptr.sgl.length && !layout_qid(layout_sq(req)) &&
-	       layout_ctrl(layout_sq(req)) && layout_transport(req) != NVMF_TRTYPE_LOOP;
+	       scope_includes(layout_ctrl(layout_sq(req))) &&
+	       layout_transport(req) != NVMF_TRTYPE_LOOP;
 }
 
 static int claim(struct kprobe *probe, struct pt_regs *regs)
@@ -91,7 +93,7 @@ static int order(struct kprobe *probe, struct pt_regs *regs)
 {
 	struct nvmet_sq *sq = (struct nvmet_sq *)regs_get_kernel_argument(regs, 0);
 
-	if (!READ_ONCE(armed) || layout_qid(sq))
+	if (!READ_ONCE(armed) || layout_qid(sq) || !scope_includes(layout_ctrl(sq)))
 		return 0;
 	instruction_pointer_set(regs, (unsigned long)reconnect_install);
 	return 1;

@@ -15,6 +15,7 @@
 #include "hosts.h"
 #include "layout.h"
 #include "pending.h"
+#include "scope.h"
 
 #define HOSTS_MAX_COMMAND (16 + 2 * NVMET_MPATH_EXT_NQN_LEN)
 
@@ -50,7 +51,7 @@ void hosts_note_subsystem(struct config_item *item)
 
 static bool hosts_matches(const struct hosts_eviction *eviction, const struct nvmet_ctrl *ctrl)
 {
-	return !strcmp(eviction->subsysnqn, layout_subsysnqn(ctrl)) &&
+	return scope_includes(ctrl) && !strcmp(eviction->subsysnqn, layout_subsysnqn(ctrl)) &&
 	       !strcmp(eviction->hostnqn, layout_hostnqn(ctrl));
 }
 
@@ -129,6 +130,8 @@ static int hosts_walk(hosts_visitor visit, void *data)
 
 static int hosts_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
 {
+	if (!scope_includes(ctrl))
+		return 0;
 	seq_escape(seq, layout_subsysnqn(ctrl), " \n");
 	seq_putc(seq, ' ');
 	seq_escape(seq, layout_hostnqn(ctrl), "\n");

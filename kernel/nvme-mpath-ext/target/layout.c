@@ -38,7 +38,6 @@ static const struct field {
 	{ "nvmet_ctrl", "hostnqn", NVMET_CTRL_HOSTNQN },
 	{ "nvmet_ctrl", "ops", NVMET_CTRL_OPS },
 	{ "nvmet_ctrl", "subsys_entry", NVMET_CTRL_SUBSYS_ENTRY },
-	{ "nvmet_subsys", "type", NVMET_SUBSYS_TYPE },
 	{ "nvmet_subsys", "lock", NVMET_SUBSYS_LOCK },
 	{ "nvmet_subsys", "ctrls", NVMET_SUBSYS_CTRLS },
 	{ "nvmet_subsys", "subsysnqn", NVMET_SUBSYS_SUBSYSNQN },
@@ -108,16 +107,18 @@ static int check_field(const struct types *types, const struct field *field)
 }
 
 int layout_subsys_group;
+int layout_subsys_model;
 
-static int layout_find_group(const struct types *types)
+static int layout_find_in_subsys(const struct types *types, const char *member, int *result)
 {
-	int offset = types_offset(types, "nvmet_subsys", "group");
+	int offset = types_offset(types, "nvmet_subsys", member);
 
 	if (offset < 0) {
-		pr_err("the running kernel has no nvmet_subsys.group: this module was made for another kernel\n");
+		pr_err("the running kernel has no nvmet_subsys.%s: this module was made for another kernel\n",
+		       member);
 		return -EINVAL;
 	}
-	layout_subsys_group = offset;
+	*result = offset;
 	return 0;
 }
 
@@ -133,7 +134,10 @@ int layout_check(void)
 	for (i = 0; i < ARRAY_SIZE(fields) && !r; i++)
 		r = check_field(&types[btf_count - 1], &fields[i]);
 	if (!r)
-		r = layout_find_group(&types[btf_count - 1]);
+		r = layout_find_in_subsys(&types[btf_count - 1], "group", &layout_subsys_group);
+	if (!r)
+		r = layout_find_in_subsys(&types[btf_count - 1], "model_number",
+					  &layout_subsys_model);
 	for (i = 0; i < btf_count; i++)
 		vfree(data[i]);
 	return r;

@@ -33,7 +33,6 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #define NVMET_SQ_CTRL		0
 #define NVMET_SQ_QID		24
 #define NVMET_CTRL_SUBSYS	0
-#define NVMET_SUBSYS_TYPE	0
 #define NVMET_SUBSYS_LOCK	8
 #define NVMET_TCP_QUEUE_SOCK	0
 #ifdef CONFIG_PROVE_LOCKING
@@ -65,8 +64,9 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
  */
 int layout_check(void);
 
-/* Byte offset of nvmet_subsys.group in the running kernel; set by layout_check(). */
+/* Byte offsets in struct nvmet_subsys of the running kernel; set by layout_check(). */
 extern int layout_subsys_group;
+extern int layout_subsys_model;
 
 static inline void *layout_pointer(const void *object, unsigned int offset)
 {
@@ -136,9 +136,9 @@ static inline const char *layout_subsysnqn(const struct nvmet_ctrl *ctrl)
 	return layout_pointer(layout_subsys(ctrl), NVMET_SUBSYS_SUBSYSNQN);
 }
 
-static inline bool layout_is_discovery(const struct nvmet_ctrl *ctrl)
+static inline const char *layout_model(const struct nvmet_ctrl *ctrl)
 {
-	return *(const int *)(layout_subsys(ctrl) + NVMET_SUBSYS_TYPE) != NVME_NQN_NVME;
+	return layout_pointer(layout_subsys(ctrl), layout_subsys_model);
 }
 
 /* Guards the list of the subsystem's controllers, which is in the order in which they came. */

@@ -143,7 +143,7 @@ static enum kinship end_replaced(const struct nvmet_ctrl *ctrl)
 static bool wait_for_replaced(const struct nvmet_ctrl *ctrl)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(WAIT_MS);
-	enum kinship left = layout_is_discovery(ctrl) ? UNRELATED : end_replaced(ctrl);
+	enum kinship left = end_replaced(ctrl);
 
 	if (left == UNRELATED)
 		return true;

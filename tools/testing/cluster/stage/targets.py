@@ -37,6 +37,7 @@ WRITERS = 4
 EXPORT_DEVICE = """
 nvmet=/sys/kernel/config/nvmet
 mkdir $nvmet/subsystems/{nqn} $nvmet/ports/{id}
+echo dnvme > $nvmet/subsystems/{nqn}/attr_model
 echo 1 > $nvmet/subsystems/{nqn}/attr_allow_any_host
 mkdir $nvmet/subsystems/{nqn}/namespaces/1
 echo {device} > $nvmet/subsystems/{nqn}/namespaces/1/device_path

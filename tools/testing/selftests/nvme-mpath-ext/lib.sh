@@ -19,10 +19,12 @@ CONTROLLER=
 . "$HERE/agents.sh"
 
 # target [DEVICE]: one namespace, on a null_blk if nothing else is said, reached as $CONTROLLER.
+# The subsystem is one of dnvme's, unless $MODEL names another model.
 target() {
 	[ -n "${1:-}" ] || leg 0 64 || return 1
 	modprobe nvmet-tcp && modprobe nvme-tcp && ip link set lo up || return 1
 	mkdir "$NVMET/subsystems/$NQN" "$NVMET/ports/1" || return 1
+	echo "${MODEL:-dnvme}" >"$NVMET/subsystems/$NQN/attr_model"
 	echo 1 >"$NVMET/subsystems/$NQN/attr_allow_any_host"
 	mkdir "$NVMET/subsystems/$NQN/namespaces/1" || return 1
 	echo "${1:-/dev/nullb0}" >"$NVMET/subsystems/$NQN/namespaces/1/device_path"

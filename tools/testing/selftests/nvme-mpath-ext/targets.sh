@@ -44,6 +44,7 @@ make_target() {
 	local subsystem port=$NVMET/ports/${PORT[$1]} number
 	subsystem=$NVMET/subsystems/$(nqn "$1")
 	mkdir "$subsystem" "$port" || return 1
+	echo dnvme >"$subsystem/attr_model"
 	echo 1 >"$subsystem/attr_allow_any_host"
 	# Controllers 1 to 99 are of a, 100 to 199 of b: arrivals.py tells them apart so.
 	[ "$1" = a ] && echo 99 >"$subsystem/attr_cntlid_max"

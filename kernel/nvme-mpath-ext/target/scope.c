@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: GPL-2.0-only
+
+#include <linux/nvmet-mpath-ext.h>
+#include <linux/string.h>
+#include <linux/uaccess.h>
+
+#include "layout.h"
+#include "scope.h"
+
+/*
+ * Until a host has identified the subsystem, a write to attr_model may free the string at any
+ * time, under a mutex that cannot be taken here. dnvmed sets the model before it exports.
+ */
+bool scope_includes(const struct nvmet_ctrl *ctrl)
+{
+	char model[sizeof(NVMET_MPATH_EXT_MODEL)];
+
+	return ctrl && !copy_from_kernel_nofault(model, layout_model(ctrl), sizeof(model)) &&
+	       !memcmp(model, NVMET_MPATH_EXT_MODEL, sizeof(model));
+}
