@@ -71,6 +71,8 @@ static LIST_HEAD(all);
 static atomic_t nr_admins;
 static DECLARE_WAIT_QUEUE_HEAD(none_left);
 static struct workqueue_struct *admin_wq;
+/* Has a rescuer: queued I/O waits until the connection to a dead target is ended. */
+static struct workqueue_struct *admin_silence_wq;
 
 /* ---- From the path to the queue ------------------------------------------ */
 
@@ -421,7 +423,7 @@ int admin_ask(struct admin *admin, struct admin_user *user, struct nvme_command 
 static void expect_answer(struct admin *admin, unsigned int within_ms)
 {
 	kref_get(&admin->ref);
-	if (!queue_delayed_work(admin_wq, &admin->silence, msecs_to_jiffies(within_ms)))
+	if (!queue_delayed_work(admin_silence_wq, &admin->silence, msecs_to_jiffies(within_ms)))
 		admin_put(admin);
 }
 
@@ -500,13 +502,21 @@ void admin_cancelled(struct admin_user *user)
 int admin_init(void)
 {
 	admin_wq = alloc_workqueue("nvme_mpath_ext_admin", 0, 0);
-	return admin_wq ? 0 : -ENOMEM;
+	if (!admin_wq)
+		return -ENOMEM;
+	admin_silence_wq = alloc_workqueue("nvme_mpath_ext_silence", WQ_MEM_RECLAIM, 0);
+	if (!admin_silence_wq) {
+		destroy_workqueue(admin_wq);
+		return -ENOMEM;
+	}
+	return 0;
 }
 
 /* The grace period is for those who are about to return from answered() or watched(). */
 void admin_exit(void)
 {
 	wait_event(none_left, !atomic_read(&nr_admins));
+	destroy_workqueue(admin_silence_wq);
 	destroy_workqueue(admin_wq);
 	synchronize_rcu_tasks();
 }

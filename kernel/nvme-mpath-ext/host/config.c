@@ -54,8 +54,8 @@ static void look_again(struct mp_head *head)
 {
 	spin_lock_irq(&head->lock);
 	if (head->live) {
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
-		mod_delayed_work(mp_wq, &head->expire_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->expire_work, 0);
 	}
 	spin_unlock_irq(&head->lock);
 }

@@ -110,7 +110,7 @@ static void set_priority(struct path_config *config, unsigned int priority)
 	spin_lock_irq(&head->lock);
 	config->path->priority = priority;
 	if (head->live)
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	spin_unlock_irq(&head->lock);
 }
 

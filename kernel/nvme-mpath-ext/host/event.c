@@ -49,7 +49,7 @@ void mp_event_path(struct mp_path *path, enum mp_event event)
 	lockdep_assert_held(&path->head->lock);
 	path->tells |= BIT(tell_of(event, path->state));
 	if (path->head->live)
-		queue_work(mp_wq, &path->head->event_work);
+		queue_work(mp_disk_wq, &path->head->event_work);
 }
 
 void mp_event_queue_timeout(struct mp_head *head)
@@ -57,7 +57,7 @@ void mp_event_queue_timeout(struct mp_head *head)
 	lockdep_assert_held(&head->lock);
 	head->queue_timed_out = true;
 	if (head->live)
-		queue_work(mp_wq, &head->event_work);
+		queue_work(mp_disk_wq, &head->event_work);
 }
 
 static void take_from(struct mp_path *path, struct mp_news *news)

@@ -66,7 +66,7 @@ static void look_again(struct mp_head *head, u64 again)
 	u64 now = ktime_get_ns();
 
 	if (again != U64_MAX)
-		queue_delayed_work(mp_wq, &head->failover_work,
+		queue_delayed_work(mp_failover_wq, &head->failover_work,
 				   again > now ? nsecs_to_jiffies(again - now) + 1 : 0);
 }
 
@@ -101,7 +101,7 @@ int mp_failover_want(struct mp_path *path)
 	spin_lock_irq(&head->lock);
 	if (path->state == MP_READY) {
 		head->wanted = path->slot;
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	} else if (path->state == MP_ACTIVE || path->state == MP_ASKED) {
 		head->wanted = MP_NO_PATH;
 		head->pinned = true;
@@ -237,7 +237,7 @@ static void record(struct mp_path *path, u64 sent_ns)
 static void scan_once(struct mp_head *head)
 {
 	if (!head->scanned && head->live)
-		queue_work(mp_wq, &head->scan_work);
+		queue_work(mp_disk_wq, &head->scan_work);
 	head->scanned = true;
 }
 
@@ -308,6 +308,6 @@ void mp_failover_work(struct work_struct *work)
 	mp_queue_release(head);
 	spin_lock_irq(&head->lock);
 	if (head->live)
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	spin_unlock_irq(&head->lock);
 }

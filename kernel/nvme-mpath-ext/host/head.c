@@ -175,7 +175,7 @@ static void go_live(struct mp_head *head)
 	head->queue.ever = 0;
 	head->last_failover = (struct mp_failover){ };
 	memset(head->left, 0, sizeof(head->left));
-	mod_delayed_work(mp_wq, &head->failover_work, 0);
+	mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	spin_unlock_irq(&head->lock);
 }
 
@@ -185,7 +185,7 @@ static void allow_scan(struct mp_head *head)
 	spin_lock_irq(&head->lock);
 	head->scanned = !head->owed;
 	if (head->scanned)
-		queue_work(mp_wq, &head->scan_work);
+		queue_work(mp_disk_wq, &head->scan_work);
 	spin_unlock_irq(&head->lock);
 }
 

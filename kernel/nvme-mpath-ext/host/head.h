@@ -185,7 +185,13 @@ struct mp_io {
 	struct bio clone;	/* the last: front_pad of the bio_set */
 };
 
-extern struct workqueue_struct *mp_wq;
+/*
+ * Under memory pressure a workqueue has only its rescuer, so work must not wait for other work of
+ * the same queue. Each of these may wait for those above it.
+ */
+extern struct workqueue_struct *mp_failover_wq;	/* failover, and the timeout of queued I/O */
+extern struct workqueue_struct *mp_wq;		/* probes and drains: wait for I/O on a path */
+extern struct workqueue_struct *mp_disk_wq;	/* scan, limits, uevents: wait for the head's I/O */
 extern const char * const mp_reason_names[MP_NR_REASONS];
 
 static inline struct mp_io *mp_io_of(struct bio *clone)

@@ -15,15 +15,34 @@
 #include "config.h"
 #include "head.h"
 
+struct workqueue_struct *mp_failover_wq;
 struct workqueue_struct *mp_wq;
+struct workqueue_struct *mp_disk_wq;
+
+static struct workqueue_struct *mp_alloc_workqueue(const char *name)
+{
+	return alloc_workqueue("%s", WQ_MEM_RECLAIM | WQ_UNBOUND, WQ_MAX_ACTIVE, name);
+}
+
+static void mp_destroy_workqueues(void)
+{
+	if (mp_wq)
+		destroy_workqueue(mp_wq);
+	if (mp_failover_wq)
+		destroy_workqueue(mp_failover_wq);
+	if (mp_disk_wq)
+		destroy_workqueue(mp_disk_wq);
+}
 
 static int __init nvme_mpath_ext_init(void)
 {
-	int r;
+	int r = -ENOMEM;
 
-	mp_wq = alloc_workqueue("nvme-mpath-ext", WQ_MEM_RECLAIM | WQ_UNBOUND, WQ_MAX_ACTIVE);
-	if (!mp_wq)
-		return -ENOMEM;
+	mp_failover_wq = mp_alloc_workqueue("nvme-mpath-failover");
+	mp_wq = mp_alloc_workqueue("nvme-mpath-ext");
+	mp_disk_wq = mp_alloc_workqueue("nvme-mpath-disk");
+	if (!mp_failover_wq || !mp_wq || !mp_disk_wq)
+		goto destroy_wq;
 	r = activate_nvme_init();
 	if (r)
 		goto destroy_wq;
@@ -43,7 +62,7 @@ exit_reservation:
 exit_nvme:
 	activate_nvme_exit();
 destroy_wq:
-	destroy_workqueue(mp_wq);
+	mp_destroy_workqueues();
 	return r;
 }
 
@@ -54,7 +73,7 @@ destroy_wq:
 static void __exit nvme_mpath_ext_exit(void)
 {
 	mp_config_unregister();
-	destroy_workqueue(mp_wq);
+	mp_destroy_workqueues();
 	activate_reservation_exit();
 	activate_nvme_exit();
 }

@@ -144,7 +144,7 @@ bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason rea
 	if (rule->does & MP_DOES_TELL)
 		mp_event_path(path, event);
 	if ((rule->does & MP_DOES_CHOOSE) && head->live)
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	if (rule->does & MP_DOES_DRAIN)
 		queue_work(mp_wq, &path->drain_work);
 	wake_up(&head->changed);

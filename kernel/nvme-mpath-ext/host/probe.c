@@ -124,7 +124,7 @@ void mp_probe_work(struct work_struct *work)
 	if (!hold(path))
 		return;
 	if (disk_live(path->dev.bdev->bd_disk)) {
-		queue_work(mp_wq, &path->head->follow_work);
+		queue_work(mp_disk_wq, &path->head->follow_work);
 		probe(path);
 		queue_delayed_work(mp_wq, &path->probe_work, msecs_to_jiffies(MP_PROBE_MS));
 	} else {

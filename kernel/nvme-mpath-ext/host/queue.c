@@ -28,7 +28,8 @@ static void arm_expiry(struct mp_head *head)
 	unsigned int timeout_ms = READ_ONCE(head->settings.queue_timeout_ms);
 
 	if (timeout_ms && head->live)
-		queue_delayed_work(mp_wq, &head->expire_work, msecs_to_jiffies(timeout_ms));
+		queue_delayed_work(mp_failover_wq, &head->expire_work,
+				   msecs_to_jiffies(timeout_ms));
 }
 
 static void add(struct mp_head *head, struct bio_list *list, struct mp_io *io)
@@ -96,7 +97,7 @@ void mp_queue_returned(struct mp_head *head, struct mp_io *io, blk_status_t stat
 	keep = head->live && !is_tried_enough(head, io);
 	if (keep) {
 		add(head, &head->queue.returned, io);
-		mod_delayed_work(mp_wq, &head->failover_work, 0);
+		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	} else {
 		head->failed++;
 	}
@@ -184,7 +185,7 @@ static unsigned long time_left(struct bio_list *list, unsigned long timeout)
 static void rearm_expiry(struct mp_head *head, unsigned long timeout)
 {
 	if (head->queue.len && head->live)
-		mod_delayed_work(mp_wq, &head->expire_work,
+		mod_delayed_work(mp_failover_wq, &head->expire_work,
 				 min(time_left(&head->queue.returned, timeout),
 				     time_left(&head->queue.waiting, timeout)));
 }
