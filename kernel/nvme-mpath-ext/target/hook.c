@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include <linux/ftrace.h>
 #include <linux/kprobes.h>
 #include <linux/module.h>
 #include <linux/mutex.h>
@@ -13,8 +14,13 @@
 #include "hosts.h"
 #include "layout.h"
 #include "pending.h"
+#include "pin.h"
 #include "reconnect.h"
 #include "scope.h"
+
+#ifndef CONFIG_DYNAMIC_FTRACE_WITH_REGS
+#error "nvmet-mpath-ext needs a kernel with CONFIG_DYNAMIC_FTRACE_WITH_REGS"
+#endif
 
 #define FIRST_VENDOR_OPCODE 0xc0
 
@@ -66,81 +72,98 @@ static bool is_ours(const struct nvmet_req *req)
 	       layout_transport(req) != NVMF_TRTYPE_LOOP;
 }
 
-static int claim(struct kprobe *probe, struct pt_regs *regs)
+/* nvmet_report_invalid_opcode(req) */
+static void claim(struct pt_regs *regs)
 {
 	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
 
-	if (!READ_ONCE(armed) || !is_ours(req))
-		return 0;
+	if (!is_ours(req))
+		return;
 	layout_set_execute(req, pending_execute);
 	instruction_pointer_set(regs, (unsigned long)accept);
-	return 1;
 }
 
-NOKPROBE_SYMBOL(claim);
-
-/*
- * Nothing to do; but with it the probe says that it changes where the function
- * returns to, and another user of that right is refused instead of being lost.
- */
-static void after(struct kprobe *probe, struct pt_regs *regs, unsigned long flags)
+/* nvmet_execute_admin_connect(req). The subsystem is not known yet. */
+static void hook_track_connect(struct pt_regs *regs)
 {
+	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
+
+	if (layout_transport(req) == NVMF_TRTYPE_TCP && !reconnect_is_tracked())
+		instruction_pointer_set(regs, (unsigned long)reconnect_execute);
 }
 
-NOKPROBE_SYMBOL(after);
-
-static int order(struct kprobe *probe, struct pt_regs *regs)
+/* nvmet_tcp_install_queue(sq) */
+static void order(struct pt_regs *regs)
 {
 	struct nvmet_sq *sq = (struct nvmet_sq *)regs_get_kernel_argument(regs, 0);
 
-	if (!READ_ONCE(armed) || layout_qid(sq) || !scope_includes(layout_ctrl(sq)))
-		return 0;
-	instruction_pointer_set(regs, (unsigned long)reconnect_install);
-	return 1;
+	if (layout_qid(sq))
+		return;
+	if (scope_includes(layout_ctrl(sq)))
+		instruction_pointer_set(regs, (unsigned long)reconnect_install);
+	else
+		reconnect_untrack();
 }
 
-NOKPROBE_SYMBOL(order);
-
 /* nvmet_copy_to_sgl(req, offset, data, len) */
-static int hook_filter_reply(struct kprobe *probe, struct pt_regs *regs)
+static void hook_filter_reply(struct pt_regs *regs)
 {
 	hosts_filter_reply((struct nvmet_req *)regs_get_kernel_argument(regs, 0),
 			   (void *)regs_get_kernel_argument(regs, 2),
 			   regs_get_kernel_argument(regs, 3));
-	return 0;
 }
 
-NOKPROBE_SYMBOL(hook_filter_reply);
-
-/* nvmet exports no way to find its subsystems. A read of attr_model reveals their parent. */
-static int hook_note_subsystem(struct kprobe *probe, struct pt_regs *regs)
+/* nvmet exports no way to find its subsystems. A read of attr_model reveals one, and its parent. */
+static void hook_note_subsystem(struct pt_regs *regs)
 {
-	hosts_note_subsystem((struct config_item *)regs_get_kernel_argument(regs, 0));
-	return 0;
+	struct config_item *item = (struct config_item *)regs_get_kernel_argument(regs, 0);
+
+	hosts_note_subsystem(item);
+	pin_add(item);
 }
 
-NOKPROBE_SYMBOL(hook_note_subsystem);
+/* nvmet_subsys_release(item) */
+static void hook_forget_subsystem(struct pt_regs *regs)
+{
+	pin_remove((struct config_item *)regs_get_kernel_argument(regs, 0));
+}
 
-static struct kprobe probes[] = {
-	{
-		.symbol_name = "nvmet_report_invalid_opcode",
-		.pre_handler = claim,
-		.post_handler = after,
-	},
-	{
-		.symbol_name = "nvmet_tcp_install_queue",
-		.pre_handler = order,
-		.post_handler = after,
-	},
-	{
-		.symbol_name = "nvmet_copy_to_sgl",
-		.pre_handler = hook_filter_reply,
-	},
-	{
-		.symbol_name = "nvmet_subsys_attr_model_show",
-		.pre_handler = hook_note_subsystem,
-	},
+/**
+ * struct hook - a handler that runs on entry to a function of nvmet
+ * @symbol: the name of the function
+ * @handler: must not sleep
+ * @redirects: whether @handler may replace the function. Only one user may do that, so a
+ *	livepatch of the same function is refused instead of being lost.
+ * @ops: registered while the module is armed; protected by arming
+ */
+struct hook {
+	const char *symbol;
+	void (*handler)(struct pt_regs *regs);
+	bool redirects;
+	struct ftrace_ops ops;
 };
+
+static struct hook hooks[] = {
+	{ .symbol = "nvmet_report_invalid_opcode", .handler = claim, .redirects = true },
+	{ .symbol = "nvmet_tcp_install_queue", .handler = order, .redirects = true },
+	{
+		.symbol = "nvmet_execute_admin_connect",
+		.handler = hook_track_connect,
+		.redirects = true,
+	},
+	{ .symbol = "nvmet_copy_to_sgl", .handler = hook_filter_reply },
+	{ .symbol = "nvmet_subsys_attr_model_show", .handler = hook_note_subsystem },
+	{ .symbol = "nvmet_subsys_release", .handler = hook_forget_subsystem },
+};
+
+static void notrace hook_dispatch(unsigned long ip, unsigned long parent_ip,
+				  struct ftrace_ops *ops, struct ftrace_regs *regs)
+{
+	preempt_disable_notrace();
+	if (READ_ONCE(armed))
+		container_of(ops, struct hook, ops)->handler(ftrace_get_regs(regs));
+	preempt_enable_notrace();
+}
 
 static int get_armed(char *buffer, const struct kernel_param *param)
 {
@@ -162,22 +185,53 @@ static const struct kernel_param_ops armed_ops = {
 module_param_cb(armed, &armed_ops, NULL, 0444);
 MODULE_PARM_DESC(armed, "whether nvmet takes the command, and hosts that connect anew wait for their old connections");
 
-static int hook(struct kprobe *probe)
+/*
+ * Modules cannot call kallsyms_lookup_name(), and a filter by name decodes every symbol of the
+ * kernel. A kprobe that is never enabled finds the address.
+ */
+static int hook_set_filter(struct hook *hook)
+{
+	struct kprobe probe = { .symbol_name = hook->symbol, .flags = KPROBE_FLAG_DISABLED };
+	int r = register_kprobe(&probe);
+
+	if (r)
+		return r;
+	r = ftrace_set_filter_ip(&hook->ops, (unsigned long)probe.addr, 0, 1);
+	unregister_kprobe(&probe);
+	return r;
+}
+
+/*
+ * Not a kprobe: kernel.ftrace_enabled=0 and debugfs's kprobes/enabled switch those off without
+ * notice. The kernel refuses the former while a permanent ftrace user exists.
+ */
+static int hook_register(struct hook *hook)
 {
 	int r;
 
-	/* The kernel's own fields must be those of a probe that was never used. */
-	probe->addr = NULL;
-	probe->flags = 0;
-	r = register_kprobe(probe);
+	memset(&hook->ops, 0, sizeof(hook->ops));
+	hook->ops.func = hook_dispatch;
+	hook->ops.flags = FTRACE_OPS_FL_SAVE_REGS | FTRACE_OPS_FL_PERMANENT |
+			  (hook->redirects ? FTRACE_OPS_FL_IPMODIFY : 0);
+	r = hook_set_filter(hook) ?: register_ftrace_function(&hook->ops);
 	if (!r)
 		return 0;
+	ftrace_free_filter(&hook->ops);
 	if (r == -ENOENT)
-		pr_err("there is no %s: load nvmet-tcp first\n", probe->symbol_name);
+		pr_err("there is no %s: load nvmet-tcp first\n", hook->symbol);
 	else
-		pr_err("%s cannot be hooked (%d): is it used by a livepatch or another tracer?\n",
-		       probe->symbol_name, r);
+		pr_err("%s cannot be hooked (%d): is it used by a livepatch or another tracer, or is kernel.ftrace_enabled 0?\n",
+		       hook->symbol, r);
 	return r == -ENOENT ? -ENODEV : -EBUSY;
+}
+
+/* Unregisters the first @count hooks, and waits for their handlers. */
+static void hook_unregister_first(unsigned int count)
+{
+	while (count--) {
+		unregister_ftrace_function(&hooks[count].ops);
+		ftrace_free_filter(&hooks[count].ops);
+	}
 }
 
 static int arm(void)
@@ -191,12 +245,12 @@ static int arm(void)
 	r = layout_check();
 	if (r)
 		return r;
-	for (i = 0; i < ARRAY_SIZE(probes) && !r; i++)
-		r = hook(&probes[i]);
-	if (r) {
-		while (--i)
-			unregister_kprobe(&probes[i - 1]);
-		return r;
+	for (i = 0; i < ARRAY_SIZE(hooks); i++) {
+		r = hook_register(&hooks[i]);
+		if (r) {
+			hook_unregister_first(i);
+			return r;
+		}
 	}
 	WRITE_ONCE(armed, true);
 	pr_info("armed: admin opcode %#x is Set Namespace Active\n", opcode);
@@ -211,19 +265,17 @@ static int arm(void)
  */
 static void disarm(void)
 {
-	unsigned int i;
-
 	lockdep_assert_held(&arming);
 	if (!armed)
 		return;
 	WRITE_ONCE(armed, false);
-	for (i = 0; i < ARRAY_SIZE(probes); i++)
-		unregister_kprobe(&probes[i]);
+	hook_unregister_first(ARRAY_SIZE(hooks));
 	synchronize_rcu_tasks();
 	flush_workqueue(nvmet_wq);
+	pin_remove_all();
 }
 
-/* A probe ends with the module that it is in, and the next nvmet-tcp may be another one. */
+/* A hook ends with the module that it is in, and the next nvmet-tcp may be another one. */
 static int follow_transport(struct notifier_block *block, unsigned long state, void *data)
 {
 	const struct module *module = data;

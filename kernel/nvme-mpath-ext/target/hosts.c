@@ -119,8 +119,7 @@ static int hosts_walk(hosts_visitor visit, void *data)
 	if (r)
 		return r;
 	list_for_each_entry(item, &group->cg_children, ci_entry) {
-		r = hosts_walk_subsystem((void *)to_config_group(item) - layout_subsys_group,
-					 visit, data);
+		r = hosts_walk_subsystem(layout_subsys_of(item), visit, data);
 		if (r)
 			break;
 	}
@@ -132,7 +131,7 @@ static int hosts_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
 {
 	if (!scope_includes(ctrl))
 		return 0;
-	seq_escape(seq, layout_subsysnqn(ctrl), " \n");
+	seq_escape(seq, layout_subsysnqn(ctrl), "\n ");
 	seq_putc(seq, ' ');
 	seq_escape(seq, layout_hostnqn(ctrl), "\n");
 	seq_putc(seq, '\n');

@@ -7,6 +7,7 @@
 #ifndef NVMET_MPATH_EXT_LAYOUT_H
 #define NVMET_MPATH_EXT_LAYOUT_H
 
+#include <linux/configfs.h>
 #include <linux/nvme.h>
 #include <linux/types.h>
 
@@ -136,9 +137,14 @@ static inline const char *layout_subsysnqn(const struct nvmet_ctrl *ctrl)
 	return layout_pointer(layout_subsys(ctrl), NVMET_SUBSYS_SUBSYSNQN);
 }
 
-static inline const char *layout_model(const struct nvmet_ctrl *ctrl)
+static inline void *layout_subsys_of(struct config_item *item)
 {
-	return layout_pointer(layout_subsys(ctrl), layout_subsys_model);
+	return (void *)to_config_group(item) - layout_subsys_group;
+}
+
+static inline const char *layout_model(const void *subsys)
+{
+	return layout_pointer(subsys, layout_subsys_model);
 }
 
 /* Guards the list of the subsystem's controllers, which is in the order in which they came. */
@@ -165,6 +171,14 @@ static inline u16 layout_install_queue(struct nvmet_sq *sq)
 
 	install = layout_pointer(ops, NVMET_OPS_INSTALL_QUEUE);
 	return install(sq);
+}
+
+static inline void layout_execute(struct nvmet_req *req)
+{
+	void (*execute)(struct nvmet_req *req);
+
+	execute = layout_pointer(req, NVMET_REQ_EXECUTE);
+	execute(req);
 }
 
 static inline void layout_set_execute(struct nvmet_req *req, void (*execute)(struct nvmet_req *))

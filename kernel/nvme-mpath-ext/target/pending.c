@@ -7,14 +7,20 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/spinlock.h>
+#include <linux/string.h>
 #include <linux/workqueue.h>
 
 #include "command.h"
 #include "layout.h"
 #include "pending.h"
 
-/* More than one for each controller is against the specification. */
-#define MAX_PENDING 1024
+/*
+ * The specification allows one command for each controller, and that one is always accepted, so
+ * no host can crowd out another. These limits bound the excess. A Linux host's admin queue has
+ * 32 entries.
+ */
+#define MAX_PER_CTRL 32
+#define MAX_PER_HOST 256
 /* The advice where the answer is ours: half a second. */
 #define RETRY_100MS 5
 
@@ -34,7 +40,6 @@ DECLARE_WAIT_QUEUE_HEAD(pending_wait);
 
 static DEFINE_SPINLOCK(lock);		/* guards what follows */
 static LIST_HEAD(all);			/* in order of arrival */
-static unsigned int nr_pending;
 static const struct file *reader_file;
 static struct pid *reader_pid;		/* of the process that has opened it */
 static u64 last_id;
@@ -100,6 +105,20 @@ static bool has_reader(void)
 	return reader_file && !is_dead;
 }
 
+/* Controller IDs are unique across all subsystems of nvmet. */
+static bool pending_exceeds_limit(const struct nvmet_mpath_ext_command *command)
+{
+	unsigned int of_ctrl = 0, of_host = 0;
+	struct pending *other;
+
+	lockdep_assert_held(&lock);
+	list_for_each_entry(other, &all, entry) {
+		of_ctrl += other->command.cntlid == command->cntlid;
+		of_host += !strcmp(other->command.hostnqn, command->hostnqn);
+	}
+	return of_ctrl >= MAX_PER_CTRL || (of_ctrl && of_host >= MAX_PER_HOST);
+}
+
 /* Returns the status with which to complete at once, or 0: it waits. */
 static u16 add(struct pending *pending)
 {
@@ -109,12 +128,11 @@ static u16 add(struct pending *pending)
 	spin_lock_irqsave(&lock, flags);
 	if (!has_reader()) {
 		status = NVME_MPATH_EXT_SC_NO_AGENT;
-	} else if (nr_pending >= MAX_PENDING) {
+	} else if (pending_exceeds_limit(&pending->command)) {
 		status = NVME_MPATH_EXT_SC_IN_PROGRESS;
 	} else {
 		pending->command.id = ++last_id;
 		list_add_tail(&pending->entry, &all);
-		nr_pending++;
 		mod_delayed_work(system_wq, &expire, 0);
 	}
 	spin_unlock_irqrestore(&lock, flags);
@@ -149,7 +167,6 @@ static void remove(struct pending *pending)
 {
 	lockdep_assert_held(&lock);
 	list_del(&pending->entry);
-	nr_pending--;
 }
 
 /* answer_ms may have been changed, so the oldest need not be the first to expire. */
@@ -183,7 +200,6 @@ static void change_reader(const struct file *file, struct list_head *left)
 	reader_pid = file ? get_pid(task_tgid(current)) : NULL;
 	reader_file = file;
 	list_splice_init(&all, left);
-	nr_pending = 0;
 }
 
 int pending_open(const struct file *file)

@@ -7,7 +7,9 @@
 #include <linux/list.h>
 #include <linux/mutex.h>
 #include <linux/net.h>
+#include <linux/sched.h>
 #include <linux/slab.h>
+#include <linux/spinlock.h>
 #include <linux/string.h>
 #include <linux/wait_bit.h>
 #include <linux/xarray.h>
@@ -35,6 +37,101 @@ struct route {
  */
 static DEFINE_XARRAY(routes);
 static atomic_t running;
+
+/**
+ * struct reconnect_attempt - an admin Connect command whose route is not stored yet
+ * @entry: in reconnect_attempts
+ * @task: executes the command
+ * @number: increases along the list
+ *
+ * nvmet lists a controller before it installs the queue. In between, the controller's entry in
+ * routes is missing, or is that of an earlier controller with the same identifier.
+ */
+struct reconnect_attempt {
+	struct list_head entry;
+	const struct task_struct *task;
+	u64 number;
+};
+
+static DEFINE_SPINLOCK(reconnect_lock);	/* protects the following, and the listed attempts */
+static LIST_HEAD(reconnect_attempts);
+static u64 reconnect_last_number;
+
+static struct reconnect_attempt *reconnect_own_attempt(void)
+{
+	struct reconnect_attempt *attempt;
+
+	lockdep_assert_held(&reconnect_lock);
+	list_for_each_entry(attempt, &reconnect_attempts, entry)
+		if (attempt->task == current)
+			return attempt;
+	return NULL;
+}
+
+bool reconnect_is_tracked(void)
+{
+	bool tracked;
+
+	spin_lock(&reconnect_lock);
+	tracked = reconnect_own_attempt();
+	spin_unlock(&reconnect_lock);
+	return tracked;
+}
+
+void reconnect_untrack(void)
+{
+	struct reconnect_attempt *attempt;
+
+	spin_lock(&reconnect_lock);
+	attempt = reconnect_own_attempt();
+	if (attempt)
+		list_del(&attempt->entry);
+	spin_unlock(&reconnect_lock);
+}
+
+void reconnect_execute(struct nvmet_req *req)
+{
+	struct reconnect_attempt attempt = { .task = current };
+
+	atomic_inc(&running);
+	spin_lock(&reconnect_lock);
+	attempt.number = ++reconnect_last_number;
+	list_add_tail(&attempt.entry, &reconnect_attempts);
+	spin_unlock(&reconnect_lock);
+	layout_execute(req);
+	reconnect_untrack();
+	if (atomic_dec_and_test(&running))
+		wake_up_var(&running);
+}
+
+/* The number of the oldest attempt, or the next number if there is none. */
+static u64 reconnect_oldest_number(void)
+{
+	struct reconnect_attempt *oldest;
+	u64 number;
+
+	spin_lock(&reconnect_lock);
+	oldest = list_first_entry_or_null(&reconnect_attempts, struct reconnect_attempt, entry);
+	number = oldest ? oldest->number : reconnect_last_number + 1;
+	spin_unlock(&reconnect_lock);
+	return number;
+}
+
+/* Waits until every controller that is listed now has stored its route. False at @deadline. */
+static bool reconnect_wait_for_routes(unsigned long deadline)
+{
+	u64 newest;
+
+	spin_lock(&reconnect_lock);
+	newest = reconnect_last_number;
+	spin_unlock(&reconnect_lock);
+	while (reconnect_oldest_number() <= newest) {
+		if (time_after(jiffies, deadline))
+			return false;
+		msleep(POLL_MS);
+	}
+	return true;
+}
 
 static void read_address(const struct sockaddr_storage *from, struct in6_addr *address,
 			 u32 *service)
@@ -143,8 +240,11 @@ static enum kinship end_replaced(const struct nvmet_ctrl *ctrl)
 static bool wait_for_replaced(const struct nvmet_ctrl *ctrl)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(WAIT_MS);
-	enum kinship left = end_replaced(ctrl);
+	enum kinship left;
 
+	if (!reconnect_wait_for_routes(deadline))
+		return false;
+	left = end_replaced(ctrl);
 	if (left == UNRELATED)
 		return true;
 	if (left == RIVAL) {
@@ -180,11 +280,14 @@ static u16 install(struct nvmet_sq *sq)
 u16 reconnect_install(struct nvmet_sq *sq)
 {
 	u16 status = NVME_SC_CONNECT_CTRL_BUSY;
+	int r;
 
 	atomic_inc(&running);
+	r = remember_route(sq);
+	reconnect_untrack();
 	if (hosts_is_evicted(layout_ctrl(sq)))
 		status = NVME_SC_CONNECT_INVALID_HOST | NVMET_MPATH_EXT_DNR;
-	else if (!remember_route(sq) && wait_for_replaced(layout_ctrl(sq)))
+	else if (!r && wait_for_replaced(layout_ctrl(sq)))
 		status = install(sq);
 	if (atomic_dec_and_test(&running))
 		wake_up_var(&running);

@@ -13,7 +13,18 @@
 
 #include <linux/types.h>
 
+struct nvmet_req;
 struct nvmet_sq;
+
+/*
+ * In place of nvmet_execute_admin_connect(). Calls that function, and tracks the current task
+ * until reconnect_untrack(). Later connects wait for tracked tasks. May sleep.
+ */
+void reconnect_execute(struct nvmet_req *req);
+
+/* Both refer to the current task, and do not sleep. */
+bool reconnect_is_tracked(void);
+void reconnect_untrack(void);
 
 /*
  * In place of nvmet_tcp_install_queue(), for an admin queue. May sleep. Returns its
@@ -21,7 +32,7 @@ struct nvmet_sq;
  */
 u16 reconnect_install(struct nvmet_sq *sq);
 
-/* After the last reconnect_install() was begun. May sleep. */
+/* After the last reconnect_execute() and reconnect_install() were begun. May sleep. */
 void reconnect_exit(void);
 
 #endif /* NVMET_MPATH_EXT_RECONNECT_H */

@@ -11,10 +11,15 @@
  * Until a host has identified the subsystem, a write to attr_model may free the string at any
  * time, under a mutex that cannot be taken here. dnvmed sets the model before it exports.
  */
-bool scope_includes(const struct nvmet_ctrl *ctrl)
+bool scope_includes_subsys(const void *subsys)
 {
 	char model[sizeof(NVMET_MPATH_EXT_MODEL)];
 
-	return ctrl && !copy_from_kernel_nofault(model, layout_model(ctrl), sizeof(model)) &&
+	return !copy_from_kernel_nofault(model, layout_model(subsys), sizeof(model)) &&
 	       !memcmp(model, NVMET_MPATH_EXT_MODEL, sizeof(model));
+}
+
+bool scope_includes(const struct nvmet_ctrl *ctrl)
+{
+	return ctrl && scope_includes_subsys(layout_subsys(ctrl));
 }

@@ -16,4 +16,7 @@ struct nvmet_ctrl;
  */
 bool scope_includes(const struct nvmet_ctrl *ctrl);
 
+/* The same for a struct nvmet_subsys. */
+bool scope_includes_subsys(const void *subsys);
+
 #endif /* NVMET_MPATH_EXT_SCOPE_H */

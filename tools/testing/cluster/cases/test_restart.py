@@ -73,7 +73,8 @@ class RestartTest(ClusterCase):
         # The target of 6.1 waits for connections that have ended, of whomever, by itself.
         if kernel() != "6.1":
             second.stop_daemon()
-            second.machine.run("rmmod nvmet_mpath_ext")
+            second.machine.run("echo N >/sys/module/nvmet_mpath_ext/parameters/pinned && "
+                               "rmmod nvmet_mpath_ext")
             # The disk may have held a write of dm-thin instead: then again.
             wait_until("the first copy lands last",
                        lambda: self.last_of_two_writes(self.host.machine, volume) == "A")

@@ -49,8 +49,7 @@ check "and the log says what to do" logged "$TMP/none cannot be read"
 head -c 1000 "$TMP/true" >"$TMP/part"
 like "nor with a part of them" "$EINVAL" "$(load_with "$TMP/part" 2>&1)"
 check "and the log names the file" logged "$TMP/part is no BTF"
-# Not with the debug kernel, where nobody else could.
-if [ -n "${DNVME_BREAK_MODULES:-}" ] && grep -q ' register_ftrace_function$' /proc/kallsyms; then
+if [ -n "${DNVME_BREAK_MODULES:-}" ]; then
 	check "somebody else changes the function that it hooks" \
 		insmod "$DNVME_BREAK_MODULES/break-activation/hook-taker.ko"
 	like "then it is not loaded" "$EBUSY" "$(modprobe nvmet-mpath-ext 2>&1)"

@@ -76,6 +76,26 @@ sna() {
 	"$HERE/sna.py" "$CONTROLLER" "$@"
 }
 
+RAW_HOSTS=()
+
+# start_raw_host HOST-NQN COMMANDS PORT...: raw_host.py in the background; its output is in $RAW_OUTPUT.
+start_raw_host() {
+	RAW_OUTPUT=$(mktemp -p "$TMP")
+	"$HERE/raw_host.py" "$1" "$NQN" "${@:2}" >"$RAW_OUTPUT" 2>&1 &
+	RAW_HOSTS+=($!)
+}
+
+# The same, and waits until it has done everything.
+raw_host() {
+	start_raw_host "$@" && wait_for grep -qE '^(ready|Traceback)' "$RAW_OUTPUT"
+}
+
+end_raw_hosts() {
+	kill "${RAW_HOSTS[@]}"
+	wait "${RAW_HOSTS[@]}"
+	RAW_HOSTS=()
+} 2>/dev/null
+
 end() {
 	[ -z "$AGENT" ] || end_agent KILL
 	remove_target
