@@ -74,6 +74,9 @@ struct dnvme_leg {
 	unsigned long held_ever;
 	unsigned long expiries;
 	atomic_t errors;
+
+	struct bio_list zero_writes;	/* admitted, waiting for unmap_work; dnvme->lock */
+	struct work_struct unmap_work;
 };
 
 /* What becomes of a bio that would have to be held. */

@@ -10,6 +10,7 @@
 #include "io.h"
 #include "lease.h"
 #include "stats.h"
+#include "unmap.h"
 
 static void aim_at(struct bio *bio, struct dnvme_leg *leg, sector_t sector)
 {
@@ -125,10 +126,26 @@ static __always_inline int send(struct dnvme *d, struct dnvme_leg *leg, struct b
 	return dnvme_hold_bio(leg, bio);
 }
 
+/* One that has to be held is released later as an ordinary write. */
+static noinline int dnvme_map_zero_write(struct dnvme *d, struct dnvme_leg *leg, struct bio *bio)
+{
+	int r;
+
+	dnvme_unmap_trim(leg, bio);
+	r = send(d, leg, bio, false);
+	if (r != DM_MAPIO_REMAPPED)
+		return r;
+	dnvme_unmap_queue(leg, bio);
+	return DM_MAPIO_SUBMITTED;
+}
+
 static noinline int map_special(struct dnvme *d, struct bio *bio)
 {
 	struct dnvme_leg *leg = aim_special(d, bio);
 
+	if (leg && dnvme_option_given(&d->spec.opts, DNVME_OPTION_UNMAP_ZEROES) && leg->dev &&
+	    dnvme_is_zero_write(bio))
+		return dnvme_map_zero_write(d, leg, bio);
 	if (leg)
 		return send(d, leg, bio, false);
 	dnvme_bio_io(bio)->leg = NULL;

@@ -172,6 +172,7 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_MODE] = { DNVME_OPT_MODE, 1, parse_mode, emit_mode },
 	[DNVME_OPTION_IDLE_TIME] = { DNVME_OPT_IDLE_TIME, 0, parse_nothing },
 	[DNVME_OPTION_BLOCK_SIZE] = { DNVME_OPT_BLOCK_SIZE, 1, parse_block_size, emit_block_size },
+	[DNVME_OPTION_UNMAP_ZEROES] = { DNVME_OPT_UNMAP_ZEROES, 0, parse_nothing },
 };
 
 static int find_option(const char *word, char **error)
@@ -261,6 +262,11 @@ static int check_conflicts(const struct dnvme_options *opts, unsigned int nr_leg
 	}
 	if (!nr_legs && opts->lease_ms) {
 		*error = "lease_ms conflicts with zero legs";
+		return -EINVAL;
+	}
+	if (dnvme_option_given(opts, DNVME_OPTION_UNMAP_ZEROES) &&
+	    !dnvme_option_given(opts, DNVME_OPTION_WRITE_THROUGH)) {
+		*error = "unmap_zeroes needs write_through";
 		return -EINVAL;
 	}
 	return check_lease(opts, nr_legs, error);

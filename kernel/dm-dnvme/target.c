@@ -14,6 +14,7 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "unmap.h"
 
 struct workqueue_struct *dnvme_wq;
 
@@ -67,6 +68,7 @@ static int init_legs(struct dnvme *d)
 		leg->dnvme = d;
 		bio_list_init(&leg->held_bios);
 		bio_list_init(&leg->unconfirmed);
+		dnvme_unmap_init_leg(leg);
 		leg->cpu = alloc_percpu(struct dnvme_leg_cpu);
 		if (!leg->cpu) {
 			d->ti->error = "Out of memory";
@@ -221,16 +223,19 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
  *
  * So what is left to do is
  *
- * 4. wait for a release work that has issued its last bio;
+ * 4. wait for work items that have issued or completed their last bio;
  * 5. stop events, the only other user of the target;
  * 6. close the legs and free.
  */
 static void dnvme_dtr(struct dm_target *ti)
 {
 	struct dnvme *d = ti->private;
+	struct dnvme_leg *leg;
 
 	WARN_ON_ONCE(dnvme_held(d));
 	cancel_work_sync(&d->release_work);
+	for (leg = d->leg; leg < dnvme_legs_end(d); leg++)
+		dnvme_unmap_exit_leg(leg);
 	dnvme_event_exit(d);
 	free_dnvme(d);
 }
@@ -340,15 +345,25 @@ static int __init dnvme_init(void)
 	dnvme_wq = alloc_workqueue("dm-dnvme", WQ_MEM_RECLAIM, 0);
 	if (!dnvme_wq)
 		return -ENOMEM;
+	r = dnvme_unmap_init();
+	if (r)
+		goto destroy_wq;
 	r = dm_register_target(&dnvme_target);
 	if (r)
-		destroy_workqueue(dnvme_wq);
+		goto exit_unmap;
+	return 0;
+
+exit_unmap:
+	dnvme_unmap_exit();
+destroy_wq:
+	destroy_workqueue(dnvme_wq);
 	return r;
 }
 
 static void __exit dnvme_exit(void)
 {
 	dm_unregister_target(&dnvme_target);
+	dnvme_unmap_exit();
 	destroy_workqueue(dnvme_wq);
 }
 
@@ -360,5 +375,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.7.0");
+MODULE_VERSION("1.8.0");
 MODULE_LICENSE("GPL");

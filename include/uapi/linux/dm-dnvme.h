@@ -12,7 +12,7 @@
 
 /* Target version: major incompatible, minor feature, patch fix. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		7
+#define DNVME_VERSION_MINOR		8
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -39,6 +39,7 @@
 #define DNVME_OPT_MODE			"mode"		/* held|live|fenced */
 #define DNVME_OPT_IDLE_TIME		"idle_time"
 #define DNVME_OPT_BLOCK_SIZE		"block_size"	/* <bytes> */
+#define DNVME_OPT_UNMAP_ZEROES		"unmap_zeroes"
 
 #define DNVME_MODE_HELD			"held"
 #define DNVME_MODE_LIVE			"live"

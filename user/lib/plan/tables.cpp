@@ -357,7 +357,10 @@ DmDevice front_device(const v1::Volume& volume, std::uint32_t controller, std::u
     for (int i = 0; owner && i < volume.legs_size(); i++)
         legs += fmt::format(" {} 0", below_front(volume, volume.legs(i)));
     const std::string uuid = model::controllers_of(volume).at(controller).uuid();
-    const std::string options = fmt::format("write_through drain_ms {}", drain_ms);
+    // Only a thin device in this kernel commits a discard when it is flushed.
+    const std::string options =
+        fmt::format("write_through drain_ms {}{}", drain_ms,
+                    owner && !model::is_spread(volume) ? " " DNVME_OPT_UNMAP_ZEROES : "");
     return device(DmKind::front, uuid, volume.size_bytes(), "dnvme",
                   fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector, legs,
                               with_block_size(options, model::sector_of(volume))));

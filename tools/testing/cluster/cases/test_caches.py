@@ -23,7 +23,8 @@ for kind in {kinds}; do
     for device in $(dmsetup ls | grep -oE "^dnvme-$kind-[^[:space:]]*"); do
         dmsetup suspend $device
         dmsetup table $device |
-            sed 's/ 3 write_through / 2 /; s/ 4 write_through / 3 /;
+            sed 's/ 4 \\(write_through .*\\) unmap_zeroes/ 3 \\1/
+                    s/ 3 write_through / 2 /; s/ 4 write_through / 3 /;
                     s/ 2 hold_on_error write_through/ 1 hold_on_error/' |
             dmsetup reload $device
         dmsetup resume $device
@@ -91,6 +92,20 @@ class CachesTest(Caches):
         self.wait_served_by(1)
         load.wait_writes()
         load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_acknowledged_zeroes_stay(self) -> None:
+        """Both nodes lose their power right after the host has zeroed whole and partial blocks."""
+        device, nqn = self.connected_mirror()
+        run = self.host.machine.run
+        run(f"head -c 8M /dev/urandom > /run/data && dd if=/run/data of={device} oflag=direct bs=1M")
+        run("fallocate --punch-hole -o 512 -l 6M /run/data")
+        run(f"blkdiscard -f -z -o 512 -l 6M {device}")
+        for node in self.nodes:
+            node.machine.power_cut()
+        self.boot(*self.nodes)
+        self.wait_served_by(0)
+        run(f"dd if={device} bs=1M count=8 iflag=direct | cmp - /run/data")
         self.delete_leaves_nothing(nqn)
 
     def test_without_write_through_some_is_lost(self) -> None:

@@ -34,6 +34,8 @@ def options(rng: random.Random, nr_legs: int, devices: list[str]) -> list[str]:
         known += [[rng.choice(("hold_on_error", "hold_on_error_later"))],
                   ["lease_ms", str(rng.randrange(100, 600001))]]
     chosen = rng.sample(known, rng.randrange(len(known) + 1))
+    if ["write_through"] in chosen and rng.random() < 0.5:
+        chosen.insert(rng.randrange(len(chosen) + 1), ["unmap_zeroes"])
     if nr_legs == 1 and known[-1] in chosen:
         chosen.insert(rng.randrange(len(chosen) + 1), probe(rng, devices))
         if rng.random() < 0.5:

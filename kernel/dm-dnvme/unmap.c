@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: GPL-2.0-only
+
+#include <linux/log2.h>
+#include <linux/mm.h>
+#include <linux/sched/mm.h>
+#include <linux/string.h>
+
+#include "unmap.h"
+
+#define DNVME_UNMAP_READ_PAGES 16
+
+/* Not dnvme_wq: a worker here may wait for a bio that only a work item there can release. */
+static struct workqueue_struct *dnvme_unmap_wq;
+
+/* Sectors of a leg's device, from @start up to but excluding @end. */
+struct dnvme_range {
+	sector_t start;
+	sector_t end;
+};
+
+bool dnvme_is_zero_write(struct bio *bio)
+{
+	struct bvec_iter iter;
+	struct bio_vec vec;
+
+	if (bio_op(bio) != REQ_OP_WRITE || !bio_sectors(bio) ||
+	    (bio->bi_opf & (REQ_NOWAIT | REQ_POLLED | REQ_INTEGRITY)))
+		return false;
+	bio_for_each_segment(vec, bio, iter)
+		if (vec.bv_page != ZERO_PAGE(0))
+			return false;
+	return true;
+}
+
+/* Shrinks @range to the blocks that a discard can unmap. Returns false if there is none. */
+static bool dnvme_whole_blocks(const struct dnvme_leg *leg, struct dnvme_range *range)
+{
+	struct block_device *bdev = leg->dev->bdev;
+	sector_t block = bdev_discard_granularity(bdev) >> SECTOR_SHIFT;
+
+	if (!bdev_max_discard_sectors(bdev) || !is_power_of_2(block))
+		return false;
+	range->start = round_up(range->start, block);
+	range->end = round_down(range->end, block);
+	return range->start < range->end;
+}
+
+static struct dnvme_range dnvme_range_of(const struct bio *bio)
+{
+	return (struct dnvme_range){ bio->bi_iter.bi_sector, bio_end_sector(bio) };
+}
+
+void dnvme_unmap_trim(const struct dnvme_leg *leg, struct bio *bio)
+{
+	struct dnvme_range blocks = dnvme_range_of(bio);
+	sector_t start = blocks.start;
+
+	if (dnvme_whole_blocks(leg, &blocks))
+		dm_accept_partial_bio(bio, (blocks.start > start ? blocks.start : blocks.end) - start);
+}
+
+void dnvme_unmap_queue(struct dnvme_leg *leg, struct bio *bio)
+{
+	unsigned long flags;
+
+	spin_lock_irqsave(&leg->dnvme->lock, flags);
+	bio_list_add(&leg->zero_writes, bio);
+	queue_work(dnvme_unmap_wq, &leg->unmap_work);
+	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
+}
+
+/* Reads up to DNVME_UNMAP_READ_PAGES pages from the start of @range, and advances it. */
+static bool dnvme_next_reads_zero(struct block_device *bdev, struct dnvme_range *range,
+				  struct page **pages)
+{
+	struct bio_vec vecs[DNVME_UNMAP_READ_PAGES];
+	unsigned int i, nr = 0;
+	struct bio bio;
+	bool zero;
+
+	bio_init(&bio, bdev, vecs, ARRAY_SIZE(vecs), REQ_OP_READ);
+	bio.bi_iter.bi_sector = range->start;
+	while (nr < ARRAY_SIZE(vecs) && range->start < range->end) {
+		sector_t sectors = min_t(sector_t, PAGE_SECTORS, range->end - range->start);
+
+		__bio_add_page(&bio, pages[nr++], to_bytes(sectors), 0);
+		range->start += sectors;
+	}
+	zero = !submit_bio_wait(&bio);
+	for (i = 0; i < nr && zero; i++)
+		zero = !memchr_inv(page_address(pages[i]), 0, vecs[i].bv_len);
+	bio_uninit(&bio);
+	return zero;
+}
+
+/* Also false if memory is short or a read fails. */
+static bool dnvme_reads_zero(struct block_device *bdev, struct dnvme_range range)
+{
+	struct page *pages[DNVME_UNMAP_READ_PAGES];
+	unsigned int nr;
+	bool zero;
+
+	for (nr = 0; nr < ARRAY_SIZE(pages); nr++) {
+		pages[nr] = alloc_page(GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN);
+		if (!pages[nr])
+			break;
+	}
+	zero = nr == ARRAY_SIZE(pages);
+	while (zero && range.start < range.end)
+		zero = dnvme_next_reads_zero(bdev, &range, pages);
+	while (nr--)
+		__free_page(pages[nr]);
+	return zero;
+}
+
+/* Returns whether @blocks durably read as zeroes. */
+static bool dnvme_unmap_blocks(struct block_device *bdev, struct dnvme_range blocks)
+{
+	return !blkdev_issue_discard(bdev, blocks.start, blocks.end - blocks.start, GFP_NOIO) &&
+	       !blkdev_issue_flush(bdev) && dnvme_reads_zero(bdev, blocks);
+}
+
+/* Moves the first bios of @queue that follow each other on the device to @run. */
+static struct dnvme_range dnvme_take_run(struct bio_list *queue, struct bio_list *run)
+{
+	struct dnvme_range range = dnvme_range_of(bio_list_peek(queue));
+
+	do {
+		range.end = bio_end_sector(bio_list_peek(queue));
+		bio_list_add(run, bio_list_pop(queue));
+	} while (!bio_list_empty(queue) && bio_list_peek(queue)->bi_iter.bi_sector == range.end);
+	return range;
+}
+
+static void dnvme_unmap_run(struct dnvme_leg *leg, struct bio_list *queue)
+{
+	struct bio_list run = BIO_EMPTY_LIST;
+	struct dnvme_range blocks = dnvme_take_run(queue, &run);
+	bool unmapped;
+	struct bio *bio;
+
+	unmapped = dnvme_whole_blocks(leg, &blocks) && dnvme_unmap_blocks(leg->dev->bdev, blocks);
+	while ((bio = bio_list_pop(&run))) {
+		if (unmapped && bio->bi_iter.bi_sector >= blocks.start &&
+		    bio_end_sector(bio) <= blocks.end)
+			bio_endio(bio);
+		else
+			submit_bio_noacct(bio);
+	}
+}
+
+static void dnvme_unmap_work(struct work_struct *work)
+{
+	struct dnvme_leg *leg = container_of(work, struct dnvme_leg, unmap_work);
+	unsigned int noio = memalloc_noio_save();
+	struct bio_list queue;
+
+	spin_lock_irq(&leg->dnvme->lock);
+	queue = leg->zero_writes;
+	bio_list_init(&leg->zero_writes);
+	spin_unlock_irq(&leg->dnvme->lock);
+
+	while (!bio_list_empty(&queue)) {
+		dnvme_unmap_run(leg, &queue);
+		cond_resched();
+	}
+	memalloc_noio_restore(noio);
+}
+
+void dnvme_unmap_init_leg(struct dnvme_leg *leg)
+{
+	bio_list_init(&leg->zero_writes);
+	INIT_WORK(&leg->unmap_work, dnvme_unmap_work);
+}
+
+void dnvme_unmap_exit_leg(struct dnvme_leg *leg)
+{
+	cancel_work_sync(&leg->unmap_work);
+}
+
+int dnvme_unmap_init(void)
+{
+	dnvme_unmap_wq = alloc_workqueue("dm-dnvme-unmap", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
+	return dnvme_unmap_wq ? 0 : -ENOMEM;
+}
+
+void dnvme_unmap_exit(void)
+{
+	destroy_workqueue(dnvme_unmap_wq);
+}
