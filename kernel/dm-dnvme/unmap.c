@@ -3,11 +3,13 @@
 #include <linux/log2.h>
 #include <linux/mm.h>
 #include <linux/sched/mm.h>
+#include <linux/slab.h>
 #include <linux/string.h>
 
 #include "unmap.h"
 
-#define DNVME_UNMAP_READ_PAGES 16
+/* Without memory the zeroes are written, so no allocation has to try hard. */
+#define DNVME_UNMAP_GFP (GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN)
 
 /* Not dnvme_wq: a worker here may wait for a bio that only a work item there can release. */
 static struct workqueue_struct *dnvme_unmap_wq;
@@ -16,6 +18,13 @@ static struct workqueue_struct *dnvme_unmap_wq;
 struct dnvme_range {
 	sector_t start;
 	sector_t end;
+};
+
+/* Large, because with confirm_reads below each read waits for the network. */
+struct dnvme_read_buffer {
+	unsigned int nr_pages;
+	struct page *pages[BIO_MAX_VECS];
+	struct bio_vec vecs[BIO_MAX_VECS];
 };
 
 bool dnvme_is_zero_write(struct bio *bio)
@@ -55,8 +64,9 @@ void dnvme_unmap_trim(const struct dnvme_leg *leg, struct bio *bio)
 	struct dnvme_range blocks = dnvme_range_of(bio);
 	sector_t start = blocks.start;
 
-	if (dnvme_whole_blocks(leg, &blocks))
-		dm_accept_partial_bio(bio, (blocks.start > start ? blocks.start : blocks.end) - start);
+	if (!dnvme_whole_blocks(leg, &blocks))
+		return;
+	dm_accept_partial_bio(bio, (blocks.start > start ? blocks.start : blocks.end) - start);
 }
 
 void dnvme_unmap_queue(struct dnvme_leg *leg, struct bio *bio)
@@ -69,26 +79,25 @@ void dnvme_unmap_queue(struct dnvme_leg *leg, struct bio *bio)
 	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
 }
 
-/* Reads up to DNVME_UNMAP_READ_PAGES pages from the start of @range, and advances it. */
+/* Reads as much of @range as fits into @buffer, and advances the start of @range. */
 static bool dnvme_next_reads_zero(struct block_device *bdev, struct dnvme_range *range,
-				  struct page **pages)
+				  struct dnvme_read_buffer *buffer)
 {
-	struct bio_vec vecs[DNVME_UNMAP_READ_PAGES];
 	unsigned int i, nr = 0;
 	struct bio bio;
 	bool zero;
 
-	bio_init(&bio, bdev, vecs, ARRAY_SIZE(vecs), REQ_OP_READ);
+	bio_init(&bio, bdev, buffer->vecs, buffer->nr_pages, REQ_OP_READ);
 	bio.bi_iter.bi_sector = range->start;
-	while (nr < ARRAY_SIZE(vecs) && range->start < range->end) {
+	while (nr < buffer->nr_pages && range->start < range->end) {
 		sector_t sectors = min_t(sector_t, PAGE_SECTORS, range->end - range->start);
 
-		__bio_add_page(&bio, pages[nr++], to_bytes(sectors), 0);
+		__bio_add_page(&bio, buffer->pages[nr++], to_bytes(sectors), 0);
 		range->start += sectors;
 	}
 	zero = !submit_bio_wait(&bio);
 	for (i = 0; i < nr && zero; i++)
-		zero = !memchr_inv(page_address(pages[i]), 0, vecs[i].bv_len);
+		zero = !memchr_inv(page_address(buffer->pages[i]), 0, buffer->vecs[i].bv_len);
 	bio_uninit(&bio);
 	return zero;
 }
@@ -96,20 +105,24 @@ static bool dnvme_next_reads_zero(struct block_device *bdev, struct dnvme_range 
 /* Also false if memory is short or a read fails. */
 static bool dnvme_reads_zero(struct block_device *bdev, struct dnvme_range range)
 {
-	struct page *pages[DNVME_UNMAP_READ_PAGES];
-	unsigned int nr;
+	unsigned int wanted = min_t(sector_t, BIO_MAX_VECS,
+				    DIV_ROUND_UP_ULL(range.end - range.start, PAGE_SECTORS));
+	struct dnvme_read_buffer *buffer = kmalloc(sizeof(*buffer), DNVME_UNMAP_GFP);
 	bool zero;
 
-	for (nr = 0; nr < ARRAY_SIZE(pages); nr++) {
-		pages[nr] = alloc_page(GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN);
-		if (!pages[nr])
+	if (!buffer)
+		return false;
+	for (buffer->nr_pages = 0; buffer->nr_pages < wanted; buffer->nr_pages++) {
+		buffer->pages[buffer->nr_pages] = alloc_page(DNVME_UNMAP_GFP);
+		if (!buffer->pages[buffer->nr_pages])
 			break;
 	}
-	zero = nr == ARRAY_SIZE(pages);
+	zero = buffer->nr_pages;
 	while (zero && range.start < range.end)
-		zero = dnvme_next_reads_zero(bdev, &range, pages);
-	while (nr--)
-		__free_page(pages[nr]);
+		zero = dnvme_next_reads_zero(bdev, &range, buffer);
+	while (buffer->nr_pages--)
+		__free_page(buffer->pages[buffer->nr_pages]);
+	kfree(buffer);
 	return zero;
 }
 

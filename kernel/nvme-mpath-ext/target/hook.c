@@ -12,6 +12,7 @@
 
 #include "hook.h"
 #include "hosts.h"
+#include "identify.h"
 #include "layout.h"
 #include "pending.h"
 #include "pin.h"
@@ -108,9 +109,12 @@ static void order(struct pt_regs *regs)
 /* nvmet_copy_to_sgl(req, offset, data, len) */
 static void hook_filter_reply(struct pt_regs *regs)
 {
-	hosts_filter_reply((struct nvmet_req *)regs_get_kernel_argument(regs, 0),
-			   (void *)regs_get_kernel_argument(regs, 2),
-			   regs_get_kernel_argument(regs, 3));
+	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
+	void *data = (void *)regs_get_kernel_argument(regs, 2);
+	size_t len = regs_get_kernel_argument(regs, 3);
+
+	identify_filter_reply(req, data, len);
+	hosts_filter_reply(req, data, len);
 }
 
 /* nvmet exports no way to find its subsystems. A read of attr_model reveals one, and its parent. */

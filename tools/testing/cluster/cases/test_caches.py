@@ -98,7 +98,7 @@ class CachesTest(Caches):
         """Both nodes lose their power right after the host has zeroed whole and partial blocks."""
         device, nqn = self.connected_mirror()
         run = self.host.machine.run
-        run(f"head -c 8M /dev/urandom > /run/data && dd if=/run/data of={device} oflag=direct bs=1M")
+        run(f"head -c 8M /dev/urandom >/run/data && dd if=/run/data of={device} oflag=direct bs=1M")
         run("fallocate --punch-hole -o 512 -l 6M /run/data")
         run(f"blkdiscard -f -z -o 512 -l 6M {device}")
         for node in self.nodes:

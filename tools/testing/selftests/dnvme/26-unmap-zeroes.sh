@@ -41,6 +41,10 @@ fill() {
 		dd if="$TMP/expected" of="$GATE" bs=1M oflag=direct conv=nocreat status=none
 }
 
+fill_and_make_read_only() {
+	fill && remove_stack && open_stack "$META" read_only
+}
+
 # zero OFFSET BYTES
 zero() {
 	fallocate --punch-hole -o "$1" -l "$2" "$TMP/expected" &&
@@ -115,7 +119,7 @@ msg g release
 check "they complete after the release" writes_end_well
 check "and are there" reads_as_expected
 
-check "make the pool read-only" eval 'fill && remove_stack && open_stack "$META" read_only'
+check "make the pool read-only" fill_and_make_read_only
 check "it accepts a discard" blkdiscard -f "$GATE"
 check "and ignores it" reads_as_expected
 check "zero some blocks there" zero "$BLOCK" $((4 * BLOCK))
