@@ -16,8 +16,8 @@ from stage.growth import fio_on_the_end
 from stage.node import CRAWL, HURRY
 from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR, wait_unmarked
 
-CREATE = "volume create v1 --size 64M --standbys 0 --node store1 --place 0.0=disk1 "
-         "--place 0.1=disk2"
+CREATE = ("volume create v1 --size 64M --standbys 0 --node store1 --place 0.0=disk1 "
+          "--place 0.1=disk2")
 WRITE = ("yes {word} | dd of=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-front-[^[:space:]]*') "
          "bs=4k count=1 iflag=fullblock oflag=direct")
 # Those of the two words that are on the node's member.
