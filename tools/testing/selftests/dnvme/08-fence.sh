@@ -20,9 +20,21 @@ rounds() {
 	check "every bio of the load was answered" end_load "$1"
 }
 
+# A leg that takes ten seconds has thousands in flight, also in a guest that begins only a few hundred a
+# second. Its partition scan runs beside the first rounds. With null_blk's own timeout of five seconds
+# every read of the scan would fail, and each of a dozen partition parsers would repeat it.
+start_slow_leg() {
+	leg 1 64 irqmode=2 completion_nsec=10000000000 hw_queue_depth=4096 &
+	SLOW_LEG=$!
+	LEGS+=(nullb1)
+	wait_for test -e /sys/block/nullb1/queue/io_timeout
+	echo "$DRAIN_MS" >/sys/block/nullb1/queue/io_timeout
+}
+
 begin
 leg 0 64 irqmode=2 completion_nsec=3000000 hw_queue_depth=1024 submit_queues="$CPUS"
 echo none >/sys/block/nullb0/queue/scheduler
+[ "$DEEP_ROUNDS" = 0 ] || start_slow_leg
 echo "# DNVME_SEED=$SEED"
 
 gate g /dev/nullb0 drain_ms "$DRAIN_MS" mode held
@@ -36,12 +48,10 @@ load /dev/mapper/s
 rounds s nullb0 $((ROUNDS / 3)) "$FEW"
 same "nothing is left in flight or held" "0 0" "$(status s 4-5)"
 
-# A leg that takes ten seconds has thousands in flight, also in a guest that begins only a few hundred a
-# second. The debug kernel is too slow for that.
+# The debug kernel is too slow for this.
 if [ "$DEEP_ROUNDS" -gt 0 ]; then
-	leg 1 64 irqmode=2 completion_nsec=10000000000 hw_queue_depth=4096
+	wait "$SLOW_LEG"
 	echo none >/sys/block/nullb1/queue/scheduler
-	echo "$DRAIN_MS" >/sys/block/nullb1/queue/io_timeout
 	gate deep /dev/nullb1 drain_ms "$DRAIN_MS" mode held
 	load /dev/mapper/deep --iodepth=1024
 	rounds deep nullb1 "$DEEP_ROUNDS" "$THOUSANDS"
