@@ -18,6 +18,7 @@ dnvme_add_library(dnvme_daemon
             store_actions.cpp store_health.cpp store_watch.cpp stuck_owner.cpp view.cpp volume_health.cpp
             watchdog.cpp
             auto_rebuild.cpp detach_guard.cpp failover_clock.cpp health_checks.cpp host_paths.cpp
+            memory_protection.cpp
             operations/afterwards.cpp operations/controllers.cpp operations/disk.cpp
             operations/disk_checks.cpp operations/disk_replace.cpp operations/edit.cpp
             operations/head.cpp operations/head_set.cpp operations/heads.cpp operations/host.cpp

@@ -16,6 +16,7 @@
 #include "base/whole_file.h"
 #include "daemon.h"
 #include "instance_lock.h"
+#include "memory_protection.h"
 #include "open_store.h"
 #include "options.h"
 #include "service.h"
@@ -160,8 +161,13 @@ int start(int argc, char** argv, const Surroundings& surroundings) {
         fmt::print("the configuration is fine\n");
         return 0;
     }
+    const auto unprotected =
+        options.simulate ? std::vector<Error>() : protect_from_memory_pressure();
     if (auto set_up = set_up_log(detect_log_style(), config->log_level); !set_up) {
         return report(set_up.error());
+    }
+    for (const Error& error : unprotected) {
+        spdlog::warn("{}; I/O may hang when this node runs out of memory", error.message());
     }
     // Debian builds Abseil so that each lock inside gRPC searches a graph of all the others.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

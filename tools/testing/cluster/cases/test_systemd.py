@@ -122,6 +122,9 @@ class SystemdTest(Installed):
         self.assertTrue(job.wait().ok)
         self.assertEqual(machine.run("systemctl show -P Result dnvmed").stdout, "success\n")
 
+    def test_unit_allows_the_memory_protections(self) -> None:
+        self.assertEqual(self.nodes[0].missing_memory_protections(), [])
+
     def test_daemon_may_finish_its_first_run(self) -> None:
         first = self.nodes[0]
         hang(first.machine, "disk1", CREATE)

@@ -18,6 +18,8 @@ BIN = os.environ.get("DNVME_TEST_BIN", "build/user/bin")
 # With DNVME_TEST_LATE=daemons their threads pause now and then: tools/testing/unit/jitter.cpp.
 LATE = os.environ.get("DNVME_TEST_LATE")
 SETTINGS = {"DNVME_TEST_LATE": LATE, "LD_PRELOAD": "build/user/unit/libjitter.so"} if LATE else {}
+# PF_MEMALLOC_NOIO and PF_LOCAL_THROTTLE, which PR_SET_IO_FLUSHER sets.
+IO_FLUSHER = 0x180000
 NVMET = "/sys/kernel/config/nvmet"
 # What dnvmectl ends with: nobody answered; recorded, not finished, and dnvmed goes on.
 UNREACHABLE = 3
@@ -78,6 +80,20 @@ class StorageNode:
         daemon = self.daemon
         daemon.kill(signal)
         wait_until("dnvmed is gone", daemon.ended)
+
+    def missing_memory_protections(self) -> list[str]:
+        """The protections against memory pressure that the running daemon lacks."""
+        process = "/proc/" + self.machine.run(["pidof", "-s", self.program]).stdout.strip()
+        threads = self.machine.run(f"cat {process}/task/*/stat", check=False).stdout.splitlines()
+        flags = [int(line.rpartition(")")[2].split()[6]) for line in threads]
+        # Stacks and heaps; the kernel never locks its own few special mappings.
+        writable = self.machine.run(f"grep '^VmFlags:.* wr ' {process}/smaps").stdout.splitlines()
+        has = {
+            "mlockall": all("lo" in line.split() for line in writable),
+            "io flusher": len(flags) > 1 and all(f & IO_FLUSHER == IO_FLUSHER for f in flags),
+            "oom": self.machine.run(f"cat {process}/oom_score_adj").stdout == "-1000\n",
+        }
+        return [name for name, is_set in has.items() if not is_set]
 
     def wait_stuck_in(self, function: str) -> None:
         """Until a thread of the newest dnvmed stays in a function of the kernel that matches."""
