@@ -19,7 +19,7 @@ target_include_directories(dnvme_uapi INTERFACE ${PROJECT_SOURCE_DIR}/../include
 
 add_subdirectory(proto)
 dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} lib/base lib/model lib/plan lib/plan/placement
-                  lib/store lib/sys dnvmed dnvmectl)
+                  lib/store lib/sys lib/scrub dnvmed dnvmectl)
 if(BUILD_TESTING)
     add_subdirectory(../tools/testing/cluster/torture torture)
     add_subdirectory(../tools/testing/cluster/daemons test-daemons)

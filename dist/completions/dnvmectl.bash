@@ -8,7 +8,7 @@ _dnvmectl_verbs() {
 	case $1 in
 	node) echo "create add list show set maintenance drain fill delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
-	volume) echo "create list show attach detach activate failover set rename resize delete" ;;
+	volume) echo "create list show attach detach activate failover set rename resize scrub repair delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
@@ -42,6 +42,8 @@ _dnvmectl_options() {
 	path\ activate | volume\ rename) echo "--dry-run" ;;
 	volume\ activate | volume\ failover | leg\ *) echo "--controller --force --force-stale --yes --dry-run" ;;
 	volume\ resize) echo "--size --dry-run" ;;
+	volume\ scrub) echo "--rate --every --cancel --wait --dry-run" ;;
+	volume\ repair) echo "--disk --parity --wait --yes --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
 	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
@@ -68,6 +70,7 @@ _dnvmectl_names() {
 _dnvmectl_arguments() {
 	case "$1 $2" in
 	*\ attach\ 0 | *\ detach\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
+		volume\ scrub\ 0 | volume\ repair\ 0 | \
 		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
 	node\ maintenance\ 0 | node\ drain\ 0 | node\ fill\ 0) _dnvmectl_names node ;;
@@ -94,6 +97,7 @@ _dnvmectl_values() {
 	--mode) echo "active-standby active-active" ;;
 	--retries) echo "ask at-once" ;;
 	--node) _dnvmectl_names node ;;
+	--disk) _dnvmectl_names disk ;;
 	--socket | --device) compgen -f -- "$current" ;;
 	esac
 }
@@ -107,7 +111,7 @@ _dnvmectl_takes_value() {
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
-		--rebuild-rate) return 0 ;;
+		--rebuild-rate | --rate | --every | --disk) return 0 ;;
 	esac
 	return 1
 }

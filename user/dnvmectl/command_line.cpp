@@ -97,6 +97,8 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_set(*app.get_subcommand("volume"), line);
     add_volume_rename(*app.get_subcommand("volume"), line);
     add_volume_resize(*app.get_subcommand("volume"), line);
+    add_volume_scrub(*app.get_subcommand("volume"), line);
+    add_volume_repair(*app.get_subcommand("volume"), line);
     add_head_set(*app.get_subcommand("head"), line);
     add_delete(app, line);
     add_head_create(*app.get_subcommand("head"), line);

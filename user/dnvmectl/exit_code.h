@@ -13,7 +13,7 @@ enum class ExitCode : int {
     unreachable = 3,     ///< no daemon answers
     try_again = 4,       ///< lost against another change or against the clock
     health_warning = 5,  ///< `status --check` found a warning, and no error
-    health_error = 6,    ///< `status --check` found an error
+    health_error = 6,    ///< `status --check` found an error, or a scrub with `--wait` did
 };
 
 ExitCode exit_code(Code code);

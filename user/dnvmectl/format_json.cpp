@@ -177,6 +177,11 @@ class JsonFormatter final : public Formatter {
         print(to_json(view));
     }
     void resized(const v1::VolumeView& view) override { print(to_json(view)); }
+    void scrubbed(const v1::VolumeView& view, const v1::Plan& plan) override {
+        ordered_json document = to_json(view);
+        document["notes"] = to_json(plan)["notes"];
+        print(document);
+    }
 
     void backed_up(const BackupWritten& backup) override {
         ordered_json document = {{"file", backup.file}, {"size_bytes", backup.bytes}};

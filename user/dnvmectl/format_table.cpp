@@ -355,6 +355,37 @@ std::string rebuild_rate(const v1::VolumeView& view) {
     return bytes == 0 ? "" : format_size(bytes) + "/s";
 }
 
+/// "running, 42% done; limit 100 MiB/s; every 7d, next at ..."
+std::string scrub_summary(const v1::ScrubView& scrub) {
+    constexpr std::uint32_t kHour = 3600;
+    constexpr std::uint32_t kDay = 24 * kHour;
+    std::string text = scrub.completed_unix_s() == 0
+                           ? "never completed"
+                           : "completed " + time_words(scrub.completed_unix_s());
+    if (scrub.running()) {
+        text = fmt::format("{}, {}% done; limit {}/s",
+                           scrub.paused().empty() ? "running" : "paused (" + scrub.paused() + ")",
+                           scrub.percent(), format_size(scrub.bytes_per_s()));
+    } else if (scrub.completed_unix_s() != 0 && scrub.findings().empty()) {
+        text += ", no problem found";
+    }
+    if (const std::uint32_t interval = scrub.interval_s(); interval != 0) {
+        const bool in_days = interval % kDay == 0;
+        text += fmt::format("; every {}{}, next at {}", interval / (in_days ? kDay : kHour),
+                            in_days ? 'd' : 'h', time_words(scrub.next_unix_s()));
+    }
+    return text;
+}
+
+void add_scrub(Table& table, const v1::VolumeView& view) {
+    if (view.has_scrub()) {
+        table.row({"scrub", scrub_summary(view.scrub())});
+    }
+    for (const std::string& finding : view.scrub().findings()) {
+        table.row({"scrub found", Cell(finding, Tone::bad)});
+    }
+}
+
 class TableFormatter final : public Formatter {
   public:
     TableFormatter(const GlobalOptions& options, bool colour, std::ostream& out)
@@ -540,6 +571,7 @@ class TableFormatter final : public Formatter {
         if (const std::string placement = placement_text(volume.placement()); !placement.empty()) {
             table.row({"placement", placement});
         }
+        add_scrub(table, view);
         add_problem(table, volume.name(), view.problem());
         print(table);
         out_ << '\n';
@@ -754,6 +786,16 @@ class TableFormatter final : public Formatter {
         say("disk {0} is being replaced by disk {1}: see job list; what has no redundancy needs "
             "{0} until that is done",
             old, view.disk().name());
+    }
+
+    void scrubbed(const v1::VolumeView& view, const v1::Plan& plan) override {
+        for (const std::string& note : plan.notes()) {
+            say("{}", note);
+        }
+        say("scrub of volume {}: {}", view.volume().name(), scrub_summary(view.scrub()));
+        for (const std::string& finding : view.scrub().findings()) {
+            say("found: {}", finding);
+        }
     }
 
     void resized(const v1::VolumeView& view) override {

@@ -95,6 +95,8 @@ class Formatter {
     virtual void renamed(const v1::VolumeView& view, const std::string& old) = 0;
     /// Hosts see all of a volume that has grown.
     virtual void resized(const v1::VolumeView& view) = 0;
+    /// The state of a volume's scrub after a request, which the notes of @p plan describe.
+    virtual void scrubbed(const v1::VolumeView& view, const v1::Plan& plan) = 0;
     virtual void backed_up(const BackupWritten& backup) = 0;
     virtual void restored(const v1::RestoreResult& result) = 0;
     virtual void migrated(const v1::MigrateResult& result, const std::string& config) = 0;

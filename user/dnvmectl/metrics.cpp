@@ -2,6 +2,7 @@
 #include "dnvmectl/metrics.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <map>
 
@@ -156,6 +157,26 @@ void add_volumes(const v1::VolumeList& volumes, Exposition& out) {
     });
 }
 
+/// Only of volumes that were scrubbed or have a schedule.
+void add_scrubs(const v1::VolumeList& volumes, Exposition& out) {
+    const auto add = [&](std::string_view name, std::string_view help, const auto& value) {
+        out.begin(name, help);
+        for (const v1::VolumeView& view : volumes.volumes()) {
+            if (view.has_scrub()) {
+                out.add({{"volume", view.volume().name()}}, std::invoke(value, view.scrub()));
+            }
+        }
+    };
+    add("volume_scrub_mismatch_bytes", "Data that scrubs found inconsistent or corrupt.",
+        &v1::ScrubView::mismatch_bytes);
+    add("volume_scrub_unreadable_bytes", "Data that scrubs could not read from a member.",
+        &v1::ScrubView::unreadable_bytes);
+    add("volume_scrub_progress_percent", "Progress of the running scrub; 0 if none is running.",
+        &v1::ScrubView::percent);
+    add("volume_scrub_completed_timestamp_seconds", "End of the last complete scrub; 0 if none.",
+        &v1::ScrubView::completed_unix_s);
+}
+
 void add_jobs(const v1::JobList& jobs, Exposition& out) {
     std::map<std::string, int> counts;
     for (const v1::Job& job : jobs.jobs()) {
@@ -175,6 +196,7 @@ std::string metrics(const Readings& readings) {
     add_problems(readings.status, out);
     add_disks(readings.disks, out);
     add_volumes(readings.volumes, out);
+    add_scrubs(readings.volumes, out);
     add_jobs(readings.jobs, out);
     return std::move(out).text();
 }

@@ -56,5 +56,7 @@ void add_leg_activate(CLI::App& leg, CommandLine& line);
 void add_volume_set(CLI::App& volume, CommandLine& line);
 void add_volume_rename(CLI::App& volume, CommandLine& line);
 void add_volume_resize(CLI::App& volume, CommandLine& line);
+void add_volume_scrub(CLI::App& volume, CommandLine& line);
+void add_volume_repair(CLI::App& volume, CommandLine& line);
 
 }  // namespace dnvme::ctl

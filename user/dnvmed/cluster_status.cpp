@@ -15,6 +15,7 @@
 #include "model/sense.h"
 #include "model/spread.h"
 #include "node_status.h"
+#include "scrub_report.h"
 #include "view.h"
 
 namespace dnvme::daemon {
@@ -121,6 +122,7 @@ void HealthReport::check_volume(const v1::VolumeView& view) {
     } else if (view.health() != v1::HEALTH_OK) {
         report(health::kVolumeUnknown);
     }
+    add_all(scrub_problems(seen_.cluster, view.volume()));
 }
 
 void HealthReport::check_failover(const v1::Volume& part) {

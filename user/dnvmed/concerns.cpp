@@ -29,6 +29,7 @@ bool is_part_of_more(const v1::Volume& volume) {
 /// What only the node acts on that has the legs.
 v1::Volume without_notes(v1::Volume volume) {
     volume.clear_boot();
+    volume.clear_scrub();
     if (volume.has_handover()) {
         volume.mutable_handover()->clear_receipts();
     }

@@ -20,6 +20,7 @@
 #include "node_status.h"
 #include "plan/portals.h"
 #include "relayed.h"
+#include "sys/aside.h"
 
 namespace dnvme::daemon {
 
@@ -60,6 +61,13 @@ std::string store_words(const StoreConfig& store) {
     return store.kind == "etcd"
                ? fmt::format("the store, etcd at {},", fmt::join(store.endpoints, ", "))
                : fmt::format("the store, {},", store.path);
+}
+
+Scrubber::StartStep scrub_thread(bool simulated) {
+    const auto run = simulated ? &scrub::run_simulated_step : &scrub::run_kernel_step;
+    return [run](scrub::Step step) {
+        return sys::run_aside([run, step = std::move(step)] { return run(step); });
+    };
 }
 
 std::string status_words(const Outcome& outcome) {
@@ -107,6 +115,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       dm_(thread, [this] { dm_changed(); }),
       hangup_watch_(thread),
       roll_call_(impatient_, thread, std::chrono::milliseconds(config.roll_call_ms)),
+      scrubber_(impatient_, config.node, scrub_thread(simulated)),
+      next_scrub_(thread),
       presence_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                 presence_listener()),
       coordinator_(observed_, presence_, config.node, config.automatic,
@@ -186,6 +196,7 @@ void Daemon::refuse(const Error& why) {
 
 void Daemon::records_changed(std::int64_t revision) {
     const store::Loaded* records = note_events(revision);
+    update_scrubs();
     if (!in_place_ || agent_.knows(revision)) {
         return;
     }
@@ -406,6 +417,7 @@ void Daemon::after_run(const Outcome& outcome) {
     activations_.refresh();
     look_for_io();
     look_at_portals();
+    update_scrubs();
     hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
                   is_in_handover(node(), agent_.records().cluster, unix_now_ms());
     devices_.hurry(hosts_wait_ && !outcome.down.empty());
@@ -451,6 +463,25 @@ void Daemon::look_at_portals() {
             agent_.reconcile();
         } else {
             look_at_portals();
+        }
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+/// The agent's records lack what its last run has written, so the noted ones are used.
+void Daemon::update_scrubs() {
+    if (in_place_ && noted_) {
+        scrubber_.update(noted_->cluster, agent_.disks(), agent_.kernel());
+        run_scrubs_in(std::chrono::milliseconds(0));
+    }
+}
+
+void Daemon::run_scrubs_in(std::chrono::milliseconds delay) {
+    const Status set = next_scrub_.set(delay, [this] {
+        if (const auto next = scrubber_.run(std::chrono::steady_clock::now(), unix_now_ms())) {
+            run_scrubs_in(*next);
         }
     });
     if (!set) {

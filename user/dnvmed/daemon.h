@@ -20,6 +20,7 @@
 #include "presence.h"
 #include "relay.h"
 #include "roll_call.h"
+#include "scrubber.h"
 #include "silence.h"
 #include "stall_watch.h"
 #include "state_thread.h"
@@ -94,6 +95,8 @@ class Daemon {
     void tell_in(std::chrono::milliseconds delay);
     void look_for_io();
     void look_at_portals();
+    void update_scrubs();
+    void run_scrubs_in(std::chrono::milliseconds delay);
 
     const Config config_;
     const bool simulated_;
@@ -131,6 +134,8 @@ class Daemon {
     std::optional<sys::Hangups> hangups_;
     FdWatch hangup_watch_;
     RollCall roll_call_;
+    Scrubber scrubber_;
+    Alarm next_scrub_;
     bool in_place_ = false;
     /// After the last run, in which nothing failed: see is_in_handover().
     bool hosts_wait_ = false;

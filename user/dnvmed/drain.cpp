@@ -245,6 +245,12 @@ Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number)
     if (!others || !plan::can_do_without(volume, leg, member.disk_uuid(), there)) {
         return fail(Code::conflict, "its members on other nodes are not all in sync and there");
     }
+    if (plan::has_scrub_findings(volume) && member.sync() == v1::LogicalDisk::IN_SYNC &&
+        is_there(member.disk_uuid())) {
+        return fail(Code::precondition,
+                    "a scrub has found problems, so this may be the only good copy: run 'dnvmectl "
+                    "volume repair' first");
+    }
     if (const std::string owner = places_.node_of(volume); !statuses_.online.contains(owner)) {
         return fail(Code::conflict,
                     fmt::format("node {}, which would rebuild it, is offline", owner));

@@ -15,6 +15,7 @@
 #include "model/controllers.h"
 #include "model/places.h"
 #include "node_status.h"
+#include "scrub_report.h"
 #include "store/records.h"
 
 namespace dnvme::daemon {
@@ -219,6 +220,9 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
     }
     compare_members(old, record);
     compare_handovers(old, record);
+    for (std::string& event : scrub_events(old, record)) {
+        add("volume", record.name(), std::move(event));
+    }
 }
 
 /// Its times are by the clocks of two nodes. A front among several has no other owner, ever.

@@ -44,6 +44,8 @@ inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
 inline constexpr Check kVolumeUnknown{"VOLUME_UNKNOWN", kError, "volume"};
+inline constexpr Check kVolumeMismatch{"VOLUME_MISMATCH", kError, "volume"};
+inline constexpr Check kVolumeUnreadable{"VOLUME_UNREADABLE", kError, "volume"};
 inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};
 inline constexpr Check kVolumeDeleting{"VOLUME_DELETING", kNotice, "volume"};
 inline constexpr Check kVolumeNoRedundancy{"VOLUME_NO_REDUNDANCY", kNotice, "volume"};

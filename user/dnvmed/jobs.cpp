@@ -14,6 +14,7 @@
 #include "model/places.h"
 #include "model/redundancy.h"
 #include "model/sense.h"
+#include "scrub/findings.h"
 
 namespace dnvme::daemon {
 
@@ -77,6 +78,7 @@ class JobFinder {
     void add_resyncs(const v1::Volume& volume, const VolumeState& state);
     void add_rebuilds(const v1::Volume& volume, const VolumeState& state);
     void add_resize(const v1::Volume& volume, const VolumeState& state);
+    void add_scrub(const v1::Volume& volume);
 
     const Observation& seen_;
     const model::Places places_;
@@ -155,6 +157,20 @@ void JobFinder::add(const v1::Volume& volume) {
     add_resyncs(volume, state);
     add_rebuilds(volume, state);
     add_resize(volume, state);
+    add_scrub(volume);
+}
+
+void JobFinder::add_scrub(const v1::Volume& volume) {
+    if (!volume.scrub().has_current()) {
+        return;
+    }
+    const v1::ScrubPass& current = volume.scrub().current();
+    v1::Job& job = add(v1::Job::SCRUB, "volume", volume.name(),
+                       fmt::format("leg {}{}{}", current.leg(),
+                                   current.paused().empty() ? "" : "; paused: ", current.paused()));
+    job.set_node(places_.node_of(volume));
+    job.set_percent(scrub::percent_done(volume));
+    job.set_since_unix_s(current.started_unix_ms() / 1000);
 }
 
 void JobFinder::add_resyncs(const v1::Volume& volume, const VolumeState& state) {

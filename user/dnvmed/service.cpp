@@ -189,6 +189,16 @@ grpc::Status Service::RenameVolume(Context* /*context*/, const v1::RenameVolumeR
     return change(rename_volume, *request, *events);
 }
 
+grpc::Status Service::ScrubVolume(Context* /*context*/, const v1::ScrubVolumeRequest* request,
+                                  Events* events) {
+    return change(scrub_volume, *request, *events);
+}
+
+grpc::Status Service::RepairVolume(Context* /*context*/, const v1::RepairVolumeRequest* request,
+                                   Events* events) {
+    return change(repair_volume, *request, *events);
+}
+
 grpc::Status Service::ResizeVolume(Context* /*context*/, const v1::ResizeVolumeRequest* request,
                                    Events* events) {
     return change(resize_volume, *request, *events);

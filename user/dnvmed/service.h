@@ -66,6 +66,10 @@ class Service final : public v1::Dnvme::Service {
                               Events* events) override;
     grpc::Status ResizeVolume(Context* context, const v1::ResizeVolumeRequest* request,
                               Events* events) override;
+    grpc::Status ScrubVolume(Context* context, const v1::ScrubVolumeRequest* request,
+                             Events* events) override;
+    grpc::Status RepairVolume(Context* context, const v1::RepairVolumeRequest* request,
+                              Events* events) override;
     grpc::Status ReplaceDisk(Context* context, const v1::ReplaceDiskRequest* request,
                              Events* events) override;
     grpc::Status DrainNode(Context* context, const v1::DrainNodeRequest* request,

@@ -14,6 +14,7 @@
 #include "model/spread.h"
 #include "owners.h"
 #include "plan/stock.h"
+#include "scrub_report.h"
 
 namespace dnvme::daemon {
 
@@ -192,6 +193,9 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     view.mutable_rebuilds()->Assign(state.rebuilds.begin(), state.rebuilds.end());
     if (state.opening.ByteSizeLong() != 0) {
         *view.mutable_opening() = state.opening;
+    }
+    if (auto summary = view_scrub(seen.cluster, volume)) {
+        *view.mutable_scrub() = std::move(*summary);
     }
     add_controllers(seen.cluster, volume, view);
     view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));

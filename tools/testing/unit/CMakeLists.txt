@@ -11,5 +11,5 @@ dnvme_add_pch(dnvme_test_pch DEPS dnvme_records fmt::fmt GTest::gmock
 add_library(jitter MODULE jitter.cpp)
 target_compile_options(jitter PRIVATE -fPIC)  # behind the -fPIE that everything gets
 
-dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} base model plan plan/placement store sys
+dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} base model plan plan/placement store sys scrub
                   dnvmed lives dnvmectl torture)

@@ -8,6 +8,7 @@
 
 #include "base/size.h"
 #include "base/unix_time.h"
+#include "model/find_uuid.h"
 #include "model/handover.h"
 #include "model/moves.h"
 #include "model/places.h"
@@ -19,6 +20,7 @@
 #include "operations/disk_checks.h"
 #include "plan/new_member.h"
 #include "plan/stock.h"
+#include "scrub/findings.h"
 
 namespace dnvme::daemon {
 
@@ -142,6 +144,32 @@ class Replacement {
             return fail(Code::conflict,
                         "its owner is changing, and with parity the next one starts only with all "
                         "members: try again when it serves");
+        }
+        return check_keeps_good_copy(volume, number);
+    }
+
+    /// A member that is still in use is not given up for those that a scrub has found to be bad.
+    [[nodiscard]] Status check_keeps_good_copy(const v1::Volume& volume,
+                                               plan::MemberNumber number) const {
+        const v1::Leg& leg = volume.legs(number.leg);
+        if (!model::has_raid(volume.redundancy()) || !present_.contains(from_.uuid()) ||
+            leg.members(number.member).sync() != v1::LogicalDisk::IN_SYNC) {
+            return {};
+        }
+        for (const v1::ScrubFinding& finding : scrub::known_findings(volume.scrub())) {
+            const auto is_good = [&](const std::string& uuid) {
+                const v1::Disk* disk = model::find_uuid(cluster_.disks, uuid);
+                return disk != nullptr && !scrub::blames(finding, disk->name());
+            };
+            if (std::cmp_equal(finding.leg(), number.leg) &&
+                !scrub::blames(finding, from_.name()) &&
+                !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
+                return fail(
+                    Code::precondition,
+                    fmt::format("disk '{}' is needed, because {}: run 'dnvmectl volume "
+                                "repair' first",
+                                from_.name(), scrub::describe(finding, volume.redundancy())));
+            }
         }
         return {};
     }

@@ -136,6 +136,8 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request);
 Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeRequest& request);
 Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeRequest& request);
+Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest& request);
+Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request);
 Result<Intent> create_head(const Context& context, const v1::CreateHeadRequest& request);
 Result<Intent> set_head(const Context& context, const v1::SetHeadRequest& request);
 Result<Intent> delete_head(const Context& context, const v1::DeleteRequest& request);

@@ -152,6 +152,15 @@ std::vector<Piece> slices_of(const v1::LogicalDisk& member) {
     return slices;
 }
 
+std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset) {
+    for (const Piece& piece : pieces) {
+        if (offset < piece.size)
+            return piece.offset + offset;
+        offset -= piece.size;
+    }
+    return std::nullopt;
+}
+
 void add_slice(v1::LogicalDisk& member, std::uint64_t offset, std::uint64_t bytes) {
     const Piece last = slices_of(member).back();
     member.set_size_bytes(member.size_bytes() + bytes);

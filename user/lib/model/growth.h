@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/result.h"
@@ -21,6 +22,8 @@ struct Piece {
 
 /// The pieces of its disk that are a member, in order. Together they have its size.
 std::vector<Piece> slices_of(const v1::LogicalDisk& member);
+/// Translates an offset in the concatenation of @p pieces. Not set if it is beyond their end.
+std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset);
 
 /// @p bytes more for a member: behind its last slice if @p offset is where that ends, else as a
 /// further one.

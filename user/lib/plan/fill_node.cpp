@@ -18,7 +18,7 @@ namespace {
 /// Its others have all that it has.
 bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
     const bool is_calm = !volume.deleting() && !volume.has_growth() && leg.formatted() &&
-                         model::is_handed_over(volume);
+                         model::is_handed_over(volume) && !has_scrub_findings(volume);
     return is_calm && !volume.placement().pinned() && model::has_raid(volume.redundancy()) &&
            std::ranges::all_of(leg.members(), [](const v1::LogicalDisk& member) {
                return member.sync() == v1::LogicalDisk::IN_SYNC &&

@@ -42,6 +42,10 @@ bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::str
     return leg.formatted() && model::survives(volume.redundancy(), rest);
 }
 
+bool has_scrub_findings(const v1::Volume& volume) {
+    return !volume.scrub().findings().empty() || !volume.scrub().current().findings().empty();
+}
+
 bool is_only_copy(const v1::Volume& volume, MemberNumber number) {
     return volume.redundancy() == v1::REDUNDANCY_NONE && number.member != model::kSuccessor;
 }

@@ -20,6 +20,10 @@ namespace dnvme::plan {
 bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
                     const std::function<bool(const std::string&)>& is_there);
 
+/// Whether a scrub has found a problem that is not resolved. Any member may then be the last good
+/// copy, so none is given up unless the operator names it.
+bool has_scrub_findings(const v1::Volume& volume);
+
 /// Stale, since it has nothing yet. It is another one than before: what the old member holds counts
 /// for nothing should it come back (L4).
 v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,

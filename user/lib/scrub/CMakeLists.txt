@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: Apache-2.0
+# Reads and compares the members of a leg; see Documentation/design/scrub.md. May use model. Only
+# kernel_step.cpp uses sys.
+dnvme_add_library(dnvme_scrub
+    SOURCES compare.cpp findings.cpp kernel_step.cpp step.cpp thin_metadata.cpp
+    DEPS dnvme_model dnvme_sys)

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "scrub/step.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "model/growth.h"
+#include "model/layout.h"
+#include "model/redundancy.h"
+#include "scrub/compare.h"
+#include "scrub/findings.h"
+#include "scrub/thin_metadata.h"
+
+namespace dnvme::scrub {
+namespace {
+
+using model::kRaidChunk;
+
+/// A suspect block is read again: first without disturbing the hosts, which eliminates most writes
+/// in flight, and then after draining. Repetition defeats a host that alternates between contents.
+constexpr int kPlainRereads = 2;
+constexpr int kDrainedRereads = 3;
+
+/// The same range, within one chunk, on adjacent members that must be consistent.
+struct Extent {
+    std::size_t first_member = 0;
+    std::size_t members = 0;
+    std::uint64_t offset = 0;  ///< from the start of each member
+    std::size_t size = 0;
+    std::optional<std::uint64_t> metadata_block;  ///< given for one block of pool metadata
+};
+
+/// A faulty block, with hashes of what each member held.
+struct Symptom {
+    Fault fault;
+    std::vector<std::size_t> hashes;
+
+    bool operator==(const Symptom&) const = default;
+};
+/// By offset in the extent.
+using Symptoms = std::map<std::size_t, Symptom>;
+
+struct Suspect {
+    Extent extent;
+    Symptoms symptoms;
+};
+
+/// What one member holds in an extent.
+struct Content {
+    std::string bytes;
+    std::vector<bool> unreadable;  ///< for each block
+};
+
+void advance_to_next_leg(v1::ScrubPass& pass) {
+    pass.set_leg(pass.leg() + 1);
+    pass.clear_in_data();
+    pass.clear_position_bytes();
+}
+
+class LegScan {
+  public:
+    LegScan(const Step& step, LegIo& io)
+        : step_(step),
+          io_(io),
+          areas_(model::pool_areas(step.leg)),
+          pass_(step.pass),
+          read_bytes_(step.members.size()) {}
+
+    Result<Progress> run() {
+        Status done = model::has_parity(step_.redundancy) ? scan_stripes() : scan_pool();
+        if (done = done.and_then([this] { return confirm_suspects(); }); !done)
+            return pass(done.error());
+        for (const Suspect& suspect : suspects_) {
+            for (const auto& [at, symptom] : suspect.symptoms)
+                report(suspect.extent, at, symptom.fault);
+        }
+        return Progress{.pass = pass_, .read_bytes = std::ranges::max(read_bytes_)};
+    }
+
+  private:
+    [[nodiscard]] bool has_budget() const {
+        return std::ranges::max(read_bytes_) < step_.budget_bytes;
+    }
+    [[nodiscard]] Result<Extent> pool_extent(bool is_data, std::uint64_t offset) const;
+    [[nodiscard]] std::optional<Fault> compare(const Extent& extent, const Blocks& blocks) const;
+
+    Status scan_stripes();
+    Status scan_pool();
+    Status scan_allocations(const Allocations& allocations);
+    Status check(const Extent& extent);
+    Status confirm_suspects();
+    Status reread(Suspect& suspect);
+    Result<Symptoms> examine(const Extent& extent);
+    Result<Content> read_member(std::size_t member, const Extent& extent);
+    Result<std::string> read_metadata(std::uint64_t number);
+    void report(const Extent& extent, std::size_t at, const Fault& fault);
+    void report_damaged_metadata();
+
+    const Step& step_;
+    LegIo& io_;
+    const model::PoolAreas areas_;
+    v1::ScrubPass pass_;
+    std::vector<std::uint64_t> read_bytes_;  ///< by member
+    std::vector<Suspect> suspects_;
+};
+
+/// Parity covers unallocated blocks too, and a rebuild depends on them, so all stripes count.
+Status LegScan::scan_stripes() {
+    const std::uint64_t size = step_.leg.members(0).size_bytes() - model::kRaidMetadata;
+    pass_.set_in_data(true);
+    while (pass_.position_bytes() < size && has_budget()) {
+        const Extent stripe{.first_member = 0,
+                            .members = step_.members.size(),
+                            .offset = model::kRaidMetadata + pass_.position_bytes(),
+                            .size = kRaidChunk,
+                            .metadata_block = {}};
+        if (Status checked = check(stripe); !checked)
+            return checked;
+        pass_.set_position_bytes(pass_.position_bytes() + kRaidChunk);
+    }
+    if (pass_.position_bytes() >= size)
+        advance_to_next_leg(pass_);
+    return {};
+}
+
+Status LegScan::scan_pool() {
+    const ReadMetadata read = std::bind_front(&LegScan::read_metadata, this);
+    while (pass_.leg() == step_.pass.leg() && has_budget()) {
+        const std::uint64_t position = pass_.position_bytes();
+        const auto allocations = pass_.in_data()
+                                     ? mapped_data(read, position / step_.leg.pool_block_bytes())
+                                     : used_metadata(read, position / kBlock);
+        if (Status scanned =
+                allocations.and_then(std::bind_front(&LegScan::scan_allocations, this));
+            !scanned)
+            return scanned;
+    }
+    return {};
+}
+
+/// Always advances the position, even if the lookup has used up the budget.
+Status LegScan::scan_allocations(const Allocations& allocations) {
+    const std::uint64_t block_size = pass_.in_data() ? step_.leg.pool_block_bytes() : kBlock;
+    const std::uint64_t from = pass_.position_bytes();
+    for (const auto& [key, block] : allocations.entries) {
+        for (std::uint64_t at = std::max(from, key * block_size); at < (key + 1) * block_size;) {
+            if (pass_.position_bytes() != from && !has_budget())
+                return {};
+            const auto extent = pool_extent(pass_.in_data(), block * block_size + at % block_size);
+            if (Status checked = extent.and_then(std::bind_front(&LegScan::check, this)); !checked)
+                return checked;
+            at += extent->size;
+            pass_.set_position_bytes(at);
+        }
+    }
+    if (allocations.damaged)
+        report_damaged_metadata();
+    pass_.set_position_bytes(allocations.next.value_or(0) * block_size);
+    if (!allocations.next && pass_.in_data())
+        advance_to_next_leg(pass_);
+    else if (!allocations.next)
+        pass_.set_in_data(true);
+    return {};
+}
+
+/// The copies of one chunk of the pool's data device, or of one block of its metadata device.
+Result<Extent> LegScan::pool_extent(bool is_data, std::uint64_t offset) const {
+    const auto in_array = model::locate(is_data ? areas_.data : areas_.metadata, offset);
+    if (!in_array)
+        return fail(Code::unavailable, "the pool is larger than its record says");
+    Extent extent{.first_member = 0,
+                  .members = step_.members.size(),
+                  .offset = *in_array,
+                  .size = is_data ? kRaidChunk : kBlock,
+                  .metadata_block = is_data ? std::nullopt : std::optional(offset / kBlock)};
+    if (step_.redundancy == v1::REDUNDANCY_RAID10) {
+        const std::uint64_t pairs = step_.members.size() / 2;
+        const std::uint64_t chunk = *in_array / kRaidChunk;
+        extent.first_member = 2 * (chunk % pairs);
+        extent.members = 2;
+        extent.offset = chunk / pairs * kRaidChunk + *in_array % kRaidChunk;
+    }
+    extent.offset += model::has_raid(step_.redundancy) ? model::kRaidMetadata : 0;
+    return extent;
+}
+
+Result<std::string> LegScan::read_metadata(std::uint64_t number) {
+    const auto extent = pool_extent(false, number * kBlock);
+    if (!extent)
+        return pass(extent.error());
+    for (std::size_t i = 0; i < extent->members; i++) {
+        auto copy = read_member(extent->first_member + i, *extent);
+        if (!copy)
+            return pass(copy.error());
+        if (!copy->unreadable[0] && is_valid_metadata(copy->bytes, number))
+            return std::move(copy->bytes);
+    }
+    return std::string();
+}
+
+/// A block counts as unreadable only while the member answers other reads.
+Result<Content> LegScan::read_member(std::size_t member, const Extent& extent) {
+    Content content{.bytes = std::string(extent.size, '\0'),
+                    .unreadable = std::vector<bool>(extent.size / kBlock)};
+    read_bytes_[member] += extent.size;
+    if (io_.read(member, extent.offset, content.bytes))
+        return content;
+    std::string probe(kBlock, '\0');
+    const std::uint64_t last = step_.leg.members(static_cast<int>(member)).size_bytes() - kBlock;
+    if (!io_.read(member, last, probe) && !io_.read(member, 0, probe))
+        return fail(Code::unavailable,
+                    fmt::format("disk {} fails all reads", step_.members[member].disk));
+    for (std::size_t at = 0; at < extent.size; at += kBlock)
+        content.unreadable[at / kBlock] =
+            !io_.read(member, extent.offset + at, std::span(content.bytes).subspan(at, kBlock));
+    return content;
+}
+
+std::optional<Fault> LegScan::compare(const Extent& extent, const Blocks& blocks) const {
+    if (step_.redundancy == v1::REDUNDANCY_RAID5)
+        return compare_raid5(blocks);
+    if (step_.redundancy == v1::REDUNDANCY_RAID6)
+        return compare_raid6(blocks, (extent.offset - model::kRaidMetadata) / kRaidChunk);
+    return compare_copies(blocks, extent.metadata_block);
+}
+
+Result<Symptoms> LegScan::examine(const Extent& extent) {
+    std::vector<Content> contents;
+    for (std::size_t i = 0; i < extent.members; i++) {
+        auto content = read_member(extent.first_member + i, extent);
+        if (!content)
+            return pass(content.error());
+        contents.push_back(std::move(*content));
+    }
+    Symptoms symptoms;
+    for (std::size_t at = 0; at < extent.size; at += kBlock) {
+        Blocks blocks;
+        Fault unreadable{.kind = v1::ScrubFinding::UNREADABLE, .members = {}};
+        for (const Content& content : contents) {
+            if (content.unreadable[at / kBlock])
+                unreadable.members.push_back(blocks.size());
+            blocks.push_back(std::string_view(content.bytes).substr(at, kBlock));
+        }
+        if (!unreadable.members.empty()) {
+            symptoms[at].fault = std::move(unreadable);
+        } else if (auto fault = compare(extent, blocks)) {
+            symptoms[at].fault = std::move(*fault);
+            std::ranges::transform(blocks, std::back_inserter(symptoms[at].hashes),
+                                   std::hash<std::string_view>());
+        }
+    }
+    return symptoms;
+}
+
+Status LegScan::check(const Extent& extent) {
+    auto symptoms = examine(extent);
+    if (!symptoms)
+        return pass(symptoms.error());
+    pass_.set_checked_bytes(pass_.checked_bytes() + extent.size * extent.members);
+    if (!symptoms->empty())
+        suspects_.push_back({.extent = extent, .symptoms = std::move(*symptoms)});
+    return {};
+}
+
+/// Drops the blocks that have changed on any member: they were being written.
+Status LegScan::reread(Suspect& suspect) {
+    return examine(suspect.extent).map([&](const Symptoms& now) {
+        std::erase_if(suspect.symptoms, [&](const auto& before) {
+            const auto same_block = now.find(before.first);
+            return same_block == now.end() || same_block->second != before.second;
+        });
+    });
+}
+
+Status LegScan::confirm_suspects() {
+    for (int round = 0; round < kPlainRereads + kDrainedRereads && !suspects_.empty(); round++) {
+        Status done = round < kPlainRereads ? Status() : io_.drain();
+        for (Suspect& suspect : suspects_)
+            done = done.and_then([&] { return reread(suspect); });
+        if (!done)
+            return done;
+        std::erase_if(suspects_, [](const Suspect& suspect) { return suspect.symptoms.empty(); });
+    }
+    return {};
+}
+
+void LegScan::report(const Extent& extent, std::size_t at, const Fault& fault) {
+    v1::ScrubFinding finding;
+    finding.set_kind(fault.kind);
+    finding.set_leg(step_.pass.leg());
+    finding.set_size_bytes(kBlock);
+    for (const std::size_t index : fault.members) {
+        const std::size_t member = extent.first_member + index;
+        const auto slices = model::slices_of(step_.leg.members(static_cast<int>(member)));
+        finding.add_disks(step_.members[member].disk);
+        finding.add_offsets_bytes(model::locate(slices, extent.offset + at).value_or(0));
+    }
+    add_finding(*pass_.mutable_findings(), finding);
+}
+
+void LegScan::report_damaged_metadata() {
+    v1::ScrubFinding finding;
+    finding.set_kind(v1::ScrubFinding::METADATA);
+    finding.set_leg(step_.pass.leg());
+    add_finding(*pass_.mutable_findings(), finding);
+}
+
+}  // namespace
+
+Result<Progress> run_step(const Step& step, LegIo& io) {
+    return LegScan(step, io).run();
+}
+
+Result<Progress> run_simulated_step(const Step& step) {
+    Progress progress{.pass = step.pass, .read_bytes = step.budget_bytes};
+    progress.pass.clear_recompute_parity();
+    progress.pass.set_in_data(true);
+    progress.pass.set_position_bytes(step.pass.position_bytes() + step.budget_bytes);
+    progress.pass.set_checked_bytes(step.pass.checked_bytes() + step.budget_bytes);
+    if (progress.pass.position_bytes() >= step.leg.size_bytes())
+        advance_to_next_leg(progress.pass);
+    return progress;
+}
+
+}  // namespace dnvme::scrub

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "dnvme/v1/records.pb.h"
+
+/// One step of a scrub: a bounded amount of reading in one leg.
+namespace dnvme::scrub {
+
+/// Access to the members of a leg that is being written to.
+class LegIo {
+  public:
+    virtual ~LegIo() = default;
+    /// Reads from a member, bypassing all caches. @p offset and the size are multiples of 4 KiB,
+    /// and the range is within one chunk of 64 KiB. Returns false on an I/O error.
+    virtual bool read(std::size_t member, std::uint64_t offset, std::span<char> buffer) = 0;
+    /// Returns when all writes that were in flight have completed on all members.
+    virtual Status drain() = 0;
+};
+
+/// Where the owner reads a member.
+struct MemberDevice {
+    std::string disk;        ///< the name of the member's disk
+    std::string path;        ///< a block device
+    bool is_remote = false;  ///< the device is the member itself; otherwise it is the whole disk
+
+    bool operator==(const MemberDevice&) const = default;
+};
+
+struct Step {
+    v1::Redundancy redundancy = v1::REDUNDANCY_NONE;
+    v1::Leg leg;                        ///< the leg with index `pass.leg()`; all members in sync
+    std::vector<MemberDevice> members;  ///< in the order of the leg
+    v1::ScrubPass pass;                 ///< the state before the step
+    std::uint64_t budget_bytes = 0;     ///< the step ends after reading so much from one member
+};
+
+struct Progress {
+    v1::ScrubPass pass;            ///< the state after the step
+    std::uint64_t read_bytes = 0;  ///< the most that was read from one member
+};
+
+/// Errors: unavailable (a member does not answer, or the leg has changed), and those of
+/// LegIo::drain(). The step can be repeated after an error.
+Result<Progress> run_step(const Step& step, LegIo& io);
+
+/// run_step() on this machine, while the array is complete and idle. Starts a requested parity
+/// recomputation first. Can block for as long as a member hangs. Any thread but the state thread.
+Result<Progress> run_kernel_step(const Step& step);
+
+/// For `dnvmed --sim`, whose disks hold no data: treats the leg as fully allocated and correct.
+Result<Progress> run_simulated_step(const Step& step);
+
+}  // namespace dnvme::scrub
