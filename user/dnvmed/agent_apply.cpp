@@ -64,7 +64,47 @@ Error for_caller(const Error& error) {
     }
 }
 
+/// Whether @p action creates an export, or lets I/O through one that had none.
+bool extends_export(const plan::Action& action) {
+    if (const auto* access = std::get_if<plan::SetAccess>(&action)) {
+        return !access->inaccessible;
+    }
+    return std::holds_alternative<plan::CreateNvmetHost>(action) ||
+           std::holds_alternative<plan::CreateSubsystem>(action) ||
+           std::holds_alternative<plan::CreateNamespace>(action) ||
+           std::holds_alternative<plan::AllowHost>(action) ||
+           std::holds_alternative<plan::CreatePort>(action) ||
+           std::holds_alternative<plan::LinkSubsystem>(action);
+}
+
+/// Whether device-mapper targets of @p type need @p module.
+bool implements_target(const std::string& module, std::string type) {
+    std::ranges::replace(type, '-', '_');
+    return module == "dm_" + type || (type == "raid" && module.starts_with("raid"));
+}
+
+/// Fences, releases, resumes and removals act on what exists, and so need no further module.
+bool needs_module(const plan::Action& action, const std::string& module) {
+    if (module.starts_with("nvmet")) {
+        return extends_export(action);
+    }
+    const plan::DmDevice* device = plan::device_of(action);
+    return device != nullptr &&
+           (module == "dm_dnvme" || std::ranges::any_of(device->table, [&](const auto& target) {
+                return implements_target(module, target.type);
+            }));
+}
+
 }  // namespace
+
+bool Agent::Round::may_take(const std::string& owner, const plan::Action& action) {
+    for (const auto& [module, error] : missing_modules) {
+        if (needs_module(action, module)) {
+            fail(owner, error);
+        }
+    }
+    return may_go_on(owner);
+}
 
 void Agent::Round::note_fenced_legs() {
     std::set<std::string> fenced;
@@ -170,7 +210,7 @@ Status Agent::apply(Round& round) {
             continue;
         }
         const std::string owner = owners.of(round.plan[i]);
-        if (!round.may_take(owner)) {
+        if (!round.may_take(owner, round.plan[i])) {
             ++i;
         } else if (is_store_action(round.plan[i])) {
             i += write(round, owners, i);
@@ -194,6 +234,9 @@ void Agent::take_alone(Round& round, const std::string& owner, std::size_t numbe
         spdlog::debug("{}", ran.error().message());
     } else {
         round.fail(owner, for_caller(ran.error()));
+        if (const auto* load = std::get_if<plan::LoadModule>(&action)) {
+            round.missing_modules.emplace(load->module, for_caller(ran.error()));
+        }
     }
 }
 
@@ -204,7 +247,8 @@ class Agent::BatchOverseer final : public sys::Overseer {
         : agent_(agent), round_(round), owners_(owners), first_(first) {}
 
     bool may_take(std::size_t step) override {
-        return round_.may_take(owner_of(step)) && round_.has_room(first_ + step);
+        return round_.may_take(owner_of(step), round_.plan[first_ + step]) &&
+               round_.has_room(first_ + step);
     }
     void took(std::size_t step, const Status& done) override {
         const plan::Action& action = round_.plan[first_ + step];

@@ -38,9 +38,10 @@ struct Agent::Round {
     std::set<std::string> urgent{};      ///< have failed the check, and take some steps: refuse()
     std::vector<std::size_t> done{};     ///< numbers of actions in the plan
     std::set<std::string> in_the_way{};  ///< dm uuids: see plan/slices.h
-    bool has_let_go = false;             ///< of a volume's legs
-    bool has_given_receipt = false;      ///< of a member
-    bool has_written = false;            ///< since the records were read
+    std::map<std::string, Error> missing_modules{};  ///< those that failed to load, and why
+    bool has_let_go = false;                         ///< of a volume's legs
+    bool has_given_receipt = false;                  ///< of a member
+    bool has_written = false;                        ///< since the records were read
 
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {
@@ -58,15 +59,9 @@ struct Agent::Round {
         return (!outcome.failed.contains(owner) || urgent.contains(owner)) &&
                !refused.contains(owner);
     }
-    /// The same for a step that is about to be taken. Without what everything needs there is no use
-    /// in trying the rest.
-    [[nodiscard]] bool may_take(const std::string& owner) {
-        const auto shared = outcome.failed.find(Owners::kShared);
-        if (shared != outcome.failed.end()) {
-            fail(owner, shared->second);
-        }
-        return may_go_on(owner);
-    }
+    /// The same for a step of @p owner that is about to be taken. Fails the owner if the step needs
+    /// a module that could not be loaded.
+    [[nodiscard]] bool may_take(const std::string& owner, const plan::Action& action);
     /// Fills stand_on_fenced, once there is a plan.
     void note_fenced_legs();
     /// What is behind the fence of a member's gate in the plan is to record this.

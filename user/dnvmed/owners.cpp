@@ -235,11 +235,7 @@ std::string Owners::of(const plan::Action& action) const {
                 return head(a.head);
             } else {
                 static_assert(std::same_as<A, plan::LoadModule>);
-                // Volumes serve without these, each through its owner.
-                const bool shared = a.module != model::head_module &&
-                                    a.module != model::initiator_module &&
-                                    a.module != model::witness_module;
-                return shared ? kShared : a.module;
+                return a.module;
             }
         },
         action);

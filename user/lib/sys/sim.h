@@ -41,6 +41,10 @@ class Simulator final : public Kernel {
     [[nodiscard]] const Fd& module_end() const { return module_end_; }
     /// The device is lost.
     void lose_commands() { module_end_ = Fd(); }
+    /// As by rmmod. What was built with the module stays.
+    void unload_module(const std::string& module) { kernel_.modules.erase(module); }
+    /// A dm device is left suspended, as by a daemon that died during a reload.
+    void suspend(const std::string& dm_uuid) { kernel_.dm.at(dm_uuid).suspended = true; }
     /// Power off and on: everything of the kernel is gone, what stands on disks stays.
     void reboot();
     void unplug(const std::string& path) { disks_.unplug(path); }

@@ -14,6 +14,7 @@ dnvme_add_test(dnvmed_test
             spread_test.cpp standbys_test.cpp store_actions_test.cpp store_health_test.cpp
             store_watch_test.cpp stuck_owner_test.cpp thin_test.cpp trouble_test.cpp two_sides_test.cpp view_test.cpp
             auto_rebuild_test.cpp defaults_test.cpp failover_clock_test.cpp health_checks_test.cpp
+            missing_module_test.cpp
             ../store/etcd_server.cpp
     DEPS dnvme_daemon)
 target_include_directories(dnvmed_test PRIVATE ../store ../../cluster/daemons)

@@ -51,8 +51,7 @@ class Machine : public testing::Test {
     Status create_node(const std::string& name = "n1");
     Status create_disk(const std::string& path, bool force = false, const std::string& name = "");
     Status create_volume(const std::string& name, std::uint64_t size = 1ULL << 30,
-                         std::uint32_t legs = 1,
-                         v1::Redundancy redundancy = v1::REDUNDANCY_NONE,
+                         std::uint32_t legs = 1, v1::Redundancy redundancy = v1::REDUNDANCY_NONE,
                          std::uint32_t standbys = 0);
     Status activate(const std::string& volume, std::uint32_t controller);
     Status create_host(const std::string& name, const std::string& nqn = kHostNqn);

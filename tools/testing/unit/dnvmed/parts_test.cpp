@@ -291,9 +291,9 @@ TEST_F(OwnersTest, GatesOfAFrontWithoutARecordFailOnlyWithItsCut) {
     EXPECT_EQ(of(plan::FailMember{.uuid = gate}), of(plan::UnlinkSubsystem{.port = 7, .nqn = nqn}));
 }
 
-TEST_F(OwnersTest, ModulesAreForEverybody) {
-    EXPECT_EQ(of(plan::LoadModule{.module = "nvmet"}), Owners::kShared);
-    EXPECT_EQ(of(plan::LoadModule{.module = "nvmet_mpath_ext"}), Owners::kShared);
+TEST_F(OwnersTest, EachModuleIsItsOwnOwner) {
+    EXPECT_EQ(of(plan::LoadModule{.module = "nvmet"}), "nvmet");
+    EXPECT_EQ(of(plan::LoadModule{.module = "nvmet_mpath_ext"}), "nvmet_mpath_ext");
 }
 
 TEST_F(OwnersTest, StandbysBelongToTheirVolume) {
