@@ -287,21 +287,20 @@ static void reverse(struct bio_list *bios)
 }
 
 /*
- * The newest first, because dm core puts each at the head of its list. Each
- * push-back queues dm core's worker on this CPU, which would take the newest
- * away and bring it back behind the rest: it waits until all are in place.
+ * The newest first, because dm core puts each at the head of its list. The loop
+ * does not yield: dm core's worker would take the newest bio away and bring it
+ * back behind the rest. Preemption may still cause that, which is harmless,
+ * because all these bios are in flight at the same time.
  */
 static void push_back(struct bio_list *bios)
 {
 	struct bio *bio;
 
 	reverse(bios);
-	preempt_disable();
 	while ((bio = bio_list_pop(bios))) {
 		bio->bi_status = BLK_STS_DM_REQUEUE;
 		bio_endio(bio);
 	}
-	preempt_enable();
 }
 
 unsigned int dnvme_held_let_go(struct dnvme *d, struct dnvme_leaving *leaving)
