@@ -52,6 +52,9 @@ class VolumeTest(NodeCase):
         self.assertEqual(limits.stdout.split(), ["8"])
         self.delete("v1")
 
+    def test_daemon_is_protected_from_memory_pressure(self) -> None:
+        self.assertEqual(self.node.missing_memory_protections(), [])
+
     def test_node_is_a_host_as_well(self) -> None:
         """Connected by dnvmectl; dnvmed leaves a connection alone that is not its own."""
         itself = Host(self.node.machine)
