@@ -71,5 +71,18 @@ TEST_F(MissingModule, NoHostIsAdmitted) {
                 testing::ElementsAre(kHostNqn));
 }
 
+TEST_F(MissingModule, VolumeWithoutRaidComesUpWithoutDmRaid) {
+    furnish_volume(0);
+    ASSERT_DONE(create_volume("plain"));
+    ASSERT_DONE(attach("plain", "h1"));
+    sim_.fail_matching("load module dm_raid", ENOENT);
+    reboot();
+    const Outcome outcome = agent_->reconcile();
+    EXPECT_THAT(outcome.failed.at(cluster().volumes.at("v1").uuid()).message(),
+                testing::HasSubstr("load module dm_raid"));
+    EXPECT_FALSE(outcome.failed.contains(cluster().volumes.at("plain").uuid()));
+    EXPECT_EQ(sim_.state().ports.size(), 1U);
+}
+
 }  // namespace
 }  // namespace dnvme::daemon
