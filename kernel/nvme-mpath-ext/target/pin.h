@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * Keeps the module loaded while dnvme's subsystems exist, also when dnvmed is stopped. A subsystem
- * counts from the first read of its attr_model, which dnvmed does in every probe, until it is
- * removed. Process context; no function sleeps.
+ * counts from the first read of its attr_model, which dnvmed does on creating or finding it, until
+ * it is removed. Process context; no function sleeps.
  */
 #ifndef NVMET_MPATH_EXT_PIN_H
 #define NVMET_MPATH_EXT_PIN_H

@@ -148,8 +148,11 @@ Status NvmetConfigfs::create_subsystem(const plan::CreateSubsystem& a) {
         attributes.push_back({"attr_cntlid_min", std::to_string(a.ids.first)});
         attributes.push_back({"attr_cntlid_max", std::to_string(a.ids.last)});
     }
-    const Status written = write_all(dir, attributes);
-    return written ? written : undo_dir(dir, written);
+    if (const Status written = write_all(dir, attributes); !written)
+        return undo_dir(dir, written);
+    // From this read on, the subsystem keeps nvmet-mpath-ext from being unloaded.
+    (void)ConfigFs::read(dir / "attr_model");
+    return {};
 }
 
 Status NvmetConfigfs::remove_subsystem(const std::string& nqn) {

@@ -55,6 +55,16 @@ class VolumeTest(NodeCase):
     def test_daemon_is_protected_from_memory_pressure(self) -> None:
         self.assertEqual(self.node.missing_memory_protections(), [])
 
+    def test_module_stays_while_a_volume_is_exported(self) -> None:
+        """Also while the daemon is stopped."""
+        self.node.ctl(CREATE)
+        self.node.stop_daemon()
+        refused = self.node.machine.run("rmmod nvmet-mpath-ext", check=False)
+        self.node.start_daemon()
+        self.assertIn("in use", refused.stderr)
+        self.delete("v1")
+        self.node.machine.run("rmmod nvmet-mpath-ext")
+
     def test_node_is_a_host_as_well(self) -> None:
         """Connected by dnvmectl; dnvmed leaves a connection alone that is not its own."""
         itself = Host(self.node.machine)
