@@ -288,6 +288,16 @@ static void what_arrives_during_a_noflush_suspend_goes_back(struct kunit *test)
 	stage_expect_trace(stage, "A1 S1 hold suspend(noflush) H2' E1 H1'");
 }
 
+static void push_back_leaves_preemption_enabled(struct kunit *test)
+{
+	struct stage *stage = stage_set(test, 1, "mode held");
+
+	stage_arrive(stage, 1);
+	stage_suspend(stage, true);
+	stage_expect_trace(stage, "H1 suspend(noflush) H1'");
+	KUNIT_EXPECT_FALSE(test, stage->actor[0].ended_atomically);
+}
+
 static void an_interrupted_suspend_keeps_what_arrives(struct kunit *test)
 {
 	struct stage *stage = stage_set(test, 1, "mode held");
@@ -378,6 +388,7 @@ static struct kunit_case hold_cases[] = {
 	KUNIT_CASE(a_flushing_suspend_fails_what_is_held),
 	KUNIT_CASE(a_fenced_gate_gives_nothing_back),
 	KUNIT_CASE(what_arrives_during_a_noflush_suspend_goes_back),
+	KUNIT_CASE(push_back_leaves_preemption_enabled),
 	KUNIT_CASE(an_interrupted_suspend_keeps_what_arrives),
 	KUNIT_CASE(nowait_would_block),
 	KUNIT_CASE(old_writes_fail_and_old_reads_go),

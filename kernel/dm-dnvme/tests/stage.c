@@ -101,6 +101,7 @@ static void end_bio(struct bio *bio)
 {
 	struct actor *actor = bio->bi_private;
 
+	actor->ended_atomically = preempt_count();
 	if (bio->bi_status == BLK_STS_DM_REQUEUE)
 		push_back(actor);
 	else

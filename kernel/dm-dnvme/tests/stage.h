@@ -26,6 +26,7 @@ struct actor {
 	struct stage *stage;
 	unsigned int number;		/* 1 and on; it decides the sector */
 	bool ended;
+	bool ended_atomically;		/* by the target, with preemption disabled */
 };
 
 struct stage {
