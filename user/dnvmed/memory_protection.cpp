@@ -26,7 +26,7 @@ void drop_finite_lock_limit() {
     }
 }
 
-/// All code is loaded now. Later mappings, mostly unused thread stacks, are locked as they are used.
+/// All code is loaded now. Later mappings, mostly thread stacks, are locked as they are used.
 Status lock_all_memory() {
     drop_finite_lock_limit();
     if (::mlockall(MCL_CURRENT) != 0 || ::mlockall(MCL_FUTURE | MCL_ONFAULT) != 0) {

@@ -230,9 +230,9 @@ TEST(ParityScrub, Raid6IdentifiesEachMemberInEachRotation) {
         for (std::size_t bad = 0; bad < kMembers; bad++) {
             stripe[bad][77] ^= 0x71;
             const bool is_parity = bad == p || bad == q;
-            EXPECT_TRUE(compare_raid6(blocks, p) ==
-                        (Fault{is_parity ? v1::ScrubFinding::MISMATCH : v1::ScrubFinding::CORRUPT,
-                               {bad}}));
+            EXPECT_TRUE(
+                compare_raid6(blocks, p) ==
+                (Fault{is_parity ? v1::ScrubFinding::MISMATCH : v1::ScrubFinding::CORRUPT, {bad}}));
             stripe[bad][77] ^= 0x71;
         }
     }
