@@ -27,7 +27,7 @@ udevadm control --reload
 systemctl start dnvmed
 """
 # Links that udev has made to NVMe namespaces, as it does where it looks into them.
-LINKS = "udevadm settle; find /dev/disk -lname '*/nvme*'"
+LINKS = "udevadm settle; find /dev/disk/by-* -lname '*/nvme*'; true"
 # A disk appears, and its link long after the kernel has told of it.
 LATE_DISK = """
 set -e
