@@ -27,7 +27,9 @@ _dnvmectl_options() {
 	case $1 in
 	node\ create | node\ add) echo "--portal --label --dry-run" ;;
 	disk\ create | disk\ add) echo "--name --node --label --force --dry-run" ;;
-	node\ set | disk\ set) echo "--label --remove-label --dry-run" ;;
+	node\ set) echo "--label --remove-label --portal --add-portal --remove-portal --move-busy-ports \
+		--force --dry-run" ;;
+	disk\ set) echo "--label --remove-label --dry-run" ;;
 	node\ list | disk\ list | volume\ list) echo "--label" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
@@ -111,6 +113,7 @@ _dnvmectl_takes_value() {
 		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
+		--add-portal | --remove-portal | \
 		--rebuild-rate | --rate | --every | --disk) return 0 ;;
 	esac
 	return 1

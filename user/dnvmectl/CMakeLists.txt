@@ -26,7 +26,8 @@ add_library(dnvmectl_core STATIC
     verb_path_delete.cpp verb_path_list.cpp verb_path_set.cpp verb_path_show.cpp verb_set_labels.cpp
     verb_show.cpp verb_status.cpp verb_volume_activate.cpp verb_volume_attach.cpp
     verb_volume_create.cpp verb_volume_detach.cpp verb_volume_rename.cpp verb_volume_resize.cpp
-    verb_volume_scrub.cpp verb_volume_set.cpp verdict.cpp words.cpp)
+    verb_volume_scrub.cpp verb_volume_set.cpp verdict.cpp words.cpp
+    verb_node_set.cpp)
 dnvme_setup(dnvmectl_core)
 target_link_libraries(dnvmectl_core PUBLIC ${dependencies})
 dnvme_share_pch(dnvmectl_core dnvmectl_pch)

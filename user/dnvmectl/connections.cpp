@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include "dnvmectl/words.h"
@@ -11,6 +12,15 @@
 namespace dnvme::ctl {
 
 namespace {
+
+/// The kernel shows an IPv6 address as it was typed.
+bool same_address(const std::string& a, const std::string& b) {
+    in6_addr first{};
+    in6_addr second{};
+    return a == b ||
+           (inet_pton(AF_INET6, a.c_str(), &first) == 1 &&
+            inet_pton(AF_INET6, b.c_str(), &second) == 1 && IN6_ARE_ADDR_EQUAL(&first, &second));
+}
 
 Result<v1::HostView> host_of(const std::string& nqn, const v1::HostList& hosts) {
     for (const v1::HostView& view : hosts.hosts()) {
@@ -62,7 +72,8 @@ std::vector<Connection> ways_to(const v1::VolumeList& volumes,
 }  // namespace
 
 bool same_way(const Connection& a, const Connection& b) {
-    return a.address == b.address && a.port == b.port && a.subsystem_nqn == b.subsystem_nqn;
+    return same_address(a.address, b.address) && a.port == b.port &&
+           a.subsystem_nqn == b.subsystem_nqn;
 }
 
 bool contains_way(const std::vector<Connection>& connections, const Connection& wanted) {

@@ -14,19 +14,6 @@ struct NodeCreateOptions {
     bool dry_run = false;
 };
 
-Result<std::vector<v1::Portal>> parse_portals(const std::vector<std::string>& texts) {
-    std::vector<v1::Portal> portals;
-    portals.reserve(texts.size());
-    for (const std::string& text : texts) {
-        auto portal = parse_portal(text);
-        if (!portal) {
-            return tl::unexpected(portal.error());
-        }
-        portals.push_back(std::move(*portal));
-    }
-    return portals;
-}
-
 v1::CreateNodeRequest make_request(const NodeCreateOptions& arguments) {
     v1::CreateNodeRequest request;
     request.set_name(arguments.name);

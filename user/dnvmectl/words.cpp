@@ -222,6 +222,19 @@ Result<v1::Portal> parse_portal(const std::string& text) {
     return portal;
 }
 
+Result<std::vector<v1::Portal>> parse_portals(const std::vector<std::string>& texts) {
+    std::vector<v1::Portal> portals;
+    portals.reserve(texts.size());
+    for (const std::string& text : texts) {
+        auto portal = parse_portal(text);
+        if (!portal) {
+            return tl::unexpected(portal.error());
+        }
+        portals.push_back(std::move(*portal));
+    }
+    return portals;
+}
+
 std::string to_string(const v1::Portal& portal) {
     const bool ipv6 = portal.address().find(':') != std::string::npos;
     return fmt::format(fmt::runtime(ipv6 ? "[{}]:{}" : "{}:{}"), portal.address(), portal.port());

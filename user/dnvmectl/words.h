@@ -42,6 +42,7 @@ Result<v1::Retries> parse_retries(const std::string& text);
 /// "ADDR[:PORT]"; an IPv6 address with a port stands in brackets. The port is 4420 if not given.
 /// Whether the address is one is for the daemon to say. Errors: invalid.
 Result<v1::Portal> parse_portal(const std::string& text);
+Result<std::vector<v1::Portal>> parse_portals(const std::vector<std::string>& texts);
 std::string to_string(const v1::Portal& portal);
 
 /// Labels "KEY=VALUE", each key once. Errors: invalid.

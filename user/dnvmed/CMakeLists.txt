@@ -29,6 +29,7 @@ dnvme_add_library(dnvme_daemon
             operations/volume_design.cpp operations/volume_rename.cpp operations/volume_resize.cpp
             operations/volume_set.cpp operations/volumes.cpp operations/waiting.cpp
             operations/volume_scrub.cpp scrub_report.cpp scrubber.cpp
+            identity_check.cpp node_name.cpp operations/node_portals.cpp operations/node_set.cpp
     DEPS dnvme_scrub dnvme_store dnvme_sys dnvme_plan dnvme_proto CLI11::CLI11 PkgConfig::systemd
          PkgConfig::tomlplusplus PkgConfig::udev)
 target_include_directories(dnvme_daemon PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -2,6 +2,7 @@
 #include "agent.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,6 +10,8 @@
 
 #include "agent_round.h"
 #include "base/unix_time.h"
+#include "identity_check.h"
+#include "model/find_uuid.h"
 #include "model/names.h"
 #include "plan/portals.h"
 
@@ -73,6 +76,22 @@ bool has_failed_a_head(const Outcome& outcome) {
     });
 }
 
+Error busy_port_error(const std::string& node, const std::string& why) {
+    return {Code::precondition,
+            fmt::format("{}: stop that software, or run 'dnvmectl node set {} --move-busy-ports'",
+                        why, node),
+            EADDRINUSE};
+}
+
+/// A live connection to the former portal of a node is replaced when that node has closed it. No
+/// event reports this.
+bool has_outdated_connection(const plan::KernelState& desired, const plan::KernelState& actual) {
+    return std::ranges::any_of(desired.connections, [&](const auto& wanted) {
+        const auto there = actual.connections.find(wanted.first);
+        return there != actual.connections.end() && there->second != wanted.second;
+    });
+}
+
 void warn_ambiguous(const FoundDisks& found) {
     for (const auto& [uuid, where] : found.ambiguous) {
         spdlog::warn("disk label {} was found on {}: none of them is used", uuid, where);
@@ -104,6 +123,7 @@ Status Agent::run_steps(std::initializer_list<Step> steps, Round& round) {
 
 Status Agent::work_out(Round& round) {
     return run_steps({{"probe the kernel", &Agent::probe},
+                      {"nothing is changed", &Agent::check_identity},
                       {"judge members", &Agent::decide},
                       {"desire", &Agent::desire},
                       {"plan", &Agent::make_plan},
@@ -169,6 +189,10 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
 }
 
 Result<Rehearsal> Agent::rehearse(store::Loaded records) {
+    // `node create` in the wrong store would make the devices look like leftovers.
+    if (last_.is_misidentified) {
+        return pass(*last_.broken);
+    }
     rehearsed_ = std::make_shared<Round>();
     rehearsed_->records = std::move(records);
     if (auto ran = work_out(*rehearsed_); !ran) {
@@ -201,6 +225,7 @@ Result<Observation> Agent::observe_outcome(const Recent& recent) {
     round.actual = seen_.kernel;
     kernel_.ask_members(round.actual);
     isolation_.look(round.records, round.actual);
+    note_busy_ports(round.cluster, round.actual);
     round.outcome = last_;
     return show(round);
 }
@@ -304,7 +329,7 @@ bool Agent::sees_devices_change() {
                before.second.device == now.second.device &&
                before.second.size_bytes == now.second.size_bytes;
     };
-    return !labelled || !actual || sort_found(*labelled, records_.cluster.self) != seen_.disks ||
+    return !labelled || !actual || sort_found(*labelled, records_.cluster) != seen_.disks ||
            find_paths(records_.cluster, kernel_.heads()) != seen_.paths ||
            !std::ranges::equal(seen_.kernel.connections, actual->connections, has_same_device) ||
            has_lost_a_path(seen_.kernel, kernel_.heads());
@@ -326,9 +351,14 @@ Status Agent::probe(Round& round) {
     if (!labelled) {
         return pass(labelled.error());
     }
-    round.disks = sort_found(*labelled, round.cluster.self);
+    round.disks = sort_found(*labelled, round.cluster);
     round.paths = find_paths(round.cluster, kernel_.heads());
-    auto actual = kernel_.probe(round.disks.usable);
+    // With the disks of other clusters, so that check_identity() sees slices of them.
+    std::vector<sys::BlockDevice> named = round.disks.usable;
+    std::ranges::copy_if(round.disks.foreign, std::back_inserter(named), [&](const auto& disk) {
+        return model::find_uuid(round.cluster.disks, disk.label_uuid) == nullptr;
+    });
+    auto actual = kernel_.probe(named);
     if (!actual) {
         return pass(actual.error());
     }
@@ -336,6 +366,32 @@ Status Agent::probe(Round& round) {
     round.actual.takes_heads &= !has_failed_a_head(last_);
     members_.note_leases(round.actual);
     isolation_.look(round.records, round.actual);
+    note_busy_ports(round.cluster, round.actual);
+    return {};
+}
+
+void Agent::note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const {
+    if (const auto self = cluster.nodes.find(settings_.node); self != cluster.nodes.end()) {
+        cluster.busy_port_offsets[settings_.node] =
+            plan::busy_port_offsets(self->second, settings_.port_id, kernel);
+    }
+}
+
+bool Agent::has_drifted(const Observation& seen) const {
+    const auto name = [](const auto& entry) -> const std::string& { return entry.first; };
+    return seen.kernel.ports != seen_.kernel.ports ||
+           seen.kernel.subsystems != seen_.kernel.subsystems ||
+           !std::ranges::equal(seen.kernel.dm, seen_.kernel.dm, {}, name, name);
+}
+
+Status Agent::check_identity(Round& round) {
+    std::string why =
+        identity_mismatch(round.cluster, settings_.node, round.disks, round.actual, was_member_);
+    round.outcome.is_misidentified = !why.empty();
+    if (!why.empty()) {
+        return fail(Code::precondition, std::move(why));
+    }
+    was_member_ = was_member_ || round.cluster.nodes.contains(settings_.node);
     return {};
 }
 
@@ -370,6 +426,10 @@ Status Agent::desire(Round& round) {
     round.outcome.leased = round.decisions.leased;
     round.outcome.growing = round.desired.growing;
     round.outcome.lacking = round.desired.lacking;
+    for (const auto& [nqn, why] : round.desired.busy_ports) {
+        round.fail(Owners::of_busy_port(nqn), busy_port_error(settings_.node, why));
+    }
+    round.awaits_portal_change = has_outdated_connection(round.desired.kernel, round.actual);
     return {};
 }
 
@@ -420,6 +480,9 @@ std::optional<std::chrono::milliseconds> Agent::next_look(const Round& round) co
 
 Status Agent::record(Round& round) {
     round.outcome.again = next_look(round);
+    if (round.awaits_portal_change) {
+        round.outcome.again = std::min(round.outcome.again.value_or(kLookSoon), kLookSoon);
+    }
     round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {

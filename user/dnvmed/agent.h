@@ -57,6 +57,8 @@ struct Outcome {
     std::int64_t revision = 0;
     /// What others have written since the run before means to this node.
     Concern concern = Concern::none;
+    /// `broken` is set because of identity_mismatch().
+    bool is_misidentified = false;
 
     /// Nothing failed and no volume waits for anything.
     [[nodiscard]] bool settled() const {
@@ -153,6 +155,10 @@ class Agent {
     /// Whether most of them have lost the one that is open for some volume (plan/portals.h), or an
     /// address has come or gone.
     [[nodiscard]] bool sees_hosts_move();
+    /// Whether other software has changed devices or exports since the last run.
+    [[nodiscard]] bool has_drifted(const Observation& seen) const;
+    /// Updates Cluster::busy_port_offsets for this node from @p kernel.
+    void note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const;
     /// See Openings::look().
     bool look_for_io() { return openings_.look(); }
     /// What was written since the last run.
@@ -189,6 +195,7 @@ class Agent {
     Status work_out(Round& round);
     Status load(Round& round);
     Status probe(Round& round);
+    Status check_identity(Round& round);
     Status decide(Round& round);
     Status desire(Round& round);
     Status make_plan(Round& round);
@@ -217,6 +224,7 @@ class Agent {
     Openings openings_;
     std::function<void(const Outcome&)> listener_;
     Outcome last_;
+    bool was_member_ = false;                        ///< as for identity_mismatch()
     store::Loaded records_;                          ///< of the last run that read them
     Sight seen_;                                     ///< by the same
     std::chrono::steady_clock::time_point seen_at_;  ///< when that one had ended

@@ -42,6 +42,7 @@ struct Agent::Round {
     bool has_let_go = false;                         ///< of a volume's legs
     bool has_given_receipt = false;                  ///< of a member
     bool has_written = false;                        ///< since the records were read
+    bool awaits_portal_change = false;  ///< a connection still leads to a former portal
 
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {

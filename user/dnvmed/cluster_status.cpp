@@ -5,10 +5,12 @@
 
 #include <fmt/format.h>
 
+#include "base/size.h"
 #include "elsewhere.h"
 #include "failover.h"
 #include "health_checks.h"
 #include "host_paths.h"
+#include "model/find_uuid.h"
 #include "model/handover.h"
 #include "model/places.h"
 #include "model/redundancy.h"
@@ -180,6 +182,32 @@ void add_volume_views(const Observation& seen, bool current, HealthReport& repor
     }
 }
 
+void add_identity_problems(const Config& config, const Observation& seen, v1::NodeStatus& status) {
+    if (seen.last.is_misidentified) {
+        *status.add_problems() =
+            health::problem(health::kNodeIdentityMismatch, seen.node, seen.last.broken->message());
+    }
+    if (!config.ignored_name.empty()) {
+        *status.add_problems() = health::problem(
+            health::kNodeNameIgnored, seen.node,
+            fmt::format("the configured name '{}' is ignored because a node cannot be renamed: set "
+                        "node.name to '{}' and restart dnvmed",
+                        config.ignored_name, seen.node));
+    }
+}
+
+void add_grown_disks(const Observation& seen, v1::NodeStatus& status) {
+    for (const sys::BlockDevice& device : seen.disks.usable) {
+        const v1::Disk* disk = model::find_uuid(seen.cluster.disks, device.label_uuid);
+        if (disk != nullptr && device.size_bytes > disk->size_bytes()) {
+            *status.add_problems() = health::problem(
+                health::kDiskGrown, disk->name(),
+                fmt::format("{} has grown by {}, which stays unused until the disk is recreated",
+                            device.path, format_size(device.size_bytes - disk->size_bytes())));
+        }
+    }
+}
+
 }  // namespace
 
 v1::StoreView view_store(const StoreConfig& config,
@@ -211,6 +239,12 @@ void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) 
             *status.add_nodes() = unknown_node(node);
         }
     }
+    for (const auto& [name, reported] : seen.statuses.online) {
+        // A daemon with the wrong name or store has no node record.
+        if (!seen.cluster.nodes.contains(name)) {
+            status.mutable_problems()->MergeFrom(reported.problems());
+        }
+    }
     for (const auto& [name, disk] : seen.cluster.disks) {
         if (current || disk.node() == seen.node) {
             report.check_disk(disk);
@@ -221,6 +255,8 @@ void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) 
 }
 
 void add_local_problems(const Config& config, const Observation& seen, v1::NodeStatus& status) {
+    add_identity_problems(config, seen, status);
+    add_grown_disks(seen, status);
     if (!config.automatic && seen.cluster.nodes.size() > 1) {
         *status.add_problems() = health::problem(health::kFailoverDisabled, seen.node,
                                                  "failover.automatic is false, so volumes do not "

@@ -43,6 +43,9 @@ struct Config {
     std::uint32_t roll_call_ms = 500;      ///< patience of a RollCall; 0: nobody is called
     std::optional<bool> confirm_reads{};   ///< none: where the machine can be paused
     std::string log_level = "info";
+    // Not settings: see node_name.h.
+    std::string name_file{};
+    std::string ignored_name{};  ///< a configured name that differs from the one in that file
 };
 
 /// Parses the text of a configuration file. Unknown keys, wrong types and values out of range are

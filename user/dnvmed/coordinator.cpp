@@ -9,6 +9,7 @@
 
 #include "base/unix_time.h"
 #include "fill.h"
+#include "model/busy_ports.h"
 #include "model/handover.h"
 #include "store/batches.h"
 #include "store/codec.h"
@@ -59,6 +60,22 @@ store::Change as_leader(const store::Loaded& records, const store::Election& ele
 bool passes(const Error& error) {
     return error.code() == Code::unavailable || error.code() == Code::unknown ||
            error.code() == Code::compacted;
+}
+
+/// If no port is free, the nodes keep reporting the busy ones.
+std::vector<Step> busy_member_steps(const model::Cluster& recorded) {
+    std::vector<Step> steps;
+    if (recorded.busy_port_offsets.empty()) {
+        return steps;
+    }
+    model::Cluster cluster = recorded;
+    for (const v1::Volume& volume :
+         model::move_busy_members(cluster).value_or(std::vector<v1::Volume>())) {
+        steps.push_back(
+            {.volume = volume,
+             .words = {"members of volume " + volume.name() + " move away from busy TCP ports"}});
+    }
+    return steps;
 }
 
 std::set<std::string> names_of_nodes(const model::Cluster& cluster) {
@@ -213,6 +230,9 @@ Status Coordinator::change_volumes(const store::Election& election, bool has_cha
         }
     }
     if (has_changed) {
+        if (auto moved = busy_member_steps(records_.cluster); !moved.empty()) {
+            return move_parts(election, std::move(moved));
+        }
         if (auto retired = retired_fronts(records_.cluster); !retired.empty()) {
             return erase_fronts(election, std::move(retired));
         }

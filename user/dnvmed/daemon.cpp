@@ -2,6 +2,7 @@
 #include "daemon.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <random>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "health_checks.h"
 #include "host_paths.h"
 #include "model/names.h"
+#include "node_name.h"
 #include "node_status.h"
 #include "plan/portals.h"
 #include "relayed.h"
@@ -148,6 +150,10 @@ StoreWatch::Listener Daemon::watch_listener() {
 }
 
 void Daemon::start() {
+    if (!config_.ignored_name.empty()) {
+        spdlog::warn("the configured node name '{}' is ignored: this is node '{}', see {}",
+                     config_.ignored_name, node(), config_.name_file);
+    }
     note_events(store::kNewest);
     if (auto started = simulated_ ? Status() : devices_.start(); !started) {
         spdlog::error("{}", started.error().message());
@@ -412,7 +418,38 @@ Status Daemon::carry_out(Planner planner, bool dry_run, const Listener& listener
     return queue->result();
 }
 
+Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener) {
+    const auto attempt = [&] {
+        return carry_out(
+            [request](const Context& context) { return attach_volume(context, request); },
+            request.dry_run(), listener);
+    };
+    Status first = attempt();
+    if (first || first.error().sys_errno() != EADDRINUSE) {
+        return first;
+    }
+    // `exists` means that the first attempt could not be undone.
+    Status second = attempt();
+    return !second && second.error().code() == Code::exists ? first : second;
+}
+
+void Daemon::keep_name() {
+    const model::Cluster& cluster = agent_.records().cluster;
+    const bool is_member = cluster.nodes.contains(node());
+    if (name_is_kept_ == is_member) {
+        return;
+    }
+    if (auto kept = remember_node_name(config_, cluster); !kept) {
+        spdlog::error("{}", kept.error().message());
+        return;
+    }
+    name_is_kept_ = is_member;
+}
+
 void Daemon::after_run(const Outcome& outcome) {
+    if (!outcome.broken) {
+        keep_name();
+    }
     schedule(outcome);
     activations_.refresh();
     look_for_io();
@@ -496,7 +533,7 @@ void Daemon::tell() {
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
     if (seen) {
         tell(*seen);
-        follow_disks(seen->disks);
+        follow_changes(*seen);
         return;
     }
     tell_in(kTellAgain);
@@ -506,9 +543,12 @@ void Daemon::tell() {
     }
 }
 
-/// No event tells of a disk whose label can be read again, or no more.
-void Daemon::follow_disks(const FoundDisks& found) {
-    if (in_place_ && agent_.last().settled() && found.uuids() != agent_.disks().uuids()) {
+/// No event reports a disk label that becomes readable or unreadable, or changes that other
+/// software makes to nvmet.
+void Daemon::follow_changes(const Observation& seen) {
+    if (in_place_ && !agent_.last().broken &&
+        ((agent_.last().settled() && seen.disks.uuids() != agent_.disks().uuids()) ||
+         agent_.has_drifted(seen))) {
         reconcile_in(std::chrono::milliseconds(0));
     }
 }

@@ -58,6 +58,9 @@ class Daemon {
     /// The same for any thread but the state thread, which waits for the end. The operation goes on
     /// when @p listener does not listen any more: @p planner must own what it needs.
     Status carry_out(Planner planner, bool dry_run, const Listener& listener);
+    /// carry_out() for attach_volume(). Another node reports a newly busy TCP port only when the
+    /// attach fails there, so the request is then repeated once with that knowledge.
+    Status attach(const v1::AttachRequest& request, const Listener& listener);
     /// The way to the machines of other nodes. Any thread but the state thread.
     Relay& relay() { return relay_; }
     /// What happened in the cluster. Any thread.
@@ -82,10 +85,11 @@ class Daemon {
     void connections_ended();
 
     void after_run(const Outcome& outcome);
+    void keep_name();
     void tell_of(const Outcome& outcome);
     void schedule(const Outcome& outcome);
     void reconcile_in(std::chrono::milliseconds delay);
-    void follow_disks(const FoundDisks& found);
+    void follow_changes(const Observation& seen);
     void tell();
     void tell(const Observation& seen);
     void publish(v1::NodeStatus status, bool is_awaited = false);
@@ -137,6 +141,7 @@ class Daemon {
     Scrubber scrubber_;
     Alarm next_scrub_;
     bool in_place_ = false;
+    std::optional<bool> name_is_kept_;  ///< what keep_name() has last written; none: nothing yet
     /// After the last run, in which nothing failed: see is_in_handover().
     bool hosts_wait_ = false;
     std::optional<Error> refusal_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdlib>
 #include <optional>
 #include <set>
@@ -89,6 +90,11 @@ std::string trouble_words(const model::Cluster& cluster, const v1::NodeStatus& s
         }
     }
     return fmt::format("{}", fmt::join(words, "; "));
+}
+
+const health::Check& failure_check(const v1::NodeStatus& status) {
+    const bool is_port = !status.failures().empty() && status.failures(0).sys_errno() == EADDRINUSE;
+    return is_port ? health::kNodePortBusy : health::kNodeActionFailed;
 }
 
 /// The first thing that its agent could not do.
@@ -396,7 +402,9 @@ health::Problems node_problems(const Observation& seen, const std::string& node)
         add(health::kNodeIsolated, isolation_words(*status));
         add(health::kNodeUnreachable, reach_words(seen, node));
         add(health::kNodeClockSkew, clock_words(seen.statuses, node));
-        add(health::kNodeActionFailed, failure_words(seen.cluster, *status));
+        if (!has_identity_mismatch(*status)) {
+            add(failure_check(*status), failure_words(seen.cluster, *status));
+        }
     } else if (node != seen.node) {
         add(health::kNodeOffline, "its dnvmed does not run, or does not reach the store" +
                                       silence_words(seen.statuses, node));

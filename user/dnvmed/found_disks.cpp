@@ -6,7 +6,23 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/size.h"
+#include "model/find_uuid.h"
+
 namespace dnvme::daemon {
+
+namespace {
+
+sys::BlockDevice with_size_checked(sys::BlockDevice device, const model::Cluster& cluster) {
+    const v1::Disk* disk = model::find_uuid(cluster.disks, device.label_uuid);
+    if (disk != nullptr && device.size_bytes < disk->size_bytes()) {
+        device.trouble = fmt::format("it has shrunk by {}: restore its size, or replace it",
+                                     format_size(disk->size_bytes() - device.size_bytes));
+    }
+    return device;
+}
+
+}  // namespace
 
 std::set<std::string> FoundDisks::uuids() const {
     std::set<std::string> uuids;
@@ -26,17 +42,20 @@ std::string FoundDisks::trouble_of(const std::string& uuid) const {
     return device == usable.end() ? std::string() : device->trouble;
 }
 
-FoundDisks sort_found(const std::vector<sys::BlockDevice>& labelled, const v1::Cluster& cluster) {
+FoundDisks sort_found(const std::vector<sys::BlockDevice>& labelled,
+                      const model::Cluster& cluster) {
+    FoundDisks found;
     std::map<std::string, std::vector<sys::BlockDevice>> by_uuid;
     for (const auto& device : labelled) {
-        if (device.label_cluster == cluster.uuid()) {
+        if (device.label_cluster == cluster.self.uuid()) {
             by_uuid[device.label_uuid].push_back(device);
+        } else {
+            found.foreign.push_back(device);
         }
     }
-    FoundDisks found;
     for (const auto& [uuid, devices] : by_uuid) {
         if (devices.size() == 1) {
-            found.usable.push_back(devices.front());
+            found.usable.push_back(with_size_checked(devices.front(), cluster));
             continue;
         }
         std::vector<std::string> paths;

@@ -15,6 +15,7 @@ namespace dnvme::daemon {
 struct FoundDisks {
     std::vector<sys::BlockDevice> usable;          ///< of this cluster, each label once
     std::map<std::string, std::string> ambiguous;  ///< uuid of a label found twice -> where
+    std::vector<sys::BlockDevice> foreign{};       ///< labelled for another cluster
 
     [[nodiscard]] std::set<std::string> uuids() const;
     /// Path of the device with this label; empty if there is none to use.
@@ -30,7 +31,7 @@ struct FoundDisks {
 };
 
 /// Pure. Two devices with one label are a disk and its copy: nobody knows which is which, so
-/// neither is used.
-FoundDisks sort_found(const std::vector<sys::BlockDevice>& labelled, const v1::Cluster& cluster);
+/// neither is used. A disk that is smaller than its record gets a sys::BlockDevice::trouble.
+FoundDisks sort_found(const std::vector<sys::BlockDevice>& labelled, const model::Cluster& cluster);
 
 }  // namespace dnvme::daemon

@@ -14,6 +14,7 @@
 
 #include "model/controllers.h"
 #include "model/places.h"
+#include "model/portal_list.h"
 #include "node_status.h"
 #include "scrub_report.h"
 #include "store/records.h"
@@ -179,6 +180,9 @@ class Comparison {
 };
 
 void Comparison::compare_records(const v1::Node& old, const v1::Node& record) {
+    if (const std::string now = model::portal_list(record); now != model::portal_list(old)) {
+        add("node", record.name(), "has new portals: " + now);
+    }
     if (old.leave().kind() != record.leave().kind()) {
         add("node", record.name(), leave_word(record.leave().kind()));
     }

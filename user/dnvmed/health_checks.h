@@ -34,6 +34,9 @@ inline constexpr Check kNodeMaintenance{"NODE_MAINTENANCE", kNotice, "node"};
 inline constexpr Check kNodeDraining{"NODE_DRAINING", kNotice, "node"};
 inline constexpr Check kNodeDuplicateId{"NODE_DUPLICATE_ID", kWarning, "node"};
 inline constexpr Check kNodeAddressMissing{"NODE_ADDRESS_MISSING", kWarning, "node"};
+inline constexpr Check kNodeIdentityMismatch{"NODE_IDENTITY_MISMATCH", kError, "node"};
+inline constexpr Check kNodeNameIgnored{"NODE_NAME_IGNORED", kWarning, "node"};
+inline constexpr Check kNodePortBusy{"NODE_PORT_BUSY", kWarning, "node"};
 inline constexpr Check kNodeIsolated{"NODE_ISOLATED", kWarning, "node"};
 inline constexpr Check kNodeUnreachable{"NODE_UNREACHABLE", kWarning, "node"};
 inline constexpr Check kNodeClockSkew{"NODE_CLOCK_SKEW", kWarning, "node"};
@@ -41,6 +44,7 @@ inline constexpr Check kNodeActionFailed{"NODE_ACTION_FAILED", kWarning, "node"}
 inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
 
 inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
+inline constexpr Check kDiskGrown{"DISK_GROWN", kNotice, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
 inline constexpr Check kVolumeUnknown{"VOLUME_UNKNOWN", kError, "volume"};

@@ -27,6 +27,7 @@ void add_failures(const Outcome& outcome, v1::NodeStatus& status) {
         v1::Failure& failure = *status.add_failures();
         failure.set_owner(owner);
         failure.set_message(error.message());
+        failure.set_sys_errno(error.sys_errno());
     }
 }
 
@@ -172,6 +173,10 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
         *status.mutable_host_connections() = std::move(*connections);
     }
     add_lost_addresses(seen, status);
+    if (const auto busy = seen.cluster.busy_port_offsets.find(seen.node);
+        busy != seen.cluster.busy_port_offsets.end()) {
+        status.mutable_busy_port_offsets()->Assign(busy->second.begin(), busy->second.end());
+    }
     status.set_isolated(seen.cluster.isolated.contains(seen.node));
     return status;
 }
@@ -210,6 +215,12 @@ std::int64_t degraded_since(const v1::Volume& volume) {
         }
     }
     return first;
+}
+
+bool has_identity_mismatch(const v1::NodeStatus& status) {
+    return std::ranges::any_of(status.problems(), [](const v1::Problem& problem) {
+        return problem.code() == health::kNodeIdentityMismatch.code;
+    });
 }
 
 bool is_sound(const v1::FoundDisk& disk) {

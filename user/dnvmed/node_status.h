@@ -53,4 +53,7 @@ const v1::VolumeStatus* find_volume(const v1::NodeStatus& status, const std::str
 const v1::VolumeStatus* find_volume(const store::Statuses& statuses, const std::string& node,
                                     const std::string& uuid);
 
+/// Whether the daemon changes nothing because of identity_mismatch().
+bool has_identity_mismatch(const v1::NodeStatus& status);
+
 }  // namespace dnvme::daemon

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/version.h"
+#include "node_name.h"
 
 namespace dnvme::daemon {
 
@@ -54,6 +55,13 @@ Result<Config> effective_config(const Options& options) {
     overlay(options.socket, config->socket);
     overlay(options.node, config->node);
     overlay(options.log_level, config->log_level);
+    // Checking a configuration needs no access to the state of the node.
+    if (!options.simulate && !options.check_config) {
+        config->name_file = kNodeNamePath;
+    }
+    if (auto recalled = recall_node_name(*config); !recalled) {
+        return pass(recalled.error());
+    }
     if (auto resolved = resolve(*config); !resolved) {
         return pass(resolved.error());
     }

@@ -193,6 +193,10 @@ std::string Owners::of_path(const std::string& head_dir, const std::string& path
     return head_dir + "/" + path;
 }
 
+std::string Owners::of_busy_port(const std::string& nqn) {
+    return "port of " + nqn;
+}
+
 std::string Owners::of(const plan::Action& action) const {
     return std::visit(
         [this]<class A>(const A& a) -> std::string {

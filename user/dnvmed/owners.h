@@ -26,6 +26,8 @@ class Owners {
     [[nodiscard]] std::string of(const plan::Action& action) const;
     /// A path that cannot be taken holds up no other path of its head.
     [[nodiscard]] static std::string of_path(const std::string& head_dir, const std::string& path);
+    /// A TCP port that the subsystem @p nqn cannot have holds up nothing else of its volume.
+    [[nodiscard]] static std::string of_busy_port(const std::string& nqn);
 
   private:
     void add(const v1::Volume& volume, const plan::KernelState& actual);

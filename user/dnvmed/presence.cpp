@@ -297,7 +297,8 @@ void Presence::meet(const v1::NodeStatus& rival) {
                           : "another machine";
     listener_.refused({Code::precondition,
                        fmt::format("node '{}' is run by a daemon on {}, which is alive: give this "
-                                   "node another name, node.name in dnvmed.toml{}",
+                                   "node another name, node.name in dnvmed.toml, and remove "
+                                   "/var/lib/dnvme/node-name{}",
                                    identity_.node, who,
                                    rival.machine() == identity_.machine
                                        ? ", and a new machine id, see machine-id(5)"

@@ -2,6 +2,7 @@
 #include "relayed.h"
 
 #include "operations/intent.h"
+#include "operations/node_portals.h"
 #include "status_code.h"
 
 namespace dnvme::daemon {
@@ -24,6 +25,10 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
             return node_of_record(cluster.heads, request.activate_path().head());
         case v1::RelayedRequest::kCreateHead:
             return request.create_head().node();
+        case v1::RelayedRequest::kSetNode:
+            return changes_portals(request.set_node()) || request.set_node().move_busy_ports()
+                       ? request.set_node().name()
+                       : "";
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:
@@ -50,6 +55,8 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
             return run(daemon, activate_path, request.activate_path(), listener);
         case v1::RelayedRequest::kCreateHead:
             return run(daemon, create_head, request.create_head(), listener);
+        case v1::RelayedRequest::kSetNode:
+            return run(daemon, set_node, request.set_node(), listener);
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kRollCall:
         case v1::RelayedRequest::REQUEST_NOT_SET:

@@ -110,9 +110,10 @@ grpc::Status Service::CreateNode(Context* /*context*/, const v1::CreateNodeReque
     return change(create_node, *request, *events);
 }
 
-grpc::Status Service::SetNode(Context* /*context*/, const v1::SetLabelsRequest* request,
-                              Events* events) {
-    return change(set_node, *request, *events);
+grpc::Status Service::SetNode(Context* context, const v1::SetNodeRequest* request, Events* events) {
+    v1::RelayedRequest relayed;
+    *relayed.mutable_set_node() = *request;
+    return change_there(relayed, *context, *events);
 }
 
 grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* request,
@@ -161,7 +162,9 @@ grpc::Status Service::DeleteHost(Context* /*context*/, const v1::DeleteRequest* 
 
 grpc::Status Service::AttachVolume(Context* /*context*/, const v1::AttachRequest* request,
                                    Events* events) {
-    return change(attach_volume, *request, *events);
+    const Status done =
+        daemon_.attach(*request, [&](const Burst& burst) { return write(*events, burst); });
+    return done ? grpc::Status::OK : to_grpc(done.error());
 }
 
 grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* request,

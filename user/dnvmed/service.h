@@ -35,7 +35,7 @@ class Service final : public v1::Dnvme::Service {
                            v1::HostList* list) override;
     grpc::Status CreateNode(Context* context, const v1::CreateNodeRequest* request,
                             Events* events) override;
-    grpc::Status SetNode(Context* context, const v1::SetLabelsRequest* request,
+    grpc::Status SetNode(Context* context, const v1::SetNodeRequest* request,
                          Events* events) override;
     grpc::Status DeleteNode(Context* context, const v1::DeleteRequest* request,
                             Events* events) override;

@@ -5,6 +5,7 @@
 
 #include "model/controllers.h"
 #include "model/handover.h"
+#include "model/names.h"
 
 namespace dnvme::daemon {
 
@@ -27,8 +28,9 @@ milliseconds silence_of(const model::Cluster& cluster, const plan::Peers& peers,
         return least;
     }
     for (const v1::Portal& portal : node->second.portals()) {
+        const std::string address = model::canonical_address(portal.address());
         for (const auto& [port, addresses] : peers) {
-            if (const auto heard = addresses.find(portal.address()); heard != addresses.end()) {
+            if (const auto heard = addresses.find(address); heard != addresses.end()) {
                 least = std::min(least, heard->second);
             }
         }

@@ -49,6 +49,9 @@ Status make_directories(const Config& config, std::vector<std::string> files) {
     if (config.store.path != ":memory:") {
         files.push_back(config.store.path);
     }
+    if (!config.name_file.empty()) {
+        files.push_back(config.name_file);
+    }
     for (const std::string& file : files) {
         if (auto made = make_directory_of(file); !made) {
             return made;

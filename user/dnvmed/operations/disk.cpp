@@ -84,7 +84,7 @@ Status add_clear_label(const Context& context, const v1::Disk& disk, Intent& int
     if (!labelled) {
         return pass(labelled.error());
     }
-    const FoundDisks found = sort_found(*labelled, context.cluster.self);
+    const FoundDisks found = sort_found(*labelled, context.cluster);
     if (const auto twice = found.ambiguous.find(disk.uuid()); twice != found.ambiguous.end()) {
         return fail(Code::precondition,
                     fmt::format("the label of disk '{}' is on {}: remove the copy first",

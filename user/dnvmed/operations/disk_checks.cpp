@@ -110,7 +110,7 @@ Result<std::set<std::string>> present_disks(const Context& context) {
     if (!labelled) {
         return pass(labelled.error());
     }
-    auto present = sort_found(*labelled, context.cluster.self).uuids();
+    auto present = sort_found(*labelled, context.cluster).uuids();
     present.merge(disks_elsewhere(context.statuses, context.node));
     return present;
 }

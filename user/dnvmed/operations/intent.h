@@ -64,6 +64,8 @@ struct Context {
     sys::Heads& heads;
     const std::string& node;          ///< name of this daemon's node
     const store::Statuses& statuses;  ///< what all daemons say
+    /// sys::Kernel::probe_exports() of this node; null: unknown.
+    const plan::KernelState* exports = nullptr;
 };
 
 /// The record called @p name, or not_found: "volume 'v1' does not exist".
@@ -122,7 +124,7 @@ Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& 
 Result<Intent> drain_node(const Context& context, const v1::DrainNodeRequest& request);
 Result<Intent> fill_node(const Context& context, const v1::FillNodeRequest& request);
 Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceRequest& request);
-Result<Intent> set_node(const Context& context, const v1::SetLabelsRequest& request);
+Result<Intent> set_node(const Context& context, const v1::SetNodeRequest& request);
 Result<Intent> delete_node(const Context& context, const v1::DeleteRequest& request);
 Result<Intent> create_disk(const Context& context, const v1::CreateDiskRequest& request);
 Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& request);

@@ -16,29 +16,6 @@ bool is_word(const std::string& text) {
     return !text.empty() && text.find_first_of("=!, \t\n") == std::string::npos;
 }
 
-/// @p record with its labels changed.
-template <class Record>
-Result<Intent> set_labels(const char* noun, Result<Record> record,
-                          const v1::SetLabelsRequest& request) {
-    if (!record) {
-        return pass(record.error());
-    }
-    if (request.labels().empty() && request.remove().empty()) {
-        return fail(Code::invalid, "nothing to change: give labels to set or to remove");
-    }
-    const std::string of = fmt::format("{} '{}'", noun, record->name());
-    if (auto changed =
-            change_labels(*record->mutable_labels(), of, request.labels(), request.remove());
-        !changed) {
-        return pass(changed.error());
-    }
-    Intent intent;
-    intent.what = "set labels of " + of;
-    intent.edits = {*record};
-    intent.finish = show(*record);
-    return intent;
-}
-
 }  // namespace
 
 Status check_labels(const Labels& labels) {
@@ -79,12 +56,25 @@ Status change_labels(Labels& labels, const std::string& of, const Labels& set,
     return {};
 }
 
-Result<Intent> set_node(const Context& context, const v1::SetLabelsRequest& request) {
-    return set_labels("node", find(context.cluster.nodes, "node", request.name()), request);
-}
-
 Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& request) {
-    return set_labels("disk", find(context.cluster.disks, "disk", request.name()), request);
+    auto disk = find(context.cluster.disks, "disk", request.name());
+    if (!disk) {
+        return pass(disk.error());
+    }
+    if (request.labels().empty() && request.remove().empty()) {
+        return fail(Code::invalid, "nothing to change: give labels to set or to remove");
+    }
+    const std::string of = fmt::format("disk '{}'", disk->name());
+    if (auto changed =
+            change_labels(*disk->mutable_labels(), of, request.labels(), request.remove());
+        !changed) {
+        return pass(changed.error());
+    }
+    Intent intent;
+    intent.what = "set labels of " + of;
+    intent.edits = {*disk};
+    intent.finish = show(*disk);
+    return intent;
 }
 
 }  // namespace dnvme::daemon

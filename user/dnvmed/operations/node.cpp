@@ -6,42 +6,14 @@
 
 #include "base/uuid.h"
 #include "model/places.h"
+#include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/labels.h"
+#include "operations/node_portals.h"
 
 namespace dnvme::daemon {
 
 namespace {
-
-Status check_portals(const v1::CreateNodeRequest& request) {
-    const auto portals = static_cast<std::uint32_t>(request.portals_size());
-    if (portals == 0 || portals > model::kMaxPortals) {
-        return fail(Code::invalid,
-                    fmt::format("node '{}' has {} portals: give it 1 to {}, each an address and "
-                                "port where hosts reach this node",
-                                request.name(), portals, model::kMaxPortals));
-    }
-    std::set<std::string> addresses;
-    for (const auto& portal : request.portals()) {
-        if (auto formed = model::check_portal(portal.address(), portal.port()); !formed) {
-            return formed;
-        }
-        const std::string address = model::canonical_address(portal.address());
-        if (address == "0.0.0.0" || address == "::" || address.starts_with("fe80:")) {
-            return fail(Code::invalid,
-                        fmt::format("{} cannot be a portal: expected an address by which hosts and "
-                                    "other nodes reach this one, and not a link-local one",
-                                    portal.address()));
-        }
-        // One address a portal: the ranges of TCP ports of two portals would overlap.
-        if (!addresses.insert(address).second) {
-            return fail(Code::invalid,
-                        fmt::format("address {} is given twice: a node has one portal an address",
-                                    portal.address()));
-        }
-    }
-    return {};
-}
 
 /// Another name would be a node that nobody runs.
 Status check_run(const Context& context, const std::string& name) {
@@ -60,6 +32,12 @@ Status check_bare(const Context& context, const std::string& name) {
     const auto status = context.statuses.online.find(name);
     if (status == context.statuses.online.end()) {
         return {};
+    }
+    if (has_identity_mismatch(status->second)) {
+        return fail(Code::precondition,
+                    fmt::format("the daemon of node '{}' does not recognize the devices on its "
+                                "machine: see 'dnvmectl status'",
+                                name));
     }
     for (const v1::Failure& failure : status->second.failures()) {
         if (const v1::Volume* volume = model::find_uuid(context.cluster.volumes, failure.owner())) {
@@ -115,14 +93,22 @@ Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& 
     if (auto bare = check_bare(context, request.name()); !bare) {
         return pass(bare.error());
     }
-    if (auto portals = check_portals(request); !portals) {
+    v1::Node node = make_node(request);
+    if (auto portals = normalize_portals(node); !portals) {
         return pass(portals.error());
     }
     if (auto labels = check_labels(request.labels()); !labels) {
         return pass(labels.error());
     }
-    const v1::Node node = make_node(request);
     Intent intent;
+    for (const v1::Portal& portal : node.portals()) {
+        if (lacks_address(context, node.name(), portal)) {
+            intent.warnings.push_back(
+                fmt::format("no active interface has the address {}; 'dnvmectl node set {} "
+                            "--portal' corrects a mistake",
+                            portal.address(), node.name()));
+        }
+    }
     intent.what = fmt::format("create node '{}'", node.name());
     intent.edits = {node};
     intent.finish = show(node);

@@ -129,7 +129,9 @@ std::optional<Status> heard_from(const std::set<std::string>& nodes,
             continue;
         }
         if (const v1::Failure* failure = failure_of(status->second, owners)) {
-            return fail(Code::internal, fmt::format("node '{}': {}", node, failure->message()));
+            return tl::unexpected(Error(Code::internal,
+                                        fmt::format("node '{}': {}", node, failure->message()),
+                                        failure->sys_errno()));
         }
     }
     return all ? std::optional(Status()) : std::nullopt;

@@ -134,11 +134,16 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
     if (!loaded) {
         return pass(loaded.error());
     }
+    const auto exports = kernel_.probe_exports();
+    if (exports) {
+        agent_.note_busy_ports(loaded->cluster, *exports);
+    }
     auto intent = planner({.cluster = loaded->cluster,
                            .disks = kernel_.disks(),
                            .heads = kernel_.heads(),
                            .node = node_,
-                           .statuses = loaded->statuses});
+                           .statuses = loaded->statuses,
+                           .exports = exports ? &*exports : nullptr});
     if (!intent) {
         return pass(intent.error());
     }

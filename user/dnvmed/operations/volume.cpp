@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "failover.h"
+#include "model/busy_ports.h"
 #include "model/controllers.h"
 #include "model/fronts.h"
 #include "model/handover.h"
@@ -15,6 +16,7 @@
 #include "operations/afterwards.h"
 #include "operations/volume_design.h"
 #include "operations/volumes.h"
+#include "owners.h"
 
 namespace dnvme::daemon {
 
@@ -169,6 +171,32 @@ void change_hosts(const Context& context, const v1::Volume& volume, const v1::Ho
     }
 }
 
+/// Before the first attach no host knows the TCP ports of a volume, so busy ones can still change.
+/// Precondition: the edits of @p intent are the frontends of the volume.
+Status avoid_busy_ports(const Context& context, bool is_first_host, Intent& intent) {
+    model::Cluster cluster = context.cluster;
+    std::set<std::string> frontends;
+    for (const Edit& edit : intent.edits) {
+        const auto& frontend = std::get<v1::Volume>(edit);
+        cluster.volumes[frontend.name()] = frontend;
+        frontends.insert(frontend.name());
+        for (const v1::Controller& controller : model::controllers_of(frontend)) {
+            intent.owners.push_back(
+                Owners::of_busy_port(model::exported_nqn(frontend, controller)));
+        }
+    }
+    if (!is_first_host) {
+        return {};
+    }
+    if (auto moved = model::move_busy_controllers(cluster, frontends); !moved) {
+        return pass(moved.error());
+    }
+    for (Edit& edit : intent.edits) {
+        edit = cluster.volumes.at(std::get<v1::Volume>(edit).name());
+    }
+    return {};
+}
+
 /// Whatever fails on these keeps no host connected.
 std::set<std::string> nodes_without_controller(const model::Cluster& cluster,
                                                const v1::Volume& volume) {
@@ -312,6 +340,9 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
         intent.notes.emplace_back(words);
     }
     change_hosts(context, volume, host, intent);
+    if (auto free = avoid_busy_ports(context, volume.hosts_size() == 1, intent); !free) {
+        return pass(free.error());
+    }
     warn_of_offline_paths(context, volume,
                           "connect the host to it when it is back, or the host cannot fail over",
                           intent);

@@ -133,7 +133,7 @@ Result<std::vector<std::string>> drop_unusable_disks(const Context& context,
     if (!labelled) {
         return pass(labelled.error());
     }
-    const FoundDisks own = sort_found(*labelled, context.cluster.self);
+    const FoundDisks own = sort_found(*labelled, context.cluster);
     std::vector<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
         if (disk.node() == context.node ? !own.is_sound(disk.uuid())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -19,6 +20,8 @@ struct Cluster {
     std::map<std::string, v1::Head> heads;
     /// No record: names of the nodes that say so of themselves (v1::NodeStatus::isolated).
     std::set<std::string> isolated{};
+    /// No record: v1::NodeStatus::busy_port_offsets, by node name.
+    std::map<std::string, std::set<std::uint32_t>> busy_port_offsets{};
 };
 
 }  // namespace dnvme::model

@@ -83,8 +83,8 @@ std::uint64_t raid_region(const v1::Leg& leg, v1::Redundancy redundancy);
 /// Of its controllers, and of its members that are exported.
 std::set<std::uint32_t> port_offsets_of(const v1::Volume& volume);
 /// The lowest port_offset that no controller and no member has, those of volumes being deleted
-/// included. Errors: no_space (all are taken, or the TCP port on some portal would be beyond
-/// 65535).
+/// included, and that is busy on no node. Errors: no_space (all are taken, or the TCP port on some
+/// portal would be beyond 65535).
 Result<std::uint32_t> free_port_offset(const Cluster& cluster);
 
 }  // namespace dnvme::model

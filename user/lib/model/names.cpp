@@ -218,6 +218,9 @@ std::string canonical_address(const std::string& address) {
     in6_addr parsed{};
     std::array<char, INET6_ADDRSTRLEN> text{};
     const bool is_ipv6 = inet_pton(AF_INET6, address.c_str(), &parsed) == 1;
+    constexpr std::size_t kMappedPrefixBytes = 12;
+    if (is_ipv6 && IN6_IS_ADDR_V4MAPPED(&parsed))
+        return inet_ntop(AF_INET, &parsed.s6_addr[kMappedPrefixBytes], text.data(), text.size());
     return is_ipv6 && inet_ntop(AF_INET6, &parsed, text.data(), text.size()) != nullptr
                ? std::string(text.data())
                : address;

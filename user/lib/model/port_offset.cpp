@@ -39,6 +39,8 @@ Result<std::uint32_t> free_port_offset(const Cluster& cluster) {
     std::set<std::uint32_t> taken;
     for (const auto& [name, volume] : cluster.volumes)
         taken.merge(port_offsets_of(volume));
+    for (const auto& [node, busy] : cluster.busy_port_offsets)
+        taken.insert(busy.begin(), busy.end());
     std::uint32_t offset = 0;
     while (taken.contains(offset))
         offset++;
@@ -46,10 +48,9 @@ Result<std::uint32_t> free_port_offset(const Cluster& cluster) {
     if (offset > kMaxPortOffset || highest + offset > kMaxTcpPort)
         return fail(
             Code::no_space,
-            fmt::format(
-                "no TCP port is free for another controller or logical disk: {} have theirs "
-                "from port {} on; delete a volume first",
-                taken.size(), highest));
+            fmt::format("no TCP port is free for another controller or logical disk: {} are in use "
+                        "from port {} on; delete a volume first",
+                        taken.size(), highest));
     return offset;
 }
 

@@ -25,7 +25,8 @@ struct Export {
     std::set<std::string> hosts;  ///< NQNs; none: no port
     std::uint32_t port_offset = 0;
     bool inaccessible = false;
-    bool one_portal = false;  ///< at a time: see plan/portals.h
+    /// Hosts use all portals, one at a time (plan/portals.h). Nodes use only the first.
+    bool is_for_hosts = false;
     model::ControllerIds ids{};
     // As in NvmetNamespace.
     std::uint64_t size_bytes = 0;
@@ -115,9 +116,10 @@ class DesiredBuilder {
     void add_export(const Export& wanted);
     /// Where @p portal is served with this offset, still without any subsystem.
     [[nodiscard]] NvmetPort port_of(std::uint32_t portal, std::uint32_t port_offset) const;
+    [[nodiscard]] std::vector<NvmetPort> usable_ports(const Export& wanted);
     void add_ports(const Export& wanted);
     void keep_ports(const v1::Volume& volume);
-    void keep_port(std::uint32_t port_offset);
+    void keep_port(std::uint32_t port_offset, std::size_t portals);
     [[nodiscard]] std::vector<const v1::LogicalDisk*> invited_to(const v1::Volume& volume) const;
     void invite(const v1::Volume& volume);
     void accept_invitations(const v1::Volume& volume);

@@ -122,7 +122,7 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
                 .hosts = attached_hosts(cluster_, volume),
                 .port_offset = controller.port_offset(),
                 .inaccessible = is_inaccessible,
-                .one_portal = true,
+                .is_for_hosts = true,
                 .ids = model::controller_ids(volume, number),
                 // Hosts that heard of it from a standby would stop using the owner.
                 .size_bytes = grows && is_inaccessible ? 0 : volume.size_bytes(),
@@ -209,21 +209,30 @@ void DesiredBuilder::add_export(const Export& wanted) {
 }
 
 NvmetPort DesiredBuilder::port_of(std::uint32_t portal, std::uint32_t port_offset) const {
-    const v1::Portal& served = portals_[portal];
-    return {.id = model::nvmet_port_id(settings_.port_id, portal, port_offset),
-            .address = served.address(),
-            .service = static_cast<std::uint16_t>(served.port() + port_offset),
-            .subsystems = {}};
+    return port_at(portals_[portal], portal, settings_.port_id, port_offset);
+}
+
+/// L6: an export for another node has a single port. When the first portal changes, the new port
+/// cannot be created before the kernel has completed all commands of the old one. So a write that
+/// the other node repeats at the new address is never overtaken by its first copy.
+std::vector<NvmetPort> DesiredBuilder::usable_ports(const Export& wanted) {
+    std::vector<NvmetPort> ports;
+    for (std::uint32_t i = 0; i < portals_.size() && (i == 0 || wanted.is_for_hosts); i++) {
+        NvmetPort port = port_of(i, wanted.port_offset);
+        if (std::string why = why_busy(port, reach_.actual()); !why.empty())
+            desired_.busy_ports.emplace(wanted.nqn, std::move(why));
+        else
+            ports.push_back(std::move(port));
+    }
+    return ports;
 }
 
 void DesiredBuilder::add_ports(const Export& wanted) {
-    std::vector<NvmetPort> ports;
-    for (std::uint32_t i = 0; i < portals_.size(); i++)
-        ports.push_back(port_of(i, wanted.port_offset));
+    std::vector<NvmetPort> ports = usable_ports(wanted);
     if (ports.empty())
         return;
     need({"nvmet_tcp"});
-    const bool choose = wanted.one_portal && ports.size() > 1;
+    const bool choose = ports.size() > 1;
     if (choose)
         need({model::witness_module});
     const std::size_t open = choose ? open_portal(ports, reach_.actual()) : 0;
@@ -244,18 +253,18 @@ void DesiredBuilder::keep_ports(const v1::Volume& volume) {
         for (const v1::LogicalDisk& member : leg.members()) {
             if (member.has_port_offset() &&
                 (places().node_of(member) == settings_.node || has_path_here(member)))
-                keep_port(member.port_offset());
+                keep_port(member.port_offset(), std::min<std::size_t>(1, portals_.size()));
         }
     }
     if (!places().has_controller_on(volume, settings_.node) ||
         attached_hosts(cluster_, volume).empty())
         return;
     for (const v1::Controller& controller : model::controllers_of(volume))
-        keep_port(controller.port_offset());
+        keep_port(controller.port_offset(), portals_.size());
 }
 
-void DesiredBuilder::keep_port(std::uint32_t port_offset) {
-    for (std::uint32_t i = 0; i < portals_.size(); i++) {
+void DesiredBuilder::keep_port(std::uint32_t port_offset, std::size_t portals) {
+    for (std::uint32_t i = 0; i < portals; i++) {
         NvmetPort port = port_of(i, port_offset);
         const auto there = reach_.actual().ports.find(port.id);
         if (there == reach_.actual().ports.end() || there->second.address != port.address ||

@@ -49,6 +49,7 @@ class NvmetDiff {
     [[nodiscard]] bool has_served(const std::string& nqn, const std::string& front) const;
     [[nodiscard]] bool must_go(const NvmetPort& port) const;
     [[nodiscard]] bool yields(const NvmetPort& port) const;
+    [[nodiscard]] bool replaces_removed_portal(const NvmetPort& port) const;
     [[nodiscard]] bool can_go(const NvmetPort& port) const;
     [[nodiscard]] bool waits_for_address(const NvmetPort& port) const;
     [[nodiscard]] bool can_evict(const NvmetSubsystem& subsystem) const;
@@ -111,7 +112,23 @@ bool NvmetDiff::must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) con
 bool NvmetDiff::must_go(const NvmetPort& port) const {
     const auto wanted = wanted_.ports.find(port.id);
     return wanted == wanted_.ports.end() || wanted->second.address != port.address ||
-           wanted->second.service != port.service || yields(port);
+           wanted->second.service != port.service || yields(port) || replaces_removed_portal(port);
+}
+
+/// Whether the port opens because the open portal of its controller was removed from the node. It
+/// is then created anew, which the kernel allows only after all commands that came through the
+/// removed portal have completed (L6). Precondition: the port is wanted.
+bool NvmetDiff::replaces_removed_portal(const NvmetPort& port) const {
+    constexpr int kIdsOfPortal = model::kMaxPortOffset + 1;
+    if (!port.inaccessible || wanted_.ports.at(port.id).inaccessible)
+        return false;
+    for (int id = port.id % kIdsOfPortal; id <= UINT16_MAX; id += kIdsOfPortal) {
+        const auto other = actual_.ports.find(static_cast<std::uint16_t>(id));
+        if (other != actual_.ports.end() && !other->second.inaccessible &&
+            !wanted_.ports.contains(other->first))
+            return true;
+    }
+    return false;
 }
 
 /// Whether hosts are to get I/O through another portal of the same controller. What came through

@@ -174,6 +174,11 @@ struct KernelState {
     std::optional<Peers> peers{};
     /// Actual state only: IP addresses of all interfaces that are up; nothing: not known.
     std::optional<std::set<std::string>> addresses{};
+    /// Actual state only: where other software listens for TCP connections. A wildcard socket is
+    /// listed as "0.0.0.0", "::" or both.
+    std::set<Endpoint> foreign_listeners{};
+    /// Actual state only: the nvmet ports of other software, by port id.
+    std::map<std::uint16_t, NvmetPort> foreign_ports{};
     /// Actual state only: a head that asks its targets can be made here.
     bool takes_heads = false;
     /// Actual state only. Not set if nvmet-mpath-ext is unavailable; then hosts can be neither

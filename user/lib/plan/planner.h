@@ -80,6 +80,9 @@ struct Desired {
     std::set<std::string> forget;
     /// Names of nodes that are offline, and to which there would be connections if they were not.
     std::set<std::string> awaited;
+    /// Subsystem NQN -> why it cannot listen on one of its portals; see why_busy(). That port is
+    /// not desired, so that the rest of the volume is built.
+    std::map<std::string, std::string> busy_ports;
     std::string node_nqn;         ///< as whom this node connects; empty: the store does not know it
     std::uint32_t drain_ms = 0;   ///< as in Settings
     bool confirm_reads = false;   ///< the same

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
 #include "model/names.h"
@@ -20,6 +21,23 @@ bool is_open(const NvmetPort& port, const KernelState& actual) {
     const auto there = actual.ports.find(port.id);
     return there != actual.ports.end() && !there->second.inaccessible &&
            !there->second.subsystems.empty();
+}
+
+bool has_foreign_listener(const NvmetPort& port, const KernelState& actual) {
+    const std::string address = model::canonical_address(port.address);
+    const char* wildcard = address.find(':') == std::string::npos ? "0.0.0.0" : "::";
+    return actual.foreign_listeners.contains({address, port.service}) ||
+           actual.foreign_listeners.contains({wildcard, port.service});
+}
+
+/// A crash of dnvmed can leave an unmarked port, without an address or with the wanted one.
+bool has_foreign_id(const NvmetPort& port, const KernelState& actual) {
+    const auto found = actual.foreign_ports.find(port.id);
+    if (found == actual.foreign_ports.end())
+        return false;
+    const NvmetPort& other = found->second;
+    return !other.subsystems.empty() || (!other.address.empty() && (other.address != port.address ||
+                                                                    other.service != port.service));
 }
 
 }  // namespace
@@ -81,6 +99,48 @@ bool has_better_portal(const KernelState& actual) {
                            [&](const NvmetPort& port) { return is_open(port, actual); }) &&
                !is_open(ports[open_portal(ports, actual)], actual);
     });
+}
+
+NvmetPort port_at(const v1::Portal& where, std::uint32_t portal, std::uint16_t first_id,
+                  std::uint32_t offset) {
+    return {.id = model::nvmet_port_id(first_id, portal, offset),
+            .address = where.address(),
+            .service = static_cast<std::uint16_t>(where.port() + offset),
+            .subsystems = {}};
+}
+
+std::string why_busy(const NvmetPort& port, const KernelState& actual) {
+    // Sockets that are bound to different interfaces can share a port.
+    const auto own = actual.ports.find(port.id);
+    if (own != actual.ports.end() && !own->second.subsystems.empty() &&
+        own->second.address == port.address && own->second.service == port.service)
+        return "";
+    if (has_foreign_listener(port, actual))
+        return fmt::format("another program listens on TCP port {} of {}", port.service,
+                           port.address);
+    if (has_foreign_id(port, actual))
+        return fmt::format("other software uses nvmet port id {}", port.id);
+    return "";
+}
+
+std::set<std::uint32_t> busy_port_offsets(const v1::Node& node, std::uint16_t first_id,
+                                          const KernelState& actual) {
+    std::set<std::uint32_t> busy;
+    std::uint32_t number = 0;
+    for (const v1::Portal& portal : node.portals()) {
+        // A value below the start of the range wraps around, and so is beyond its end.
+        const auto check = [&](std::uint32_t offset) {
+            if (offset <= model::kMaxPortOffset &&
+                !why_busy(port_at(portal, number, first_id, offset), actual).empty())
+                busy.insert(offset);
+        };
+        for (const Endpoint& listener : actual.foreign_listeners)
+            check(listener.service - portal.port());
+        for (const auto& [id, port] : actual.foreign_ports)
+            check(std::uint32_t{id} - model::nvmet_port_id(first_id, number, 0));
+        number++;
+    }
+    return busy;
 }
 
 std::set<std::uint16_t> services_of(const KernelState& state) {

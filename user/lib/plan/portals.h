@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "dnvme/v1/records.pb.h"
 #include "plan/kernel_state.h"
 
 /// A node may have several portals, and hosts are connected to a controller through all of them. A
@@ -33,6 +34,19 @@ std::size_t open_portal(const std::vector<NvmetPort>& ports, const KernelState& 
 
 /// Whether that is another one than now for some controller of which one is open.
 bool has_better_portal(const KernelState& actual);
+
+/// Why other software keeps @p port from listening, such as "another program listens on ...".
+/// Empty if nothing does.
+std::string why_busy(const NvmetPort& port, const KernelState& actual);
+
+/// The port offsets for which why_busy() is not empty on one of the portals of @p node.
+/// @p first_id: as Settings::port_id.
+std::set<std::uint32_t> busy_port_offsets(const v1::Node& node, std::uint16_t first_id,
+                                          const KernelState& actual);
+
+/// The port for @p offset on portal number @p portal of a node, without any subsystem.
+NvmetPort port_at(const v1::Portal& where, std::uint32_t portal, std::uint16_t first_id,
+                  std::uint32_t offset);
 
 /// The TCP ports of all its nvmet ports.
 std::set<std::uint16_t> services_of(const KernelState& state);

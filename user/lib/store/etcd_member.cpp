@@ -23,11 +23,15 @@ Result<std::string> target_of(const std::string& url) {
     const bool known = url.starts_with(kTls) || url.starts_with(kPlain);
     const std::string target = known ? url.substr(start) : "";
     const std::size_t colon = target.rfind(':');
+    const std::string host = target.substr(0, colon);
+    const bool is_bracketed = host.starts_with('[') && host.ends_with(']');
     if (colon == std::string::npos || colon == 0 || colon + 1 == target.size() ||
+        (!is_bracketed && host.find_first_of(":[]") != std::string::npos) ||
         target.find_first_of("/@?# ") != std::string::npos) {
-        return fail(Code::invalid, fmt::format("etcd endpoint '{}' must be http://address:port or "
-                                               "https://address:port",
-                                               url));
+        return fail(Code::invalid,
+                    fmt::format("etcd endpoint '{}' must be http://address:port or "
+                                "https://address:port, with an IPv6 address in brackets",
+                                url));
     }
     return target;
 }

@@ -133,6 +133,9 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
         if (status.isolated()) {
             loaded.cluster.isolated.insert(node);
         }
+        for (const std::uint32_t offset : status.busy_port_offsets()) {
+            loaded.cluster.busy_port_offsets[node].insert(offset);
+        }
     }
     model::end_parts(loaded.cluster);
     return loaded;

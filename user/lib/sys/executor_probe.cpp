@@ -165,6 +165,7 @@ Status LinuxKernel::probe_dm(plan::KernelState& state) {
     return {};
 }
 
+/// Without tcp_diag no listener is known, and a busy port shows only when it is linked.
 Status LinuxKernel::probe_nvmet(plan::KernelState& state) {
     auto nvmet = nvmet_.probe();
     if (!nvmet)
@@ -172,6 +173,17 @@ Status LinuxKernel::probe_nvmet(plan::KernelState& state) {
     state.subsystems = std::move(nvmet->subsystems);
     state.ports = std::move(nvmet->ports);
     state.hosts = std::move(nvmet->hosts);
+    state.foreign_ports = std::move(nvmet->foreign_ports);
+    auto listeners = tcp_listeners();
+    if (!listeners)
+        return {};
+    for (const auto& [id, port] : state.ports) {
+        // A linked port that does not listen was unlinked by other software.
+        if (!port.subsystems.empty() &&
+            listeners->erase({model::canonical_address(port.address), port.service}) == 0)
+            nvmet_.forget_port(id);
+    }
+    state.foreign_listeners = *std::move(listeners);
     return {};
 }
 

@@ -35,7 +35,8 @@ constexpr std::array kAttributes = {"activation",
 
 /// @p address: of a controller in sysfs.
 bool leads_to(const std::string& address, const v1::Portal& portal) {
-    return value_in(address, "traddr") == portal.address() &&
+    return model::canonical_address(value_in(address, "traddr")) ==
+               model::canonical_address(portal.address()) &&
            value_in(address, "trsvcid") == std::to_string(portal.port());
 }
 

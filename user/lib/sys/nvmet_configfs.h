@@ -25,6 +25,7 @@ struct NvmetState {
     std::map<std::string, plan::NvmetSubsystem> subsystems;
     std::map<std::uint16_t, plan::NvmetPort> ports;
     std::set<std::string> hosts;
+    std::map<std::uint16_t, plan::NvmetPort> foreign_ports{};  ///< all other ports
 };
 
 /// The one door to the NVMe target's configuration. What fails half-way is undone.
@@ -55,6 +56,8 @@ class NvmetConfigfs {
     /// before, for a daemon that follows meanwhile (sys/orphans.h).
     void note_ports_in(Path file) { ports_note_ = std::move(file); }
 
+    /// Makes the next probe() read the port again.
+    void forget_port(std::uint16_t id) { change_port(id); }
     /// Empty if the module is not loaded.
     Result<NvmetState> probe();
     /// The dm uuid of what a subsystem exports; empty if that is nothing, or not ours.

@@ -149,11 +149,13 @@ Status NvmetConfigfs::probe_ports(NvmetState& state) {
         auto known = known_ports_.get(*id, [&] { return read_port(*id); });
         if (!known)
             return pass(known.error());
-        plan::NvmetPort& port = known->port;
+        plan::NvmetPort port = known->port;
         std::erase_if(port.subsystems,
                       [&](const auto& n) { return !state.subsystems.contains(n); });
         if (!port.subsystems.empty() || known->is_ours)
             state.ports[*id] = std::move(port);
+        else
+            state.foreign_ports[*id] = std::move(known->port);
     }
     return {};
 }

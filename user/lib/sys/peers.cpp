@@ -16,6 +16,8 @@
 #include <linux/sock_diag.h>
 #include <linux/tcp.h>
 
+#include "model/names.h"
+
 namespace dnvme::sys {
 namespace {
 
@@ -26,6 +28,7 @@ using Socket = std::unique_ptr<mnl_socket, Close>;
 
 /// TCP_ESTABLISHED: the header that has it lacks half of tcp_info.
 constexpr unsigned kEstablished = 1;
+constexpr unsigned kListen = 10;
 /// What a host sends to open a queue: ICReq, then Connect with its data and both digests (NVMe/TCP
 /// transport specification, "Protocol Data Units").
 constexpr std::uint64_t kOpeningBytes = 128 + 72 + 1024 + 2 * 4;
@@ -93,8 +96,33 @@ int note_connecting(const nlmsghdr* header, void* data) {
     return MNL_CB_OK;
 }
 
-/// For those that are established. The kernel's own filter takes one port only.
-std::vector<char> make_request(std::uint8_t family, const std::set<std::uint16_t>& ports) {
+/// @p data: a bool, left as it is by other attributes.
+int read_v6_only(const nlattr* attribute, void* data) {
+    if (mnl_attr_get_type(attribute) == INET_DIAG_SKV6ONLY)
+        *static_cast<bool*>(data) = mnl_attr_get_u8(attribute) != 0;
+    return MNL_CB_OK;
+}
+
+/// @p data: a set of endpoints.
+int note_listener(const nlmsghdr* header, void* data) {
+    const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
+    if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
+        return MNL_CB_OK;
+    auto& found = *static_cast<std::set<plan::Endpoint>*>(data);
+    const std::uint16_t port = ntohs(message->id.idiag_sport);
+    const std::string address =
+        model::canonical_address(words_of(message->idiag_family, &message->id.idiag_src[0]));
+    found.insert({address, port});
+    bool is_v6_only = false;
+    mnl_attr_parse(header, sizeof *message, read_v6_only, &is_v6_only);
+    if (address == "::" && !is_v6_only)
+        found.insert({"0.0.0.0", port});
+    return MNL_CB_OK;
+}
+
+/// For the sockets in one TCP @p state. The kernel's own filter takes one port only.
+std::vector<char> make_request(std::uint8_t family, const std::set<std::uint16_t>& ports,
+                               unsigned state = kEstablished) {
     std::vector<char> buffer(MNL_SOCKET_BUFFER_SIZE);
     nlmsghdr* header = mnl_nlmsg_put_header(buffer.data());
     header->nlmsg_type = SOCK_DIAG_BY_FAMILY;
@@ -103,7 +131,7 @@ std::vector<char> make_request(std::uint8_t family, const std::set<std::uint16_t
         mnl_nlmsg_put_extra_header(header, sizeof(inet_diag_req_v2)));
     request->sdiag_family = family;
     request->sdiag_protocol = IPPROTO_TCP;
-    request->idiag_states = 1U << kEstablished;
+    request->idiag_states = 1U << state;
     request->id.idiag_sport = ports.size() == 1 ? htons(*ports.begin()) : 0;
     request->idiag_ext = 1U << (INET_DIAG_INFO - 1);
     buffer.resize(header->nlmsg_len);
@@ -181,6 +209,19 @@ Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
     if (Status done = ask_for_all(ports, note_peer, &search); !done)
         return pass(done.error());
     return std::move(search.found);
+}
+
+Result<std::set<plan::Endpoint>> tcp_listeners() {
+    const auto socket = open_socket();
+    if (!socket)
+        return pass(socket.error());
+    std::set<plan::Endpoint> found;
+    for (const std::uint8_t family : std::array<std::uint8_t, 2>{AF_INET, AF_INET6}) {
+        const std::vector<char> request = make_request(family, {}, kListen);
+        if (Status done = ask(socket->get(), request, note_listener, &found); !done)
+            return pass(done.error());
+    }
+    return found;
 }
 
 Result<std::map<std::uint16_t, Connecting>> hosts_connecting() {

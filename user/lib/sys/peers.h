@@ -21,6 +21,10 @@ namespace dnvme::sys {
 /// not_found (the kernel has no tcp_diag), and whatever the kernel says.
 Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports);
 
+/// All listening TCP sockets of this machine, in the form of KernelState::foreign_listeners.
+/// Errors: as above.
+Result<std::set<plan::Endpoint>> tcp_listeners();
+
 /// Of the NVMe/TCP queues over which nothing has come after their Connect command.
 struct Connecting {
     /// The least; the most there is if there are none.

@@ -52,6 +52,9 @@ class Simulator final : public Kernel {
     void set_trouble(const std::string& path, std::string trouble) {
         disks_.set_trouble(path, std::move(trouble));
     }
+    void resize_disk(const std::string& path, std::uint64_t size_bytes) {
+        disks_.resize(path, size_bytes);
+    }
     /// A namespace goes: paths let go of it by themselves.
     void unplug_namespace(const std::string& device);
     void plug_namespace(const std::string& device) { heads_.plug(device); }
@@ -105,6 +108,16 @@ class Simulator final : public Kernel {
     /// The addresses of its interfaces from now on. Until then nobody can tell.
     void have_addresses(std::set<std::string> addresses) {
         kernel_.addresses = std::move(addresses);
+    }
+    /// Where other programs listen from now on.
+    void have_listeners(std::set<plan::Endpoint> listeners) {
+        kernel_.foreign_listeners = std::move(listeners);
+    }
+    /// Other software removes all nvmet objects.
+    void clear_nvmet() {
+        kernel_.ports.clear();
+        kernel_.subsystems.clear();
+        kernel_.hosts.clear();
     }
     /// Somebody outside dnvme opens (or, with a negative @p by, closes) a dm device.
     void open_device(const std::string& dm_uuid, int by = 1) { foreign_opens_[dm_uuid] += by; }

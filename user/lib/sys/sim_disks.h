@@ -34,6 +34,10 @@ class SimDisks final : public Disks {
         disks_.at(path).trouble = std::move(trouble);
     }
 
+    void resize(const std::string& path, std::uint64_t size_bytes) {
+        disks_.at(path).size_bytes = size_bytes;
+    }
+
     /// Size of the disk behind "{disk:<uuid>}"; 0 if there is none.
     [[nodiscard]] std::uint64_t size_of(const std::string& reference) const;
 

@@ -12,6 +12,7 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "plan/heads.h"
+#include "plan/portals.h"
 #include "plan/references.h"
 #include "sys/dm_refs.h"
 #include "sys/number.h"
@@ -419,6 +420,8 @@ Status Rules::operator()(const plan::RemovePort& a) const {
 }
 
 Status Rules::address_free(const plan::NvmetPort& port) const {
+    if (const std::string why = plan::why_busy(port, kernel_); !why.empty())
+        return refused(EADDRINUSE, why);
     for (const auto& [id, other] : kernel_.ports) {
         // A port listens as long as something is linked to it.
         if (id != port.id && !other.subsystems.empty() && other.address == port.address &&

@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
+import shlex
+
 import pytest
 
 from cases.test_handover import Apart
 from stage import wait_until
+from stage.etcd import endpoint
 from stage.load import Load
 from stage.node import BIN
 
@@ -25,7 +28,8 @@ class Forwarded(Apart):
     def setUp(self) -> None:
         node = self.nodes[1].machine
         self.host.machine.run(["rm", "-f", SOCKET])
-        for machine, listen, to in ((node, f"{node.address}:{PORT}", "/run/dnvme/dnvmed.sock"),
+        tcp = shlex.quote(endpoint(node.address, PORT))
+        for machine, listen, to in ((node, tcp, "/run/dnvme/dnvmed.sock"),
                                     (self.host.machine, SOCKET, f"{node.address}:{PORT}")):
             self.addCleanup(machine.start(FORWARD.format(listen=listen, to=to)).kill, "TERM")
         wait_until("the daemon answers the host", lambda: self.host.machine.run(

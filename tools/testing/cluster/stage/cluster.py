@@ -55,6 +55,13 @@ class Timeouts(NamedTuple):
 LONG_LEASE = Timeouts(lease_s=600)
 
 
+def add_ipv6_address(machine: Machine) -> str:
+    """Returns the address in a spelling that is not canonical."""
+    address = f"FD77:0:0::00{machine.number}"
+    machine.run(f"ip address replace {address}/64 dev eth0 nodad")
+    return address
+
+
 def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
           timeouts: Timeouts = Timeouts()) -> None:
     """Start its daemon over etcd; the node has the machine's name."""
@@ -96,7 +103,7 @@ class ClusterCase(SharedCase):
 
     wanted = ("storage_nodes", "kernel_arguments", "host_arguments", "host_cpus", "further_disks",
               "etcd_members", "etcd_with_host", "automatic", "keep_state", "volatile", "program",
-              "timeouts")
+              "timeouts", "ipv6_only")
     # How many nodes there are.
     storage_nodes = 2
     kernel_arguments: list[str] = []
@@ -114,6 +121,8 @@ class ClusterCase(SharedCase):
     keep_state = False
     # Whether their disks then lose what they were not told to flush.
     volatile = False
+    # Whether the guests have only IPv6 addresses, until they reboot.
+    ipv6_only = False
     # Their daemon.
     program = "dnvmed"
     timeouts = Timeouts()
@@ -133,6 +142,9 @@ class ClusterCase(SharedCase):
         guest = cls.rig.machine("host1", kernel=kernel(), kernel_arguments=cls.host_arguments,
                                 cpus=cls.host_cpus)
         cls.rig.boot()
+        for machine in (*machines, guest) if cls.ipv6_only else ():
+            machine.address = add_ipv6_address(machine)
+            machine.run("ip -4 address flush dev eth0")
         cls.nodes = [StorageNode(machine, cls.program) for machine in machines]
         cls.host = Host(guest)
         cls.etcd = Etcd(cls.etcd_machines(), patient=cls.timeouts.lease_s == Timeouts().lease_s)

@@ -18,6 +18,11 @@ PROGRAM = "/usr/bin/etcd"
 PATIENCE = ["--heartbeat-interval=500", "--election-timeout=5000"]
 
 
+def endpoint(address: str, port: int) -> str:
+    """Address and port as in a URL."""
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+
+
 class Etcd:
     """A member on each of the machines; one that is named twice has two. No lease is shorter than
     one and a half times what its members wait for a dead leader."""
@@ -104,7 +109,7 @@ class Etcd:
         self.members[number] = self.start(number, "--initial-cluster-state=existing")
 
     def _url(self, port: int, number: int) -> str:
-        return f"http://{self.machines[number].address}:{port + 10 * number}"
+        return f"http://{endpoint(self.machines[number].address, port + 10 * number)}"
 
     def start(self, number: int, *options: str) -> Command:
         """One member; on a machine that was rebooted it joins the others again."""

@@ -98,6 +98,14 @@ TEST_F(HostConnectTest, EveryPortalIsConnectedOnce) {
     EXPECT_THAT(initiator.present, SizeIs(2));
 }
 
+TEST_F(HostConnectTest, AnotherSpellingOfAnAddressIsTheSamePath) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    initiator.present.at(1).address = "2001:DB8:0::0001";
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    ASSERT_THAT(initiator.present, SizeIs(2));
+    EXPECT_EQ(initiator.present[1].address, "2001:DB8:0::0001");
+}
+
 TEST_F(HostConnectTest, OneThatFailsHoldsUpNoOther) {
     initiator.broken = {"192.0.2.1"};
     const Status done = run(connect_host, all_volumes);

@@ -16,5 +16,7 @@ dnvme_add_test(dnvmed_test
             auto_rebuild_test.cpp defaults_test.cpp failover_clock_test.cpp health_checks_test.cpp
             missing_module_test.cpp
             ../store/etcd_server.cpp
+            busy_ports_test.cpp node_identity_test.cpp node_portals_test.cpp
     DEPS dnvme_daemon)
 target_include_directories(dnvmed_test PRIVATE ../store ../../cluster/daemons)
+add_test(NAME dnvme_lvm_filter COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lvm_filter_test.py)

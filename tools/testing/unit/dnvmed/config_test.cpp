@@ -119,6 +119,10 @@ TEST(Config, StoreKindDecidesWhatItNeeds) {
     EXPECT_THAT(resolve(config).error().message(), HasSubstr("members in store.endpoints"));
     config.store.endpoints = {"192.0.2.1:2379"};
     EXPECT_THAT(resolve(config).error().message(), HasSubstr("must be http://address:port"));
+    for (const char* url : {"http://2001:db8::1:2379", "http://[2001:db8::1]"}) {
+        config.store.endpoints = {url};
+        EXPECT_THAT(resolve(config).error().message(), HasSubstr("IPv6 address in brackets"));
+    }
     config.store.endpoints = {"https://192.0.2.1:2379", "http://192.0.2.2:2379"};
     config.store.ca = "/etc/dnvme/ca.pem";
     EXPECT_THAT(resolve(config).error().message(),

@@ -43,7 +43,7 @@ TEST_F(Placed, LabelsAreSetAndRemoved) {
     ASSERT_DONE(set_disk("sim1", "media", "tlc"));
     ASSERT_DONE(set_disk("sim1", "media", "qlc"));
     EXPECT_EQ(last_.events.back().disk().disk().labels().at("media"), "qlc");
-    v1::SetLabelsRequest request;
+    v1::SetNodeRequest request;
     request.set_name("n1");
     (*request.mutable_labels())["site"] = "a";
     ASSERT_DONE(run(daemon::set_node, request));
@@ -62,7 +62,7 @@ TEST_F(Placed, LabelsThatNoRuleCouldNameAreRefused) {
     EXPECT_REFUSED(set_disk("sim1", "a!", "c"), Code::invalid, "is no label");
     EXPECT_REFUSED(set_disk("sim1", "node", "c"), Code::invalid, "the name of the node");
     EXPECT_REFUSED(set_disk("sim9", "a", "b"), Code::not_found, "disk 'sim9' does not exist");
-    v1::SetLabelsRequest request;
+    v1::SetNodeRequest request;
     request.set_name("n1");
     EXPECT_REFUSED(run(daemon::set_node, request), Code::invalid, "nothing to change");
     (*request.mutable_labels())["a"] = "b";
@@ -99,7 +99,7 @@ TEST_F(Placed, PreferredSiteHasToExist) {
     request.set_node("n1");
     EXPECT_REFUSED(run(daemon::create_volume, request), Code::invalid,
                    "node 'n1' is not in the preferred site 'a'");
-    v1::SetLabelsRequest labels;
+    v1::SetNodeRequest labels;
     labels.set_name("n1");
     (*labels.mutable_labels())["site"] = "a";
     ASSERT_DONE(run(daemon::set_node, labels));

@@ -15,7 +15,7 @@ using testing::HasSubstr;
 class SiteTest : public ThreeNodes {
   protected:
     Status label(const std::string& name, const std::string& site) {
-        v1::SetLabelsRequest request;
+        v1::SetNodeRequest request;
         request.set_name(name);
         (*request.mutable_labels())["site"] = site;
         return node(name).run(set_node, request);
