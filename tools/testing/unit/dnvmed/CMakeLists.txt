@@ -15,6 +15,7 @@ dnvme_add_test(dnvmed_test
             store_watch_test.cpp stuck_owner_test.cpp thin_test.cpp trouble_test.cpp two_sides_test.cpp view_test.cpp
             auto_rebuild_test.cpp defaults_test.cpp failover_clock_test.cpp health_checks_test.cpp
             missing_module_test.cpp
+            scrub_test.cpp
             ../store/etcd_server.cpp
             busy_ports_test.cpp node_identity_test.cpp node_portals_test.cpp
     DEPS dnvme_daemon)

@@ -95,6 +95,13 @@ TEST_F(FillTest, NothingMovesThatHasNoCopyOrWasPlacedByHand) {
     EXPECT_THAT(found().steps, SizeIs(1));
 }
 
+TEST_F(FillTest, NothingMovesThatHasScrubFindings) {
+    for (auto& [name, volume] : cluster.volumes) {
+        volume.mutable_scrub()->add_findings();
+    }
+    EXPECT_THAT(found().steps, IsEmpty());
+}
+
 TEST_F(FillTest, DiskThatIsNotThereGetsNothing) {
     statuses.online.at("n3").clear_disks();
     EXPECT_THAT(found().steps, IsEmpty());
