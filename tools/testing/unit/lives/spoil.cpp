@@ -24,6 +24,8 @@ Words edges_of(const Field& field, const Words& words) {
             return {"0", "1", "3", "65", "0x80000000", "0xffffffff"};
         case Field::CPPTYPE_UINT64:
             return {"0", "1", "0x40000000", "0x8000000000000000", "0xffffffffffffffff"};
+        case Field::CPPTYPE_INT32:
+            return {"0", "-0x80000000", "0x7fffffff"};
         case Field::CPPTYPE_INT64:
             return {"0", "-0x8000000000000000", "0x7fffffffffffffff"};
         case Field::CPPTYPE_ENUM:
