@@ -58,6 +58,13 @@ struct DrainTest : Mirror {
     }
 };
 
+TEST_F(DrainTest, KeepsAMemberWhileAScrubHasFindings) {
+    drain("n2");
+    EXPECT_EQ(refusal("n2"), "");
+    volume().mutable_scrub()->add_findings();
+    EXPECT_THAT(refusal("n2"), HasSubstr("may be the only good copy"));
+}
+
 TEST_F(DrainTest, OwnerThenStandbyThenMemberLeave) {
     drain("n1");
     const auto all = all_steps(cluster, statuses, "n1");
