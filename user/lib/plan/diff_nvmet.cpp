@@ -27,6 +27,7 @@ class NvmetDiff {
         }
         for (const auto& [nqn, subsystem] : actual_.subsystems)
             remove_from(subsystem);
+        find_postponed_moves();
         for (const auto& [id, port] : actual_.ports)
             cut(port);
         for (const auto& [nqn, subsystem] : wanted_.subsystems)
@@ -38,6 +39,7 @@ class NvmetDiff {
 
   private:
     void remove_from(const NvmetSubsystem& subsystem);
+    void find_postponed_moves();
     void cut(const NvmetPort& port);
     void create_in(const NvmetSubsystem& subsystem);
     void link(const NvmetPort& port);
@@ -50,6 +52,8 @@ class NvmetDiff {
     [[nodiscard]] bool must_go(const NvmetPort& port) const;
     [[nodiscard]] bool yields(const NvmetPort& port) const;
     [[nodiscard]] bool replaces_removed_portal(const NvmetPort& port) const;
+    [[nodiscard]] bool keeps_address(const NvmetPort& port) const;
+    [[nodiscard]] bool is_postponed(const NvmetPort& port) const;
     [[nodiscard]] bool can_go(const NvmetPort& port) const;
     [[nodiscard]] bool waits_for_address(const NvmetPort& port) const;
     [[nodiscard]] bool can_evict(const NvmetSubsystem& subsystem) const;
@@ -63,6 +67,7 @@ class NvmetDiff {
     const KernelState& wanted_;
     const KernelState& actual_;
     std::set<std::string> letting_go_;  ///< dm uuids of fronts
+    std::set<std::string> postponed_;   ///< NQNs of subsystems that stay on their present ports
 };
 
 /// Older daemons gave a logical disk that of a volume, and an upgrade disturbs no I/O.
@@ -109,10 +114,14 @@ bool NvmetDiff::must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) con
     return same == wanted.end() || same->second != ns;
 }
 
-bool NvmetDiff::must_go(const NvmetPort& port) const {
+bool NvmetDiff::keeps_address(const NvmetPort& port) const {
     const auto wanted = wanted_.ports.find(port.id);
-    return wanted == wanted_.ports.end() || wanted->second.address != port.address ||
-           wanted->second.service != port.service || yields(port) || replaces_removed_portal(port);
+    return wanted != wanted_.ports.end() && wanted->second.address == port.address &&
+           wanted->second.service == port.service;
+}
+
+bool NvmetDiff::must_go(const NvmetPort& port) const {
+    return !keeps_address(port) || yields(port) || replaces_removed_portal(port);
 }
 
 /// Whether the port opens because the open portal of its controller was removed from the node. It
@@ -190,7 +199,30 @@ bool NvmetDiff::must_cut(const std::string& nqn) const {
            std::any_of(diff_.disallow.begin(), diff_.disallow.end(), of_subsystem);
 }
 
+/// A subsystem may open on another address or TCP port only after its old port was removed (L6).
+/// While a gate holds I/O that removal would block, so the subsystem keeps serving where it is.
+void NvmetDiff::find_postponed_moves() {
+    if (!holds_io(actual_))
+        return;
+    std::set<std::string> exported;
+    for (const auto& [id, port] : wanted_.ports)
+        exported.insert(port.subsystems.begin(), port.subsystems.end());
+    for (const auto& [id, port] : actual_.ports) {
+        for (const std::string& nqn : port.subsystems) {
+            if (!keeps_address(port) && exported.contains(nqn) && !must_cut(nqn))
+                postponed_.insert(nqn);
+        }
+    }
+}
+
+bool NvmetDiff::is_postponed(const NvmetPort& port) const {
+    return std::ranges::any_of(port.subsystems,
+                               [&](const std::string& nqn) { return postponed_.contains(nqn); });
+}
+
 void NvmetDiff::cut(const NvmetPort& port) {
+    if (is_postponed(port))
+        return;
     const bool whole = must_go(port);
     if (whole && can_go(port))
         diff_.remove_ports.insert(port.id);
@@ -235,6 +267,8 @@ bool NvmetDiff::waits_for_address(const NvmetPort& port) const {
 }
 
 void NvmetDiff::link(const NvmetPort& port) {
+    if (is_postponed(port))
+        return;
     const auto there = actual_.ports.find(port.id);
     const bool whole = there == actual_.ports.end() || diff_.remove_ports.contains(port.id);
     if (whole)

@@ -125,5 +125,23 @@ TEST_F(PortalsTest, WaitsForAGateThatHolds) {
     EXPECT_THAT(plan(), IsEmpty());
 }
 
+TEST_F(PortalsTest, NewAddressWaitsForAGateThatHolds) {
+    kernel.ports.at(1).address = "192.0.2.99";
+    EXPECT_THAT(plan(), Contains("remove nvmet port 1"));
+    kernel.dm.begin()->second.leg = DNVME_STATE_HELD;
+    EXPECT_THAT(plan(), IsEmpty());
+}
+
+/// L6: a command that came through the old port may still be in flight.
+TEST_F(PortalsTest, NewPortDoesNotOpenWhileTheOldOneCannotBeRemoved) {
+    auto old = kernel.ports.extract(1);
+    old.key() = old.mapped().id = 9;
+    old.mapped().service += 8;
+    kernel.ports.insert(std::move(old));
+    EXPECT_THAT(plan(), Contains("remove nvmet port 9"));
+    kernel.dm.begin()->second.leg = DNVME_STATE_HELD;
+    EXPECT_THAT(plan(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace dnvme::plan
