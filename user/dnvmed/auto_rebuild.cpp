@@ -23,9 +23,11 @@ namespace {
 constexpr std::chrono::minutes kPlacementRetry{1};
 
 /// A node that has lost only its daemon still serves its members, and their volumes stay healthy.
+/// After a scrub has found problems, the lost member may be the only good copy.
 bool needs_rebuild(const model::Places& places, const store::Statuses& statuses,
                    const v1::Volume& volume) {
-    if (volume.deleting() || volume.placement().pinned() || model::is_senseless(places, volume)) {
+    if (volume.deleting() || volume.placement().pinned() || model::is_senseless(places, volume) ||
+        plan::has_scrub_findings(volume)) {
         return false;
     }
     const v1::VolumeStatus* reported = find_volume(statuses, places.node_of(volume), volume.uuid());

@@ -63,6 +63,11 @@ TEST_F(AutoRebuildTest, KeepsTheLastInSyncCopy) {
     EXPECT_EQ(new_disk_at(100), "");
 }
 
+TEST_F(AutoRebuildTest, KeepsAMemberWhileAScrubHasFindings) {
+    volume().mutable_scrub()->add_findings();
+    EXPECT_EQ(new_disk_at(100), "");
+}
+
 TEST_F(AutoRebuildTest, KeepsPinnedMembers) {
     volume().mutable_placement()->set_pinned(true);
     EXPECT_EQ(new_disk_at(100), "");
