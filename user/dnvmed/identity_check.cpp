@@ -27,6 +27,17 @@ bool has_slice_on(const plan::KernelState& kernel, const std::string& disk_uuid)
     });
 }
 
+/// A head exists only on the machine that its record names, which needs no node record.
+std::string other_head_host(const model::Cluster& cluster, const std::string& node,
+                            const plan::KernelState& kernel) {
+    for (const auto& [name, head] : cluster.heads) {
+        if (head.node() != node && kernel.heads.contains(model::head_dir(head.uuid()))) {
+            return head.node();
+        }
+    }
+    return "";
+}
+
 /// Only the node of a disk maps slices of it, and each node connects with its own NQN.
 std::string other_builder(const model::Cluster& cluster, const std::string& node,
                           const FoundDisks& disks, const plan::KernelState& kernel) {
@@ -46,7 +57,7 @@ std::string other_builder(const model::Cluster& cluster, const std::string& node
             return name;
         }
     }
-    return "";
+    return other_head_host(cluster, node, kernel);
 }
 
 /// `node delete` refuses a node that has disks or controllers.

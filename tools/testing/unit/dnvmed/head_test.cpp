@@ -91,6 +91,14 @@ TEST_F(HeadTest, LivesAndGoes) {
     EXPECT_THAT(cluster().heads, IsEmpty());
 }
 
+TEST_F(HeadTest, SurvivesADaemonWithAnotherName) {
+    make_head();
+    const plan::KernelState before = sim_.state();
+    Agent renamed(*store_, sim_, {.node = "renamed"});
+    EXPECT_TRUE(renamed.reconcile().is_misidentified);
+    EXPECT_TRUE(sim_.state() == before);
+}
+
 TEST_F(HeadTest, PathIsFoundByItsSubsystem) {
     ASSERT_DONE(create_head());
     v1::CreatePathRequest request = path_request("a", "");
