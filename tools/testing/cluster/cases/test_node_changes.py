@@ -47,7 +47,7 @@ class NodeChangesTest(Apart):
     def listen(self, node: StorageNode, *ports: int) -> Command:
         """Another program takes these TCP ports."""
         program = node.machine.start(["python3", "-c", LISTEN, *map(str, ports)])
-        self.addCleanup(lambda: program.ended() or program.kill("TERM"))
+        self.addCleanup(lambda: None if program.ended() else program.kill("TERM"))
         wait_until("the program listens", lambda: "ready" in program.output("stdout"))
         return program
 

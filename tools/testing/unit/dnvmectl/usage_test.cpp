@@ -33,11 +33,11 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},
               "dnvmectl: volume: say what to do: create, list, show, attach, detach, activate, "
-              "set, rename, resize, delete\n"
+              "set, rename, resize, scrub, repair, delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "frob", "v1"},
               "dnvmectl: volume: 'frob' is no command: choose from create, list, show, attach, "
-              "detach, activate, set, rename, resize, delete\n"
+              "detach, activate, set, rename, resize, scrub, repair, delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "create"},
               "dnvmectl: volume create: NAME is required\n"
