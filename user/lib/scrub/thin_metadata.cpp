@@ -3,7 +3,9 @@
 #include "scrub/thin_metadata.h"
 
 #include <algorithm>
-#include <array>
+#include <vector>
+
+#include <isa-l/crc.h>
 
 #include "model/layout.h"
 
@@ -181,26 +183,11 @@ Result<Allocations> with_retries(Result<Allocations> (*look_up)(const ReadMetada
     return found;
 }
 
-constexpr std::array<std::uint32_t, 256> make_crc_table() {
-    constexpr std::uint32_t kCastagnoli = 0x82f63b78;
-    std::array<std::uint32_t, 256> table{};
-    for (std::uint32_t byte = 0; byte < table.size(); byte++) {
-        std::uint32_t crc = byte;
-        for (int bit = 0; bit < 8; bit++)
-            crc = (crc >> 1) ^ ((crc & 1) != 0 ? kCastagnoli : 0);
-        table[byte] = crc;
-    }
-    return table;
-}
-
 }  // namespace
 
 std::uint32_t metadata_crc(std::string_view block) {
-    static constexpr auto kTable = make_crc_table();
-    std::uint32_t crc = ~0U;
-    for (const char byte : block.substr(sizeof(crc)))
-        crc = (crc >> 8) ^ kTable[(crc ^ static_cast<unsigned char>(byte)) & 0xffU];
-    return crc;
+    std::vector<unsigned char> covered(block.begin() + sizeof(std::uint32_t), block.end());
+    return crc32_iscsi(covered.data(), static_cast<int>(covered.size()), ~0U);
 }
 
 bool is_valid_metadata(std::string_view block, std::uint64_t number) {
