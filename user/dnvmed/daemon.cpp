@@ -435,15 +435,15 @@ Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener
 
 void Daemon::keep_name() {
     const model::Cluster& cluster = agent_.records().cluster;
-    const bool is_member = cluster.nodes.contains(node());
-    if (name_is_kept_ == is_member) {
+    const bool is_in_use = is_name_in_use(cluster, node());
+    if (name_is_kept_ == is_in_use) {
         return;
     }
     if (auto kept = remember_node_name(config_, cluster); !kept) {
         spdlog::error("{}", kept.error().message());
         return;
     }
-    name_is_kept_ = is_member;
+    name_is_kept_ = is_in_use;
 }
 
 void Daemon::after_run(const Outcome& outcome) {

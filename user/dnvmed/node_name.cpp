@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node_name.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -32,13 +33,19 @@ Status recall_node_name(Config& config) {
     return {};
 }
 
+bool is_name_in_use(const model::Cluster& cluster, const std::string& node) {
+    return cluster.nodes.contains(node) ||
+           std::ranges::any_of(cluster.heads,
+                               [&](const auto& head) { return head.second.node() == node; });
+}
+
 Status remember_node_name(const Config& config, const model::Cluster& cluster) {
     if (config.name_file.empty()) {
         return {};
     }
     const std::string line = fmt::format("{} {}\n", config.node, cluster.self.uuid());
     const bool is_written = read_whole(config.name_file).value_or("") == line;
-    if (cluster.nodes.contains(config.node)) {
+    if (is_name_in_use(cluster, config.node)) {
         return is_written ? Status() : write_whole(config.name_file, line, IfThere::replace);
     }
     std::error_code error;

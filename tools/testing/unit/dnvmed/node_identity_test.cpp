@@ -157,6 +157,15 @@ TEST_F(NodeName, WinsOverHostNameAndConfiguration) {
     EXPECT_EQ(recalled("n2").ignored_name, "n2");
 }
 
+TEST_F(NodeName, IsKeptByAHostThatHasOnlyHeads) {
+    cluster_.heads["h"].set_node("host1");
+    ASSERT_DONE(remember_node_name(configured("host1"), cluster_));
+    EXPECT_EQ(recalled("renamed").node, "host1");
+    cluster_.heads.clear();
+    ASSERT_DONE(remember_node_name(configured("host1"), cluster_));
+    EXPECT_EQ(recalled("renamed").node, "renamed");
+}
+
 TEST_F(NodeName, IsReleasedOnlyByItsOwnCluster) {
     ASSERT_DONE(remember_node_name(configured("n1"), cluster_));
     ASSERT_DONE(remember_node_name(configured("n1"), model::Cluster()));
