@@ -143,6 +143,24 @@ class ScrubTest(NodeCase):
         self.assertEqual(parity.checksum(), correct)
         self.assertEqual(known_data(self.host[0], device), written)
 
+    def test_scrub_of_a_thin_volume_survives_a_disk_replacement(self) -> None:
+        for i in range(3):
+            fill_with_garbage(self.node, self.device_of(f"disk{i}"))
+        self.node.ctl("volume create v1 --size 1G --thin --redundancy raid1 "
+                      "--place 0.0=d0 --place 0.1=d1")
+        self.addCleanup(self.host[0].machine.run, "nvme disconnect-all")
+        device = self.host[0].connect(self.attach("v1"))
+        written = write_known_data(self.host[0], device)
+        self.node.ctl("volume scrub v1 --rate 1M")
+        self.node.ctl("disk replace d1 d2")
+        self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
+        self.assertEqual(known_data(self.host[0], device), written)
+        region = Region(self.node, "v1", 1, size=MIB, offset=RAID_METADATA + MIB + int(
+            self.node.record("v1")["legs"][0]["pool_metadata_bytes"]))
+        self.assertEqual(region.disk, "d2")
+        region.overwrite()
+        self.assertEqual(scrub(self.node), (MIB, 0))
+
     def test_checksums_identify_the_bad_copy_of_the_pool_metadata(self) -> None:
         device = self.volume_on_garbage("raid1", members=2)
         write_known_data(self.host[0], device)
