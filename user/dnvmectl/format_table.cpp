@@ -683,7 +683,8 @@ class TableFormatter final : public Formatter {
         const v1::Volume& volume = view.volume();
         const std::string& site = volume.placement().preferred_site();
         const std::string rate = rebuild_rate(view);
-        say("volume {} {}{}{}; labels: {}", volume.name(),
+        say("volume {} has {} controller{} and {}{}{}; labels: {}", volume.name(),
+            view.controllers_size(), view.controllers_size() == 1 ? "" : "s",
             site.empty() ? "prefers no site" : "prefers site " + site,
             volume.has_home() && !site.empty() ? ", and goes there in a minute" : "",
             rate.empty() ? "" : "; rebuild rate: " + rate, label_list(volume));

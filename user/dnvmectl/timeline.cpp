@@ -155,6 +155,9 @@ std::string cause_of(const v1::Failover& failover) {
     if (handover.lost_unix_ms() != 0) {
         return fmt::format("node {} was offline", handover.from_node());
     }
+    if (handover.gains_lease()) {
+        return "a standby was added";
+    }
     return keeps_owner(failover) ? fmt::format("node {} had restarted", handover.from_node())
                                  : "asked for";
 }

@@ -45,7 +45,14 @@ Result<std::uint32_t> parse_scrub_interval(const std::string& text) {
 Result<v1::VolumeView> wait_for_scrub(Session& session, v1::VolumeView view) {
     v1::ListRequest request;
     request.add_names(view.volume().name());
+    const auto began = std::chrono::steady_clock::now();
     while (view.scrub().running()) {
+        const auto& timeout = session.options.timeout;
+        if (timeout && std::chrono::steady_clock::now() - began >= *timeout) {
+            return fail(Code::conflict, fmt::format("the scrub did not end within {} s, and "
+                                                    "continues: see 'dnvmectl job list'",
+                                                    timeout->count()));
+        }
         std::this_thread::sleep_for(std::chrono::seconds(1));
         const auto list = session.client.ask(&Client::Stub::ListVolumes, request);
         if (!list || list->volumes().empty()) {

@@ -102,7 +102,8 @@ std::optional<v1::Problem> HostPaths::problem(const v1::Volume& volume,
             fmt::format("has no path to the controller on node {}", fmt::join(found.missing, ", "));
         return found.may_have_active_path
                    ? report(health::kHostPathMissing, lacks + ", so it cannot fail over there")
-                   : report(health::kHostNoActivePath, lacks + ", so its I/O is blocked");
+                   : report(health::kHostNoActivePath,
+                            lacks + ", so any I/O that it sends is blocked");
     }
     if (!found.with_unused_portal.empty()) {
         return report(health::kHostPortalUnused,

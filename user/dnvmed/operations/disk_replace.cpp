@@ -56,6 +56,10 @@ class Replacement {
             if (notes.size() == before) {
                 continue;
             }
+            if (plan::has_scrub_findings(volume)) {
+                scrub::start_pass(*volume.mutable_scrub(), unix_now_ms());
+                notes.push_back(fmt::format("a scrub then verifies volume {}", name));
+            }
             if (auto settled = model::settle(edited_, volume, node); !settled) {
                 return pass(settled.error(), fmt::format("volume '{}'", name));
             }
@@ -148,7 +152,7 @@ class Replacement {
         return check_keeps_good_copy(volume, number);
     }
 
-    /// A member that is still in use is not given up for those that a scrub has found to be bad.
+    /// A member that is still in use is not given up for those that may be bad, by a scrub.
     [[nodiscard]] Status check_keeps_good_copy(const v1::Volume& volume,
                                                plan::MemberNumber number) const {
         const v1::Leg& leg = volume.legs(number.leg);
@@ -161,14 +165,17 @@ class Replacement {
                 const v1::Disk* disk = model::find_uuid(cluster_.disks, uuid);
                 return disk != nullptr && !scrub::blames(finding, disk->name());
             };
-            if (std::cmp_equal(finding.leg(), number.leg) &&
-                !scrub::blames(finding, from_.name()) &&
-                !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
-                return fail(
-                    Code::precondition,
-                    fmt::format("disk '{}' is needed, because {}: run 'dnvmectl volume "
-                                "repair' first",
-                                from_.name(), scrub::describe(finding, volume.redundancy())));
+            if (std::cmp_not_equal(finding.leg(), number.leg) ||
+                scrub::blames(finding, from_.name())) {
+                continue;
+            }
+            const bool is_undecided = std::ranges::count(finding.disks(), from_.name()) != 0;
+            if (is_undecided || !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
+                return fail(Code::precondition,
+                            fmt::format("disk '{}' {} needed, because {}: run 'dnvmectl volume "
+                                        "repair' first",
+                                        from_.name(), is_undecided ? "may be" : "is",
+                                        scrub::describe(finding, volume.redundancy())));
             }
         }
         return {};

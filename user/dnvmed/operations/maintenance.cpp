@@ -11,6 +11,7 @@
 #include "model/handover.h"
 #include "model/places.h"
 #include "operations/afterwards.h"
+#include "plan/new_member.h"
 
 namespace dnvme::daemon {
 
@@ -115,6 +116,12 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
         }
         for (const Prospect& prospect : all) {
             intent.notes.push_back(prospect.words);
+            if (plan::has_scrub_findings(context.cluster.volumes.at(prospect.volume))) {
+                intent.warnings.push_back(
+                    fmt::format("a scrub found problems in volume {}, and this node may have the "
+                                "only good copy: run 'dnvmectl volume repair' before you stop it",
+                                prospect.volume));
+            }
             if (prospect.successor || will_be_shut(context, prospect, node->name())) {
                 moving.push_back(prospect.volume);
             }

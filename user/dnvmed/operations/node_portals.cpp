@@ -183,12 +183,19 @@ void PortalChange::warn_about_hosts(Intent& intent) const {
     if (!volumes.empty()) {
         intent.warnings.push_back(fmt::format(
             "hosts do not follow this change: on each host of volume {}, run 'dnvmectl host "
-            "connect --all', or use nvme(1) with the portals from 'dnvmectl volume show'",
+            "connect --all', or use nvme(1) to connect the new paths and disconnect the old ones",
             fmt::join(volumes, ", ")));
     }
 }
 
 void PortalChange::warn_about_nodes(Intent& intent) const {
+    for (const v1::Portal& portal : after_.portals()) {
+        const bool is_loopback = portal.address().starts_with("127.") || portal.address() == "::1";
+        if (is_loopback && !has_address(before_, portal)) {
+            intent.warnings.push_back(fmt::format(
+                "{} is a loopback address: other machines cannot connect to it", portal.address()));
+        }
+    }
     const v1::Portal& first = after_.portals(0);
     if (context_.cluster.nodes.size() < 2 ||
         (!before_.portals().empty() &&

@@ -13,6 +13,7 @@
 #include "node_status.h"
 #include "operations/afterwards.h"
 #include "operations/volumes.h"
+#include "plan/new_member.h"
 #include "scrub/findings.h"
 #include "scrub_report.h"
 
@@ -262,6 +263,12 @@ Result<Intent> plan_repair(const Context& context, const v1::RepairVolumeRequest
         return fail(Code::precondition, fmt::format("volume '{0}' has no known mismatch: run "
                                                     "'dnvmectl volume scrub {0}' first",
                                                     request.name()));
+    }
+    const bool has_findings = std::ranges::any_of(
+        parts, [](const v1::Volume* part) { return plan::has_scrub_findings(*part); });
+    if (has_findings && !findings_name_a_disk && !request.parity()) {
+        intent.warnings.emplace_back(
+            "the scrub found its problems on other disks, so this repair does not fix them");
     }
     return intent;
 }

@@ -245,6 +245,23 @@ TEST_F(ScrubRequests, OnlyTheBadDiskCanBeReplaced) {
     EXPECT_REFUSED(run(replace_disk, request), Code::precondition, "is needed, because");
     request.set_name(disk_of_member(0));
     ASSERT_DONE(run(replace_disk, request));
+    EXPECT_TRUE(record().scrub().has_current()) << "the findings name a disk that has left";
+}
+
+TEST_F(ScrubRequests, NeitherOfTwoDifferentCopiesCanBeReplaced) {
+    complete_scrub("v1", v1::ScrubFinding::MISMATCH);
+    edit_volume([this](v1::Volume& volume) {
+        v1::ScrubFinding& finding = *volume.mutable_scrub()->mutable_findings(0);
+        finding.clear_disks();
+        finding.add_disks(disk_of_member(0));
+        finding.add_disks(disk_of_member(1));
+    });
+    for (const int member : {0, 1}) {
+        v1::ReplaceDiskRequest request;
+        request.set_name(disk_of_member(member));
+        request.set_with("sim3");
+        EXPECT_REFUSED(run(replace_disk, request), Code::precondition, "may be needed");
+    }
 }
 
 TEST_F(ScrubRequests, ParityIsRecomputedOnlyIfNoDataMemberIsKnownToBeBad) {
