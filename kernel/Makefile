@@ -3,14 +3,14 @@
 # make -C kernel modules KDIR=<kernel build directory>
 #
 # builds every module out of tree into build/modules/<kernel release>/.
-# The sources are linked into that directory, so that builds for several
-# kernels never share an object. Further variables:
+# The sources are linked into that directory, so that builds for different
+# kernels never share an object file. Optional variables:
 #
-#   DNVME_BREAK=<protection>            test only: switch one protection off;
-#                                       goes to <kernel release>-break-<x>/
-#   DNVME_KUNIT=1                       with the KUnit suites, which run when
-#                                       the module is loaded; -kunit/
-#   DNVME_GCOV=1                        counts which lines run; -gcov/
+#   DNVME_BREAK=<protection>            test only: disable one protection;
+#                                       directory suffix -break-<protection>
+#   DNVME_KUNIT=1                       include the KUnit suites, which run when
+#                                       the module is loaded; suffix -kunit
+#   DNVME_GCOV=1                        enable line coverage; suffix -gcov
 #   W=1, C=2                            as in the kernel's own build
 
 KDIR ?= /lib/modules/$(shell uname -r)/build
@@ -36,14 +36,14 @@ modules: tree
 	+@$(kbuild) modules
 	@find $(tree)/kernel -name '*.ko' -exec cp -u {} $(out)/ \;
 
-# Checks every file again, also those whose object is up to date.
+# Checks every file again, even if its object file is up to date.
 sparse: tree
 	+@$(kbuild) C=2 CF="-Wsparse-error" modules
 
-# Links replace links only: objects of an earlier build stay for make.
+# Only the links are recreated. Object files stay, for incremental builds.
 tree:
 	@test -n "$(release)" || \
-		{ echo "error: KDIR=$(KDIR) is no prepared kernel build directory;" \
+		{ echo "error: KDIR=$(KDIR) is not a prepared kernel build directory;" \
 		       "install the linux-headers package of that kernel" >&2; exit 1; }
 	$(if $(filter-out $(breaks),$(DNVME_BREAK)),$(error DNVME_BREAK must be one of: $(breaks)))
 	@mkdir -p $(tree)

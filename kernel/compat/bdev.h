@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Opening a block device, and hearing of its end.
+ * Opening a block device and being notified of its removal.
  */
 #ifndef DNVME_COMPAT_BDEV_H
 #define DNVME_COMPAT_BDEV_H
@@ -18,7 +18,7 @@ struct compat_bdev {
 	struct block_device *bdev;
 };
 
-/* Exclusively, for reading and writing. */
+/* Open @path exclusively, for reading and writing. */
 static inline int compat_bdev_open(struct compat_bdev *dev, const char *path, void *holder,
 				   const struct blk_holder_ops *ops)
 {
@@ -34,7 +34,7 @@ static inline void compat_bdev_close(struct compat_bdev *dev)
 	bdev_fput(dev->file);
 }
 
-/* mark_dead() is called with this lock held, and must let it go. */
+/* mark_dead() is called with this lock held and must release it. */
 static inline void compat_holder_unlock(struct block_device *bdev)
 {
 	mutex_unlock(&bdev->bd_holder_lock);
@@ -44,7 +44,7 @@ static inline void compat_holder_unlock(struct block_device *bdev)
 
 #define blk_mode_t fmode_t
 
-/* Never called there: whoever holds a device must look at disk_live(). */
+/* These kernels never call mark_dead(). The holder must check disk_live(). */
 struct blk_holder_ops {
 	void (*mark_dead)(struct block_device *bdev, bool surprise);
 };

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A bio-based disk over other block devices, and its limits.
+ * A bio-based disk stacked on other block devices, and its queue limits.
  *
- * It always has a write cache and FUA: a device below may get a cache at any time,
- * and no flush must be dropped until that is noticed. One without drops them itself.
+ * The disk always announces a write cache and FUA. An underlying device may
+ * enable its cache at any time, and no flush may be dropped before that change
+ * is detected. For a device without a cache, the block layer drops the flushes.
  */
 #ifndef DNVME_COMPAT_DISK_H
 #define DNVME_COMPAT_DISK_H
@@ -39,7 +40,7 @@ static inline struct gendisk *compat_disk_alloc(struct compat_limits *limits)
 	return blk_alloc_disk(&limits->lim, NUMA_NO_NODE);
 }
 
-/* What a user has set in sysfs stays. */
+/* Apply new limits, but preserve the settings that a user made in sysfs. */
 static inline int compat_limits_follow(struct gendisk *disk, const struct compat_limits *limits)
 {
 	struct queue_limits lim = limits->lim;
@@ -128,7 +129,7 @@ static inline int compat_limits_follow(struct gendisk *disk, const struct compat
 #define BLK_STS_RESV_CONFLICT BLK_STS_NEXUS
 #endif
 
-/* The status of a bio that no device could take as it is. */
+/* Return true if @status means that the bio itself is invalid, on any device. */
 static inline bool compat_status_is_invalid(blk_status_t status)
 {
 #ifdef BLK_STS_INVAL

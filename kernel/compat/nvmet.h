@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Private offsets of the NVMe target that differ between kernels.
+ * Offsets into private NVMe target structures that differ between kernels.
  */
 #ifndef DNVME_COMPAT_NVMET_H
 #define DNVME_COMPAT_NVMET_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Test only: a module built with DNVME_BREAK=<x> lacks one protection, so that
- * the tests can show that they notice. Everywhere else these are constants.
+ * Test only. A module built with DNVME_BREAK=<x> lacks one protection, so that
+ * negative tests can show that they detect its absence. In a normal build these
+ * functions are constant false.
  */
 #ifndef DNVME_BREAK_H
 #define DNVME_BREAK_H
@@ -18,7 +19,7 @@
 #define DNVME_BREAK "lease"
 #endif
 
-/* A closed gate admits all the same. */
+/* A closed gate still admits bios. */
 static inline bool dnvme_break_admission(void)
 {
 #ifdef DNVME_BREAK_admission
@@ -28,7 +29,7 @@ static inline bool dnvme_break_admission(void)
 #endif
 }
 
-/* A receipt says drained without a look. */
+/* A receipt reports "drained" without checking. */
 static inline bool dnvme_break_drain(void)
 {
 #ifdef DNVME_BREAK_drain
@@ -38,7 +39,7 @@ static inline bool dnvme_break_drain(void)
 #endif
 }
 
-/* What is held leaves the newest first. */
+/* Held bios are released newest first. */
 static inline bool dnvme_break_order(void)
 {
 #ifdef DNVME_BREAK_order
@@ -48,7 +49,7 @@ static inline bool dnvme_break_order(void)
 #endif
 }
 
-/* A lease never runs out. */
+/* A lease never expires. */
 static inline bool dnvme_break_lease(void)
 {
 #ifdef DNVME_BREAK_lease

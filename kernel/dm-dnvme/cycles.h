@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The processor's cycle counter, as far as it can tell how long ago something was.
+ * Use of the CPU cycle counter to measure short intervals.
  */
 #ifndef DNVME_CYCLES_H
 #define DNVME_CYCLES_H
@@ -13,27 +13,27 @@
 #ifdef CONFIG_X86_TSC
 
 /*
- * As far as the kernel knows by now, all processors count alike, at one rate,
- * and go on while they are idle.
+ * Return true if the kernel currently considers the counter synchronized across
+ * CPUs, constant in rate, and running while a CPU is idle.
  */
-static inline bool dnvme_cycles_are_even(void)
+static inline bool dnvme_cycles_are_stable(void)
 {
 	return boot_cpu_has(X86_FEATURE_CONSTANT_TSC) && !check_tsc_unstable();
 }
 
-static inline u64 dnvme_cycles_in(s64 ns)
+static inline u64 dnvme_ns_to_cycles(s64 ns)
 {
 	return mul_u64_u32_div(ns, tsc_khz, USEC_PER_SEC);
 }
 
 #else
 
-static inline bool dnvme_cycles_are_even(void)
+static inline bool dnvme_cycles_are_stable(void)
 {
 	return false;
 }
 
-static inline u64 dnvme_cycles_in(s64 ns)
+static inline u64 dnvme_ns_to_cycles(s64 ns)
 {
 	return 0;
 }

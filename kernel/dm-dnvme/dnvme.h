@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The target and its legs, as all files of the module see them.
+ * Data structures shared by all files of the module.
  */
 #ifndef DNVME_H
 #define DNVME_H
@@ -24,54 +24,60 @@
 struct dnvme;
 struct dnvme_probe;
 
-/* What was admitted to a leg, by kind. */
+/* Kinds of I/O that are counted separately for each leg. */
 enum dnvme_io_kind {
 	DNVME_READS,
 	DNVME_WRITES,
-	DNVME_DISCARDS,		/* and write-zeroes, secure erase */
-	DNVME_FLUSHES,		/* without data */
-	DNVME_PROBES,		/* of the lease */
+	DNVME_DISCARDS,		/* including write-zeroes and secure erase */
+	DNVME_FLUSHES,		/* flushes without data */
+	DNVME_PROBES,		/* lease probes */
 	DNVME_NR_IO_KINDS
 };
 
 struct dnvme_traffic {
 	unsigned long entered;
-	unsigned long refused;	/* of them, turned back at once */
-	unsigned long bytes;	/* of those that were not */
-};
-
-/* What one CPU has seen; a bio may leave on another one than it entered on. */
-struct dnvme_leg_cpu {
-	struct dnvme_traffic traffic[DNVME_NR_IO_KINDS];
-	unsigned long left;
+	unsigned long refused;	/* entered, but not admitted */
+	unsigned long bytes;	/* of the admitted bios */
 };
 
 /*
- * A target with zero legs has one without a device: it is always shut, and
- * carries what the target holds.
+ * Per-CPU counters, updated with this_cpu operations and read without a lock. A
+ * bio may exit on a different CPU than the one on which it entered.
+ */
+struct dnvme_leg_cpu {
+	struct dnvme_traffic traffic[DNVME_NR_IO_KINDS];
+	unsigned long exited;
+};
+
+/*
+ * A target with zero legs has one placeholder leg without a device. That leg is
+ * always closed and queues the held bios of the target.
  */
 struct dnvme_leg {
 	/*
-	 * Nothing new is admitted. Written under dnvme->lock; read without it
-	 * by every I/O: see the traces in gate.h.
+	 * No new bio is admitted. Written under dnvme->lock and read without it
+	 * by every I/O; see admission.h.
 	 */
-	bool shut;
-	/* How long a look at the clock is good for, in cycles; see lease.h. */
+	bool closed;
+	/* Cycles for which a clock sample is valid; locking as for @closed. */
 	u64 window;
-	u64 looked;		/* the cycle of the last look */
-	s64 looked_ns;		/* and its time; what came later came within a grain of it */
-	s64 renewed_ns;		/* submission of a success; may lag, never leads */
-	s64 renew_after_ns;	/* only a bio submitted later renews */
+	/* The next four are accessed without a lock; see lease.h. */
+	u64 sample_cycles;	/* cycle counter at the last clock sample */
+	s64 sample_ns;		/* its time; later bios came within one period */
+	s64 renewed_ns;		/* submission of the last success; may be too old */
+	s64 renew_after_ns;	/* only a bio submitted later renews the lease */
+	/* Constant after construction. */
 	struct dnvme_leg_cpu __percpu *cpu;
 	struct dnvme *dnvme;
 	struct dm_dev *dev;
 	sector_t offset;
 
-	enum dnvme_leg_state state;	/* this and what is held: dnvme->lock */
+	/* Written under dnvme->lock, except for @errors. */
+	enum dnvme_leg_state state;
 	struct bio_list held_bios;	/* in order of arrival */
-	struct bio_list unconfirmed;	/* reads, in the same order; see confirm.h */
+	struct bio_list unconfirmed;	/* reads, in order of arrival; see lease.h */
 	unsigned int held;
-	unsigned long held_ever;
+	unsigned long held_total;
 	unsigned long expiries;
 	atomic_t errors;
 
@@ -79,72 +85,82 @@ struct dnvme_leg {
 	struct work_struct unmap_work;
 };
 
-/* What becomes of a bio that would have to be held. */
+/* How a suspend affects a bio that would otherwise be held. */
 enum dnvme_suspending {
-	DNVME_KEEP,		/* not suspending: it is held */
-	DNVME_PUSH_BACK,	/* noflush suspend: back to dm core */
-	DNVME_FAIL,		/* flushing suspend, removal: it fails */
+	DNVME_KEEP,		/* not suspending: hold it */
+	DNVME_PUSH_BACK,	/* noflush suspend: requeue it to dm core */
+	DNVME_FAIL,		/* flushing suspend or removal: fail it */
 };
 
-/* See lease.h. Constant once constructed, but for @on. */
+/* See lease.h. Constant after construction, except for @on and @work. */
 struct dnvme_lease {
-	s64 ns;			/* 0: none */
-	s64 grain_ns;		/* how long a look is good for; 0: nobody looks */
-	u64 window;		/* of an open leg */
-	bool by_traffic;
-	bool confirms;		/* reads */
+	s64 ns;			/* duration; 0: no lease */
+	s64 period_ns;		/* validity of a clock sample; 0: no sampling */
+	u64 window;		/* leg->window of an open leg */
+	bool by_traffic;	/* no probe list: any successful bio renews */
+	bool confirms;		/* confirm_reads is set */
 	bool on;		/* between resume and suspend; dnvme->lock */
 	unsigned int nr_probes;
 	struct dnvme_probe *probe;
 	struct delayed_work work;
 };
 
-/* What the last fence was able to promise. */
+/* Result of the last fence. */
 enum dnvme_receipt_state {
 	DNVME_NO_RECEIPT,	/* not fenced */
 	DNVME_DRAINED,
 	DNVME_UNDRAINED,
 };
 
+/* The reply to a fence or a drain. */
+struct dnvme_receipt {
+	u64 epoch;
+	bool drained;
+	unsigned int in_flight;	/* when the gate closed */
+	unsigned int held;
+	u64 usecs;		/* duration of the fence or drain */
+	u64 idle_ms;		/* time since the last admission; 0: unknown */
+};
+
 struct dnvme {
-	/* Constant once constructed. */
+	/* Constant after construction. */
 	struct dm_target *ti;
 	struct dnvme_geometry geo;
-	sector_t shift;		/* one leg: from a sector of the target to the leg's */
-	blk_opf_t special;	/* a bio with any of these needs more than aiming */
+	sector_t shift;		/* one leg only: leg sector minus target sector */
+	blk_opf_t slow_flags;	/* a bio with any of these takes the slow path */
 	blk_opf_t write_flags;	/* added to every write */
-	bool repeats;		/* what it takes to send a bio again is recorded */
-	unsigned long write_ttl;	/* jiffies; 0: none */
-	struct dnvme_spec spec;	/* but for hold_on_error_later: see dnvme_hold_on_error() */
+	bool can_retry;		/* record the state needed to resubmit a bio */
+	unsigned long write_ttl;	/* in jiffies; 0: no limit */
+	struct dnvme_spec spec;	/* only dnvme_hold_on_error() changes it later */
 
-	spinlock_t lock;	/* guards what follows, up to the ruler */
+	spinlock_t lock;	/* protects the fields up to the ruler */
 	enum dnvme_state state;
 	enum dnvme_suspending suspending;
 	bool hold_on_error;
-	bool fails_all;		/* instead of holding; never while live */
+	bool fails_all;		/* fail bios instead of holding; never while live */
 	u64 epoch;
 	enum dnvme_receipt_state receipt;
-	unsigned int opens;	/* how often a fenced gate was opened */
+	unsigned int opens;	/* number of transitions from fenced to live */
 	/* ---------------------------------------------------------------- */
 
 	struct work_struct release_work;
 	wait_queue_head_t drain_wait;
 
 	struct delayed_work event_work;
-	unsigned long last_event;	/* jiffies; used by event_work only */
+	unsigned long last_event;	/* in jiffies; written only by event_work */
 
 	struct dnvme_lease lease;
 
-	unsigned int nr_all_legs;	/* with the one without a device */
+	unsigned int nr_all_legs;	/* including the placeholder leg; constant */
 	struct dnvme_leg leg[];
 };
 
-/* Per bio: where it is in flight, and how to repeat it. */
+/* Per-bio data. It belongs to the context that currently owns the bio. */
 struct dnvme_io {
-	struct dnvme_leg *leg;		/* NULL: nowhere */
-	s64 sent_ns;			/* with a lease: not after its submission */
-	unsigned long arrived;		/* jiffies; only if repeatable, or held */
-	bool repeatable;		/* this and below: only if dnvme->repeats */
+	struct dnvme_leg *leg;		/* NULL: not in flight */
+	s64 sent_ns;			/* with a lease: at or before the submission */
+	unsigned long arrived;		/* in jiffies; set if can_retry, or if held */
+	bool retryable;			/* this and below: set only if can_retry */
 	unsigned short flags;
 	blk_opf_t opf;
 	struct bvec_iter iter;
@@ -182,10 +198,5 @@ int dnvme_message(struct dm_target *ti, unsigned int argc, char **argv,
 		  char *result, unsigned int maxlen);
 void dnvme_status(struct dm_target *ti, status_type_t type, unsigned int status_flags,
 		  char *result, unsigned int maxlen);
-
-/* A dm event, soon and at most DNVME_EVENTS_PER_SECOND times a second. */
-void dnvme_event_raise(struct dnvme *d);
-void dnvme_event_init(struct dnvme *d);
-void dnvme_event_exit(struct dnvme *d);
 
 #endif /* DNVME_H */

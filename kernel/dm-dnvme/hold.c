@@ -2,14 +2,13 @@
 
 #include <linux/blkdev.h>
 
-#include "confirm.h"
-#include "gate.h"
+#include "admission.h"
 #include "hold.h"
 #include "lease.h"
 #include "stats.h"
 
-enum verdict {
-	ADMIT,		/* the leg was opened meanwhile */
+enum action {
+	ADMIT,		/* the leg was opened in the meantime */
 	WOULD_BLOCK,
 	CONFIRM,
 	KEEP,
@@ -17,105 +16,107 @@ enum verdict {
 	FAIL,
 };
 
-static enum dnvme_fate fate(const struct dnvme_leg *leg)
+static enum dnvme_disposition dnvme_leg_disposition(const struct dnvme_leg *leg)
 {
-	return dnvme_fate(leg->dnvme->state, leg->state);
+	return dnvme_disposition(leg->dnvme->state, leg->state);
 }
 
 /*
- * A suspend waits for what is held, so that must go. Only a noflush suspend
- * takes it back, and what a fence holds must not come again even so.
+ * A suspend waits for held bios, so they must be failed or pushed back. Only a
+ * noflush suspend accepts a push-back. Bios held by a fence fail even then,
+ * because they must never be mapped again.
  */
-static bool must_fail(const struct dnvme_leg *leg)
+static bool dnvme_must_fail(const struct dnvme_leg *leg)
 {
 	const struct dnvme *d = leg->dnvme;
 
-	if (fate(leg) == DNVME_IS_FAILED || d->fails_all)
+	if (dnvme_leg_disposition(leg) == DNVME_IS_FAILED || d->fails_all)
 		return true;
-	if (fate(leg) == DNVME_IS_ADMITTED || d->suspending == DNVME_KEEP)
+	if (dnvme_leg_disposition(leg) == DNVME_IS_ADMITTED || d->suspending == DNVME_KEEP)
 		return false;
 	return d->suspending == DNVME_FAIL || !dnvme_state_keeps_held(d->state);
 }
 
 /*
- * Push-back is asked for only while dm core still has the suspend under way.
- * Once a suspend was interrupted, dm core would turn a push-back into an I/O
- * error: the bio is kept until presuspend_undo.
+ * Push back only while dm core still has the noflush suspend in progress. After
+ * an interrupted suspend, dm core would turn a push-back into an I/O error, so
+ * the bio stays held until presuspend_undo.
  */
-static bool may_push_back(const struct dnvme_leg *leg)
+static bool dnvme_may_push_back(const struct dnvme_leg *leg)
 {
 	const struct dnvme *d = leg->dnvme;
 
-	return fate(leg) == DNVME_IS_HELD && d->suspending == DNVME_PUSH_BACK &&
+	return dnvme_leg_disposition(leg) == DNVME_IS_HELD && d->suspending == DNVME_PUSH_BACK &&
 	       dm_noflush_suspending(d->ti);
 }
 
 /*
- * Only who does not poll can be told that it would block: dm core sends a
- * polled bio that comes back so again by itself, and looks at it once more when
- * it may be gone already (6.1 and 6.12, dm_io_complete()).
+ * BLK_STS_AGAIN is safe only for a bio that is not polled. dm core resubmits a
+ * polled bio that ends with this status, and then accesses it again when it may
+ * already be freed (dm_io_complete() in 6.1 and 6.12).
  */
-static bool may_say_would_block(const struct bio *bio)
+static bool dnvme_may_return_again(const struct bio *bio)
 {
 	return (bio->bi_opf & (REQ_NOWAIT | REQ_POLLED)) == REQ_NOWAIT;
 }
 
-static enum verdict judge(const struct dnvme_leg *leg, const struct bio *bio)
+static enum action dnvme_hold_decide(const struct dnvme_leg *leg, const struct bio *bio)
 {
-	if (!leg->shut && !dnvme_must_confirm(leg, bio))
+	if (!leg->closed && !dnvme_must_confirm(leg, bio))
 		return ADMIT;
-	if (must_fail(leg))
+	if (dnvme_must_fail(leg))
 		return FAIL;
-	if (may_say_would_block(bio))
+	if (dnvme_may_return_again(bio))
 		return WOULD_BLOCK;
-	if (!leg->shut)
+	if (!leg->closed)
 		return CONFIRM;
-	return may_push_back(leg) ? PUSH_BACK : KEEP;
+	return dnvme_may_push_back(leg) ? PUSH_BACK : KEEP;
 }
 
-/* For a work item to send it, where nobody polls and which may wait. */
-static struct bio *deferred(struct bio *bio)
+/* Prepare @bio for submission from a work item, which may block and does not poll. */
+static struct bio *dnvme_defer_bio(struct bio *bio)
 {
 	bio_clear_polled(bio);
 	bio->bi_opf &= ~REQ_NOWAIT;
 	return bio;
 }
 
-static void keep(struct dnvme_leg *leg, struct bio *bio)
+static void dnvme_hold_enqueue(struct dnvme_leg *leg, struct bio *bio)
 {
 	if (dnvme_break_order())
-		bio_list_add_head(&leg->held_bios, deferred(bio));
+		bio_list_add_head(&leg->held_bios, dnvme_defer_bio(bio));
 	else
-		bio_list_add(&leg->held_bios, deferred(bio));
+		bio_list_add(&leg->held_bios, dnvme_defer_bio(bio));
 	leg->held++;
-	leg->held_ever++;
+	leg->held_total++;
 }
 
 /*
- * The lease may have run out since the leg was released, or between two bios.
- * Returns the time, or 0 where nobody needs it.
+ * Read the clock and update the lease state, because the lease may have expired
+ * since the leg was released or since the previous bio. Returns the time, or 0
+ * if neither a lease nor idle_time needs it.
  */
-static s64 look(struct dnvme_leg *leg)
+static s64 dnvme_sample_clock(struct dnvme_leg *leg)
 {
 	const struct dnvme_lease *lease = &leg->dnvme->lease;
-	s64 now = lease->grain_ns ? dnvme_lease_now() : 0;
+	s64 now = lease->period_ns ? dnvme_lease_now() : 0;
 
 	if (lease->ns)
-		dnvme_lease_review(leg, now);
+		dnvme_lease_update(leg, now);
 	return now;
 }
 
-static void admit(struct dnvme_leg *leg, struct bio *bio, s64 now)
+static void dnvme_admit_bio(struct dnvme_leg *leg, struct bio *bio, s64 now)
 {
-	dnvme_lease_note_look(leg, now);
+	dnvme_lease_record_sample(leg, now);
 	dnvme_bio_io(bio)->sent_ns = now;
 	dnvme_bio_io(bio)->leg = leg;
 	dnvme_leg_count(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size);
 }
 
-static int carry_out(enum verdict verdict, struct bio *bio)
+static int dnvme_hold_finish(enum action action, struct bio *bio)
 {
-	switch (verdict) {
+	switch (action) {
 	case ADMIT:
 		return DM_MAPIO_REMAPPED;
 	case PUSH_BACK:
@@ -135,79 +136,82 @@ static int carry_out(enum verdict verdict, struct bio *bio)
 
 int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio)
 {
-	enum verdict verdict;
+	enum action action;
 	unsigned long flags;
 	s64 now;
 
 	dnvme_bio_io(bio)->leg = NULL;
 	dnvme_bio_io(bio)->arrived = jiffies;
 	spin_lock_irqsave(&leg->dnvme->lock, flags);
-	now = look(leg);
-	verdict = judge(leg, bio);
-	if (verdict == ADMIT)
-		admit(leg, bio, now);
-	else if (verdict == CONFIRM)
-		dnvme_confirm_read(leg, deferred(bio));
-	else if (verdict == KEEP)
-		keep(leg, bio);
+	now = dnvme_sample_clock(leg);
+	action = dnvme_hold_decide(leg, bio);
+	if (action == ADMIT)
+		dnvme_admit_bio(leg, bio, now);
+	else if (action == CONFIRM)
+		dnvme_confirm_read(leg, dnvme_defer_bio(bio));
+	else if (action == KEEP)
+		dnvme_hold_enqueue(leg, bio);
 	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
-	return carry_out(verdict, bio);
+	return dnvme_hold_finish(action, bio);
 }
 
-/* Makes the bio what it was when it was first sent. */
-static void rewind(struct dnvme_leg *leg, struct bio *bio)
+/* Restore @bio to its state at the first submission. */
+static void dnvme_restore_bio(struct dnvme_leg *leg, struct bio *bio)
 {
 	struct dnvme_io *io = dnvme_bio_io(bio);
 
 	bio->bi_bdev = leg->dev->bdev;
 	bio->bi_flags = io->flags;
-	/* Dropped if the leg had no cache just then. */
+	/* The block layer clears REQ_FUA if the leg had no write cache then. */
 	bio->bi_opf |= io->opf & REQ_FUA;
 	bio->bi_iter = io->iter;
 	bio->bi_status = BLK_STS_OK;
-	/* Used up by a layer below that split it. */
+	/* A lower layer that split the bio has consumed this count. */
 	atomic_set(&bio->__bi_remaining, 1);
 }
 
 int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio)
 {
 	struct dnvme *d = leg->dnvme;
-	int verdict = DM_ENDIO_INCOMPLETE;
+	int action = DM_ENDIO_INCOMPLETE;
 	unsigned long flags;
 
 	spin_lock_irqsave(&d->lock, flags);
 	if (!d->hold_on_error) {
-		dnvme_leg_leave(leg);
+		dnvme_leg_exit(leg);
 		spin_unlock_irqrestore(&d->lock, flags);
 		return DM_ENDIO_DONE;
 	}
 	dnvme_leg_apply(leg, DNVME_LEG_EV_ERROR);
-	dnvme_leg_shut(leg);
-	if (must_fail(leg)) {
-		verdict = DM_ENDIO_DONE;
-	} else if (may_push_back(leg)) {
-		verdict = DM_ENDIO_REQUEUE;
+	dnvme_leg_close(leg);
+	if (dnvme_must_fail(leg)) {
+		action = DM_ENDIO_DONE;
+	} else if (dnvme_may_push_back(leg)) {
+		action = DM_ENDIO_REQUEUE;
 	} else {
-		rewind(leg, bio);
-		keep(leg, bio);
+		dnvme_restore_bio(leg, bio);
+		dnvme_hold_enqueue(leg, bio);
 	}
 	/*
-	 * Held before it leaves, or a fence could find neither and be opened
-	 * again; and all under the lock, for once the bio can be failed the
-	 * target may go away. What a release had not issued yet must not keep a
-	 * suspend waiting: the work sees to that.
+	 * Hold the bio before it exits the leg. Otherwise a fence could see it
+	 * neither in flight nor held, and the gate could be opened again. Do
+	 * everything under the lock, because the target may be destroyed as
+	 * soon as the bio can be failed.
+	 *
+	 * Bios that a release has not submitted yet must not block a suspend.
+	 * The release work takes care of them.
 	 */
 	if (leg->held)
 		queue_work(dnvme_wq, &d->release_work);
 	dnvme_event_raise(d);
-	dnvme_leg_leave(leg);
+	dnvme_leg_exit(leg);
 	spin_unlock_irqrestore(&d->lock, flags);
-	return verdict;
+	return action;
 }
 
 int dnvme_hold_on_error(struct dnvme *d)
 {
-	if (!d->repeats)
+	if (!d->can_retry)
 		return -EINVAL;
 	spin_lock_irq(&d->lock);
 	d->hold_on_error = true;
@@ -242,27 +246,27 @@ void dnvme_held_take_all(struct dnvme *d, struct bio_list *bios)
 		dnvme_held_take(leg, bios);
 }
 
-bool dnvme_held_review(struct dnvme *d, struct dnvme_leaving *leaving)
+bool dnvme_held_reconcile(struct dnvme *d, struct dnvme_completions *done)
 {
 	struct dnvme_leg *leg;
 	bool release = false;
 
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
-		if (fate(leg) != DNVME_IS_ADMITTED)
-			dnvme_leg_shut(leg);
+		if (dnvme_leg_disposition(leg) != DNVME_IS_ADMITTED)
+			dnvme_leg_close(leg);
 		else if (leg->held)
 			release = true;
 		else
-			dnvme_leg_unshut(leg);
-		if (must_fail(leg))
-			dnvme_held_take(leg, &leaving->failing);
-		else if (may_push_back(leg))
-			dnvme_held_take(leg, &leaving->returning);
+			dnvme_leg_open(leg);
+		if (dnvme_must_fail(leg))
+			dnvme_held_take(leg, &done->failing);
+		else if (dnvme_may_push_back(leg))
+			dnvme_held_take(leg, &done->requeue);
 	}
 	return release;
 }
 
-static unsigned int fail(struct dnvme *d, struct bio_list *bios)
+static unsigned int dnvme_fail_bios(struct dnvme *d, struct bio_list *bios)
 {
 	unsigned int failed = 0;
 	struct bio *bio;
@@ -276,7 +280,7 @@ static unsigned int fail(struct dnvme *d, struct bio_list *bios)
 	return failed;
 }
 
-static void reverse(struct bio_list *bios)
+static void dnvme_reverse_bios(struct bio_list *bios)
 {
 	struct bio_list forward = *bios;
 	struct bio *bio;
@@ -287,93 +291,94 @@ static void reverse(struct bio_list *bios)
 }
 
 /*
- * The newest first, because dm core puts each at the head of its list. The loop
- * does not yield: dm core's worker would take the newest bio away and bring it
- * back behind the rest. Preemption may still cause that, which is harmless,
- * because all these bios are in flight at the same time.
+ * Push back the newest bio first, because dm core adds each bio to the head of
+ * its list. The loop does not yield: dm core's worker would take the newest bio
+ * and return it behind the others. Preemption can still cause that reordering.
+ * It is harmless, because all these bios are in flight at the same time.
  */
-static void push_back(struct bio_list *bios)
+static void dnvme_push_back_bios(struct bio_list *bios)
 {
 	struct bio *bio;
 
-	reverse(bios);
+	dnvme_reverse_bios(bios);
 	while ((bio = bio_list_pop(bios))) {
 		bio->bi_status = BLK_STS_DM_REQUEUE;
 		bio_endio(bio);
 	}
 }
 
-unsigned int dnvme_held_let_go(struct dnvme *d, struct dnvme_leaving *leaving)
+unsigned int dnvme_held_complete(struct dnvme *d, struct dnvme_completions *done)
 {
-	push_back(&leaving->returning);
-	return fail(d, &leaving->failing);
+	dnvme_push_back_bios(&done->requeue);
+	return dnvme_fail_bios(d, &done->failing);
 }
 
 /*
- * A flush is a write without sectors. Not by dm_start_time_ns_from_clone(): that
- * begins anew every 71 minutes.
+ * Check write_ttl_ms. A flush is a write without sectors and never expires.
+ * dm_start_time_ns_from_clone() is not used, because it wraps every 71 minutes.
  */
-static bool is_too_old(const struct dnvme *d, struct bio *bio)
+static bool dnvme_write_expired(const struct dnvme *d, struct bio *bio)
 {
 	return d->write_ttl && op_is_write(bio_op(bio)) && bio_sectors(bio) &&
 	       jiffies - dnvme_bio_io(bio)->arrived > d->write_ttl;
 }
 
 /*
- * Takes the oldest held bio that may be sent, and those that must not be sent
- * any more to @failing; opens the leg behind the last.
+ * Dequeue the oldest held bio that may be submitted. Expired writes are moved
+ * to @failing, and reads that need confirmation to leg->unconfirmed. When the
+ * list is empty, open the leg and return NULL.
  */
-static struct bio *next_held(struct dnvme_leg *leg, struct bio_list *failing)
+static struct bio *dnvme_next_held(struct dnvme_leg *leg, struct bio_list *failing)
 {
 	struct bio *bio;
 
 	while ((bio = bio_list_pop(&leg->held_bios))) {
 		leg->held--;
-		if (is_too_old(leg->dnvme, bio))
+		if (dnvme_write_expired(leg->dnvme, bio))
 			bio_list_add(failing, bio);
 		else if (dnvme_must_confirm(leg, bio))
 			dnvme_confirm_read(leg, bio);
 		else
 			return bio;
 	}
-	dnvme_leg_unshut(leg);
+	dnvme_leg_open(leg);
 	return NULL;
 }
 
-/* Takes it as admitted. */
-static struct bio *next_released(struct dnvme_leg *leg, struct bio_list *failing)
+/* Dequeue and admit the next bio to submit. Returns NULL if there is none. */
+static struct bio *dnvme_admit_next(struct dnvme_leg *leg, struct bio_list *failing)
 {
-	s64 now = look(leg);
+	s64 now = dnvme_sample_clock(leg);
 	struct bio *bio;
 
 	lockdep_assert_held(&leg->dnvme->lock);
-	if (fate(leg) != DNVME_IS_ADMITTED)
+	if (dnvme_leg_disposition(leg) != DNVME_IS_ADMITTED)
 		return NULL;
-	bio = dnvme_take_confirmed(leg) ?: next_held(leg, failing);
+	bio = dnvme_take_confirmed(leg) ?: dnvme_next_held(leg, failing);
 	if (bio)
-		admit(leg, bio, now);
+		dnvme_admit_bio(leg, bio, now);
 	return bio;
 }
 
-/* A bio that came back once has lost its cgroup on the way. */
-static void issue(struct bio *bio)
+/* A bio that has completed once has lost its cgroup association. */
+static void dnvme_submit_held(struct bio *bio)
 {
 	bio_associate_blkg(bio);
 	submit_bio_noacct(bio);
 }
 
-static void release_leg(struct dnvme *d, struct dnvme_leg *leg)
+static void dnvme_release_leg(struct dnvme *d, struct dnvme_leg *leg)
 {
 	struct bio_list failing = BIO_EMPTY_LIST;
 	struct bio *bio;
 
 	do {
 		spin_lock_irq(&d->lock);
-		bio = next_released(leg, &failing);
+		bio = dnvme_admit_next(leg, &failing);
 		spin_unlock_irq(&d->lock);
 		if (bio)
-			issue(bio);
-		fail(d, &failing);
+			dnvme_submit_held(bio);
+		dnvme_fail_bios(d, &failing);
 		cond_resched();
 	} while (bio);
 }
@@ -381,28 +386,28 @@ static void release_leg(struct dnvme *d, struct dnvme_leg *leg)
 void dnvme_release_work(struct work_struct *work)
 {
 	struct dnvme *d = container_of(work, struct dnvme, release_work);
-	struct dnvme_leaving leaving = DNVME_NONE_LEAVING;
+	struct dnvme_completions done = DNVME_COMPLETIONS_INIT;
 	struct dnvme_leg *leg;
 
 	spin_lock_irq(&d->lock);
-	dnvme_held_review(d, &leaving);
+	dnvme_held_reconcile(d, &done);
 	spin_unlock_irq(&d->lock);
-	if (dnvme_held_let_go(d, &leaving))
+	if (dnvme_held_complete(d, &done))
 		dnvme_event_raise(d);
 
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++)
-		release_leg(d, leg);
+		dnvme_release_leg(d, leg);
 }
 
 void dnvme_hold_suspend(struct dnvme *d, bool noflush)
 {
-	struct dnvme_leaving leaving = DNVME_NONE_LEAVING;
+	struct dnvme_completions done = DNVME_COMPLETIONS_INIT;
 
 	spin_lock_irq(&d->lock);
 	d->suspending = noflush ? DNVME_PUSH_BACK : DNVME_FAIL;
-	dnvme_held_review(d, &leaving);
+	dnvme_held_reconcile(d, &done);
 	spin_unlock_irq(&d->lock);
-	dnvme_held_let_go(d, &leaving);
+	dnvme_held_complete(d, &done);
 }
 
 void dnvme_hold_resume(struct dnvme *d)

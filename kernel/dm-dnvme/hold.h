@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Held bios. Those of a leg leave in order of arrival, and one that arrives
- * while others are leaving queues behind them:
+ * Held bios. The bios of a leg are released in order of arrival. A bio that
+ * arrives during a release queues behind them.
  *
  *	release:	H1 H2 release S1 H3 S2 S3 A4 S4
  *	stopped:	H1 H2 release S1 hold H3 ... release S2 S3
@@ -11,65 +11,78 @@
  *	on error:	A1 S1 E1 H1 H2 release S1 S2
  *	later:		A1 S1 E1 X1 A2 S2 hold_on_error E2 H2
  *
- * (tokens as in gate.h; E is a return with an error, ' marks what is pushed back
- * to dm core, which puts each at the head of its own list). Bios of different
- * legs never touch the same block, so there is a list for each leg.
+ * The tokens are those of gate.h, followed by the number of the bio. E is a
+ * completion with an error. An apostrophe marks a bio that is pushed back to dm
+ * core, which adds it to the head of its own list.
+ *
+ * Bios of different legs never overlap, so each leg has its own list.
  */
 #ifndef DNVME_HOLD_H
 #define DNVME_HOLD_H
 
 #include "dnvme.h"
 
-/* What a change takes from the legs, to be completed when dnvme->lock is free. */
-struct dnvme_leaving {
+/* Bios removed from the legs, to be completed after dnvme->lock is dropped. */
+struct dnvme_completions {
 	struct bio_list failing;
-	struct bio_list returning;	/* to dm core, in a noflush suspend */
+	struct bio_list requeue;	/* to dm core, in a noflush suspend */
 };
 
-#define DNVME_NONE_LEAVING \
-	{ .failing = BIO_EMPTY_LIST, .returning = BIO_EMPTY_LIST }
+#define DNVME_COMPLETIONS_INIT \
+	{ .failing = BIO_EMPTY_LIST, .requeue = BIO_EMPTY_LIST }
 
-/* Takes a bio whose leg was shut a moment ago, or a read to confirm. Returns a DM_MAPIO_*. */
+/*
+ * Slow path for a bio that found its leg closed, or for a read that needs
+ * confirmation. Returns a DM_MAPIO_* value.
+ */
 int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio);
 
-/* Takes an admitted bio that came back with an error; it leaves. Returns a DM_ENDIO_*. */
+/*
+ * Handle an admitted bio that completed with an error. The bio is no longer in
+ * flight afterwards. Returns a DM_ENDIO_* value.
+ */
 int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio);
 
 /*
- * Holds what comes back with an error from now on, also what is below already.
- * Returns -EINVAL if the table has neither hold_on_error nor hold_on_error_later.
+ * From now on, hold bios that complete with an error, including those already
+ * in flight. Returns -EINVAL if the table has neither hold_on_error nor
+ * hold_on_error_later.
  */
 int dnvme_hold_on_error(struct dnvme *d);
 
-/* How many bios the whole target holds. With dnvme->lock held. */
+/* Number of held bios on all legs. The caller holds dnvme->lock. */
 unsigned int dnvme_held(const struct dnvme *d);
 
-/* Moves every held bio of a leg, or of all, to @bios. With dnvme->lock held. */
+/*
+ * Move the held bios of one leg, or of all legs, to @bios. The caller holds
+ * dnvme->lock.
+ */
 void dnvme_held_take(struct dnvme_leg *leg, struct bio_list *bios);
 void dnvme_held_take_all(struct dnvme *d, struct bio_list *bios);
 
 /*
- * Brings every leg in line with its state and the target's: shuts it, lets it
- * admit, or moves what it must not keep to @leaving. Says whether there is
- * something for the release work. With dnvme->lock held.
+ * Close or open each leg according to its state and that of the target, and
+ * move bios that must not stay held to @done. Returns true if the release work
+ * has bios to submit. The caller holds dnvme->lock.
  */
-bool dnvme_held_review(struct dnvme *d, struct dnvme_leaving *leaving);
+bool dnvme_held_reconcile(struct dnvme *d, struct dnvme_completions *done);
 
 /*
- * Completes what leaves: with an I/O error and a line in the log, or back to dm
- * core. Returns how many bios failed.
+ * Push back or fail the bios in @done, and log the failures. Returns the number
+ * of failed bios. The caller must not hold dnvme->lock.
  */
-unsigned int dnvme_held_let_go(struct dnvme *d, struct dnvme_leaving *leaving);
+unsigned int dnvme_held_complete(struct dnvme *d, struct dnvme_completions *done);
 
 /*
- * Lets go what legs must not keep, issues what is held on those that may admit,
- * then lets them: also for whoever changed a leg where no bio may be completed.
+ * Complete the bios that must not stay held. Then, on each leg that may admit,
+ * submit the held bios and open the leg. Code that changes the state of a leg
+ * in a context where it cannot complete bios also queues this work.
  */
 void dnvme_release_work(struct work_struct *work);
 
-/* A suspend begins: nothing may stay held. */
+/* A suspend begins: fail or push back the held bios. */
 void dnvme_hold_suspend(struct dnvme *d, bool noflush);
-/* It is over, or was given up. */
+/* The suspend has ended or was aborted: hold bios again. */
 void dnvme_hold_resume(struct dnvme *d);
 
 #endif /* DNVME_HOLD_H */

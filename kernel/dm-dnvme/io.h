@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The way of a bio: aimed at its leg, admitted or held, counted when it returns.
+ * The I/O path: remap a bio to its leg, admit or hold it, and count its
+ * completion.
  */
 #ifndef DNVME_IO_H
 #define DNVME_IO_H
@@ -10,8 +11,8 @@
 struct dm_target;
 struct dnvme;
 
-/* Set once everything else of the target is. */
-blk_opf_t dnvme_special(const struct dnvme *d);
+/* Compute d->slow_flags. d->write_flags must already be set. */
+blk_opf_t dnvme_slow_path_flags(const struct dnvme *d);
 
 int dnvme_map(struct dm_target *ti, struct bio *bio);
 int dnvme_end_io(struct dm_target *ti, struct bio *bio, blk_status_t *error);

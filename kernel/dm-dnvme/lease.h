@@ -1,42 +1,45 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The lease: a leg is valid until the submission of its last success + lease_ms.
- * Past that nothing is admitted, reads neither, until a success says that it is
- * valid again.
+ * The lease, which implements invariant 5. A leg is valid for lease_ms after
+ * the submission of its last successful I/O. After that it admits no bio, not
+ * even a read, until another success renews the lease.
  *
- *	renewed:	A(t1) S C	valid until t1 + lease
- *	late:		A(t1) S ... C	C after t1 + lease renews nothing
- *	expired:	E H1 H2 P(t) C S1 S2	P is a probe
+ *	renewed:	A(t1) S C		valid until t1 + lease
+ *	late:		A(t1) S ... C		C after t1 + lease does not renew
+ *	expired:	E H1 H2 P(t) C S1 S2
  *
- * (tokens as in gate.h; E is the expiry.) What counts as success is
+ * The tokens are those of gate.h. E is the expiry and P is a probe, which reads
+ * one block. The option "probe" determines what counts as a success:
  *
- * without probe:	any bio of the leg, and while there is none a small read of
- *			the leg, each lease_ms / 3;
- * with probe <dev>...:	a small read of every one of these devices, each
- *			lease_ms / 3. The bios of the leg prove nothing here: a
- *			read that a mirror answers from one half says nothing of
- *			the other.
+ * - Without it, any successful bio of the leg counts. An idle leg is probed
+ *   every lease_ms / 3.
+ * - With "probe <dev>...", every listed device is probed every lease_ms / 3,
+ *   and all must succeed. Bios of the leg do not count, because a mirror may
+ *   serve a read from one member while another is unreachable.
  *
- * For such a small read a medium error counts as well: it has passed every gate.
+ * A probe that ends with a medium error counts as a success, because it has
+ * passed every gate.
  *
- * A probe is in flight on its leg like any bio: a fence waits for it, and none
- * is sent through a gate that is held or fenced, nor while it is suspended.
+ * A probe is in flight on its leg like any bio, so a fence waits for it. No
+ * probe is sent while the gate is held, fenced or suspended.
  *
- * The clock is CLOCK_BOOTTIME; jiffies stand still for a moment after a pause of
- * the machine, just when it matters. Reading it for each bio would cost more than
- * all else in the way of a bio. So a look at it is good for a grain of the lease,
- * which the processor's cycle counter measures, if the lease covers the grain:
+ * The clock is CLOCK_BOOTTIME. Jiffies are unsuitable, because they lag briefly
+ * after the machine was paused, which is when the lease matters. Reading the
+ * clock for each bio would cost more than the rest of the I/O path. A clock
+ * sample is therefore reused for one sampling period, measured with the CPU
+ * cycle counter, provided that the lease covers the whole period:
  *
- *	look at t	t + grain <= renewed + lease	and then, until t + grain
- *	A A A A		are admitted as sent at t
+ *	sample at t	requires t + period <= renewed + lease
+ *	A A A A		until t + period, bios count as submitted at t
  *
- * That makes the lease run shorter by up to two grains, never longer. Without a
- * counter that all processors share and that never stops each bio looks. Write
- * safety rests on no clock: see gate.h. Nor need that of reads: see confirm.h.
+ * This shortens the lease by up to two periods and never extends it. If the
+ * cycle counter is not synchronized across CPUs or may stop, every bio reads
+ * the clock. Write safety does not depend on a clock (see gate.h), and with
+ * confirm_reads neither does read safety (see below).
  *
- * The same looks tell with idle_time, without any lease, since when nothing has
- * been admitted. Whoever holds a lease that is renewed through this gate has
- * renewed it before that.
+ * The option idle_time uses the same samples, with or without a lease, to
+ * report how long no bio has been admitted. A lease that is renewed through
+ * this gate was last renewed before that interval.
  */
 #ifndef DNVME_LEASE_H
 #define DNVME_LEASE_H
@@ -58,40 +61,88 @@ static inline bool dnvme_lease_covers(const struct dnvme_leg *leg, s64 now)
 	return !ns || now - READ_ONCE(leg->renewed_ns) <= ns || dnvme_break_lease();
 }
 
-/* For what is no bio and so has no stamp. */
+/* Check the lease for a request that is not a bio and has no timestamp. */
 static inline bool dnvme_lease_valid(const struct dnvme_leg *leg)
 {
 	return !leg->dnvme->lease.ns || dnvme_lease_covers(leg, dnvme_lease_now());
 }
 
-/* Moves the leg to or from EXPIRED if its lease says so. With dnvme->lock held. */
-void dnvme_lease_review(struct dnvme_leg *leg, s64 now);
+/* Expire or renew @leg according to its lease. The caller holds dnvme->lock. */
+void dnvme_lease_update(struct dnvme_leg *leg, s64 now);
 
-/* A bio submitted at @sent_ns, after leg->renew_after_ns, has succeeded. */
-void dnvme_lease_prolong(struct dnvme_leg *leg, s64 sent_ns);
+/*
+ * Renew the lease: a bio submitted at @sent_ns, which is later than
+ * leg->renew_after_ns, has succeeded.
+ */
+void dnvme_lease_renew(struct dnvme_leg *leg, s64 sent_ns);
 
-/* Something is admitted, after a look at the clock that said @now. */
-void dnvme_lease_note_look(struct dnvme_leg *leg, s64 now);
+/* Record that a bio is being admitted with the clock sample @now. */
+void dnvme_lease_record_sample(struct dnvme_leg *leg, s64 now);
 
-/* The last look is too old, or the leg is shut: says whether it admits. */
-bool dnvme_lease_look(struct dnvme_leg *leg);
+/*
+ * Slow path for an outdated clock sample or a closed leg. Returns true if the
+ * leg admits bios.
+ */
+bool dnvme_lease_check(struct dnvme_leg *leg);
 
-/* For how long at least no leg has admitted anything; 0 if nobody looks. */
+/*
+ * Lower bound of the time since any leg admitted a bio. Returns 0 if the target
+ * has neither a lease nor idle_time.
+ */
 u64 dnvme_idle_ms(const struct dnvme *d);
 
-/* Looks at once at what there is to probe. With dnvme->lock held. */
+/* Run the lease timer now. The caller holds dnvme->lock. */
 void dnvme_lease_kick(struct dnvme *d);
 
-/* Sends the probes that are due, or that reads wait for. With dnvme->lock held. */
-void dnvme_lease_probe(struct dnvme *d);
-
-/* Opens the devices to probe. Returns 0, or an errno with ti->error set. */
+/*
+ * Set up the lease and open the probe devices. Returns 0, or a negative errno
+ * with ti->error set.
+ */
 int dnvme_lease_init(struct dnvme *d);
-/* Also after an init that failed or was never called. */
+/* Safe to call if dnvme_lease_init() failed or was never called. */
 void dnvme_lease_exit(struct dnvme *d);
 
-/* Begins probing; ends it, and waits for the probes below. Either may sleep. */
+/* Start probing, or stop it and wait for the probes in flight. Both may sleep. */
 void dnvme_lease_start(struct dnvme *d);
 void dnvme_lease_stop(struct dnvme *d);
+
+/*
+ * confirm_reads prevents stale reads without relying on a clock.
+ *
+ * A machine that was paused together with its clock considers its lease valid,
+ * although a new owner may have waited for the lease to expire and written
+ * since. Before writing, the new owner has fenced one of the probed devices. A
+ * read is therefore admitted only after every probed device has completed a
+ * probe that was sent after the read arrived. The clock serves only to order
+ * these two events. Raft's ReadIndex works in the same way (Ongaro, "Consensus:
+ * Bridging Theory and Practice", 2014, section 6.4).
+ *
+ *	confirmed:	H1 P C S1			1 is a read; writes do not wait
+ *	in rounds:	H1 H2 H3 P C S1 P C S2 S3	the first P was sent before H2
+ *	unconfirmed:	H1 P E H2 P C S2 P C S1		2 is a write
+ *	fenced:		H1 F P C X1
+ *
+ * "P E" is a failed probe, which expires the lease. Reads wait on
+ * leg->unconfirmed only while their leg admits bios, and count as neither held
+ * nor in flight. When the leg closes they are held like any other bio, and a
+ * release returns them to leg->unconfirmed.
+ */
+
+static inline bool dnvme_must_confirm(const struct dnvme_leg *leg, const struct bio *bio)
+{
+	return leg->dnvme->lease.confirms && bio_op(bio) == REQ_OP_READ && !dnvme_break_lease();
+}
+
+/*
+ * Queue a read for confirmation and start a round of probes, unless one is in
+ * progress. The caller holds dnvme->lock.
+ */
+void dnvme_confirm_read(struct dnvme_leg *leg, struct bio *bio);
+
+/*
+ * Dequeue the oldest read if it is confirmed, or return NULL. The caller holds
+ * dnvme->lock.
+ */
+struct bio *dnvme_take_confirmed(struct dnvme_leg *leg);
 
 #endif /* DNVME_LEASE_H */

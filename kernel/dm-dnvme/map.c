@@ -6,10 +6,11 @@
 #include "map.h"
 
 /*
- * Divides a chunk number: returns the row, leaves the leg in @leg. The shift
- * saves the common counts a 64-bit division for each I/O.
+ * Divide a chunk number by the number of legs. Returns the row and stores the
+ * leg in @leg. The shift avoids a 64-bit division per I/O for common leg
+ * counts.
  */
-static sector_t split_chunk(const struct dnvme_geometry *geo, sector_t chunk, u32 *leg)
+static sector_t dnvme_split_chunk(const struct dnvme_geometry *geo, sector_t chunk, u32 *leg)
 {
 	if (geo->legs_shift >= 0) {
 		*leg = chunk & (geo->nr_legs - 1);
@@ -29,28 +30,28 @@ void dnvme_geometry_init(struct dnvme_geometry *geo, u32 nr_legs,
 	geo->leg_len = nr_legs ? div_u64(len, nr_legs) : 0;
 }
 
-struct dnvme_spot dnvme_map_sector(const struct dnvme_geometry *geo, sector_t sector)
+struct dnvme_location dnvme_map_sector(const struct dnvme_geometry *geo, sector_t sector)
 {
 	sector_t offset = sector & (geo->chunk_sectors - 1);
-	struct dnvme_spot spot;
+	struct dnvme_location loc;
 	sector_t row;
 
-	row = split_chunk(geo, sector >> geo->chunk_shift, &spot.leg);
-	spot.sector = (row << geo->chunk_shift) + offset;
-	return spot;
+	row = dnvme_split_chunk(geo, sector >> geo->chunk_shift, &loc.leg);
+	loc.sector = (row << geo->chunk_shift) + offset;
+	return loc;
 }
 
-/* The first sector on @leg that belongs to @sector of the target or a later one. */
-static sector_t leg_sector_from(const struct dnvme_geometry *geo, u32 leg, sector_t sector)
+/* Return the first sector on @leg that maps to target sector @sector or later. */
+static sector_t dnvme_leg_sector_from(const struct dnvme_geometry *geo, u32 leg, sector_t sector)
 {
-	struct dnvme_spot spot = dnvme_map_sector(geo, sector);
+	struct dnvme_location loc = dnvme_map_sector(geo, sector);
 	sector_t row;
 
-	if (spot.leg == leg)
-		return spot.sector;
+	if (loc.leg == leg)
+		return loc.sector;
 
-	row = spot.sector >> geo->chunk_shift;
-	if (leg < spot.leg)
+	row = loc.sector >> geo->chunk_shift;
+	if (leg < loc.leg)
 		row++;
 	return row << geo->chunk_shift;
 }
@@ -60,7 +61,7 @@ struct dnvme_extent dnvme_map_range(const struct dnvme_geometry *geo, u32 leg,
 {
 	struct dnvme_extent extent;
 
-	extent.start = leg_sector_from(geo, leg, start);
-	extent.len = leg_sector_from(geo, leg, start + len) - extent.start;
+	extent.start = dnvme_leg_sector_from(geo, leg, start);
+	extent.len = dnvme_leg_sector_from(geo, leg, start + len) - extent.start;
 	return extent;
 }

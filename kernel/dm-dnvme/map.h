@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Where a sector of the target lies: pure arithmetic, no device.
+ * Stripe arithmetic. These functions access no device.
  *
- * Chunks are dealt out to the legs in turn:
+ * Chunks are assigned to the legs round-robin:
  *
  *	target	|0    |1    |2    |3    |4    |5    |
  *	leg 0	|0    |3    |
@@ -19,11 +19,11 @@ struct dnvme_geometry {
 	u32 nr_legs;
 	u32 chunk_sectors;	/* a power of two */
 	u8 chunk_shift;
-	s8 legs_shift;		/* -1: nr_legs is no power of two */
+	s8 legs_shift;		/* -1 if nr_legs is not a power of two */
 	sector_t leg_len;
 };
 
-struct dnvme_spot {
+struct dnvme_location {
 	u32 leg;
 	sector_t sector;	/* relative to the leg's offset */
 };
@@ -36,10 +36,10 @@ struct dnvme_extent {
 void dnvme_geometry_init(struct dnvme_geometry *geo, u32 nr_legs,
 			 u32 chunk_sectors, sector_t len);
 
-/* Where @sector, relative to the target's start, lies. */
-struct dnvme_spot dnvme_map_sector(const struct dnvme_geometry *geo, sector_t sector);
+/* Map @sector, relative to the start of the target, to a leg and a sector on it. */
+struct dnvme_location dnvme_map_sector(const struct dnvme_geometry *geo, sector_t sector);
 
-/* The part of [@start, @start + @len) that lies on @leg; it may be empty. */
+/* Return the part of [@start, @start + @len) that is on @leg. It may be empty. */
 struct dnvme_extent dnvme_map_range(const struct dnvme_geometry *geo, u32 leg,
 				    sector_t start, sector_t len);
 

@@ -14,12 +14,15 @@
 struct option_row {
 	const char *name;
 	unsigned int nr_args;
-	/* Returns how many words beyond nr_args it took, or an errno with *error. */
+	/*
+	 * Returns the number of words consumed beyond nr_args, or a negative
+	 * errno with *error set.
+	 */
 	int (*parse)(const struct option_row *row, struct dnvme_options *opts,
 		     unsigned int argc, char **args, char **error);
 	unsigned int (*emit)(const struct option_row *row, const struct dnvme_options *opts,
 			     char *result, unsigned int maxlen);
-	/* Of an option that is a number of milliseconds: where it is kept, and its range. */
+	/* For options in milliseconds: the offset of the field, and its range. */
 	size_t ms;
 	u32 min;
 	u32 max;
@@ -42,14 +45,14 @@ int dnvme_parse_u64(const char *word, u64 *value)
 	return kstrtou64(word, 10, value) ? -EINVAL : 0;
 }
 
-static int parse_nothing(const struct option_row *row, struct dnvme_options *opts,
-			 unsigned int argc, char **args, char **error)
+static int dnvme_parse_flag(const struct option_row *row, struct dnvme_options *opts,
+			    unsigned int argc, char **args, char **error)
 {
 	return 0;
 }
 
-static int parse_ms(const struct option_row *row, struct dnvme_options *opts,
-		    unsigned int argc, char **args, char **error)
+static int dnvme_parse_ms(const struct option_row *row, struct dnvme_options *opts,
+			  unsigned int argc, char **args, char **error)
 {
 	u32 *ms = (void *)opts + row->ms;
 	u64 value;
@@ -62,8 +65,8 @@ static int parse_ms(const struct option_row *row, struct dnvme_options *opts,
 	return 0;
 }
 
-static unsigned int emit_ms(const struct option_row *row, const struct dnvme_options *opts,
-			    char *result, unsigned int maxlen)
+static unsigned int dnvme_emit_ms(const struct option_row *row, const struct dnvme_options *opts,
+				  char *result, unsigned int maxlen)
 {
 	const u32 *ms = (const void *)opts + row->ms;
 	unsigned int sz = 0;
@@ -72,18 +75,18 @@ static unsigned int emit_ms(const struct option_row *row, const struct dnvme_opt
 	return sz;
 }
 
-static int parse_probe(const struct option_row *row, struct dnvme_options *opts,
-		       unsigned int argc, char **args, char **error)
+static int dnvme_parse_probe(const struct option_row *row, struct dnvme_options *opts,
+			     unsigned int argc, char **args, char **error)
 {
 	unsigned int i;
 	u64 nr;
 
 	if (dnvme_parse_u64(args[0], &nr) || nr < 1 || nr > DNVME_PROBES_MAX) {
-		*error = "probe wants a number of devices from 1 to 64";
+		*error = "probe needs a device count from 1 to 64";
 		return -EINVAL;
 	}
 	if (argc < 1 + nr) {
-		*error = "probe has fewer devices than announced";
+		*error = "probe lists fewer devices than its count";
 		return -EINVAL;
 	}
 	opts->nr_probes = nr;
@@ -92,8 +95,8 @@ static int parse_probe(const struct option_row *row, struct dnvme_options *opts,
 	return nr;
 }
 
-static unsigned int emit_probe(const struct option_row *row, const struct dnvme_options *opts,
-			       char *result, unsigned int maxlen)
+static unsigned int dnvme_emit_probe(const struct option_row *row, const struct dnvme_options *opts,
+				     char *result, unsigned int maxlen)
 {
 	unsigned int i, sz = 0;
 
@@ -103,8 +106,8 @@ static unsigned int emit_probe(const struct option_row *row, const struct dnvme_
 	return sz;
 }
 
-static int parse_mode(const struct option_row *row, struct dnvme_options *opts,
-		      unsigned int argc, char **args, char **error)
+static int dnvme_parse_mode(const struct option_row *row, struct dnvme_options *opts,
+			    unsigned int argc, char **args, char **error)
 {
 	unsigned int i;
 
@@ -118,8 +121,8 @@ static int parse_mode(const struct option_row *row, struct dnvme_options *opts,
 	return -EINVAL;
 }
 
-static unsigned int emit_mode(const struct option_row *row, const struct dnvme_options *opts,
-			      char *result, unsigned int maxlen)
+static unsigned int dnvme_emit_mode(const struct option_row *row, const struct dnvme_options *opts,
+				    char *result, unsigned int maxlen)
 {
 	unsigned int i, sz = 0;
 
@@ -129,8 +132,8 @@ static unsigned int emit_mode(const struct option_row *row, const struct dnvme_o
 	return sz;
 }
 
-static int parse_block_size(const struct option_row *row, struct dnvme_options *opts,
-			    unsigned int argc, char **args, char **error)
+static int dnvme_parse_block_size(const struct option_row *row, struct dnvme_options *opts,
+				  unsigned int argc, char **args, char **error)
 {
 	u64 bytes;
 
@@ -143,8 +146,9 @@ static int parse_block_size(const struct option_row *row, struct dnvme_options *
 	return 0;
 }
 
-static unsigned int emit_block_size(const struct option_row *row, const struct dnvme_options *opts,
-				    char *result, unsigned int maxlen)
+static unsigned int dnvme_emit_block_size(const struct option_row *row,
+					  const struct dnvme_options *opts, char *result,
+					  unsigned int maxlen)
 {
 	unsigned int sz = 0;
 
@@ -157,25 +161,26 @@ static unsigned int emit_block_size(const struct option_row *row, const struct d
 	#_field " must be a number from " __stringify(_min) " to " __stringify(_max)
 
 static const struct option_row rows[DNVME_NR_OPTIONS] = {
-	[DNVME_OPTION_HOLD_ON_ERROR] = { DNVME_OPT_HOLD_ON_ERROR, 0, parse_nothing },
-	[DNVME_OPTION_HOLD_ON_ERROR_LATER] = { DNVME_OPT_HOLD_ON_ERROR_LATER, 0, parse_nothing },
-	[DNVME_OPTION_PASS_MEDIUM_ERRORS] = { DNVME_OPT_PASS_MEDIUM_ERRORS, 0, parse_nothing },
-	[DNVME_OPTION_WRITE_THROUGH] = { DNVME_OPT_WRITE_THROUGH, 0, parse_nothing },
-	[DNVME_OPTION_LEASE_MS] = { DNVME_OPT_LEASE_MS, 1, parse_ms, emit_ms,
+	[DNVME_OPTION_HOLD_ON_ERROR] = { DNVME_OPT_HOLD_ON_ERROR, 0, dnvme_parse_flag },
+	[DNVME_OPTION_HOLD_ON_ERROR_LATER] = { DNVME_OPT_HOLD_ON_ERROR_LATER, 0, dnvme_parse_flag },
+	[DNVME_OPTION_PASS_MEDIUM_ERRORS] = { DNVME_OPT_PASS_MEDIUM_ERRORS, 0, dnvme_parse_flag },
+	[DNVME_OPTION_WRITE_THROUGH] = { DNVME_OPT_WRITE_THROUGH, 0, dnvme_parse_flag },
+	[DNVME_OPTION_LEASE_MS] = { DNVME_OPT_LEASE_MS, 1, dnvme_parse_ms, dnvme_emit_ms,
 		MS_RANGE(lease_ms, DNVME_LEASE_MS_MIN, DNVME_LEASE_MS_MAX) },
-	[DNVME_OPTION_PROBE] = { DNVME_OPT_PROBE, 1, parse_probe, emit_probe },
-	[DNVME_OPTION_CONFIRM_READS] = { DNVME_OPT_CONFIRM_READS, 0, parse_nothing },
-	[DNVME_OPTION_WRITE_TTL_MS] = { DNVME_OPT_WRITE_TTL_MS, 1, parse_ms, emit_ms,
+	[DNVME_OPTION_PROBE] = { DNVME_OPT_PROBE, 1, dnvme_parse_probe, dnvme_emit_probe },
+	[DNVME_OPTION_CONFIRM_READS] = { DNVME_OPT_CONFIRM_READS, 0, dnvme_parse_flag },
+	[DNVME_OPTION_WRITE_TTL_MS] = { DNVME_OPT_WRITE_TTL_MS, 1, dnvme_parse_ms, dnvme_emit_ms,
 		MS_RANGE(write_ttl_ms, DNVME_WRITE_TTL_MS_MIN, DNVME_WRITE_TTL_MS_MAX) },
-	[DNVME_OPTION_DRAIN_MS] = { DNVME_OPT_DRAIN_MS, 1, parse_ms, emit_ms,
+	[DNVME_OPTION_DRAIN_MS] = { DNVME_OPT_DRAIN_MS, 1, dnvme_parse_ms, dnvme_emit_ms,
 		MS_RANGE(drain_ms, DNVME_DRAIN_MS_MIN, DNVME_DRAIN_MS_MAX) },
-	[DNVME_OPTION_MODE] = { DNVME_OPT_MODE, 1, parse_mode, emit_mode },
-	[DNVME_OPTION_IDLE_TIME] = { DNVME_OPT_IDLE_TIME, 0, parse_nothing },
-	[DNVME_OPTION_BLOCK_SIZE] = { DNVME_OPT_BLOCK_SIZE, 1, parse_block_size, emit_block_size },
-	[DNVME_OPTION_UNMAP_ZEROES] = { DNVME_OPT_UNMAP_ZEROES, 0, parse_nothing },
+	[DNVME_OPTION_MODE] = { DNVME_OPT_MODE, 1, dnvme_parse_mode, dnvme_emit_mode },
+	[DNVME_OPTION_IDLE_TIME] = { DNVME_OPT_IDLE_TIME, 0, dnvme_parse_flag },
+	[DNVME_OPTION_BLOCK_SIZE] = { DNVME_OPT_BLOCK_SIZE, 1,
+		dnvme_parse_block_size, dnvme_emit_block_size },
+	[DNVME_OPTION_UNMAP_ZEROES] = { DNVME_OPT_UNMAP_ZEROES, 0, dnvme_parse_flag },
 };
 
-static int find_option(const char *word, char **error)
+static int dnvme_find_option(const char *word, char **error)
 {
 	int i;
 
@@ -186,19 +191,20 @@ static int find_option(const char *word, char **error)
 	return -EINVAL;
 }
 
-/* Returns how many words the option took. */
-static int parse_option(struct dnvme_options *opts, unsigned int argc, char **argv, char **error)
+/* Returns the number of words consumed, or a negative errno. */
+static int dnvme_parse_option(struct dnvme_options *opts, unsigned int argc, char **argv,
+			      char **error)
 {
-	int r, id = find_option(argv[0], error);
+	int r, id = dnvme_find_option(argv[0], error);
 
 	if (id < 0)
 		return id;
 	if (dnvme_option_given(opts, id)) {
-		*error = "Duplicated option";
+		*error = "Duplicate option";
 		return -EINVAL;
 	}
 	if (argc < 1 + rows[id].nr_args) {
-		*error = "Option lacks its argument";
+		*error = "Missing option argument";
 		return -EINVAL;
 	}
 	r = rows[id].parse(&rows[id], opts, argc - 1, argv + 1, error);
@@ -210,7 +216,7 @@ static int parse_option(struct dnvme_options *opts, unsigned int argc, char **ar
 	return 1 + rows[id].nr_args + r;
 }
 
-static int check_lease(const struct dnvme_options *opts, unsigned int nr_legs, char **error)
+static int dnvme_check_lease(const struct dnvme_options *opts, unsigned int nr_legs, char **error)
 {
 	bool probe = dnvme_option_given(opts, DNVME_OPTION_PROBE);
 
@@ -223,14 +229,14 @@ static int check_lease(const struct dnvme_options *opts, unsigned int nr_legs, c
 		return -EINVAL;
 	}
 	if (probe && nr_legs != 1) {
-		*error = "probe conflicts with more than one leg";
+		*error = "probe needs exactly one leg";
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int check_hold_on_error(const struct dnvme_options *opts, unsigned int nr_legs,
-			       char **error)
+static int dnvme_check_hold_on_error(const struct dnvme_options *opts, unsigned int nr_legs,
+				     char **error)
 {
 	bool now = dnvme_option_given(opts, DNVME_OPTION_HOLD_ON_ERROR);
 	bool later = dnvme_option_given(opts, DNVME_OPTION_HOLD_ON_ERROR_LATER);
@@ -244,24 +250,25 @@ static int check_hold_on_error(const struct dnvme_options *opts, unsigned int nr
 		return -EINVAL;
 	}
 	if (!nr_legs && (now || later)) {
-		*error = "hold_on_error conflicts with zero legs";
+		*error = "hold_on_error needs at least one leg";
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int check_conflicts(const struct dnvme_options *opts, unsigned int nr_legs, char **error)
+static int dnvme_check_conflicts(const struct dnvme_options *opts, unsigned int nr_legs,
+				 char **error)
 {
-	int r = check_hold_on_error(opts, nr_legs, error);
+	int r = dnvme_check_hold_on_error(opts, nr_legs, error);
 
 	if (r)
 		return r;
 	if (!nr_legs && opts->mode == DNVME_LIVE) {
-		*error = "mode live conflicts with zero legs";
+		*error = "mode live needs at least one leg";
 		return -EINVAL;
 	}
 	if (!nr_legs && opts->lease_ms) {
-		*error = "lease_ms conflicts with zero legs";
+		*error = "lease_ms needs at least one leg";
 		return -EINVAL;
 	}
 	if (dnvme_option_given(opts, DNVME_OPTION_UNMAP_ZEROES) &&
@@ -269,7 +276,7 @@ static int check_conflicts(const struct dnvme_options *opts, unsigned int nr_leg
 		*error = "unmap_zeroes needs write_through";
 		return -EINVAL;
 	}
-	return check_lease(opts, nr_legs, error);
+	return dnvme_check_lease(opts, nr_legs, error);
 }
 
 int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
@@ -279,14 +286,14 @@ int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
 	opts->drain_ms = DNVME_DRAIN_MS_DEFAULT;
 
 	while (argc) {
-		int taken = parse_option(opts, argc, argv, error);
+		int taken = dnvme_parse_option(opts, argc, argv, error);
 
 		if (taken < 0)
 			return taken;
 		argc -= taken;
 		argv += taken;
 	}
-	return check_conflicts(opts, nr_legs, error);
+	return dnvme_check_conflicts(opts, nr_legs, error);
 }
 
 void dnvme_options_hold_on_error(struct dnvme_options *opts)
@@ -298,7 +305,7 @@ void dnvme_options_hold_on_error(struct dnvme_options *opts)
 			WRITE_ONCE(opts->order[i], DNVME_OPTION_HOLD_ON_ERROR);
 }
 
-static unsigned int count_words(const struct dnvme_options *opts)
+static unsigned int dnvme_count_words(const struct dnvme_options *opts)
 {
 	unsigned int i, words = 0;
 
@@ -312,7 +319,7 @@ unsigned int dnvme_options_emit(const struct dnvme_options *opts,
 {
 	unsigned int i, sz = 0;
 
-	DMEMIT("%u", count_words(opts));
+	DMEMIT("%u", dnvme_count_words(opts));
 	for (i = 0; i < opts->nr; i++) {
 		const struct option_row *row = &rows[READ_ONCE(opts->order[i])];
 

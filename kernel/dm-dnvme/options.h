@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The optional words of a table line. Pure.
+ * Parsing and printing of the optional table arguments. No device is accessed.
  */
 #ifndef DNVME_OPTIONS_H
 #define DNVME_OPTIONS_H
@@ -28,32 +28,32 @@ enum dnvme_option {
 };
 
 struct dnvme_options {
-	/* As given, so that the table prints in the very order loaded. */
+	/* The options in the order given, so that the table prints as it was loaded. */
 	enum dnvme_option order[DNVME_NR_OPTIONS];
 	unsigned int nr;
 	unsigned long given;	/* a bit for each enum dnvme_option */
 
 	enum dnvme_state mode;
 	u32 drain_ms;
-	u32 write_ttl_ms;	/* 0: none */
-	u32 lease_ms;		/* 0: none */
-	u32 block_size;		/* bytes; 0: none */
+	u32 write_ttl_ms;	/* 0: not set */
+	u32 lease_ms;		/* 0: not set */
+	u32 block_size;		/* in bytes; 0: not set */
 	unsigned int nr_probes;
 	const char *probe[DNVME_PROBES_MAX];
 };
 
 /*
- * Takes the words after <#opts>. On failure returns an errno and sets *@error.
- * @nr_legs decides what conflicts and which mode is the default. The names of
- * the devices to probe point into @argv.
+ * Parse the words after <#opts>. Returns 0, or a negative errno with *@error
+ * set. @nr_legs determines the default mode and which options conflict. The
+ * names of the probe devices point into @argv.
  */
 int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
 			unsigned int argc, char **argv, char **error);
 
-/* Later is now: hold_on_error_later is printed as hold_on_error from here on. */
+/* From now on, print hold_on_error_later as hold_on_error. */
 void dnvme_options_hold_on_error(struct dnvme_options *opts);
 
-/* Prints "<#opts> [<opt> [<arg>...]]..."; returns the length. */
+/* Print "<#opts> [<opt> [<arg>...]]..." and return its length. */
 unsigned int dnvme_options_emit(const struct dnvme_options *opts,
 				char *result, unsigned int maxlen);
 
@@ -63,8 +63,9 @@ static inline bool dnvme_option_given(const struct dnvme_options *opts, enum dnv
 }
 
 /*
- * A decimal number in its one shortest form: a sign or a leading zero could
- * not be given back by the table line. Returns 0 or -EINVAL.
+ * Parse a decimal number in canonical form. A sign or a leading zero is
+ * rejected, because the table line could not reproduce it. Returns 0 or
+ * -EINVAL.
  */
 int dnvme_parse_u64(const char *word, u64 *value);
 

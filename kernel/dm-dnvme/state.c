@@ -30,11 +30,12 @@ static const struct state_row states[DNVME_NR_STATES] = {
 			[DNVME_EV_HOLD] = TO(HELD, DNVME_DOES_CLOSE),
 			[DNVME_EV_RELEASE] = TO(LIVE, 0),
 			[DNVME_EV_FAIL_HELD] = REFUSE(-EINVAL,
-						      "the gate is live, it keeps nothing held"),
+						      "the gate is live; send hold or fence first"),
 			[DNVME_EV_FAIL_ALL] = REFUSE(-EBUSY,
-						     "the gate is live, hold or fence first"),
+						     "the gate is live; send hold or fence first"),
 			[DNVME_EV_FAIL_NONE] = TO(LIVE, 0),
-			[DNVME_EV_DRAIN] = REFUSE(-EBUSY, "the gate is live, hold or fence first"),
+			[DNVME_EV_DRAIN] = REFUSE(-EBUSY,
+						  "the gate is live; send hold or fence first"),
 		},
 	},
 	[DNVME_HELD] = {
@@ -61,9 +62,10 @@ static const struct state_row states[DNVME_NR_STATES] = {
 			[DNVME_EV_OPEN] = TO(LIVE, DNVME_NEEDS_NEW_EPOCH | DNVME_NEEDS_LEG |
 						   DNVME_NEEDS_DRAINED | DNVME_NEEDS_NONE_HELD |
 						   DNVME_DOES_RAISE | DNVME_DOES_RELEASE),
-			[DNVME_EV_HOLD] = REFUSE(-EBUSY, "the gate is fenced and holds already"),
+			[DNVME_EV_HOLD] = REFUSE(-EBUSY,
+						 "the gate is fenced and already holds I/O"),
 			[DNVME_EV_RELEASE] = REFUSE(-EBUSY,
-						    "the gate is fenced, open it anew"),
+						    "the gate is fenced; use open instead"),
 			[DNVME_EV_FAIL_HELD] = TO(FENCED, DNVME_DOES_FAIL),
 			[DNVME_EV_FAIL_ALL] = TO(FENCED, DNVME_DOES_FAIL_ALL),
 			[DNVME_EV_FAIL_NONE] = TO(FENCED, DNVME_DOES_FAIL_NONE),
@@ -94,14 +96,14 @@ bool dnvme_state_keeps_held(enum dnvme_state state)
 
 struct leg_row {
 	char letter;
-	enum dnvme_fate fate;
+	enum dnvme_disposition disposition;
 	enum dnvme_leg_state next[DNVME_NR_LEG_EVENTS];
 };
 
 static const struct leg_row leg_states[DNVME_NR_LEG_STATES] = {
 	[DNVME_LEG_LIVE] = {
 		.letter = DNVME_STATE_LIVE,
-		.fate = DNVME_IS_ADMITTED,
+		.disposition = DNVME_IS_ADMITTED,
 		.next = {
 			[DNVME_LEG_EV_HOLD] = DNVME_LEG_HELD,
 			[DNVME_LEG_EV_RELEASE] = DNVME_LEG_LIVE,
@@ -113,7 +115,7 @@ static const struct leg_row leg_states[DNVME_NR_LEG_STATES] = {
 	},
 	[DNVME_LEG_HELD] = {
 		.letter = DNVME_STATE_HELD,
-		.fate = DNVME_IS_HELD,
+		.disposition = DNVME_IS_HELD,
 		.next = {
 			[DNVME_LEG_EV_HOLD] = DNVME_LEG_HELD,
 			[DNVME_LEG_EV_RELEASE] = DNVME_LEG_LIVE,
@@ -125,7 +127,7 @@ static const struct leg_row leg_states[DNVME_NR_LEG_STATES] = {
 	},
 	[DNVME_LEG_EXPIRED] = {
 		.letter = DNVME_STATE_EXPIRED,
-		.fate = DNVME_IS_HELD,
+		.disposition = DNVME_IS_HELD,
 		.next = {
 			[DNVME_LEG_EV_HOLD] = DNVME_LEG_HELD,
 			[DNVME_LEG_EV_RELEASE] = DNVME_LEG_EXPIRED,
@@ -137,7 +139,7 @@ static const struct leg_row leg_states[DNVME_NR_LEG_STATES] = {
 	},
 	[DNVME_LEG_DEAD] = {
 		.letter = DNVME_STATE_DEAD,
-		.fate = DNVME_IS_FAILED,
+		.disposition = DNVME_IS_FAILED,
 		.next = {
 			[DNVME_LEG_EV_HOLD] = DNVME_LEG_HELD,
 			[DNVME_LEG_EV_RELEASE] = DNVME_LEG_LIVE,
@@ -159,10 +161,10 @@ char dnvme_leg_letter(enum dnvme_leg_state state)
 	return leg_states[state].letter;
 }
 
-enum dnvme_fate dnvme_fate(enum dnvme_state state, enum dnvme_leg_state leg_state)
+enum dnvme_disposition dnvme_disposition(enum dnvme_state state, enum dnvme_leg_state leg_state)
 {
-	/* A dead leg fails what it gets; a target that holds gives it nothing. */
+	/* A held or fenced target holds all bios, even those for a dead leg. */
 	if (!states[state].admits)
 		return DNVME_IS_HELD;
-	return leg_states[leg_state].fate;
+	return leg_states[leg_state].disposition;
 }

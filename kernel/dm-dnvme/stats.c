@@ -2,12 +2,12 @@
 
 #include "stats.h"
 
-struct sums {
+struct dnvme_totals {
 	unsigned long ios[DNVME_NR_IO_KINDS];
 	unsigned long sectors[DNVME_NR_IO_KINDS];
 };
 
-static void sum_up(const struct dnvme_leg *leg, struct sums *sum)
+static void dnvme_sum_traffic(const struct dnvme_leg *leg, struct dnvme_totals *sum)
 {
 	const struct dnvme_traffic *traffic;
 	unsigned int cpu, kind;
@@ -25,17 +25,18 @@ static void sum_up(const struct dnvme_leg *leg, struct sums *sum)
 		sum->sectors[kind] >>= SECTOR_SHIFT;
 }
 
-static unsigned int emit_leg(const struct dnvme_leg *leg, char *result, unsigned int maxlen)
+static unsigned int dnvme_emit_leg_stats(const struct dnvme_leg *leg, char *result,
+					 unsigned int maxlen)
 {
-	struct sums sum;
+	struct dnvme_totals sum;
 	unsigned int sz = 0;
 
-	sum_up(leg, &sum);
+	dnvme_sum_traffic(leg, &sum);
 	DMEMIT(" %lu %lu %lu %lu %lu %lu %lu %lu %lu %lu",
 	       sum.ios[DNVME_READS], sum.sectors[DNVME_READS],
 	       sum.ios[DNVME_WRITES], sum.sectors[DNVME_WRITES],
 	       sum.ios[DNVME_DISCARDS], sum.sectors[DNVME_DISCARDS], sum.ios[DNVME_FLUSHES],
-	       READ_ONCE(leg->held_ever), sum.ios[DNVME_PROBES], READ_ONCE(leg->expiries));
+	       READ_ONCE(leg->held_total), sum.ios[DNVME_PROBES], READ_ONCE(leg->expiries));
 	return sz;
 }
 
@@ -49,5 +50,5 @@ void dnvme_stats_emit(const struct dnvme *d, char *result, unsigned int maxlen)
 
 	DMEMIT("%u", d->geo.nr_legs);
 	for (i = 0; i < d->geo.nr_legs; i++)
-		sz += emit_leg(&d->leg[i], result + sz, maxlen - sz);
+		sz += dnvme_emit_leg_stats(&d->leg[i], result + sz, maxlen - sz);
 }

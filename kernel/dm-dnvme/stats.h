@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What was admitted to each leg since the table was loaded. The counts are those
- * of admission (gate.h), so a sum that is taken under load may be a little off.
+ * Per-leg I/O statistics since the table was loaded. They are read without a
+ * lock from the admission counters (admission.h), so they are approximate under
+ * load.
  */
 #ifndef DNVME_STATS_H
 #define DNVME_STATS_H
@@ -17,7 +18,7 @@ static inline enum dnvme_io_kind dnvme_io_kind(const struct bio *bio)
 	return bio_sectors(bio) ? DNVME_WRITES : DNVME_FLUSHES;
 }
 
-/* Prints the answer to the message "stats". */
+/* Print the reply to the "stats" message. */
 void dnvme_stats_emit(const struct dnvme *d, char *result, unsigned int maxlen);
 
 #endif /* DNVME_STATS_H */

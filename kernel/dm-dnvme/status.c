@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 
-#include "gate.h"
+#include "admission.h"
 #include "hold.h"
 
 static const char * const receipts[] = {
@@ -9,15 +9,15 @@ static const char * const receipts[] = {
 	[DNVME_UNDRAINED] = DNVME_RECEIPT_UNDRAINED,
 };
 
-/* A target that holds or is fenced speaks for its legs, but not for dead ones. */
-static char leg_letter(const struct dnvme_leg *leg)
+/* The legs of a held or fenced target show the target's state, unless they are dead. */
+static char dnvme_leg_status_letter(const struct dnvme_leg *leg)
 {
 	if (leg->state != DNVME_LEG_DEAD && !dnvme_state_admits(leg->dnvme->state))
 		return dnvme_state_letter(leg->dnvme->state);
 	return dnvme_leg_letter(leg->state);
 }
 
-static void emit_info(struct dnvme *d, char *result, unsigned int maxlen)
+static void dnvme_emit_info(struct dnvme *d, char *result, unsigned int maxlen)
 {
 	unsigned int i, sz = 0;
 
@@ -27,15 +27,15 @@ static void emit_info(struct dnvme *d, char *result, unsigned int maxlen)
 	for (i = 0; i < d->geo.nr_legs; i++) {
 		const struct dnvme_leg *leg = &d->leg[i];
 
-		DMEMIT(" %c %u %u %u", leg_letter(leg), dnvme_leg_in_flight(leg), leg->held,
-		       atomic_read(&leg->errors));
+		DMEMIT(" %c %u %u %u", dnvme_leg_status_letter(leg), dnvme_leg_in_flight(leg),
+		       leg->held, atomic_read(&leg->errors));
 	}
 	if (d->fails_all)
 		DMEMIT(" " DNVME_MSG_FAIL_ALL);
 	spin_unlock_irq(&d->lock);
 }
 
-static void emit_ima(const struct dnvme *d, char *result, unsigned int maxlen)
+static void dnvme_emit_ima(const struct dnvme *d, char *result, unsigned int maxlen)
 {
 	unsigned int i, sz = 0;
 
@@ -63,13 +63,13 @@ void dnvme_status(struct dm_target *ti, status_type_t type, unsigned int status_
 
 	switch (type) {
 	case STATUSTYPE_INFO:
-		emit_info(d, result, maxlen);
+		dnvme_emit_info(d, result, maxlen);
 		break;
 	case STATUSTYPE_TABLE:
 		dnvme_table_emit(&d->spec, result, maxlen);
 		break;
 	case STATUSTYPE_IMA:
-		emit_ima(d, result, maxlen);
+		dnvme_emit_ima(d, result, maxlen);
 		break;
 	}
 }

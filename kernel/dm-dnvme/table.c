@@ -6,42 +6,42 @@
 
 #include "table.h"
 
-static int parse_epoch(struct dnvme_spec *spec, const char *word, char **error)
+static int dnvme_parse_epoch(struct dnvme_spec *spec, const char *word, char **error)
 {
 	if (dnvme_parse_u64(word, &spec->epoch)) {
-		*error = "Invalid epoch: want a decimal number below 2^64";
+		*error = "Invalid epoch: expected a decimal number below 2^64";
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int parse_chunk(struct dnvme_spec *spec, const char *word, char **error)
+static int dnvme_parse_chunk(struct dnvme_spec *spec, const char *word, char **error)
 {
 	u64 chunk;
 
 	if (dnvme_parse_u64(word, &chunk) || !is_power_of_2(chunk) ||
 	    chunk < DNVME_CHUNK_SECTORS_MIN || chunk > DNVME_CHUNK_SECTORS_MAX) {
-		*error = "Invalid chunk size: want a power of two from 8 to 2097152 sectors";
+		*error = "Invalid chunk size: expected a power of two from 8 to 2097152 sectors";
 		return -EINVAL;
 	}
 	spec->chunk_sectors = chunk;
 	return 0;
 }
 
-static int parse_nr_legs(struct dnvme_spec *spec, const char *word, char **error)
+static int dnvme_parse_nr_legs(struct dnvme_spec *spec, const char *word, char **error)
 {
 	u64 nr_legs;
 
 	if (dnvme_parse_u64(word, &nr_legs) || nr_legs > DNVME_LEGS_MAX) {
-		*error = "Invalid number of legs: want 0 to 64";
+		*error = "Invalid number of legs: expected 0 to 64";
 		return -EINVAL;
 	}
 	spec->nr_legs = nr_legs;
 	return 0;
 }
 
-/* A gate takes any slice; a stripe deals out whole rows of chunks. */
-static int check_len(const struct dnvme_spec *spec, sector_t len, char **error)
+/* A single leg may have any length. A stripe needs whole rows of chunks. */
+static int dnvme_check_len(const struct dnvme_spec *spec, sector_t len, char **error)
 {
 	u32 rest;
 
@@ -49,19 +49,19 @@ static int check_len(const struct dnvme_spec *spec, sector_t len, char **error)
 		return 0;
 	div_u64_rem(len, spec->nr_legs * spec->chunk_sectors, &rest);
 	if (rest) {
-		*error = "Target length is no multiple of legs times chunk size";
+		*error = "Target length is not a multiple of legs times chunk size";
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int parse_leg(struct dnvme_leg_spec *leg, char **words, char **error)
+static int dnvme_parse_leg(struct dnvme_leg_spec *leg, char **words, char **error)
 {
 	u64 offset;
 
-	/* Beyond this a sector number has no byte position any more. */
+	/* The byte position of a larger sector number would overflow. */
 	if (dnvme_parse_u64(words[1], &offset) || offset > LLONG_MAX >> SECTOR_SHIFT) {
-		*error = "Invalid leg offset: want a sector number";
+		*error = "Invalid leg offset: expected a sector number";
 		return -EINVAL;
 	}
 	leg->dev = words[0];
@@ -69,17 +69,17 @@ static int parse_leg(struct dnvme_leg_spec *leg, char **words, char **error)
 	return 0;
 }
 
-static int parse_legs(struct dnvme_spec *spec, struct dm_arg_set *as, char **error)
+static int dnvme_parse_legs(struct dnvme_spec *spec, struct dm_arg_set *as, char **error)
 {
 	unsigned int i;
 	int r;
 
 	if (as->argc < 2 * spec->nr_legs) {
-		*error = "Not enough legs: want <dev> <offset> for each";
+		*error = "Not enough legs: expected <dev> <offset> for each";
 		return -EINVAL;
 	}
 	for (i = 0; i < spec->nr_legs; i++) {
-		r = parse_leg(&spec->leg[i], as->argv, error);
+		r = dnvme_parse_leg(&spec->leg[i], as->argv, error);
 		if (r)
 			return r;
 		dm_consume_args(as, 2);
@@ -87,27 +87,27 @@ static int parse_legs(struct dnvme_spec *spec, struct dm_arg_set *as, char **err
 	return 0;
 }
 
-static int parse_opts(struct dnvme_spec *spec, struct dm_arg_set *as, char **error)
+static int dnvme_parse_opts(struct dnvme_spec *spec, struct dm_arg_set *as, char **error)
 {
 	const char *word = dm_shift_arg(as);
 	u64 nr_words;
 
 	if (!word || dnvme_parse_u64(word, &nr_words)) {
-		*error = "Invalid or missing number of option words after the legs";
+		*error = "Invalid or missing number of option arguments after the legs";
 		return -EINVAL;
 	}
 	if (nr_words > as->argc) {
-		*error = "Fewer option words than announced";
+		*error = "Fewer option arguments than <#opts>";
 		return -EINVAL;
 	}
 	if (nr_words < as->argc) {
-		*error = "Trailing words after the announced option words";
+		*error = "More option arguments than <#opts>";
 		return -EINVAL;
 	}
 	return dnvme_options_parse(&spec->opts, spec->nr_legs, as->argc, as->argv, error);
 }
 
-static int check_blocks(const struct dnvme_spec *spec, sector_t len, char **error)
+static int dnvme_check_alignment(const struct dnvme_spec *spec, sector_t len, char **error)
 {
 	sector_t odd = len;
 	unsigned int i;
@@ -117,7 +117,7 @@ static int check_blocks(const struct dnvme_spec *spec, sector_t len, char **erro
 	for (i = 0; i < spec->nr_legs; i++)
 		odd |= spec->leg[i].offset;
 	if (odd & ((spec->opts.block_size >> SECTOR_SHIFT) - 1)) {
-		*error = "Target length or a leg offset is no multiple of block_size";
+		*error = "Target length or a leg offset is not a multiple of block_size";
 		return -EINVAL;
 	}
 	return 0;
@@ -130,22 +130,22 @@ int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 	int r;
 
 	if (argc < 4) {
-		*error = "Not enough arguments: want <epoch> <chunk> <#legs> ... <#opts>";
+		*error = "Not enough arguments: expected <epoch> <chunk> <#legs> ... <#opts>";
 		return -EINVAL;
 	}
-	r = parse_epoch(spec, dm_shift_arg(&as), error);
+	r = dnvme_parse_epoch(spec, dm_shift_arg(&as), error);
 	if (!r)
-		r = parse_chunk(spec, dm_shift_arg(&as), error);
+		r = dnvme_parse_chunk(spec, dm_shift_arg(&as), error);
 	if (!r)
-		r = parse_nr_legs(spec, dm_shift_arg(&as), error);
+		r = dnvme_parse_nr_legs(spec, dm_shift_arg(&as), error);
 	if (!r)
-		r = check_len(spec, len, error);
+		r = dnvme_check_len(spec, len, error);
 	if (!r)
-		r = parse_legs(spec, &as, error);
+		r = dnvme_parse_legs(spec, &as, error);
 	if (!r)
-		r = parse_opts(spec, &as, error);
+		r = dnvme_parse_opts(spec, &as, error);
 	if (!r)
-		r = check_blocks(spec, len, error);
+		r = dnvme_check_alignment(spec, len, error);
 	return r;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The table line, parsed and printed. Pure: devices are names here.
+ * Parsing and printing of the table line. Devices are only names here.
  */
 #ifndef DNVME_TABLE_H
 #define DNVME_TABLE_H
@@ -24,13 +24,13 @@ struct dnvme_spec {
 };
 
 /*
- * Takes the words after the target's name and the target's length. On failure
- * returns an errno and sets *@error. The leg names point into @argv.
+ * Parse the target arguments for a target of @len sectors. Returns 0, or a
+ * negative errno with *@error set. The leg names point into @argv.
  */
 int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		      unsigned int argc, char **argv, char **error);
 
-/* Prints the very words that dnvme_table_parse() took; returns the length. */
+/* Print the arguments exactly as they were parsed, and return the length. */
 unsigned int dnvme_table_emit(const struct dnvme_spec *spec, char *result, unsigned int maxlen);
 
 #endif /* DNVME_TABLE_H */

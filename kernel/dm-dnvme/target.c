@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The device-mapper target "dnvme": a stripe over legs, and the gate before
- * them. Documentation/admin-guide/dm-dnvme.rst says how it is used.
+ * The device-mapper target "dnvme": a stripe over legs, with a gate that can
+ * hold and fence their I/O. See Documentation/reference/dm-dnvme.rst.
  */
 
 #include <linux/blkdev.h>
@@ -9,19 +9,17 @@
 #include <linux/slab.h>
 
 #include "../compat/limits.h"
+#include "admission.h"
 #include "break.h"
-#include "gate.h"
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
 #include "unmap.h"
 
-struct workqueue_struct *dnvme_wq;
-
 /* ---- Constructor --------------------------------------------------------- */
 
-/* A leg must hold its share, and its blocks must be whole blocks of the target. */
-static int check_leg(struct dnvme *d, const struct dnvme_leg *leg)
+/* A leg must be large enough, and the mapping must align with its logical blocks. */
+static int dnvme_check_leg(struct dnvme *d, const struct dnvme_leg *leg)
 {
 	unsigned int block = bdev_logical_block_size(leg->dev->bdev) >> SECTOR_SHIFT;
 	sector_t size = bdev_nr_sectors(leg->dev->bdev);
@@ -31,21 +29,21 @@ static int check_leg(struct dnvme *d, const struct dnvme_leg *leg)
 		return -EINVAL;
 	}
 	if (d->spec.opts.block_size && block > d->spec.opts.block_size >> SECTOR_SHIFT) {
-		d->ti->error = "Leg has larger blocks than block_size";
+		d->ti->error = "Logical block size of the leg exceeds block_size";
 		return -EINVAL;
 	}
 	if (leg->offset & (block - 1)) {
-		d->ti->error = "Leg offset is no multiple of the leg's logical block size";
+		d->ti->error = "Leg offset is not a multiple of the leg's logical block size";
 		return -EINVAL;
 	}
 	if (d->geo.chunk_sectors & (block - 1)) {
-		d->ti->error = "Chunk size is no multiple of the leg's logical block size";
+		d->ti->error = "Chunk size is not a multiple of the leg's logical block size";
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int open_leg(struct dnvme *d, struct dnvme_leg *leg, struct dnvme_leg_spec *spec)
+static int dnvme_get_leg_device(struct dnvme *d, struct dnvme_leg *leg, struct dnvme_leg_spec *spec)
 {
 	int r;
 
@@ -57,10 +55,10 @@ static int open_leg(struct dnvme *d, struct dnvme_leg *leg, struct dnvme_leg_spe
 		return r;
 	}
 	spec->dev = leg->dev->name;
-	return check_leg(d, leg);
+	return dnvme_check_leg(d, leg);
 }
 
-static int init_legs(struct dnvme *d)
+static int dnvme_init_legs(struct dnvme *d)
 {
 	struct dnvme_leg *leg;
 
@@ -78,13 +76,13 @@ static int init_legs(struct dnvme *d)
 	return 0;
 }
 
-static int open_legs(struct dnvme *d)
+static int dnvme_get_leg_devices(struct dnvme *d)
 {
 	unsigned int i;
 	int r;
 
 	for (i = 0; i < d->geo.nr_legs; i++) {
-		r = open_leg(d, &d->leg[i], &d->spec.leg[i]);
+		r = dnvme_get_leg_device(d, &d->leg[i], &d->spec.leg[i]);
 		if (r) {
 			DMERR("leg %u, %s: %s", i, d->spec.leg[i].dev, d->ti->error);
 			return r;
@@ -93,8 +91,8 @@ static int open_legs(struct dnvme *d)
 	return 0;
 }
 
-/* Also for a target whose construction stopped half-way. */
-static void free_dnvme(struct dnvme *d)
+/* Also frees a partly constructed target. */
+static void dnvme_free(struct dnvme *d)
 {
 	struct dnvme_leg *leg;
 
@@ -108,12 +106,13 @@ static void free_dnvme(struct dnvme *d)
 }
 
 /*
- * With zero legs one clone of each flush or discard must still arrive, even
- * though no device below says that it has a cache: it is held. With
- * write_through there is nothing to flush. Write-zeroes cannot carry FUA: the
- * block layer is then left to write zeroes as data.
+ * With zero legs, one clone of each flush or discard must still arrive so that
+ * it can be held, although no underlying device announces a write cache.
+ *
+ * With write_through there is nothing to flush. Write-zeroes cannot carry FUA,
+ * so it is disabled and the block layer writes the zeroes as data.
  */
-static int init_target(struct dnvme *d)
+static int dnvme_init_target(struct dnvme *d)
 {
 	unsigned int clones = d->nr_all_legs;
 	struct dm_target *ti = d->ti;
@@ -131,7 +130,7 @@ static int init_target(struct dnvme *d)
 	return dm_set_target_max_io_len(ti, d->geo.chunk_sectors);
 }
 
-static void init_gate(struct dnvme *d)
+static void dnvme_init_gate(struct dnvme *d)
 {
 	struct dnvme_leg *leg;
 
@@ -141,14 +140,14 @@ static void init_gate(struct dnvme *d)
 
 	d->epoch = d->spec.epoch;
 	d->state = d->spec.opts.mode;
-	/* No bio has passed this table: a gate made fenced has drained. */
+	/* No bio has passed this table, so a gate that starts fenced is drained. */
 	d->receipt = d->state == DNVME_FENCED ? DNVME_DRAINED : DNVME_NO_RECEIPT;
 	if (!dnvme_state_admits(d->state))
 		for (leg = d->leg; leg < dnvme_legs_end(d); leg++)
-			dnvme_leg_shut(leg);
+			dnvme_leg_close(leg);
 }
 
-static struct dnvme *alloc_dnvme(struct dm_target *ti, const struct dnvme_spec *spec)
+static struct dnvme *dnvme_alloc(struct dm_target *ti, const struct dnvme_spec *spec)
 {
 	unsigned int nr_all_legs = max(spec->nr_legs, 1U);
 	struct dnvme *d = kzalloc(struct_size(d, leg, nr_all_legs), GFP_KERNEL);
@@ -164,33 +163,33 @@ static struct dnvme *alloc_dnvme(struct dm_target *ti, const struct dnvme_spec *
 	if (dnvme_option_given(&spec->opts, DNVME_OPTION_WRITE_THROUGH))
 		d->write_flags = REQ_FUA;
 	d->hold_on_error = dnvme_option_given(&spec->opts, DNVME_OPTION_HOLD_ON_ERROR);
-	d->repeats = d->hold_on_error ||
+	d->can_retry = d->hold_on_error ||
 		     dnvme_option_given(&spec->opts, DNVME_OPTION_HOLD_ON_ERROR_LATER);
 	d->write_ttl = msecs_to_jiffies(spec->opts.write_ttl_ms);
-	d->special = dnvme_special(d);
+	d->slow_flags = dnvme_slow_path_flags(d);
 	dnvme_geometry_init(&d->geo, spec->nr_legs, spec->chunk_sectors, ti->len);
 	return d;
 }
 
-static int construct(struct dm_target *ti, const struct dnvme_spec *spec)
+static int dnvme_create(struct dm_target *ti, const struct dnvme_spec *spec)
 {
-	struct dnvme *d = alloc_dnvme(ti, spec);
+	struct dnvme *d = dnvme_alloc(ti, spec);
 	int r;
 
 	if (!d)
 		return -ENOMEM;
-	r = init_legs(d);
+	r = dnvme_init_legs(d);
 	if (!r)
-		r = open_legs(d);
+		r = dnvme_get_leg_devices(d);
 	if (!r)
 		r = dnvme_lease_init(d);
 	if (!r)
-		r = init_target(d);
+		r = dnvme_init_target(d);
 	if (r) {
-		free_dnvme(d);
+		dnvme_free(d);
 		return r;
 	}
-	init_gate(d);
+	dnvme_init_gate(d);
 	return 0;
 }
 
@@ -209,23 +208,23 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 	}
 	r = dnvme_table_parse(spec, ti->len, argc, argv, &ti->error);
 	if (!r)
-		r = construct(ti, spec);
+		r = dnvme_create(ti, spec);
 	kfree(spec);
 	return r;
 }
 
 /*
- * By now dm core
+ * Teardown order. dm core has already:
  *
- * 1. has called presuspend: nothing is held, and nothing will be;
- * 2. admits no bio any more and has waited for those below;
- * 3. has called postsuspend: no probe is below, and none will be.
+ * 1. called presuspend, so no bio is held or will be held;
+ * 2. stopped mapping bios and waited for those in flight;
+ * 3. called postsuspend, so no probe is in flight or will be sent.
  *
- * So what is left to do is
+ * The destructor then:
  *
- * 4. wait for work items that have issued or completed their last bio;
- * 5. stop events, the only other user of the target;
- * 6. close the legs and free.
+ * 4. waits for the work items, which have handled their last bio;
+ * 5. cancels the event work, the only remaining user of the target;
+ * 6. closes the devices and frees the target.
  */
 static void dnvme_dtr(struct dm_target *ti)
 {
@@ -237,7 +236,7 @@ static void dnvme_dtr(struct dm_target *ti)
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++)
 		dnvme_unmap_exit_leg(leg);
 	dnvme_event_exit(d);
-	free_dnvme(d);
+	dnvme_free(d);
 }
 
 /* ---- Suspend, ioctl, limits ---------------------------------------------- */
@@ -264,8 +263,8 @@ static void dnvme_resume(struct dm_target *ti)
 }
 
 /*
- * Commands passed through an ioctl are no bios: the gate can neither hold nor
- * drain them, so only a live gate lets them by.
+ * Passthrough ioctls are not bios, so the gate can neither hold nor drain them.
+ * Only a live gate permits them.
  */
 static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
 {
@@ -273,7 +272,7 @@ static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
 
 	if (d->geo.nr_legs != 1)
 		return -EINVAL;
-	if (READ_ONCE(d->leg[0].shut) || !dnvme_lease_valid(&d->leg[0]))
+	if (READ_ONCE(d->leg[0].closed) || !dnvme_lease_valid(&d->leg[0]))
 		return -EAGAIN;
 	*bdev = d->leg[0].dev->bdev;
 	return d->leg[0].offset || ti->len != bdev_nr_sectors(*bdev);
@@ -290,8 +289,8 @@ static int dnvme_iterate_devices(struct dm_target *ti, iterate_devices_callout_f
 	return r;
 }
 
-/* With the logical size alone, the block layer would call the device misaligned. */
-static void raise_block_size(struct queue_limits *limits, unsigned int bytes)
+/* If only the logical size were raised, the block layer would report misalignment. */
+static void dnvme_raise_block_size(struct queue_limits *limits, unsigned int bytes)
 {
 	limits->logical_block_size = max(limits->logical_block_size, bytes);
 	limits->physical_block_size = max(limits->physical_block_size, bytes);
@@ -302,7 +301,7 @@ static void dnvme_io_hints(struct dm_target *ti, struct queue_limits *limits)
 {
 	struct dnvme *d = ti->private;
 
-	raise_block_size(limits, d->spec.opts.block_size);
+	dnvme_raise_block_size(limits, d->spec.opts.block_size);
 	if (d->write_flags)
 		compat_limits_no_write_cache(limits);
 	if (d->geo.nr_legs < 2)
@@ -340,7 +339,7 @@ static int __init dnvme_init(void)
 	int r;
 
 #ifdef DNVME_BREAK
-	DMWARN("test build, must not hold data: broken on purpose: " DNVME_BREAK);
+	DMWARN("test build, do not use for real data; disabled protection: " DNVME_BREAK);
 #endif
 	dnvme_wq = alloc_workqueue("dm-dnvme", WQ_MEM_RECLAIM, 0);
 	if (!dnvme_wq)
@@ -373,7 +372,7 @@ module_exit(dnvme_exit);
 #ifdef DNVME_BREAK
 MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
-MODULE_DESCRIPTION("device-mapper target that stripes over legs and fences writes");
+MODULE_DESCRIPTION("device-mapper target for striping and I/O fencing");
 MODULE_AUTHOR("the dnvme project");
 MODULE_VERSION("1.8.0");
 MODULE_LICENSE("GPL");

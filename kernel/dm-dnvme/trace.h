@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A trace event for each change of state, each receipt and each probe. Those of
- * a state are written under dnvme->lock, so that they stand in the order in which
- * the changes were made.
+ * Trace events for state changes, receipts and probes. State events are emitted
+ * under dnvme->lock, so they appear in the order of the changes.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM dnvme
@@ -12,7 +11,7 @@
 
 #include <linux/tracepoint.h>
 
-#include "gate.h"
+#include "dnvme.h"
 
 #define DNVME_EVENT_NAMES			\
 	{ DNVME_EV_FENCE, "fence" },		\

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
 /*
- * The words that the device-mapper target "dnvme" and its users exchange:
- * table line, messages, their answers, and the status line.
+ * User-space interface of the device-mapper target "dnvme": the table line, the
+ * messages and their replies, and the status line.
  *
- * The grammar is described in Documentation/admin-guide/dm-dnvme.rst.
+ * The grammar is described in Documentation/reference/dm-dnvme.rst.
  */
 #ifndef _UAPI_LINUX_DM_DNVME_H
 #define _UAPI_LINUX_DM_DNVME_H
 
 #define DNVME_TARGET_NAME		"dnvme"
 
-/* Target version: major incompatible, minor feature, patch fix. */
+/* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
 #define DNVME_VERSION_MINOR		8
 #define DNVME_VERSION_PATCH		0
@@ -21,7 +21,7 @@
  * <start> <len> dnvme <epoch> <chunk_sectors> <#legs> [<dev> <offset>]{#legs}
  *                     <#opts> [<opt> [<arg>...]]...
  *
- * <#opts> counts words.
+ * <#opts> is the number of words that follow, including option arguments.
  */
 #define DNVME_LEGS_MAX			64
 #define DNVME_CHUNK_SECTORS_MIN		8
@@ -57,7 +57,8 @@
 #define DNVME_BLOCK_SIZE_MAX		4096
 
 /*
- * Messages. fence and drain answer with one line, which only ever grows at its end:
+ * Messages. fence and drain reply with one line. Future versions may append
+ * fields to it.
  *
  * <epoch> drained|undrained <in-flight when it closed> <held> <microseconds> <idle ms>
  */
@@ -74,7 +75,7 @@
 #define DNVME_MSG_LEG_FAIL		"fail"
 
 /*
- * What was admitted since the table was loaded. Answers with one line:
+ * I/O statistics since the table was loaded. The reply is one line:
  *
  * <#legs> [<reads> <sectors> <writes> <sectors> <discards> <sectors> <flushes>
  *          <held> <probes> <expiries>]{#legs}
@@ -86,7 +87,7 @@
 #define DNVME_RECEIPT_UNDRAINED		"undrained"
 
 /*
- * Status line (INFO), which only ever grows at its end:
+ * Status line (INFO). Future versions may append fields to it.
  *
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
  *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The optional words of a table line: what each means, what is refused and how
- * that is said, and that what was parsed prints as it was given.
+ * Optional table arguments: their values, the error messages, and printing them
+ * as they were given.
  */
 
 #include <kunit/test.h>
@@ -14,23 +14,23 @@
 
 #define SEED 21
 
-static int parse(struct kunit *test, const char *line, unsigned int nr_legs,
-		 struct dnvme_options *opts, char **error)
+static int dnvme_parse_line(struct kunit *test, const char *line, unsigned int nr_legs,
+			    struct dnvme_options *opts, char **error)
 {
 	unsigned int argc;
-	char **argv = words_of(test, line, &argc);
+	char **argv = split_words(test, line, &argc);
 
 	memset(opts, 0, sizeof(*opts));
 	*error = NULL;
 	return dnvme_options_parse(opts, nr_legs, argc, argv, error);
 }
 
-static void defaults_with_legs(struct kunit *test)
+static void dnvme_test_defaults_with_legs(struct kunit *test)
 {
 	struct dnvme_options opts;
 	char *error;
 
-	KUNIT_ASSERT_EQ(test, parse(test, "", 1, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test, dnvme_parse_line(test, "", 1, &opts, &error), 0);
 	KUNIT_EXPECT_EQ(test, opts.mode, DNVME_LIVE);
 	KUNIT_EXPECT_EQ(test, opts.drain_ms, 2000);
 	KUNIT_EXPECT_EQ(test, opts.write_ttl_ms, 0);
@@ -39,43 +39,48 @@ static void defaults_with_legs(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, opts.given, 0);
 }
 
-static void a_standby_holds_by_default(struct kunit *test)
+static void dnvme_test_standby_holds_by_default(struct kunit *test)
 {
 	struct dnvme_options opts;
 	char *error;
 
-	KUNIT_ASSERT_EQ(test, parse(test, "", 0, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test, dnvme_parse_line(test, "", 0, &opts, &error), 0);
 	KUNIT_EXPECT_EQ(test, opts.mode, DNVME_HELD);
-	KUNIT_ASSERT_EQ(test, parse(test, "mode fenced", 0, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test, dnvme_parse_line(test, "mode fenced", 0, &opts, &error), 0);
 	KUNIT_EXPECT_EQ(test, opts.mode, DNVME_FENCED);
 }
 
-static void words_mean_what_they_say(struct kunit *test)
+static void dnvme_test_options_set_their_fields(struct kunit *test)
 {
 	struct dnvme_options opts;
 	char *error;
 
-	KUNIT_ASSERT_EQ(test, parse(test, "hold_on_error write_through", 1, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test,
+			dnvme_parse_line(test, "hold_on_error write_through", 1, &opts, &error), 0);
 	KUNIT_EXPECT_TRUE(test, dnvme_option_given(&opts, DNVME_OPTION_HOLD_ON_ERROR));
 	KUNIT_EXPECT_TRUE(test, dnvme_option_given(&opts, DNVME_OPTION_WRITE_THROUGH));
 	KUNIT_EXPECT_FALSE(test, dnvme_option_given(&opts, DNVME_OPTION_MODE));
 
-	KUNIT_ASSERT_EQ(test, parse(test, "drain_ms 0 write_ttl_ms 600000", 1, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test,
+			dnvme_parse_line(test, "drain_ms 0 write_ttl_ms 600000", 1, &opts, &error),
+			0);
 	KUNIT_EXPECT_EQ(test, opts.drain_ms, 0);
 	KUNIT_EXPECT_EQ(test, opts.write_ttl_ms, 600000);
 
-	KUNIT_ASSERT_EQ(test, parse(test, "mode held drain_ms 600000", 1, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test, dnvme_parse_line(test, "mode held drain_ms 600000", 1, &opts, &error),
+			0);
 	KUNIT_EXPECT_EQ(test, opts.mode, DNVME_HELD);
 	KUNIT_EXPECT_EQ(test, opts.drain_ms, 600000);
 }
 
-static void a_probe_takes_as_many_devices_as_it_says(struct kunit *test)
+static void dnvme_test_probe_takes_its_device_count(struct kunit *test)
 {
 	struct dnvme_options opts;
 	char *error;
 
-	KUNIT_ASSERT_EQ(test, parse(test, "probe 2 7:1 mode lease_ms 100 mode held", 1, &opts,
-				    &error), 0);
+	KUNIT_ASSERT_EQ(test,
+			dnvme_parse_line(test, "probe 2 7:1 mode lease_ms 100 mode held", 1, &opts,
+					 &error), 0);
 	KUNIT_EXPECT_EQ(test, opts.nr_probes, 2);
 	KUNIT_EXPECT_STREQ(test, opts.probe[0], "7:1");
 	KUNIT_EXPECT_STREQ(test, opts.probe[1], "mode");
@@ -94,18 +99,18 @@ struct refusal {
 #define BLOCK_RANGE "block_size must be a power of two from 512 to 4096"
 #define DRAIN_RANGE "drain_ms must be a number from 0 to 600000"
 #define LEASE_RANGE "lease_ms must be a number from 100 to 600000"
-#define PROBE_RANGE "probe wants a number of devices from 1 to 64"
+#define PROBE_RANGE "probe needs a device count from 1 to 64"
 #define TTL_RANGE "write_ttl_ms must be a number from 1 to 600000"
 
 static const struct refusal refusals[] = {
 	{ "hold", 1, "Unknown option" },
 	{ "drain_ms 1 2", 1, "Unknown option" },
-	{ "hold_on_error hold_on_error", 1, "Duplicated option" },
-	{ "drain_ms 1 drain_ms 1", 1, "Duplicated option" },
-	{ "mode held write_through mode held", 1, "Duplicated option" },
-	{ "drain_ms", 1, "Option lacks its argument" },
-	{ "write_through write_ttl_ms", 1, "Option lacks its argument" },
-	{ "mode", 1, "Option lacks its argument" },
+	{ "hold_on_error hold_on_error", 1, "Duplicate option" },
+	{ "drain_ms 1 drain_ms 1", 1, "Duplicate option" },
+	{ "mode held write_through mode held", 1, "Duplicate option" },
+	{ "drain_ms", 1, "Missing option argument" },
+	{ "write_through write_ttl_ms", 1, "Missing option argument" },
+	{ "mode", 1, "Missing option argument" },
 	{ "drain_ms 600001", 1, DRAIN_RANGE },
 	{ "drain_ms -1", 1, DRAIN_RANGE },
 	{ "drain_ms 01", 1, DRAIN_RANGE },
@@ -118,45 +123,47 @@ static const struct refusal refusals[] = {
 	{ "probe 0 lease_ms 100", 1, PROBE_RANGE },
 	{ "probe 65 lease_ms 100", 1, PROBE_RANGE },
 	{ "probe a lease_ms 100", 1, PROBE_RANGE },
-	{ "lease_ms 100 probe", 1, "Option lacks its argument" },
-	{ "lease_ms 100 probe 2 a", 1, "probe has fewer devices than announced" },
+	{ "lease_ms 100 probe", 1, "Missing option argument" },
+	{ "lease_ms 100 probe 2 a", 1, "probe lists fewer devices than its count" },
 	{ "probe 1 a", 1, "probe needs lease_ms" },
 	{ "lease_ms 100 confirm_reads", 1, "confirm_reads needs probe" },
-	{ "probe 1 a lease_ms 100", 2, "probe conflicts with more than one leg" },
-	{ "lease_ms 100", 0, "lease_ms conflicts with zero legs" },
+	{ "probe 1 a lease_ms 100", 2, "probe needs exactly one leg" },
+	{ "lease_ms 100", 0, "lease_ms needs at least one leg" },
 	{ "block_size 256", 1, BLOCK_RANGE },
 	{ "block_size 520", 1, BLOCK_RANGE },
 	{ "block_size 8192", 0, BLOCK_RANGE },
 	{ "mode dead", 1, "mode must be held, live or fenced" },
 	{ "mode Live", 1, "mode must be held, live or fenced" },
-	{ "hold_on_error", 0, "hold_on_error conflicts with zero legs" },
+	{ "hold_on_error", 0, "hold_on_error needs at least one leg" },
 	{ "pass_medium_errors", 1, "pass_medium_errors needs hold_on_error" },
-	{ "hold_on_error_later", 0, "hold_on_error conflicts with zero legs" },
+	{ "hold_on_error_later", 0, "hold_on_error needs at least one leg" },
 	{ "hold_on_error_later hold_on_error", 1,
 	  "hold_on_error conflicts with hold_on_error_later" },
-	{ "mode live", 0, "mode live conflicts with zero legs" },
+	{ "mode live", 0, "mode live needs at least one leg" },
 };
 
-static void refusal_name(const struct refusal *refusal, char *name)
+static void dnvme_refusal_name(const struct refusal *refusal, char *name)
 {
 	strscpy(name, refusal->line, KUNIT_PARAM_DESC_SIZE);
 }
 
-KUNIT_ARRAY_PARAM(refusal, refusals, refusal_name);
+KUNIT_ARRAY_PARAM(refusal, refusals, dnvme_refusal_name);
 
-static void refused_with_its_reason(struct kunit *test)
+static void dnvme_test_refused_with_its_reason(struct kunit *test)
 {
 	const struct refusal *refusal = test->param_value;
 	struct dnvme_options opts;
 	char *error;
 
-	KUNIT_EXPECT_EQ(test, parse(test, refusal->line, refusal->nr_legs, &opts, &error), -EINVAL);
+	KUNIT_EXPECT_EQ(test,
+			dnvme_parse_line(test, refusal->line, refusal->nr_legs, &opts, &error),
+			-EINVAL);
 	KUNIT_EXPECT_STREQ(test, error, refusal->error);
 }
 
 /* ---- Round trip ---------------------------------------------------------- */
 
-/* Options that need or exclude no others, in any order. */
+/* Options without dependencies or conflicts, valid in any order. */
 static const enum dnvme_option free_options[] = {
 	DNVME_OPTION_HOLD_ON_ERROR, DNVME_OPTION_WRITE_THROUGH, DNVME_OPTION_LEASE_MS,
 	DNVME_OPTION_WRITE_TTL_MS, DNVME_OPTION_DRAIN_MS, DNVME_OPTION_MODE,
@@ -165,13 +172,13 @@ static const enum dnvme_option free_options[] = {
 
 static const char * const modes[] = { "held", "live", "fenced" };
 
-static u32 random_up_to(struct rnd_state *rnd, u32 max)
+static u32 dnvme_random_up_to(struct rnd_state *rnd, u32 max)
 {
 	return prandom_u32_state(rnd) % (max + 1);
 }
 
 /* Returns the number of words. */
-static unsigned int add_option(char *line, enum dnvme_option option, struct rnd_state *rnd)
+static unsigned int dnvme_add_option(char *line, enum dnvme_option option, struct rnd_state *rnd)
 {
 	switch (option) {
 	case DNVME_OPTION_HOLD_ON_ERROR:
@@ -181,19 +188,19 @@ static unsigned int add_option(char *line, enum dnvme_option option, struct rnd_
 		line_add(line, " write_through");
 		return 1;
 	case DNVME_OPTION_LEASE_MS:
-		line_add(line, " lease_ms %u", 100 + random_up_to(rnd, 599900));
+		line_add(line, " lease_ms %u", 100 + dnvme_random_up_to(rnd, 599900));
 		return 2;
 	case DNVME_OPTION_WRITE_TTL_MS:
-		line_add(line, " write_ttl_ms %u", 1 + random_up_to(rnd, 599999));
+		line_add(line, " write_ttl_ms %u", 1 + dnvme_random_up_to(rnd, 599999));
 		return 2;
 	case DNVME_OPTION_DRAIN_MS:
-		line_add(line, " drain_ms %u", random_up_to(rnd, 600000));
+		line_add(line, " drain_ms %u", dnvme_random_up_to(rnd, 600000));
 		return 2;
 	case DNVME_OPTION_MODE:
-		line_add(line, " mode %s", modes[random_up_to(rnd, 2)]);
+		line_add(line, " mode %s", modes[dnvme_random_up_to(rnd, 2)]);
 		return 2;
 	case DNVME_OPTION_BLOCK_SIZE:
-		line_add(line, " block_size %u", 512 << random_up_to(rnd, 3));
+		line_add(line, " block_size %u", 512 << dnvme_random_up_to(rnd, 3));
 		return 2;
 	default:
 		return 0;
@@ -201,48 +208,51 @@ static unsigned int add_option(char *line, enum dnvme_option option, struct rnd_
 }
 
 /* Returns the number of words. */
-static unsigned int add_probes(char *line, struct rnd_state *rnd)
+static unsigned int dnvme_add_probes(char *line, struct rnd_state *rnd)
 {
-	unsigned int i, nr = 1 + random_up_to(rnd, DNVME_PROBES_MAX - 1);
+	unsigned int i, nr = 1 + dnvme_random_up_to(rnd, DNVME_PROBES_MAX - 1);
 
 	line_add(line, " probe %u", nr);
 	for (i = 0; i < nr; i++)
-		line_add(line, " 253:%u", random_up_to(rnd, 1 << 20));
+		line_add(line, " 253:%u", dnvme_random_up_to(rnd, 1 << 20));
 	return 2 + nr;
 }
 
-static void shuffle(enum dnvme_option *options, unsigned int nr, struct rnd_state *rnd)
+static void dnvme_shuffle(enum dnvme_option *options, unsigned int nr, struct rnd_state *rnd)
 {
 	unsigned int other;
 
 	while (--nr) {
-		other = random_up_to(rnd, nr);
+		other = dnvme_random_up_to(rnd, nr);
 		swap(options[nr], options[other]);
 	}
 }
 
-/* Some options in some order, and probes before or behind them; returns the number of words. */
-static unsigned int generate(char *line, struct rnd_state *rnd)
+/*
+ * Generate random options in random order, with a probe list before or after
+ * them. Returns the number of words.
+ */
+static unsigned int dnvme_generate_line(char *line, struct rnd_state *rnd)
 {
 	enum dnvme_option options[ARRAY_SIZE(free_options)];
-	unsigned int i, words = 0, nr = random_up_to(rnd, ARRAY_SIZE(options));
-	bool first = random_up_to(rnd, 1), leased = false;
+	unsigned int i, words = 0, nr = dnvme_random_up_to(rnd, ARRAY_SIZE(options));
+	bool first = dnvme_random_up_to(rnd, 1), leased = false;
 
 	line[0] = '\0';
 	memcpy(options, free_options, sizeof(options));
-	shuffle(options, ARRAY_SIZE(options), rnd);
+	dnvme_shuffle(options, ARRAY_SIZE(options), rnd);
 	for (i = 0; i < nr; i++)
 		leased |= options[i] == DNVME_OPTION_LEASE_MS;
 	if (leased && first)
-		words += add_probes(line, rnd);
+		words += dnvme_add_probes(line, rnd);
 	for (i = 0; i < nr; i++)
-		words += add_option(line, options[i], rnd);
+		words += dnvme_add_option(line, options[i], rnd);
 	if (leased && !first)
-		words += add_probes(line, rnd);
+		words += dnvme_add_probes(line, rnd);
 	return words;
 }
 
-static void check_round_trip(struct kunit *test, char *line, unsigned int words)
+static void dnvme_check_round_trip(struct kunit *test, char *line, unsigned int words)
 {
 	char *printed = kunit_kzalloc(test, LINE_MAX_LEN, GFP_KERNEL);
 	char *expected = kunit_kzalloc(test, LINE_MAX_LEN, GFP_KERNEL);
@@ -253,13 +263,14 @@ static void check_round_trip(struct kunit *test, char *line, unsigned int words)
 	KUNIT_ASSERT_NOT_NULL(test, printed);
 	KUNIT_ASSERT_NOT_NULL(test, expected);
 	line_add(expected, "%u%s", words, line);
-	KUNIT_ASSERT_EQ_MSG(test, parse(test, line, 1, &opts, &error), 0, "%s: %s", line, error);
+	KUNIT_ASSERT_EQ_MSG(test, dnvme_parse_line(test, line, 1, &opts, &error), 0, "%s: %s", line,
+			    error);
 	len = dnvme_options_emit(&opts, printed, LINE_MAX_LEN);
 	KUNIT_EXPECT_STREQ(test, printed, expected);
 	KUNIT_EXPECT_EQ(test, len, strlen(expected));
 }
 
-static void generated_lines_print_as_given(struct kunit *test)
+static void dnvme_test_generated_lines_print_as_given(struct kunit *test)
 {
 	char *line = kunit_kzalloc(test, LINE_MAX_LEN, GFP_KERNEL);
 	struct rnd_state rnd;
@@ -268,16 +279,17 @@ static void generated_lines_print_as_given(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, line);
 	prandom_seed_state(&rnd, SEED);
 	for (i = 0; i < 200; i++)
-		check_round_trip(test, line, generate(line, &rnd));
+		dnvme_check_round_trip(test, line, dnvme_generate_line(line, &rnd));
 }
 
-static void a_short_buffer_is_not_overrun(struct kunit *test)
+static void dnvme_test_short_buffer_is_not_overrun(struct kunit *test)
 {
 	struct dnvme_options opts;
 	char printed[16] = { };
 	char *error;
 
-	KUNIT_ASSERT_EQ(test, parse(test, "drain_ms 12345 mode fenced", 1, &opts, &error), 0);
+	KUNIT_ASSERT_EQ(test,
+			dnvme_parse_line(test, "drain_ms 12345 mode fenced", 1, &opts, &error), 0);
 	memset(printed, '#', sizeof(printed) - 1);
 	dnvme_options_emit(&opts, printed, 10);
 	KUNIT_EXPECT_STREQ(test, printed, "4 drain_m");
@@ -286,7 +298,7 @@ static void a_short_buffer_is_not_overrun(struct kunit *test)
 
 /* ---- Numbers ------------------------------------------------------------- */
 
-static void numbers_have_one_form(struct kunit *test)
+static void dnvme_test_numbers_have_one_form(struct kunit *test)
 {
 	static const char * const bad[] = {
 		"", "00", "01", "+1", "-1", " 1", "1 ", "0x1", "1k", "ten", "18446744073709551616",
@@ -305,14 +317,14 @@ static void numbers_have_one_form(struct kunit *test)
 }
 
 static struct kunit_case options_cases[] = {
-	KUNIT_CASE(defaults_with_legs),
-	KUNIT_CASE(a_standby_holds_by_default),
-	KUNIT_CASE(words_mean_what_they_say),
-	KUNIT_CASE(a_probe_takes_as_many_devices_as_it_says),
-	KUNIT_CASE_PARAM(refused_with_its_reason, refusal_gen_params),
-	KUNIT_CASE(generated_lines_print_as_given),
-	KUNIT_CASE(a_short_buffer_is_not_overrun),
-	KUNIT_CASE(numbers_have_one_form),
+	KUNIT_CASE(dnvme_test_defaults_with_legs),
+	KUNIT_CASE(dnvme_test_standby_holds_by_default),
+	KUNIT_CASE(dnvme_test_options_set_their_fields),
+	KUNIT_CASE(dnvme_test_probe_takes_its_device_count),
+	KUNIT_CASE_PARAM(dnvme_test_refused_with_its_reason, refusal_gen_params),
+	KUNIT_CASE(dnvme_test_generated_lines_print_as_given),
+	KUNIT_CASE(dnvme_test_short_buffer_is_not_overrun),
+	KUNIT_CASE(dnvme_test_numbers_have_one_form),
 	{ }
 };
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The tables of Documentation/design/write-ordering.rst, written out once more:
- * every state with every event, for the gate and for a leg.
+ * An independent copy of the tables in
+ * Documentation/internals/write-ordering.rst: every state with every event, for
+ * a gate and for a leg.
  */
 
 #include <kunit/test.h>
@@ -19,12 +20,12 @@ struct gate_row {
 	unsigned int flags;
 };
 
-/* The table's words. */
+/* Short names for the table below. */
 #define NEW_EPOCH	DNVME_NEEDS_NEW_EPOCH
 #define A_LEG		DNVME_NEEDS_LEG
 #define DRAINED		DNVME_NEEDS_DRAINED
 #define NOTHING_HELD	DNVME_NEEDS_NONE_HELD
-#define SHUT		DNVME_DOES_CLOSE
+#define CLOSE		DNVME_DOES_CLOSE
 #define TAKE_EPOCH	DNVME_DOES_RAISE
 #define ADMIT		DNVME_DOES_RELEASE
 #define FAIL_HELD	DNVME_DOES_FAIL
@@ -33,7 +34,7 @@ struct gate_row {
 #define DRAIN		DNVME_DOES_DRAIN
 
 static const struct gate_row gate_rows[] = {
-	{ DNVME_EV_FENCE, DNVME_LIVE, 0, DNVME_FENCED, NEW_EPOCH | SHUT | TAKE_EPOCH | DRAIN },
+	{ DNVME_EV_FENCE, DNVME_LIVE, 0, DNVME_FENCED, NEW_EPOCH | CLOSE | TAKE_EPOCH | DRAIN },
 	{ DNVME_EV_FENCE, DNVME_HELD, 0, DNVME_FENCED, NEW_EPOCH | TAKE_EPOCH | DRAIN },
 	{ DNVME_EV_FENCE, DNVME_FENCED, 0, DNVME_FENCED, NEW_EPOCH | TAKE_EPOCH | DRAIN },
 
@@ -42,7 +43,7 @@ static const struct gate_row gate_rows[] = {
 	{ DNVME_EV_OPEN, DNVME_FENCED, 0, DNVME_LIVE,
 	  NEW_EPOCH | A_LEG | DRAINED | NOTHING_HELD | TAKE_EPOCH | ADMIT },
 
-	{ DNVME_EV_HOLD, DNVME_LIVE, 0, DNVME_HELD, SHUT },
+	{ DNVME_EV_HOLD, DNVME_LIVE, 0, DNVME_HELD, CLOSE },
 	{ DNVME_EV_HOLD, DNVME_HELD, 0, DNVME_HELD, 0 },
 	{ DNVME_EV_HOLD, DNVME_FENCED, -EBUSY },
 
@@ -67,7 +68,7 @@ static const struct gate_row gate_rows[] = {
 	{ DNVME_EV_DRAIN, DNVME_FENCED, 0, DNVME_FENCED, DRAIN },
 };
 
-static void gate_row_name(const struct gate_row *row, char *name)
+static void dnvme_gate_row_name(const struct gate_row *row, char *name)
 {
 	static const char * const events[DNVME_NR_EVENTS] = {
 		[DNVME_EV_FENCE] = "fence",
@@ -84,9 +85,9 @@ static void gate_row_name(const struct gate_row *row, char *name)
 		 dnvme_state_letter(row->from));
 }
 
-KUNIT_ARRAY_PARAM(gate_row, gate_rows, gate_row_name);
+KUNIT_ARRAY_PARAM(gate_row, gate_rows, dnvme_gate_row_name);
 
-static void gate_follows_its_table(struct kunit *test)
+static void dnvme_test_gate_follows_its_table(struct kunit *test)
 {
 	const struct gate_row *row = test->param_value;
 	const struct dnvme_rule *rule = dnvme_rule(row->from, row->event);
@@ -100,7 +101,7 @@ static void gate_follows_its_table(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, rule->flags, row->flags);
 }
 
-static void every_state_and_event_of_a_gate_once(struct kunit *test)
+static void dnvme_test_every_state_and_event_of_a_gate_once(struct kunit *test)
 {
 	unsigned int seen[DNVME_NR_STATES][DNVME_NR_EVENTS] = { };
 	unsigned int i;
@@ -113,7 +114,7 @@ static void every_state_and_event_of_a_gate_once(struct kunit *test)
 				    i / DNVME_NR_EVENTS, i % DNVME_NR_EVENTS);
 }
 
-static void states_of_a_gate(struct kunit *test)
+static void dnvme_test_states_of_a_gate(struct kunit *test)
 {
 	KUNIT_EXPECT_EQ(test, dnvme_state_letter(DNVME_LIVE), 'L');
 	KUNIT_EXPECT_EQ(test, dnvme_state_letter(DNVME_HELD), 'H');
@@ -168,7 +169,7 @@ static const struct leg_row leg_rows[] = {
 	{ DNVME_LEG_EV_RENEW, DNVME_LEG_DEAD, DNVME_LEG_DEAD },
 };
 
-static void leg_row_name(const struct leg_row *row, char *name)
+static void dnvme_leg_row_name(const struct leg_row *row, char *name)
 {
 	static const char * const events[DNVME_NR_LEG_EVENTS] = {
 		[DNVME_LEG_EV_HOLD] = "hold",
@@ -183,16 +184,16 @@ static void leg_row_name(const struct leg_row *row, char *name)
 		 dnvme_leg_letter(row->from));
 }
 
-KUNIT_ARRAY_PARAM(leg_row, leg_rows, leg_row_name);
+KUNIT_ARRAY_PARAM(leg_row, leg_rows, dnvme_leg_row_name);
 
-static void leg_follows_its_table(struct kunit *test)
+static void dnvme_test_leg_follows_its_table(struct kunit *test)
 {
 	const struct leg_row *row = test->param_value;
 
 	KUNIT_EXPECT_EQ(test, dnvme_leg_next(row->from, row->event), row->to);
 }
 
-static void every_state_and_event_of_a_leg_once(struct kunit *test)
+static void dnvme_test_every_state_and_event_of_a_leg_once(struct kunit *test)
 {
 	unsigned int seen[DNVME_NR_LEG_STATES][DNVME_NR_LEG_EVENTS] = { };
 	unsigned int i;
@@ -205,7 +206,7 @@ static void every_state_and_event_of_a_leg_once(struct kunit *test)
 				    i / DNVME_NR_LEG_EVENTS, i % DNVME_NR_LEG_EVENTS);
 }
 
-static void states_of_a_leg(struct kunit *test)
+static void dnvme_test_states_of_a_leg(struct kunit *test)
 {
 	KUNIT_EXPECT_EQ(test, dnvme_leg_letter(DNVME_LEG_LIVE), 'L');
 	KUNIT_EXPECT_EQ(test, dnvme_leg_letter(DNVME_LEG_HELD), 'H');
@@ -213,29 +214,29 @@ static void states_of_a_leg(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, dnvme_leg_letter(DNVME_LEG_DEAD), 'D');
 }
 
-/* A target that holds or is fenced gives its legs nothing, dead or not. */
-static void what_becomes_of_a_bio(struct kunit *test)
+/* A held or fenced target holds all bios, even those for a dead leg. */
+static void dnvme_test_bio_disposition(struct kunit *test)
 {
 	enum dnvme_leg_state leg;
 
-	KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_LIVE, DNVME_LEG_LIVE), DNVME_IS_ADMITTED);
-	KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_LIVE, DNVME_LEG_HELD), DNVME_IS_HELD);
-	KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_LIVE, DNVME_LEG_EXPIRED), DNVME_IS_HELD);
-	KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_LIVE, DNVME_LEG_DEAD), DNVME_IS_FAILED);
+	KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_LIVE, DNVME_LEG_LIVE), DNVME_IS_ADMITTED);
+	KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_LIVE, DNVME_LEG_HELD), DNVME_IS_HELD);
+	KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_LIVE, DNVME_LEG_EXPIRED), DNVME_IS_HELD);
+	KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_LIVE, DNVME_LEG_DEAD), DNVME_IS_FAILED);
 	for (leg = 0; leg < DNVME_NR_LEG_STATES; leg++) {
-		KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_HELD, leg), DNVME_IS_HELD);
-		KUNIT_EXPECT_EQ(test, dnvme_fate(DNVME_FENCED, leg), DNVME_IS_HELD);
+		KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_HELD, leg), DNVME_IS_HELD);
+		KUNIT_EXPECT_EQ(test, dnvme_disposition(DNVME_FENCED, leg), DNVME_IS_HELD);
 	}
 }
 
 static struct kunit_case state_cases[] = {
-	KUNIT_CASE_PARAM(gate_follows_its_table, gate_row_gen_params),
-	KUNIT_CASE(every_state_and_event_of_a_gate_once),
-	KUNIT_CASE(states_of_a_gate),
-	KUNIT_CASE_PARAM(leg_follows_its_table, leg_row_gen_params),
-	KUNIT_CASE(every_state_and_event_of_a_leg_once),
-	KUNIT_CASE(states_of_a_leg),
-	KUNIT_CASE(what_becomes_of_a_bio),
+	KUNIT_CASE_PARAM(dnvme_test_gate_follows_its_table, gate_row_gen_params),
+	KUNIT_CASE(dnvme_test_every_state_and_event_of_a_gate_once),
+	KUNIT_CASE(dnvme_test_states_of_a_gate),
+	KUNIT_CASE_PARAM(dnvme_test_leg_follows_its_table, leg_row_gen_params),
+	KUNIT_CASE(dnvme_test_every_state_and_event_of_a_leg_once),
+	KUNIT_CASE(dnvme_test_states_of_a_leg),
+	KUNIT_CASE(dnvme_test_bio_disposition),
 	{ }
 };
 

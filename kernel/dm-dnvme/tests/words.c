@@ -4,19 +4,19 @@
 
 #include "words.h"
 
-static void free_words(void *words)
+static void dnvme_free_words(void *words)
 {
 	argv_free(words);
 }
 
-char **words_of(struct kunit *test, const char *line, unsigned int *nr)
+char **split_words(struct kunit *test, const char *line, unsigned int *nr)
 {
 	char **words;
 	int count;
 
 	words = argv_split(GFP_KERNEL, line, &count);
 	KUNIT_ASSERT_NOT_NULL(test, words);
-	KUNIT_ASSERT_EQ(test, kunit_add_action_or_reset(test, free_words, words), 0);
+	KUNIT_ASSERT_EQ(test, kunit_add_action_or_reset(test, dnvme_free_words, words), 0);
 	*nr = count;
 	return words;
 }

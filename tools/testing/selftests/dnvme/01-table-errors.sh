@@ -40,14 +40,14 @@ bad "Not enough legs" 1 8 1 /dev/nullb0
 bad "Invalid number of legs" 1 8 65 "$(legs 65)" 0
 bad "Invalid number of legs" 1 8 -1 0
 bad "Invalid number of legs" 1 8 two "$A" "$B" 0
-bad "Invalid or missing number of option words" 1 8 1 "$A"
-bad "Invalid or missing number of option words" 1 8 1 "$A" -1
-bad "Invalid or missing number of option words" 1 8 1 "$A" "$B" 0
-bad "Fewer option words than announced" 1 8 1 "$A" 1
-bad "Fewer option words than announced" 1 8 1 "$A" 3 mode held
-bad "Trailing words" 1 8 1 "$A" 0 mode held
-bad "Trailing words" 1 8 1 "$A" 2 mode held more
-bad "Trailing words" 1 8 0 0 0
+bad "Invalid or missing number of option arguments" 1 8 1 "$A"
+bad "Invalid or missing number of option arguments" 1 8 1 "$A" -1
+bad "Invalid or missing number of option arguments" 1 8 1 "$A" "$B" 0
+bad "Fewer option arguments than <#opts>" 1 8 1 "$A" 1
+bad "Fewer option arguments than <#opts>" 1 8 1 "$A" 3 mode held
+bad "More option arguments" 1 8 1 "$A" 0 mode held
+bad "More option arguments" 1 8 1 "$A" 2 mode held more
+bad "More option arguments" 1 8 0 0 0
 
 # epoch
 bad "Invalid epoch" x 8 1 "$A" 0
@@ -66,8 +66,8 @@ bad "Invalid chunk size" 1 0 0 0
 bad "Invalid chunk size" 1 0 2 "$A" "$A" 0
 
 # legs
-bad "Target length is no multiple of legs times chunk size" 1 8 3 "$A" "$A" "$A" 0
-bad "Target length is no multiple of legs times chunk size" 1 131072 2 "$A" "$B" 0
+bad "Target length is not a multiple of legs times chunk size" 1 8 3 "$A" "$A" "$A" 0
+bad "Target length is not a multiple of legs times chunk size" 1 131072 2 "$A" "$B" 0
 bad "Leg device cannot be opened" 1 8 1 /dev/no-such-device 0 0
 bad "leg 1, /dev/no-such-device" 1 8 2 "$A" /dev/no-such-device 0 0
 bad "Invalid leg offset" 1 8 1 /dev/nullb0 -1 0
@@ -79,13 +79,13 @@ bad "Leg device is too small" 1 8 1 /dev/nullb0 18014398509481983 0
 bad "Leg device is too small" 1 8 1 "$B" 0
 LEN=131080 bad "Leg device is too small" 1 8 1 "$A" 0
 LEN=262144 bad "leg 1, " 1 8 2 "$A" "$B" 0
-LEN=1024 bad "Leg offset is no multiple" 1 8 1 /dev/nullb2 4 0
+LEN=1024 bad "Leg offset is not a multiple" 1 8 1 /dev/nullb2 4 0
 
 # options
 bad "Unknown option" 1 8 1 "$A" 1 nonsense
 bad "Unknown option" 1 8 1 "$A" 1 7
-bad "Option lacks its argument" 1 8 1 "$A" 1 mode
-bad "Option lacks its argument" 1 8 1 "$A" 2 write_through drain_ms
+bad "Missing option argument" 1 8 1 "$A" 1 mode
+bad "Missing option argument" 1 8 1 "$A" 2 write_through drain_ms
 bad "mode must be held, live or fenced" 1 8 1 "$A" 2 mode open
 bad "mode must be held, live or fenced" 1 8 1 "$A" 2 mode write_through
 bad "drain_ms must be a number" 1 8 1 "$A" 2 drain_ms fast
@@ -95,28 +95,28 @@ bad "drain_ms must be a number" 1 8 1 "$A" 2 drain_ms 010
 for ms in 0 -1 600001 1.5 ever; do
 	bad "write_ttl_ms must be a number from 1" 1 8 1 "$A" 2 write_ttl_ms "$ms"
 done
-bad "Duplicated option" 1 8 1 "$A" 4 mode live mode live
-bad "Duplicated option" 1 8 1 "$A" 4 mode live mode held
-bad "Duplicated option" 1 8 1 "$A" 2 write_through write_through
-bad "Duplicated option" 1 8 1 "$A" 4 drain_ms 5 drain_ms 5
-bad "mode live conflicts with zero legs" 1 8 0 2 mode live
-bad "hold_on_error conflicts with zero legs" 1 8 0 1 hold_on_error
+bad "Duplicate option" 1 8 1 "$A" 4 mode live mode live
+bad "Duplicate option" 1 8 1 "$A" 4 mode live mode held
+bad "Duplicate option" 1 8 1 "$A" 2 write_through write_through
+bad "Duplicate option" 1 8 1 "$A" 4 drain_ms 5 drain_ms 5
+bad "mode live needs at least one leg" 1 8 0 2 mode live
+bad "hold_on_error needs at least one leg" 1 8 0 1 hold_on_error
 bad "pass_medium_errors needs hold_on_error" 1 8 1 "$A" 1 pass_medium_errors
-bad "Duplicated option" 1 8 1 "$A" 3 hold_on_error write_through hold_on_error
+bad "Duplicate option" 1 8 1 "$A" 3 hold_on_error write_through hold_on_error
 for ms in 0 99 -1 600001 1s; do
 	bad "lease_ms must be a number from 100" 1 8 1 "$A" 2 lease_ms "$ms"
 done
-bad "lease_ms conflicts with zero legs" 1 8 0 2 lease_ms 1000
+bad "lease_ms needs at least one leg" 1 8 0 2 lease_ms 1000
 bad "probe needs lease_ms" 1 8 1 "$A" 3 probe 1 /dev/nullb1
 bad "confirm_reads needs probe" 1 8 1 "$A" 3 lease_ms 100 confirm_reads
-bad "probe conflicts with more than one leg" 1 8 2 "$A" "$B" 5 lease_ms 1000 probe 1 /dev/nullb1
+bad "probe needs exactly one leg" 1 8 2 "$A" "$B" 5 lease_ms 1000 probe 1 /dev/nullb1
 for count in 0 65 -1 /dev/nullb1; do
-	bad "probe wants a number of devices" 1 8 1 "$A" 5 lease_ms 1000 probe "$count" /dev/nullb1
+	bad "probe needs a device count" 1 8 1 "$A" 5 lease_ms 1000 probe "$count" /dev/nullb1
 done
-bad "probe has fewer devices than announced" 1 8 1 "$A" 5 lease_ms 1000 probe 2 /dev/nullb1
+bad "probe lists fewer devices than its count" 1 8 1 "$A" 5 lease_ms 1000 probe 2 /dev/nullb1
 bad "Probe device cannot be opened" 1 8 1 "$A" 5 lease_ms 1000 probe 1 /dev/no-such-device
 bad "probe device /dev/no-such-device" 1 8 1 "$A" 6 lease_ms 1000 probe 2 /dev/nullb1 /dev/no-such-device
-bad "Duplicated option" 1 8 1 "$A" 4 lease_ms 1000 lease_ms 1000
+bad "Duplicate option" 1 8 1 "$A" 4 lease_ms 1000 lease_ms 1000
 refused "no device is left" dmsetup info bad
 
 # A reload with a bad line leaves the table in place.

@@ -39,23 +39,23 @@ create empty "0 2048 dnvme 7 8 0 0"
 bad "$INVALID" "unknown message" g nonsense
 bad "$INVALID" "unknown message" g Fence 2
 bad "$INVALID" "unknown message" g fenced 2
-bad "$INVALID" "wrong number of words" g leg
-bad "$INVALID" "wrong number of words" g leg 0
-bad "$INVALID" "wrong number of words" g leg 0 hold 1
-bad "$INVALID" "no leg of that number" g leg 1 hold
-bad "$INVALID" "no leg of that number" g leg x hold
-bad "$INVALID" "a leg knows hold, release and fail" g leg 0 open
-bad "$INVALID" "wrong number of words" g fence
-bad "$INVALID" "wrong number of words" g fence 2 3 4
-bad "$INVALID" "wrong number of words" g open
-bad "$INVALID" "wrong number of words" g open 2 now
-bad "$INVALID" "wrong number of words" g hold 2
-bad "$INVALID" "wrong number of words" g release all
-bad "$INVALID" "wrong number of words" g fail_held 1
-bad "$INVALID" "wrong number of words" g hold_on_error now
+bad "$INVALID" "wrong number of arguments" g leg
+bad "$INVALID" "wrong number of arguments" g leg 0
+bad "$INVALID" "wrong number of arguments" g leg 0 hold 1
+bad "$INVALID" "invalid leg number" g leg 1 hold
+bad "$INVALID" "invalid leg number" g leg x hold
+bad "$INVALID" "the leg action must be hold, release or fail" g leg 0 open
+bad "$INVALID" "wrong number of arguments" g fence
+bad "$INVALID" "wrong number of arguments" g fence 2 3 4
+bad "$INVALID" "wrong number of arguments" g open
+bad "$INVALID" "wrong number of arguments" g open 2 now
+bad "$INVALID" "wrong number of arguments" g hold 2
+bad "$INVALID" "wrong number of arguments" g release all
+bad "$INVALID" "wrong number of arguments" g fail_held 1
+bad "$INVALID" "wrong number of arguments" g hold_on_error now
 bad "$INVALID" "must have the option hold_on_error_later" g hold_on_error
-bad "$INVALID" "wrong number of words" g drain
-bad "$INVALID" "wrong number of words" g drain 1 2
+bad "$INVALID" "wrong number of arguments" g drain
+bad "$INVALID" "wrong number of arguments" g drain 1 2
 for number in x +2 02 2x 0x2 2.0 18446744073709551616; do
 	bad "$INVALID" "must be a decimal number" g fence "$number"
 done
@@ -63,7 +63,7 @@ bad "$INVALID" "must be a decimal number" g drain soon
 bad "$INVALID" "must be 600000 ms or less" g drain 600001
 bad "$INVALID" "must be a decimal number" g fence 2 now
 bad "$INVALID" "must be 600000 ms or less" g fence 2 600001
-bad "$INVALID" "keeps nothing held" g fail_held
+bad "$INVALID" "the gate is live; send hold or fence first" g fail_held
 bad "$BUSY" "hold or fence first" g drain 10
 
 bad "$STALE" "epoch must be higher" g fence 0
@@ -73,12 +73,12 @@ check "epoch 9 is taken" msg g fence 9
 bad "$STALE" "epoch must be higher" g fence 9
 bad "$STALE" "epoch must be higher" g fence 8
 bad "$STALE" "epoch must be higher" g open 9
-bad "$BUSY" "fenced and holds already" g hold
-bad "$BUSY" "fenced, open it anew" g release
+bad "$BUSY" "fenced and already holds I/O" g hold
+bad "$BUSY" "fenced; use open instead" g release
 
-bad "No such device or address" "there is no leg" empty release
-bad "No such device or address" "there is no leg" empty open 8
-bad "$INVALID" "no leg of that number" empty leg 0 release
+bad "No such device or address" "the table has no legs" empty release
+bad "No such device or address" "the table has no legs" empty open 8
+bad "$INVALID" "invalid leg number" empty leg 0 release
 check "the highest epoch is taken" msg g open 18446744073709551615
 bad "$STALE" "epoch must be higher" g fence 18446744073709551615
 finish
