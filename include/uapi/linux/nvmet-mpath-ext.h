@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
 /*
- * The character device of nvmet-mpath-ext, which hands each command Set
- * Namespace Active that a target receives to one reader, and takes its answer.
+ * The character device of nvmet-mpath-ext. A single reader receives each Set Namespace Active
+ * command that arrives at the target, and writes the answer.
  *
- * All records begin with their version and size; both must be those below.
- * Numbers are in the machine's byte order, reserved fields zero.
+ * Every record begins with its version and size, which must match the definitions below.
+ * Numbers are in native byte order. Reserved fields must be zero.
  */
 #ifndef _UAPI_LINUX_NVMET_MPATH_EXT_H
 #define _UAPI_LINUX_NVMET_MPATH_EXT_H
@@ -19,8 +19,8 @@
 #define NVMET_MPATH_EXT_MODEL		"dnvme"
 
 /*
- * A second device with a text interface lists and evicts hosts; see
- * Documentation/admin-guide/nvme-mpath-ext.rst.
+ * A second device with a text interface lists and evicts hosts. See
+ * Documentation/reference/nvme-mpath-ext.rst.
  */
 #define NVMET_MPATH_EXT_HOSTS_DEVICE		"nvmet-mpath-ext-hosts"
 #define NVMET_MPATH_EXT_HOSTS_EVICT		"evict"
@@ -28,7 +28,7 @@
 #define NVMET_MPATH_EXT_HOSTS_DISCONNECT	"disconnect"
 
 /**
- * struct nvmet_mpath_ext_head - the beginning of each record
+ * struct nvmet_mpath_ext_head - the header of every record
  * @version: NVMET_MPATH_EXT_VERSION
  * @size: size of the whole record in bytes
  */
@@ -38,17 +38,17 @@ struct nvmet_mpath_ext_head {
 };
 
 /**
- * struct nvmet_mpath_ext_command - what read(2) returns, one for each call
+ * struct nvmet_mpath_ext_command - a command; each read(2) returns one
  * @head: version and size
- * @id: names the command in the answer; never used twice
- * @epoch: the epoch that the initiator knows, or 0
- * @nsid: namespace, as the initiator gave it: it may not exist
- * @flags: NVME_MPATH_EXT_PLANNED
- * @cntlid: controller that received the command
+ * @id: identifies the command in the answer; never reused
+ * @epoch: last epoch known to the initiator, or 0
+ * @nsid: namespace ID from the initiator; the namespace may not exist
+ * @flags: NVME_MPATH_EXT_PLANNED or 0
+ * @cntlid: ID of the controller that received the command
  * @action: NVME_MPATH_EXT_QUERY, _ACTIVATE or _FENCE_PEER
  * @reserved: zero
- * @subsysnqn: NQN of the subsystem, ends with a zero byte
- * @hostnqn: NQN of the host, ends with a zero byte
+ * @subsysnqn: NQN of the subsystem, NUL-terminated
+ * @hostnqn: NQN of the host, NUL-terminated
  */
 struct nvmet_mpath_ext_command {
 	struct nvmet_mpath_ext_head head;
@@ -64,18 +64,17 @@ struct nvmet_mpath_ext_command {
 };
 
 /**
- * struct nvmet_mpath_ext_answer - what write(2) takes, one for each call
+ * struct nvmet_mpath_ext_answer - an answer; each write(2) takes one
  * @head: version and size
- * @id: of the command
- * @epoch: the epoch in force; its low half goes to the initiator
- * @status: 0, or bits 10:0 of the status field; NVMET_MPATH_EXT_DNR may be added
+ * @id: ID of the command
+ * @epoch: the current epoch; the initiator receives its low 32 bits
+ * @status: 0, or bits 10:0 of the status field, optionally with NVMET_MPATH_EXT_DNR
  * @state: NVME_MPATH_EXT_STATE_*
- * @retry_100ms: when to ask again, in units of 100 ms; 0: no advice
+ * @retry_100ms: suggested retry delay in units of 100 ms, or 0 for none
  * @reserved: zero
  *
- * write(2) fails with ENOENT if the command has been answered meanwhile, for
- * instance because its time was over, and with EINVAL if a field is out of its
- * range; nothing has changed then.
+ * write(2) fails with ENOENT if the command was already completed, for example by a timeout,
+ * and with EINVAL if a field is out of range. A failed write has no effect.
  */
 struct nvmet_mpath_ext_answer {
 	struct nvmet_mpath_ext_head head;

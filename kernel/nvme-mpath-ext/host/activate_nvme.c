@@ -12,15 +12,16 @@
 #include "admin.h"
 #include "command.h"
 
+/* Per-path state. path, admin and nsid are constant from attach to detach. */
 struct nvme_path {
 	struct activation_path *path;
 	struct admin *admin;
 	struct admin_user user;
 	u32 nsid;
-	u32 told;	/* the failure that the log knows of */
+	u32 last_failure;	/* last logged failure; protected by the path's method_mutex */
 };
 
-/* How the head takes what the target said. */
+/* Maps the target's answer to the verdict for the head. */
 static const enum activation_verdict verdicts[SNA_NR_VERDICTS] = {
 	[SNA_DONE] = ACTIVATION_ACKNOWLEDGED,
 	[SNA_IN_PROGRESS] = ACTIVATION_IN_PROGRESS,
@@ -35,10 +36,10 @@ static const enum activation_verdict verdicts[SNA_NR_VERDICTS] = {
 	[SNA_GARBAGE] = ACTIVATION_NOT_NOW,
 };
 
-/* ---- attach, detach ------------------------------------------------------ */
+/* ---- Attach and detach ---- */
 
-/* The namespace's number on its controller. The driver looks at no mode for this. */
-static int find_nsid(struct block_device *bdev, u32 *nsid)
+/* Reads the namespace ID. The NVMe driver ignores the open mode for this ioctl. */
+static int mp_nvme_find_nsid(struct block_device *bdev, u32 *nsid)
 {
 	int r = bdev->bd_disk->fops->ioctl(bdev, 0, NVME_IOCTL_ID, 0);
 
@@ -48,96 +49,97 @@ static int find_nsid(struct block_device *bdev, u32 *nsid)
 	return 0;
 }
 
-static int refuse_path(const struct activation_path *path, const char *reason, int error)
+static int mp_nvme_reject_path(const struct activation_path *path, const char *reason, int error)
 {
 	pr_err("%s: path %s: %pg cannot be activated by an NVMe command (%d): %s\n", path->head,
 	       path->path, path->bdev, error, reason);
 	return error;
 }
 
-static void lost(struct admin_user *user)
+static void mp_nvme_ctrl_lost(struct admin_user *user)
 {
-	activation_lost(container_of(user, struct nvme_path, user)->path);
+	mp_activation_lost(container_of(user, struct nvme_path, user)->path);
 }
 
-static int nvme_attach(struct activation_path *path)
+static int mp_nvme_attach(struct activation_path *path)
 {
-	const char *reason = "it does not tell its namespace identifier";
+	const char *reason = "cannot read its namespace ID";
 	struct nvme_path *p = kzalloc(sizeof(*p), GFP_KERNEL);
 	int r;
 
 	if (!p)
 		return -ENOMEM;
-	p->admin = admin_get(path->bdev, &reason);
+	p->admin = mp_admin_get(path->bdev, &reason);
 	r = PTR_ERR_OR_ZERO(p->admin);
 	if (r)
 		goto free;
-	r = find_nsid(path->bdev, &p->nsid);
+	r = mp_nvme_find_nsid(path->bdev, &p->nsid);
 	if (r)
 		goto put;
 	path->private = p;
 	p->path = path;
-	p->user.lost = lost;
+	p->user.lost = mp_nvme_ctrl_lost;
 	p->user.cancelled = &path->cancelled;
-	admin_join(p->admin, &p->user);
+	mp_admin_add_user(p->admin, &p->user);
 	return 0;
 put:
-	admin_put(p->admin);
+	mp_admin_put(p->admin);
 free:
 	kfree(p);
-	return refuse_path(path, reason, r);
+	return mp_nvme_reject_path(path, reason, r);
 }
 
-static void nvme_detach(struct activation_path *path)
+static void mp_nvme_detach(struct activation_path *path)
 {
 	struct nvme_path *p = path->private;
 
-	admin_leave(p->admin, &p->user);
-	admin_put(p->admin);
+	mp_admin_remove_user(p->admin, &p->user);
+	mp_admin_put(p->admin);
 	kfree(p);
 	path->private = NULL;
 }
 
-/* ---- The command --------------------------------------------------------- */
+/* ---- Commands ---- */
 
-static int ask(struct nvme_path *p, const struct sna_request *request, unsigned int timeout_ms,
-	       struct admin_answer *answer, struct sna_reply *reply)
+static int mp_nvme_execute(struct nvme_path *p, const struct sna_request *request,
+			   unsigned int timeout_ms, struct admin_answer *answer,
+			   struct sna_reply *reply)
 {
 	struct nvme_command cmd;
 	int r;
 
-	sna_encode(request, &cmd);
-	r = admin_ask(p->admin, &p->user, &cmd, timeout_ms, answer);
+	mp_sna_encode(request, &cmd);
+	r = mp_admin_execute(p->admin, &p->user, &cmd, timeout_ms, answer);
 	if (!r)
-		sna_decode(request, answer->outcome, answer->status, answer->result, reply);
+		mp_sna_decode(request, answer->outcome, answer->status, answer->result, reply);
 	return r;
 }
 
-/* Each failure once, until there is another or none. */
-static void tell(const struct activation_path *path, const struct sna_reply *reply)
+/* Logs a failure only if it differs from the result of the previous command. */
+static void mp_nvme_log_failure(const struct activation_path *path, const struct sna_reply *reply)
 {
 	struct nvme_path *p = path->private;
 	u32 failure = reply->verdict == SNA_DONE ? 0 : reply->verdict << 16 | reply->status;
-	bool news = failure && failure != p->told;
+	bool changed = failure && failure != p->last_failure;
 
-	p->told = failure;
-	if (!news)
+	p->last_failure = failure;
+	if (!changed)
 		return;
 	pr_notice("%s: path %s: activation: %s (status %#x)\n", path->head, path->path,
-		  sna_verdict_name(reply->verdict), reply->status);
+		  mp_sna_verdict_name(reply->verdict), reply->status);
 	if (reply->verdict == SNA_UNKNOWN)
-		pr_notice("%s: path %s: is nvmet-mpath-ext loaded at the target, with opcode %#x?\n",
+		pr_notice("%s: path %s: check that the target has loaded nvmet-mpath-ext with opcode %#x\n",
 			  path->head, path->path, path->opcode);
 }
 
-static enum activation_verdict not_sent(int error)
+static enum activation_verdict mp_nvme_error_to_verdict(int error)
 {
 	return error == -EBUSY || error == -ECANCELED ? ACTIVATION_NOT_NOW : ACTIVATION_NO_ANSWER;
 }
 
-static enum activation_verdict nvme_activate(struct activation_path *path,
-					     const struct activation_request *request,
-					     struct activation_answer *answer)
+static enum activation_verdict mp_nvme_activate(struct activation_path *path,
+						const struct activation_request *request,
+						struct activation_answer *answer)
 {
 	struct nvme_path *p = path->private;
 	struct sna_request sna = {
@@ -150,33 +152,33 @@ static enum activation_verdict nvme_activate(struct activation_path *path,
 	struct admin_answer ended;
 	struct sna_reply reply;
 
-	answer->error = ask(p, &sna, request->timeout_ms, &ended, &reply);
+	answer->error = mp_nvme_execute(p, &sna, request->timeout_ms, &ended, &reply);
 	if (answer->error)
-		return not_sent(answer->error);
-	tell(path, &reply);
+		return mp_nvme_error_to_verdict(answer->error);
+	mp_nvme_log_failure(path, &reply);
 	answer->sent_ns = ended.sent_ns;
 	answer->error = reply.status;
 	answer->retry_ms = reply.retry_ms;
 	if (reply.epoch_low)
-		answer->epoch = sna_epoch(request->epoch, reply.epoch_low);
+		answer->epoch = mp_sna_epoch(request->epoch, reply.epoch_low);
 	return verdicts[reply.verdict];
 }
 
 /*
- * Linux targets take a command that they do not know for no sign of life, while a
- * Linux host that has got an answer thinks that it need not send any: so it is sent
- * here, lest the target give the connection up.
+ * A Linux target does not restart its keep-alive timer for an unknown command, but a Linux host
+ * skips its Keep Alive after any completion. Send one here, so that the target does not drop
+ * the connection.
  */
-static void keep_alive(struct nvme_path *p, unsigned int timeout_ms)
+static void mp_nvme_keep_alive(struct nvme_path *p, unsigned int timeout_ms)
 {
 	struct nvme_command cmd = { .common.opcode = nvme_admin_keep_alive };
 	struct admin_answer answer;
 
-	admin_ask(p->admin, &p->user, &cmd, timeout_ms, &answer);
+	mp_admin_execute(p->admin, &p->user, &cmd, timeout_ms, &answer);
 }
 
-/* A standby path need not serve reads, but it answers a query. */
-static int nvme_probe(struct activation_path *path, unsigned int timeout_ms)
+/* A standby path may fail reads, so the probe is a query command. */
+static int mp_nvme_probe(struct activation_path *path, unsigned int timeout_ms)
 {
 	struct nvme_path *p = path->private;
 	struct sna_request sna = {
@@ -186,7 +188,7 @@ static int nvme_probe(struct activation_path *path, unsigned int timeout_ms)
 	};
 	struct admin_answer ended;
 	struct sna_reply reply;
-	int r = ask(p, &sna, timeout_ms, &ended, &reply);
+	int r = mp_nvme_execute(p, &sna, timeout_ms, &ended, &reply);
 
 	if (r)
 		return r;
@@ -197,44 +199,44 @@ static int nvme_probe(struct activation_path *path, unsigned int timeout_ms)
 	case SNA_NO_AGENT:
 		return -EAGAIN;
 	case SNA_UNKNOWN:
-		keep_alive(p, timeout_ms);
+		mp_nvme_keep_alive(p, timeout_ms);
 		return -EOPNOTSUPP;
 	default:
 		return -EIO;
 	}
 }
 
-static void nvme_watch(struct activation_path *path, unsigned int interval_ms,
-		       unsigned int silence_ms)
+static void mp_nvme_heartbeat(struct activation_path *path, unsigned int interval_ms,
+			      unsigned int timeout_ms)
 {
 	struct nvme_path *p = path->private;
 
-	admin_watch(p->admin, interval_ms, silence_ms);
+	mp_admin_heartbeat(p->admin, interval_ms, timeout_ms);
 }
 
-static void nvme_cancel(struct activation_path *path)
+static void mp_nvme_cancel(struct activation_path *path)
 {
 	struct nvme_path *p = path->private;
 
-	admin_cancelled(&p->user);
+	mp_admin_wake_cancelled(&p->user);
 }
 
 const struct activation_method activation_nvme = {
 	.name = "nvme",
-	.attach = nvme_attach,
-	.detach = nvme_detach,
-	.activate = nvme_activate,
-	.probe = nvme_probe,
-	.watch = nvme_watch,
-	.cancel = nvme_cancel,
+	.attach = mp_nvme_attach,
+	.detach = mp_nvme_detach,
+	.activate = mp_nvme_activate,
+	.probe = mp_nvme_probe,
+	.heartbeat = mp_nvme_heartbeat,
+	.cancel = mp_nvme_cancel,
 };
 
-int activate_nvme_init(void)
+int mp_nvme_init(void)
 {
-	return admin_init();
+	return mp_admin_init();
 }
 
-void activate_nvme_exit(void)
+void mp_nvme_exit(void)
 {
-	admin_exit();
+	mp_admin_exit();
 }

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Activation by a persistent reservation that only one path can hold, for arrays.
+ * The activation method "reservation", for storage arrays: the active path is the one that
+ * holds a persistent reservation.
  *
- * The active path holds Write Exclusive, under the head's key: the one type under
- * which no other path can write, registered or not, while a standby path can still
- * be read, which is how its health is known. What a path does to become it:
+ * The reservation has the head's key and the type Write Exclusive. Only this type blocks writes
+ * from all other paths, registered or not, and still allows the reads that probe a standby
+ * path. A path takes over in four steps:
  *
- *	register		with the head's key, whatever was there
- *	reserve			if nobody holds: without a holder nothing is taken over
- *	preempt-and-abort	whoever has the head's key, that is, the other paths:
- *				what they have on its way ends before this does
- *	reserve			succeeds for the holder only: so this path is it
+ * 1. Register the head's key, ignoring any existing key.
+ * 2. Reserve, in case there is no holder. Preempting takes over only an existing reservation.
+ * 3. Preempt and abort the head's key, that is, the other paths. Their in-flight commands end
+ *    before this command completes.
+ * 4. Reserve again. This succeeds only for the holder, so it confirms the takeover.
  *
- * A holder with another key is somebody else, and is left alone.
+ * A reservation with a different key belongs to another host and is never preempted.
  */
 #ifndef NVME_MPATH_EXT_ACTIVATE_RESERVATION_H
 #define NVME_MPATH_EXT_ACTIVATE_RESERVATION_H
@@ -22,17 +23,17 @@
 struct block_device;
 
 /*
- * The pr_register of a path, again after a unit attention. Returns 0, an errno or the
- * device's status. Sleeps.
+ * Calls pr_register of @bdev, and retries after a unit attention. Returns 0, a negative errno
+ * or the device's status. May sleep.
  */
-int reservation_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags);
+int mp_pr_register(struct block_device *bdev, u64 old_key, u64 new_key, u32 flags);
 
-/* Of what pr_ops return. */
-bool reservation_is_conflict(int result);
+/* Returns whether @result, a return value of pr_ops, is a reservation conflict. */
+bool mp_pr_is_conflict(int result);
 
-int activate_reservation_init(void);
+int mp_pr_init(void);
 
-/* After the last detach. */
-void activate_reservation_exit(void);
+/* Call after the last detach. */
+void mp_pr_exit(void);
 
 #endif /* NVME_MPATH_EXT_ACTIVATE_RESERVATION_H */

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Between a head and the method by which it makes a path the active one.
+ * The interface between a head and its activation method.
  *
- * The method sends one command and says what came of it. The head decides all
- * else: which path is asked, when it is asked again, for how long, and what
- * follows from the answer.
+ * A method sends one command and returns the result. The head decides which path to activate,
+ * when and for how long to retry, and what the result means.
  *
- *	attach		when a path is enabled; the device is open by then
- *	  probe*	while the path is not active, to know its health
- *	  activate*	to make it the active one
- *	  watch*	where no probe tells, to notice a silent death
- *	detach		before its device is closed; none of the above runs then
+ *	attach		when the path is enabled, after its device was opened
+ *	  probe*	checks the health of a path that is not active
+ *	  activate*	makes the path active
+ *	  heartbeat*	detects an unresponsive target where no probe does
+ *	detach		before the device is closed; no other callback is running
  *
- * All but cancel run in process context and may sleep. Those of one path never run
- * at the same time, but watch and cancel, which may be called at any time between
- * attach and detach. Those of several paths, also of one head, do.
+ * All callbacks except cancel run in process context and may sleep. The callbacks of one path
+ * are serialized, except heartbeat and cancel, which can be called at any time between attach
+ * and detach. Callbacks of different paths run concurrently, even within one head.
  */
 #ifndef NVME_MPATH_EXT_ACTIVATION_H
 #define NVME_MPATH_EXT_ACTIVATION_H
@@ -25,105 +24,105 @@
 struct block_device;
 
 enum activation_verdict {
-	/* The previous owner is fenced and this path serves. */
+	/* The previous owner is fenced, and this path serves I/O. */
 	ACTIVATION_ACKNOWLEDGED,
-	/* It works on it: ask this path again, after answer->retry_ms. */
+	/* The target is working on it. Retry on this path after answer->retry_ms. */
 	ACTIVATION_IN_PROGRESS,
-	/* Not now: another path may do, or the same one later. */
+	/* Temporary failure. Try another path, or this path later. */
 	ACTIVATION_NOT_NOW,
-	/* Not through this path. */
+	/* The target refuses activation through this path. */
 	ACTIVATION_REFUSED,
-	/* The namespace had another owner since the epoch that was given. */
+	/* The owner of the namespace has changed since the epoch in the request. */
 	ACTIVATION_STALE_EPOCH,
-	/* The path is down, or it did not answer in time. */
+	/* The path is down, or the command timed out. */
 	ACTIVATION_NO_ANSWER,
 	ACTIVATION_NR_VERDICTS
 };
 
-/* A path, as a method sees it. Constant from attach to detach but for the last two. */
+/* A method's view of a path. The fields are constant from attach to detach, unless noted. */
 struct activation_path {
-	const char *head;		/* names, for the log */
+	const char *head;		/* names for log messages */
 	const char *path;
 	struct block_device *bdev;
-	u8 opcode;			/* of the head's attributes: nvme */
-	u64 pr_key;			/* reservation */
-	void *private;			/* the method's own */
-	bool cancelled;			/* the head's: see activation_is_cancelled() */
+	u8 opcode;			/* setting of the method "nvme" */
+	u64 pr_key;			/* setting of the method "reservation" */
+	void *private;			/* set by the method in attach and detach */
+	bool cancelled;			/* set by the head; READ_ONCE() and WRITE_ONCE() */
 };
 
-/* Nobody wants the outcome of this activate or probe any more; maybe since before it began. */
-static inline bool activation_is_cancelled(const struct activation_path *path)
+/* Returns whether the head has cancelled this activate or probe, possibly before it started. */
+static inline bool mp_activation_is_cancelled(const struct activation_path *path)
 {
 	return READ_ONCE(path->cancelled);
 }
 
 struct activation_request {
-	u64 epoch;			/* that the head knows, 0 if none */
-	bool planned;			/* the present owner is believed to be well */
-	unsigned int timeout_ms;	/* for this one command; never 0 */
+	u64 epoch;			/* last epoch known to the head, or 0 */
+	bool planned;			/* the current owner is assumed to be healthy */
+	unsigned int timeout_ms;	/* timeout of this command; never 0 */
 };
 
-/* Zeroed by the caller. */
+/* The caller zeroes this structure. */
 struct activation_answer {
-	u64 epoch;			/* in force, 0 if it was not told */
-	u64 sent_ns;			/* when the command went out, if it was answered */
-	unsigned int retry_ms;		/* advice, 0 if there is none */
-	int error;			/* what went wrong, for the log: a status or errno */
+	u64 epoch;			/* current epoch, or 0 if not reported */
+	u64 sent_ns;			/* submission time, if the command was answered */
+	unsigned int retry_ms;		/* suggested retry delay, or 0 */
+	int error;			/* status or errno for the log */
 };
 
 struct activation_method {
 	const char *name;
-	/* By a persistent reservation, which one path has, and no user of the head. */
+	/*
+	 * The method uses a persistent reservation. Only one path can be active, and users of
+	 * the head cannot make reservations.
+	 */
 	bool reserves;
 	/*
-	 * Whether the path can be activated so. Returns 0, or an errno after a
-	 * line in the log that says why not and what to do.
+	 * Checks that the path supports the method, and allocates its state. Returns 0, or logs
+	 * the reason and returns a negative errno.
 	 */
 	int (*attach)(struct activation_path *path);
-	/* May be NULL. */
+	/* Optional. */
 	void (*detach)(struct activation_path *path);
 	/*
-	 * Returns within about request->timeout_ms. No memory may be needed
-	 * that attach has not allocated: the I/O that would free some may be
-	 * waiting for the outcome.
+	 * Returns within about request->timeout_ms. Must not depend on memory that attach did
+	 * not allocate, because the I/O that would free memory may be waiting for this
+	 * activation.
 	 */
 	enum activation_verdict (*activate)(struct activation_path *path,
 					    const struct activation_request *request,
 					    struct activation_answer *answer);
 	/*
-	 * 0 if the path could be asked to activate now, else an errno; -EBUSY and
-	 * -ECANCELED: nothing was found out. NULL: the head reads a block instead.
-	 * A method has it where a standby path does not serve reads.
+	 * Returns 0 if the path is ready for activation, or a negative errno. -EBUSY and
+	 * -ECANCELED mean that its health is unknown. Needed if a standby path does not serve
+	 * reads. If NULL, the head reads a block instead.
 	 */
 	int (*probe)(struct activation_path *path, unsigned int timeout_ms);
 	/*
-	 * Asks for a sign of life, at most once in @interval_ms, and does not wait
-	 * for it: a path that gives none within @silence_ms (0: as long as it takes)
-	 * ends with an error what is in flight on it. May be NULL.
+	 * Sends a heartbeat, at most once per @interval_ms, without waiting for the reply. If
+	 * no reply arrives within @timeout_ms, the I/O in flight on the path fails. A
+	 * @timeout_ms of 0 selects the ordinary command timeout. Optional.
 	 */
-	void (*watch)(struct activation_path *path, unsigned int interval_ms,
-		      unsigned int silence_ms);
+	void (*heartbeat)(struct activation_path *path, unsigned int interval_ms,
+			  unsigned int timeout_ms);
 	/*
-	 * Wakes an activate or probe that waits: it has been cancelled. In any
-	 * context, also from within activation_lost(). May be NULL.
+	 * Wakes a waiting activate or probe after it was cancelled. Called in any context,
+	 * including from mp_activation_lost(). Optional.
 	 */
 	void (*cancel)(struct activation_path *path);
 };
 
 /*
- * For methods: nothing gets through the path any more. A method that several paths
- * share something for tells all of them what one has found. In any context.
+ * Called by a method when the connection of a path is lost. If paths share a connection, the
+ * method calls this for each of them. Any context.
  */
-void activation_lost(struct activation_path *path);
+void mp_activation_lost(struct activation_path *path);
 
 extern const struct activation_method activation_none;
 extern const struct activation_method activation_nvme;
 extern const struct activation_method activation_reservation;
 
-/* NULL: there is no method of that name. */
-const struct activation_method *activation_find(const char *name);
-
-/* In words, for logs and traces. */
-const char *activation_verdict_name(enum activation_verdict verdict);
+/* Returns the name for log messages and trace events. */
+const char *mp_activation_verdict_name(enum activation_verdict verdict);
 
 #endif /* NVME_MPATH_EXT_ACTIVATION_H */

@@ -24,42 +24,47 @@
 #include "layout.h"
 
 /*
- * Not to be confused with how long a sender waits. The NVMe host tears a controller
- * down that has not answered in this time, and with it what others have in flight.
+ * This is not the time for which a caller waits. When this timeout expires, the NVMe host tears
+ * down the controller, including the commands that other users have in flight.
  */
 static unsigned int command_timeout_ms = 60000;
 module_param(command_timeout_ms, uint, 0644);
-MODULE_PARM_DESC(command_timeout_ms, "after how long without an answer to Set Namespace Active the NVMe host gives the controller up, in ms (60000)");
+MODULE_PARM_DESC(command_timeout_ms, "Timeout of Set Namespace Active in ms, after which the NVMe host drops the connection (default: 60000)");
 
-/* So many commands in a row; one may be lost because the controller has just come. */
+/*
+ * Consecutive transport errors before a controller is reset. A single error is normal while the
+ * controller is coming up.
+ */
 #define ADMIN_MAX_LOSSES 3
 
-/* How long the NVMe host gets for commands that time out, and how often. */
+/* Interval and number of the attempts to abort all commands after a heartbeat timeout. */
 #define ADMIN_END_MS 100
 #define ADMIN_END_TRIES 10
 
+/* One per controller. ctrl, device, q and layout are constant. */
 struct admin {
-	struct list_head entry;		/* in all, guarded by all_lock */
-	struct kref ref;		/* of each path, and of each command on its way */
+	struct list_head entry;		/* in the list "all"; protected by all_lock */
+	struct kref ref;		/* one per path and per command in flight */
 	struct nvme_ctrl *ctrl;
-	struct device *device;		/* the controller's: keeps ctrl from being reused */
+	struct device *device;		/* pins ctrl, so that its address is not reused */
 	struct request_queue *q;
 	struct layout layout;
 	struct work_struct free;
-	struct delayed_work silence;	/* has a reference while it is pending or runs */
-	spinlock_t lock;		/* guards what follows */
-	bool busy;			/* with a command of admin_ask(), or about to be */
-	struct waiter *waiter;		/* whose turn that is; NULL: it has left */
-	struct list_head line;		/* of those who wait for their turn, oldest first */
-	struct list_head users;		/* who hears that it is lost */
-	unsigned int losses;		/* commands since one got through */
-	bool watching;			/* a command of admin_watch() is on its way */
-	u64 watched_ns;			/* when the last one was sent */
+	/* Holds a reference while it is pending or running. */
+	struct delayed_work heartbeat_work;
+	spinlock_t lock;		/* protects the fields below */
+	bool busy;			/* mp_admin_execute() owns the queue for a command */
+	struct waiter *waiter;		/* sender of that command; NULL if it stopped waiting */
+	struct list_head waiters;		/* senders that wait for the queue, oldest first */
+	struct list_head users;		/* notified when the connection is lost */
+	unsigned int losses;		/* consecutive transport errors */
+	bool heartbeat_in_flight;			/* a Keep Alive is in flight */
+	u64 heartbeat_sent_ns;			/* submission time of the last Keep Alive */
 };
 
-/* On the stack of admin_ask(). Guarded by the lock of the queue. */
+/* Lives on the stack of mp_admin_execute(). Protected by admin->lock. */
 struct waiter {
-	struct list_head entry;		/* in the line, until it has its turn */
+	struct list_head entry;		/* in admin->waiters until has_turn is set */
 	struct admin_user *user;
 	struct admin_answer *answer;
 	bool has_turn;
@@ -69,31 +74,31 @@ struct waiter {
 static DEFINE_MUTEX(all_lock);
 static LIST_HEAD(all);
 static atomic_t nr_admins;
-static DECLARE_WAIT_QUEUE_HEAD(none_left);
+static DECLARE_WAIT_QUEUE_HEAD(all_freed);
 static struct workqueue_struct *admin_wq;
-/* Has a rescuer: queued I/O waits until the connection to a dead target is ended. */
-static struct workqueue_struct *admin_silence_wq;
+/* Needs a rescuer, because queued I/O waits until the connection to a dead target is torn down. */
+static struct workqueue_struct *admin_heartbeat_wq;
 
-/* ---- From the path to the queue ------------------------------------------ */
+/* ---- Lookup and lifetime ---- */
 
-static struct nvme_ctrl *controller_of(struct block_device *bdev, const char **reason)
+static struct nvme_ctrl *mp_admin_get_ctrl(struct block_device *bdev, const char **reason)
 {
 	const struct device *parent = disk_to_dev(bdev->bd_disk)->parent;
 	const struct blk_mq_tag_set *set = bdev_get_queue(bdev)->tag_set;
 	const char *class = parent && parent->class ? parent->class->name : "";
 
 	if (!strcmp(class, "nvme-subsystem")) {
-		*reason = "NVMe's own multipath has it: load nvme_core with multipath=N";
+		*reason = "native NVMe multipath is enabled: load nvme_core with multipath=N";
 		return ERR_PTR(-EOPNOTSUPP);
 	}
 	if (strcmp(class, "nvme") || !set || dev_get_drvdata(parent) != set->driver_data) {
-		*reason = "this is no namespace of the NVMe host: use another activation";
+		*reason = "not an NVMe namespace: use another activation method";
 		return ERR_PTR(-EOPNOTSUPP);
 	}
 	return set->driver_data;
 }
 
-static struct admin *find(const struct nvme_ctrl *ctrl)
+static struct admin *mp_admin_find(const struct nvme_ctrl *ctrl)
 {
 	struct admin *admin;
 
@@ -104,7 +109,7 @@ static struct admin *find(const struct nvme_ctrl *ctrl)
 	return NULL;
 }
 
-static void free_work(struct work_struct *work)
+static void mp_admin_free_work(struct work_struct *work)
 {
 	struct admin *admin = container_of(work, struct admin, free);
 
@@ -115,55 +120,55 @@ static void free_work(struct work_struct *work)
 	put_device(admin->device);
 	kfree(admin);
 	if (atomic_dec_and_test(&nr_admins))
-		wake_up_all(&none_left);
+		wake_up_all(&all_freed);
 }
 
-/* Often in a context that cannot sleep. */
-static void release(struct kref *ref)
+/* Often called in atomic context, so a work item frees the structure. */
+static void mp_admin_release(struct kref *ref)
 {
 	struct admin *admin = container_of(ref, struct admin, ref);
 
 	queue_work(admin_wq, &admin->free);
 }
 
-static bool time_out(struct request *rq, void *any)
+static bool mp_admin_abort_request(struct request *rq, void *any)
 {
 	blk_abort_request(rq);
 	*(bool *)any = true;
 	return true;
 }
 
-/* Returns whether there was anything. */
-static bool time_out_all(struct admin *admin)
+/* Aborts all requests of the admin tag set. Returns whether there were any. */
+static bool mp_admin_abort_all(struct admin *admin)
 {
 	bool any = false;
 
-	/* The tags stay for as long as somebody uses the queue. */
+	/* The usage counter keeps the tag set alive. */
 	if (percpu_ref_tryget(&admin->q->q_usage_counter)) {
-		blk_mq_tagset_busy_iter(admin->q->tag_set, time_out, &any);
+		blk_mq_tagset_busy_iter(admin->q->tag_set, mp_admin_abort_request, &any);
 		percpu_ref_put(&admin->q->q_usage_counter);
 	}
 	return any;
 }
 
 /*
- * No sign of life: all commands time out now. For the first one the NVMe host ends the
- * connection, the others it completes, and that one the next time. Left alone it looks
- * at time-outs once a second, and Linux 6.1 does not end a connection before a keep-alive
- * of its own has timed out.
+ * The heartbeat timed out, so force all admin commands to time out now. The NVMe host tears
+ * down the connection for the first command and completes the others. It completes the first
+ * command in the next round. Without this, the NVMe host checks timeouts only once per second,
+ * and Linux 6.1 keeps the connection until its own keep-alive has timed out.
  */
-static void silence_work(struct work_struct *work)
+static void mp_admin_heartbeat_timeout_work(struct work_struct *work)
 {
-	struct admin *admin = container_of(to_delayed_work(work), struct admin, silence);
+	struct admin *admin = container_of(to_delayed_work(work), struct admin, heartbeat_work);
 	int tries;
 
-	for (tries = 0; tries < ADMIN_END_TRIES && time_out_all(admin); tries++)
+	for (tries = 0; tries < ADMIN_END_TRIES && mp_admin_abort_all(admin); tries++)
 		msleep(ADMIN_END_MS);
-	admin_put(admin);
+	mp_admin_put(admin);
 }
 
-static struct admin *make(struct device *device, struct nvme_ctrl *ctrl, struct request_queue *q,
-			  const struct layout *layout)
+static struct admin *mp_admin_alloc(struct device *device, struct nvme_ctrl *ctrl,
+				    struct request_queue *q, const struct layout *layout)
 {
 	struct admin *admin = kzalloc(sizeof(*admin), GFP_KERNEL);
 
@@ -179,44 +184,45 @@ static struct admin *make(struct device *device, struct nvme_ctrl *ctrl, struct 
 	admin->layout = *layout;
 	admin->device = get_device(device);
 	kref_init(&admin->ref);
-	INIT_WORK(&admin->free, free_work);
-	INIT_DELAYED_WORK(&admin->silence, silence_work);
+	INIT_WORK(&admin->free, mp_admin_free_work);
+	INIT_DELAYED_WORK(&admin->heartbeat_work, mp_admin_heartbeat_timeout_work);
 	spin_lock_init(&admin->lock);
-	INIT_LIST_HEAD(&admin->line);
+	INIT_LIST_HEAD(&admin->waiters);
 	INIT_LIST_HEAD(&admin->users);
 	list_add(&admin->entry, &all);
 	atomic_inc(&nr_admins);
 	return admin;
 }
 
-struct admin *admin_get(struct block_device *bdev, const char **reason)
+struct admin *mp_admin_get(struct block_device *bdev, const char **reason)
 {
-	struct nvme_ctrl *ctrl = controller_of(bdev, reason);
-	struct layout layout = layout_in_force();
+	struct nvme_ctrl *ctrl = mp_admin_get_ctrl(bdev, reason);
+	struct layout layout = mp_layout_get();
 	struct request_queue *q;
 	struct admin *admin;
 
 	if (IS_ERR(ctrl))
 		return ERR_CAST(ctrl);
-	*reason = "say in parameter layout where this kernel has the fields";
-	q = layout_admin_queue(&layout, ctrl, bdev_get_queue(bdev)->tag_set);
+	*reason = "set the module parameter layout to the field offsets of this kernel";
+	q = mp_layout_admin_queue(&layout, ctrl, bdev_get_queue(bdev)->tag_set);
 	if (IS_ERR(q))
 		return ERR_CAST(q);
 	*reason = "out of memory, or its controller is being removed";
 	mutex_lock(&all_lock);
-	admin = find(ctrl) ?: make(disk_to_dev(bdev->bd_disk)->parent, ctrl, q, &layout);
+	admin = mp_admin_find(ctrl) ?:
+			mp_admin_alloc(disk_to_dev(bdev->bd_disk)->parent, ctrl, q, &layout);
 	mutex_unlock(&all_lock);
 	return admin;
 }
 
-void admin_put(struct admin *admin)
+void mp_admin_put(struct admin *admin)
 {
-	kref_put(&admin->ref, release);
+	kref_put(&admin->ref, mp_admin_release);
 }
 
-/* ---- Who has to know ----------------------------------------------------- */
+/* ---- Connection loss ---- */
 
-void admin_join(struct admin *admin, struct admin_user *user)
+void mp_admin_add_user(struct admin *admin, struct admin_user *user)
 {
 	init_waitqueue_head(&user->wait);
 	spin_lock_irq(&admin->lock);
@@ -224,22 +230,22 @@ void admin_join(struct admin *admin, struct admin_user *user)
 	spin_unlock_irq(&admin->lock);
 }
 
-void admin_leave(struct admin *admin, struct admin_user *user)
+void mp_admin_remove_user(struct admin *admin, struct admin_user *user)
 {
 	spin_lock_irq(&admin->lock);
 	list_del(&user->entry);
 	spin_unlock_irq(&admin->lock);
 }
 
-/* What the NVMe host says itself of a command that did not get through. */
-static bool is_lost(u16 status)
+/* The NVMe host generates these statuses itself when the transport fails a command. */
+static bool mp_admin_is_transport_error(u16 status)
 {
 	u16 code = status & SNA_CODE_MASK;
 
 	return code == NVME_SC_HOST_PATH_ERROR || code == NVME_SC_HOST_ABORTED_CMD;
 }
 
-static void tell(struct admin *admin)
+static void mp_admin_notify_lost(struct admin *admin)
 {
 	struct admin_user *user;
 
@@ -249,32 +255,32 @@ static void tell(struct admin *admin)
 }
 
 /*
- * When connections end while the NVMe host makes them, it takes the controller for live
- * afterwards and does not notice: a reset mends that. It is refused while the controller
- * is connecting, or being removed.
+ * If a connection breaks while the NVMe host is establishing it, the host can miss the error
+ * and consider the controller live. A reset repairs this. The NVMe host refuses the reset while
+ * the controller is connecting or being deleted.
  */
-static void mend(struct admin *admin)
+static void mp_reset_stuck_ctrl(struct admin *admin)
 {
 	if (!nvme_reset_ctrl(admin->ctrl))
-		dev_warn(admin->device, "is live, and nothing gets through: reset\n");
+		dev_warn(admin->device, "controller is live but all commands fail, resetting it\n");
 }
 
-/* Of each command that has ended. Returns whether it is time to mend. */
-static bool note_status(struct admin *admin, u16 status)
+/* Call for each completed command. Returns whether the controller needs a reset. */
+static bool mp_admin_record_status(struct admin *admin, u16 status)
 {
 	lockdep_assert_held(&admin->lock);
-	admin->losses = is_lost(status) ? admin->losses + 1 : 0;
+	admin->losses = mp_admin_is_transport_error(status) ? admin->losses + 1 : 0;
 	if (admin->losses)
-		tell(admin);
+		mp_admin_notify_lost(admin);
 	return admin->losses >= ADMIN_MAX_LOSSES;
 }
 
-/* ---- Whose turn it is ---------------------------------------------------- */
+/* ---- Serialization of commands ---- */
 
-/* No command of admin_ask() is on its way: the first in the line may send, if there is one. */
-static void call_next(struct admin *admin)
+/* Passes the queue to the oldest waiter, if any. No mp_admin_execute() command is in flight. */
+static void mp_admin_wake_next(struct admin *admin)
 {
-	struct waiter *next = list_first_entry_or_null(&admin->line, struct waiter, entry);
+	struct waiter *next = list_first_entry_or_null(&admin->waiters, struct waiter, entry);
 
 	lockdep_assert_held(&admin->lock);
 	admin->waiter = next;
@@ -286,48 +292,48 @@ static void call_next(struct admin *admin)
 	wake_up(&next->user->wait);
 }
 
-static void line_up(struct admin *admin, struct waiter *waiter)
+static void mp_admin_enqueue(struct admin *admin, struct waiter *waiter)
 {
 	spin_lock_irq(&admin->lock);
-	list_add_tail(&waiter->entry, &admin->line);
+	list_add_tail(&waiter->entry, &admin->waiters);
 	if (!admin->busy)
-		call_next(admin);
+		mp_admin_wake_next(admin);
 	spin_unlock_irq(&admin->lock);
 }
 
-/* It has sent nothing. Its turn may have come just as it gave up. */
-static void step_aside(struct admin *admin, struct waiter *waiter)
+/* Removes a waiter that has sent nothing. It may have got its turn just as it gave up. */
+static void mp_admin_dequeue(struct admin *admin, struct waiter *waiter)
 {
 	spin_lock_irq(&admin->lock);
 	if (waiter->has_turn)
-		call_next(admin);
+		mp_admin_wake_next(admin);
 	else
 		list_del(&waiter->entry);
 	spin_unlock_irq(&admin->lock);
 }
 
-static bool is_cancelled(const struct admin_user *user)
+static bool mp_admin_is_cancelled(const struct admin_user *user)
 {
 	return READ_ONCE(*user->cancelled);
 }
 
-/* Returns how many of the jiffies are left, or an errno. */
-static long wait_for_turn(const struct waiter *waiter, long left)
+/* Returns the remaining jiffies, or a negative errno. */
+static long mp_admin_wait_for_turn(const struct waiter *waiter, long left)
 {
 	struct admin_user *user = waiter->user;
 
-	left = wait_event_timeout(user->wait, READ_ONCE(waiter->has_turn) || is_cancelled(user),
-				  left);
-	if (is_cancelled(user))
+	left = wait_event_timeout(user->wait,
+				  READ_ONCE(waiter->has_turn) || mp_admin_is_cancelled(user), left);
+	if (mp_admin_is_cancelled(user))
 		return -ECANCELED;
 	return left ?: -EBUSY;
 }
 
-/* ---- A command and its answer -------------------------------------------- */
+/* ---- Submission and completion ---- */
 
-/* What is not answered within @limit_ms costs the controller its connection. */
-static int send(struct admin *admin, struct nvme_command *cmd, blk_mq_req_flags_t flags,
-		unsigned int limit_ms, rq_end_io_fn *end_io)
+/* If the command does not complete within @limit_ms, the NVMe host drops the connection. */
+static int mp_admin_submit(struct admin *admin, struct nvme_command *cmd, blk_mq_req_flags_t flags,
+			   unsigned int limit_ms, rq_end_io_fn *end_io)
 {
 	struct request *rq = blk_mq_alloc_request(admin->q, REQ_OP_DRV_IN,
 						  flags | BLK_MQ_REQ_NOWAIT);
@@ -343,16 +349,19 @@ static int send(struct admin *admin, struct nvme_command *cmd, blk_mq_req_flags_
 	return 0;
 }
 
-static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
+static enum rq_end_io_ret mp_admin_command_done(struct request *rq, blk_status_t outcome)
 {
 	struct admin *admin = rq->end_io_data;
-	u16 status = layout_status(&admin->layout, rq);
-	u64 result = layout_result(&admin->layout, rq);
+	u16 status = mp_layout_status(&admin->layout, rq);
+	u64 result = mp_layout_result(&admin->layout, rq);
 	struct waiter *waiter;
 	unsigned long flags;
 	bool broken;
 
-	/* Before the next one takes a tag: with both reserved ones ours, a keep-alive has none. */
+	/*
+	 * Free the tag before the next waiter allocates one. If this module held both reserved
+	 * tags, the NVMe host would have none for its keep-alive.
+	 */
 	blk_mq_free_request(rq);
 	spin_lock_irqsave(&admin->lock, flags);
 	waiter = admin->waiter;
@@ -363,26 +372,29 @@ static enum rq_end_io_ret answered(struct request *rq, blk_status_t outcome)
 		WRITE_ONCE(waiter->done, true);
 		wake_up(&waiter->user->wait);
 	}
-	call_next(admin);
-	broken = note_status(admin, status);
+	mp_admin_wake_next(admin);
+	broken = mp_admin_record_status(admin, status);
 	spin_unlock_irqrestore(&admin->lock, flags);
 	if (broken)
-		mend(admin);
-	admin_put(admin);
+		mp_reset_stuck_ctrl(admin);
+	mp_admin_put(admin);
 	return RQ_END_IO_NONE;
 }
 
 /*
- * Only a fabrics controller has reserved tags on every kernel: with one it gets
- * through whatever else the queue is full of.
+ * A reserved tag is available even when the admin queue is full. Only fabrics controllers have
+ * reserved tags on all supported kernels.
  */
-static blk_mq_req_flags_t best_tag(const struct admin *admin)
+static blk_mq_req_flags_t mp_admin_tag_flags(const struct admin *admin)
 {
 	return admin->q->tag_set->reserved_tags && !mp_break_tag() ? BLK_MQ_REQ_RESERVED : 0;
 }
 
-/* Afterwards nobody writes to the waiter any more. Returns whether the answer came first. */
-static bool leave(struct admin *admin, const struct waiter *waiter)
+/*
+ * Detaches @waiter from its command, so that the completion no longer writes to it. Returns
+ * whether the command had completed already.
+ */
+static bool mp_admin_finish_wait(struct admin *admin, const struct waiter *waiter)
 {
 	bool done;
 
@@ -394,129 +406,136 @@ static bool leave(struct admin *admin, const struct waiter *waiter)
 	return done;
 }
 
-int admin_ask(struct admin *admin, struct admin_user *user, struct nvme_command *cmd,
-	      unsigned int timeout_ms, struct admin_answer *answer)
+int mp_admin_execute(struct admin *admin, struct admin_user *user, struct nvme_command *cmd,
+		     unsigned int timeout_ms, struct admin_answer *answer)
 {
 	struct waiter waiter = { .user = user, .answer = answer };
 	unsigned int limit_ms = max(timeout_ms, command_timeout_ms);
 	long left;
 	int r;
 
-	line_up(admin, &waiter);
-	left = wait_for_turn(&waiter, msecs_to_jiffies(timeout_ms));
+	mp_admin_enqueue(admin, &waiter);
+	left = mp_admin_wait_for_turn(&waiter, msecs_to_jiffies(timeout_ms));
 	answer->sent_ns = ktime_get_ns();
-	r = left < 0 ? left : send(admin, cmd, best_tag(admin), limit_ms, answered);
+	r = left < 0 ? left :
+		       mp_admin_submit(admin, cmd, mp_admin_tag_flags(admin), limit_ms,
+				       mp_admin_command_done);
 	if (r) {
-		step_aside(admin, &waiter);
+		mp_admin_dequeue(admin, &waiter);
 		return r;
 	}
-	wait_event_timeout(user->wait, READ_ONCE(waiter.done) || is_cancelled(user), left);
-	if (leave(admin, &waiter))
+	wait_event_timeout(user->wait, READ_ONCE(waiter.done) || mp_admin_is_cancelled(user), left);
+	if (mp_admin_finish_wait(admin, &waiter))
 		return 0;
-	if (is_cancelled(user))
+	if (mp_admin_is_cancelled(user))
 		return -ECANCELED;
 	return jiffies_to_msecs(left) < timeout_ms / 2 ? -EBUSY : -ETIMEDOUT;
 }
 
-/* ---- A sign of life ------------------------------------------------------ */
+/* ---- Heartbeat ---- */
 
-static void expect_answer(struct admin *admin, unsigned int within_ms)
+static void mp_heartbeat_arm_timeout(struct admin *admin, unsigned int within_ms)
 {
 	kref_get(&admin->ref);
-	if (!queue_delayed_work(admin_silence_wq, &admin->silence, msecs_to_jiffies(within_ms)))
-		admin_put(admin);
+	if (!queue_delayed_work(admin_heartbeat_wq, &admin->heartbeat_work,
+				msecs_to_jiffies(within_ms)))
+		mp_admin_put(admin);
 }
 
-static void expect_nothing(struct admin *admin)
+static void mp_heartbeat_cancel_timeout(struct admin *admin)
 {
-	if (cancel_delayed_work(&admin->silence))
-		admin_put(admin);
+	if (cancel_delayed_work(&admin->heartbeat_work))
+		mp_admin_put(admin);
 }
 
-/* One command is enough for all paths through the controller. */
-static bool begin_watch(struct admin *admin, unsigned int interval_ms)
+/* Returns whether a heartbeat is due. One heartbeat covers all paths of the controller. */
+static bool mp_heartbeat_begin(struct admin *admin, unsigned int interval_ms)
 {
 	u64 now = ktime_get_ns();
 	bool due;
 
 	spin_lock_irq(&admin->lock);
-	due = !admin->watching && now >= admin->watched_ns + interval_ms * (u64)NSEC_PER_MSEC;
+	due = !admin->heartbeat_in_flight &&
+	      now >= admin->heartbeat_sent_ns + interval_ms * (u64)NSEC_PER_MSEC;
 	if (due) {
-		admin->watching = true;
-		admin->watched_ns = now;
+		admin->heartbeat_in_flight = true;
+		admin->heartbeat_sent_ns = now;
 	}
 	spin_unlock_irq(&admin->lock);
 	return due;
 }
 
-static void abandon_watch(struct admin *admin)
+static void mp_heartbeat_abort(struct admin *admin)
 {
-	expect_nothing(admin);
+	mp_heartbeat_cancel_timeout(admin);
 	spin_lock_irq(&admin->lock);
-	admin->watching = false;
+	admin->heartbeat_in_flight = false;
 	spin_unlock_irq(&admin->lock);
 }
 
-static enum rq_end_io_ret watched(struct request *rq, blk_status_t outcome)
+static enum rq_end_io_ret mp_heartbeat_done(struct request *rq, blk_status_t outcome)
 {
 	struct admin *admin = rq->end_io_data;
 	unsigned long flags;
 	bool broken;
 
-	expect_nothing(admin);
+	mp_heartbeat_cancel_timeout(admin);
 	spin_lock_irqsave(&admin->lock, flags);
-	admin->watching = false;
-	broken = note_status(admin, layout_status(&admin->layout, rq));
+	admin->heartbeat_in_flight = false;
+	broken = mp_admin_record_status(admin, mp_layout_status(&admin->layout, rq));
 	spin_unlock_irqrestore(&admin->lock, flags);
 	if (broken)
-		mend(admin);
-	admin_put(admin);
+		mp_reset_stuck_ctrl(admin);
+	mp_admin_put(admin);
 	return RQ_END_IO_FREE;
 }
 
 /*
- * Beside a command of admin_ask(), which may be another head's and take a minute. So with
- * an ordinary tag: there are two reserved ones, and the NVMe host resets a controller that
- * has none left for a keep-alive of its own.
+ * A heartbeat does not wait for mp_admin_execute(), whose command may belong to another head
+ * and take a minute. It uses an ordinary tag, because there are only two reserved tags and the
+ * NVMe host resets a controller if none is free for its own keep-alive.
  */
-void admin_watch(struct admin *admin, unsigned int interval_ms, unsigned int silence_ms)
+void mp_admin_heartbeat(struct admin *admin, unsigned int interval_ms, unsigned int timeout_ms)
 {
 	struct nvme_command cmd = { .common.opcode = nvme_admin_keep_alive };
 
-	if (!begin_watch(admin, interval_ms))
+	if (!mp_heartbeat_begin(admin, interval_ms))
 		return;
-	if (silence_ms)
-		expect_answer(admin, silence_ms);
-	if (send(admin, &cmd, 0, silence_ms ?: command_timeout_ms, watched))
-		abandon_watch(admin);
+	if (timeout_ms)
+		mp_heartbeat_arm_timeout(admin, timeout_ms);
+	if (mp_admin_submit(admin, &cmd, 0, timeout_ms ?: command_timeout_ms, mp_heartbeat_done))
+		mp_heartbeat_abort(admin);
 }
 
-/* Without the lock of the queue, which tell() may hold further up. */
-void admin_cancelled(struct admin_user *user)
+/* Must not take admin->lock: mp_admin_notify_lost() may hold it further up the stack. */
+void mp_admin_wake_cancelled(struct admin_user *user)
 {
 	wake_up(&user->wait);
 }
 
-/* ---- Module -------------------------------------------------------------- */
+/* ---- Module init and exit ---- */
 
-int admin_init(void)
+int mp_admin_init(void)
 {
 	admin_wq = alloc_workqueue("nvme_mpath_ext_admin", 0, 0);
 	if (!admin_wq)
 		return -ENOMEM;
-	admin_silence_wq = alloc_workqueue("nvme_mpath_ext_silence", WQ_MEM_RECLAIM, 0);
-	if (!admin_silence_wq) {
+	admin_heartbeat_wq = alloc_workqueue("nvme_mpath_ext_heartbeat", WQ_MEM_RECLAIM, 0);
+	if (!admin_heartbeat_wq) {
 		destroy_workqueue(admin_wq);
 		return -ENOMEM;
 	}
 	return 0;
 }
 
-/* The grace period is for those who are about to return from answered() or watched(). */
-void admin_exit(void)
+/*
+ * The grace period covers tasks that are still returning from mp_admin_command_done() or
+ * mp_heartbeat_done().
+ */
+void mp_admin_exit(void)
 {
-	wait_event(none_left, !atomic_read(&nr_admins));
-	destroy_workqueue(admin_silence_wq);
+	wait_event(all_freed, !atomic_read(&nr_admins));
+	destroy_workqueue(admin_heartbeat_wq);
 	destroy_workqueue(admin_wq);
 	synchronize_rcu_tasks();
 }

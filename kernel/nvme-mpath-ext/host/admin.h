@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The admin queue of a controller, shared by all paths through it: one question at a
- * time, in the order in which they came, and beside it one request for a sign of life. A
- * command that nobody waits for any more keeps the queue, not its sender, until it has
- * ended; so a sender can go at any time.
+ * Access to the admin queue of a controller, shared by all paths through that controller.
+ *
+ * Commands run one at a time in FIFO order. One heartbeat can be in flight in addition. An
+ * abandoned command occupies the queue until it completes, but does not refer to its sender, so
+ * a sender can stop waiting at any time.
  */
 #ifndef NVME_MPATH_EXT_ADMIN_H
 #define NVME_MPATH_EXT_ADMIN_H
@@ -18,19 +19,19 @@ struct admin;
 struct block_device;
 
 /*
- * The queue of the controller behind a path, or an ERR_PTR and what is wrong in
- * *@reason. All that is ever allocated is allocated here.
+ * Returns the admin queue of the controller of @bdev. On failure, returns an ERR_PTR and sets
+ * *@reason for the log. No other function here allocates memory.
  */
-struct admin *admin_get(struct block_device *bdev, const char **reason);
-void admin_put(struct admin *admin);
+struct admin *mp_admin_get(struct block_device *bdev, const char **reason);
+void mp_admin_put(struct admin *admin);
 
 /**
- * struct admin_user - who asks, one question at a time
- * @entry: of the admin queue's
- * @wait: the queue's, too: here it waits for its turn and for its answer
- * @cancelled: whether it has lost interest in its question
- * @lost: called each time that a command finds that nothing gets through the controller
- *	any more; in any context, with a spinlock held
+ * struct admin_user - a sender of commands, one at a time
+ * @entry: in the queue's list of users; protected by the queue's lock
+ * @wait: the sender waits here for its turn and for the completion
+ * @cancelled: points to the flag that cancels the current command; constant
+ * @lost: called whenever a command finds that the connection to the controller is lost. Runs in
+ *     any context with a spinlock held. Constant.
  */
 struct admin_user {
 	struct list_head entry;
@@ -39,16 +40,16 @@ struct admin_user {
 	void (*lost)(struct admin_user *user);
 };
 
-void admin_join(struct admin *admin, struct admin_user *user);
-/* Afterwards it hears nothing any more. */
-void admin_leave(struct admin *admin, struct admin_user *user);
+void mp_admin_add_user(struct admin *admin, struct admin_user *user);
+/* After this returns, @user->lost is no longer called. */
+void mp_admin_remove_user(struct admin *admin, struct admin_user *user);
 
 /**
- * struct admin_answer - how a request ended
- * @sent_ns: when it was sent, which is after its wait for its turn
- * @result: completion dwords 0 (low) and 1 (high), of the driver
- * @outcome: the block layer's word on it
- * @status: the driver's
+ * struct admin_answer - the result of a command
+ * @sent_ns: submission time, which follows the wait for the queue
+ * @result: completion dwords 0 (low) and 1 (high), from the NVMe driver
+ * @outcome: status from the block layer
+ * @status: status from the NVMe driver
  */
 struct admin_answer {
 	u64 sent_ns;
@@ -58,31 +59,31 @@ struct admin_answer {
 };
 
 /*
- * Sends a command and waits for its answer, no longer than @timeout_ms and no
- * longer than @user is not cancelled. Returns 0 if there is one, else
+ * Sends a command and waits until it completes, @timeout_ms has passed, or @user is cancelled.
+ * Returns 0 if the command completed, or else:
  *
- *	-EBUSY		other questions were in the way for most of the time, or
- *			there was no free tag
+ *	-EBUSY		other commands occupied the queue for most of the time,
+ *			or no tag was free
  *	-ENODEV		the controller is being removed
- *	-ETIMEDOUT	no answer so far
- *	-ECANCELED	@user is cancelled
+ *	-ETIMEDOUT	the command has not completed yet
+ *	-ECANCELED	@user was cancelled
  */
-int admin_ask(struct admin *admin, struct admin_user *user, struct nvme_command *cmd,
-	      unsigned int timeout_ms, struct admin_answer *answer);
+int mp_admin_execute(struct admin *admin, struct admin_user *user, struct nvme_command *cmd,
+		     unsigned int timeout_ms, struct admin_answer *answer);
 
 /*
- * Sends a Keep Alive and does not wait, unless the last one is still on its way or
- * was sent less than @interval_ms ago. If there is no answer within @silence_ms,
- * the NVMe host is made to end the connection, and with it what is in flight there; 0: as
- * late as for any other command.
+ * Sends a Keep Alive without waiting for it. Does nothing if the previous one is still in
+ * flight or was sent less than @interval_ms ago. If no reply arrives within @timeout_ms, forces
+ * the NVMe host to drop the connection, which fails its in-flight I/O. A @timeout_ms of 0
+ * selects the timeout of other commands.
  */
-void admin_watch(struct admin *admin, unsigned int interval_ms, unsigned int silence_ms);
+void mp_admin_heartbeat(struct admin *admin, unsigned int interval_ms, unsigned int timeout_ms);
 
-/* Wakes one that has been cancelled. Also from within the @lost of any user. */
-void admin_cancelled(struct admin_user *user);
+/* Wakes @user after it was cancelled. May be called from the lost callback of any user. */
+void mp_admin_wake_cancelled(struct admin_user *user);
 
-int admin_init(void);
-/* After the last admin_put(). Waits for the commands that nobody waited for. */
-void admin_exit(void);
+int mp_admin_init(void);
+/* Call after the last mp_admin_put(). Waits for abandoned commands. */
+void mp_admin_exit(void);
 
 #endif /* NVME_MPATH_EXT_ADMIN_H */

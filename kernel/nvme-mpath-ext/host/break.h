@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Test only: a module built with DNVME_BREAK=activation, key or tag lacks one protection,
- * so that the tests can show that they notice. Everywhere else these are constants.
+ * For tests only: DNVME_BREAK=activation, key or tag builds the module without one protection,
+ * to show that the tests detect its absence. In a normal build these functions return false.
  */
 #ifndef NVME_MPATH_EXT_BREAK_H
 #define NVME_MPATH_EXT_BREAK_H
@@ -16,7 +16,7 @@
 #define DNVME_BREAK "tag"
 #endif
 
-/* What is queued goes to a path that was asked, without its acknowledgment. */
+/* Sends queued I/O to a path before its activation is acknowledged. */
 static inline bool mp_break_activation(void)
 {
 #ifdef DNVME_BREAK_activation
@@ -26,7 +26,7 @@ static inline bool mp_break_activation(void)
 #endif
 }
 
-/* A user's key stays on the other paths, though it was preempted while they got it. */
+/* Keeps a user's key on the other paths even if it was preempted during propagation. */
 static inline bool mp_break_key(void)
 {
 #ifdef DNVME_BREAK_key
@@ -36,7 +36,7 @@ static inline bool mp_break_key(void)
 #endif
 }
 
-/* A command takes an ordinary tag of the admin queue, of which others may have all. */
+/* Uses an ordinary admin tag for commands, so that other users can exhaust the tags. */
 static inline bool mp_break_tag(void)
 {
 #ifdef DNVME_BREAK_tag

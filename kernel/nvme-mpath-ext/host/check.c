@@ -6,7 +6,7 @@
 
 #include "check.h"
 
-static int check_kind(const struct mp_path *path)
+static int mp_check_device_type(const struct mp_path *path)
 {
 	struct block_device *bdev = path->dev.bdev;
 	const char *why = NULL;
@@ -17,23 +17,23 @@ static int check_kind(const struct mp_path *path)
 		why = "read-only";
 	if (!why)
 		return 0;
-	pr_err("%s: path %s: %pg is %s, which a path cannot be\n", path->head->name, path->name,
-	       bdev, why);
+	pr_err("%s: path %s: %pg is %s and cannot be used as a path\n", path->head->name,
+	       path->name, bdev, why);
 	return -EOPNOTSUPP;
 }
 
-static int complain(const struct mp_path *path, const struct mp_identity *is,
-		    const char *what, const struct mp_identity *should)
+static int mp_log_identity_mismatch(const struct mp_path *path, const struct mp_identity *actual,
+				    const char *what, const struct mp_identity *expected)
 {
 	char text[2][MP_ID_TEXT_LEN];
 
-	pr_err("%s: path %s: %pg is %s, but %s is %s\n", path->head->name, path->name,
-	       path->dev.bdev, mp_identity_format(is, text[0]), what,
-	       mp_identity_format(should, text[1]));
+	pr_err("%s: path %s: %pg has identity %s, but %s is %s\n", path->head->name, path->name,
+	       path->dev.bdev, mp_identity_format(actual, text[0]), what,
+	       mp_identity_format(expected, text[1]));
 	return -EXDEV;
 }
 
-static bool has_path(struct mp_head *head)
+static bool mp_head_has_path(struct mp_head *head)
 {
 	bool has;
 
@@ -44,44 +44,44 @@ static bool has_path(struct mp_head *head)
 }
 
 /*
- * A disk stays what it is also when all its paths are gone: what is queued is
- * meant for that, and their names may be those of other devices by now.
+ * A head with a disk keeps its identity even when all paths are gone. Queued I/O is meant for
+ * that namespace, and the old device names may refer to other devices by now.
  */
-static int check_against_head(const struct mp_path *path)
+static int mp_check_head_identity(const struct mp_path *path)
 {
 	struct mp_head *head = path->head;
 	const struct mp_identity *stated = &head->settings.identity;
 
 	lockdep_assert_held(&head->mutex);
 	if (stated->len && !mp_identity_same(&path->identity, stated))
-		return complain(path, &path->identity, "the head", stated);
-	if (!head->disk && !has_path(head))
+		return mp_log_identity_mismatch(path, &path->identity, "the head's uuid", stated);
+	if (!head->disk && !mp_head_has_path(head))
 		head->identity = path->identity;
 	if (!mp_identity_same(&path->identity, &head->identity))
-		return complain(path, &path->identity, "the head's first path", &head->identity);
+		return mp_log_identity_mismatch(path, &path->identity, "the head's identity",
+						&head->identity);
 	return 0;
 }
 
 /*
- * A device that tells its identity is believed, and a statement must agree with
- * it. Of one that does not the user's word is taken; that both the head and the
- * path were told the same is then the check.
+ * If the device reports an identity, the configured one must match it. Otherwise the configured
+ * identity is trusted, and the only check is that it matches the head's.
  */
-static int check_identity(struct mp_path *path, const struct mp_identity *stated)
+static int mp_check_identity(struct mp_path *path, const struct mp_identity *stated)
 {
-	mp_identity_ask(path->dev.bdev, &path->identity);
+	mp_identity_read(path->dev.bdev, &path->identity);
 	if (path->identity.len && stated->len && !mp_identity_same(&path->identity, stated))
-		return complain(path, &path->identity, "its stated uuid", stated);
+		return mp_log_identity_mismatch(path, &path->identity, "the path's uuid", stated);
 	if (!path->identity.len)
 		path->identity = *stated;
 	if (path->identity.len)
-		return check_against_head(path);
-	pr_err("%s: path %s: %pg does not tell its identity; state it in uuid\n",
+		return mp_check_head_identity(path);
+	pr_err("%s: path %s: %pg does not report an identity; set the path's uuid attribute\n",
 	       path->head->name, path->name, path->dev.bdev);
 	return -EBADSLT;
 }
 
-static int check_size(const struct mp_path *path)
+static int mp_check_capacity(const struct mp_path *path)
 {
 	struct block_device *bdev = path->dev.bdev;
 	const struct gendisk *disk = path->head->disk;
@@ -97,13 +97,16 @@ static int check_size(const struct mp_path *path)
 	return 0;
 }
 
-/* Those whose devices stay open while head->mutex is held are not all of them. */
-static struct mp_path *get_open(struct mp_head *head, unsigned int slot)
+/*
+ * Returns the path in @slot with its device held open, or NULL. head->mutex alone does not keep
+ * the device open.
+ */
+static struct mp_path *mp_path_hold_slot(struct mp_head *head, unsigned int slot)
 {
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
-	path = mp_path_in(head, slot);
+	path = mp_path_at(head, slot);
 	if (path && path->state != MP_GONE)
 		percpu_ref_get(&path->in_flight);
 	else
@@ -112,8 +115,8 @@ static struct mp_path *get_open(struct mp_head *head, unsigned int slot)
 	return path;
 }
 
-/* The disk's; before there is one, that of the paths so far; 0: there is neither. */
-static unsigned int block_size_of(struct mp_head *head)
+/* Returns the disk's block size, or that of the existing paths if there is no disk yet, or 0. */
+static unsigned int mp_head_block_size(struct mp_head *head)
 {
 	struct mp_path *path = NULL;
 	unsigned int i, size;
@@ -121,7 +124,7 @@ static unsigned int block_size_of(struct mp_head *head)
 	if (head->disk)
 		return queue_logical_block_size(head->disk->queue);
 	for (i = 0; i < MP_MAX_PATHS && !path; i++)
-		path = get_open(head, i);
+		path = mp_path_hold_slot(head, i);
 	if (!path)
 		return 0;
 	size = bdev_logical_block_size(path->dev.bdev);
@@ -129,15 +132,15 @@ static unsigned int block_size_of(struct mp_head *head)
 	return size;
 }
 
-static int check_block_size(const struct mp_path *path)
+static int mp_check_block_size(const struct mp_path *path)
 {
-	unsigned int is = bdev_logical_block_size(path->dev.bdev);
-	unsigned int should = block_size_of(path->head);
+	unsigned int actual = bdev_logical_block_size(path->dev.bdev);
+	unsigned int expected = mp_head_block_size(path->head);
 
-	if (!should || is == should)
+	if (!expected || actual == expected)
 		return 0;
-	pr_err("%s: path %s: %pg has blocks of %u bytes, but the head of %u\n", path->head->name,
-	       path->name, path->dev.bdev, is, should);
+	pr_err("%s: path %s: %pg has a block size of %u bytes, but the head uses %u\n",
+	       path->head->name, path->name, path->dev.bdev, actual, expected);
 	return -EFBIG;
 }
 
@@ -145,13 +148,13 @@ int mp_check_device(struct mp_path *path, const struct mp_path_config *config)
 {
 	int r;
 
-	r = check_kind(path);
+	r = mp_check_device_type(path);
 	if (!r)
-		r = check_identity(path, &config->stated);
+		r = mp_check_identity(path, &config->stated);
 	if (!r)
-		r = check_size(path);
+		r = mp_check_capacity(path);
 	if (!r)
-		r = check_block_size(path);
+		r = mp_check_block_size(path);
 	return r;
 }
 
@@ -162,7 +165,7 @@ void mp_check_limits(struct mp_head *head, struct compat_limits *limits)
 
 	compat_limits_init(limits);
 	for (i = 0; i < MP_MAX_PATHS; i++) {
-		path = get_open(head, i);
+		path = mp_path_hold_slot(head, i);
 		if (!path)
 			continue;
 		compat_limits_stack(limits, path->dev.bdev, head->name);
@@ -177,7 +180,7 @@ sector_t mp_check_size(struct mp_head *head)
 	unsigned int i;
 
 	for (i = 0; i < MP_MAX_PATHS; i++) {
-		path = get_open(head, i);
+		path = mp_path_hold_slot(head, i);
 		if (!path)
 			continue;
 		size = min_t(u64, size, bdev_nr_sectors(path->dev.bdev));
@@ -186,7 +189,7 @@ sector_t mp_check_size(struct mp_head *head)
 	return size == U64_MAX ? 0 : size;
 }
 
-static void follow_limits(struct mp_head *head)
+static void mp_update_limits(struct mp_head *head)
 {
 	struct compat_limits limits;
 
@@ -194,12 +197,12 @@ static void follow_limits(struct mp_head *head)
 	if (!memcmp(&limits, &head->limits, sizeof(limits)))
 		return;
 	if (compat_limits_follow(head->disk, &limits))
-		pr_err_ratelimited("%s: the limits of its paths do not fit together\n",
+		pr_err_ratelimited("%s: the queue limits of the paths are incompatible\n",
 				   head->name);
 	head->limits = limits;
 }
 
-static void follow_size(struct mp_head *head)
+static void mp_update_capacity(struct mp_head *head)
 {
 	sector_t size = mp_check_size(head);
 
@@ -210,18 +213,18 @@ static void follow_size(struct mp_head *head)
 }
 
 /*
- * Whoever disables the head has the mutex and waits for this work: it gives up,
- * and the next probe asks for it again.
+ * mp_head_disable() waits for this work while it holds the mutex, so only try to lock it. The
+ * next probe queues the work again.
  */
-void mp_check_follow(struct work_struct *work)
+void mp_update_disk_work(struct work_struct *work)
 {
-	struct mp_head *head = container_of(work, struct mp_head, follow_work);
+	struct mp_head *head = container_of(work, struct mp_head, update_work);
 
 	if (!mutex_trylock(&head->mutex))
 		return;
 	if (head->disk && mp_check_size(head)) {
-		follow_limits(head);
-		follow_size(head);
+		mp_update_limits(head);
+		mp_update_capacity(head);
 	}
 	mutex_unlock(&head->mutex);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Which path takes the next I/O, and which is asked next to become active. Pure.
+ * Path selection: the path for the next I/O, and the path to activate next. These functions
+ * have no side effects and work on a snapshot that the caller owns.
  */
 #ifndef NVME_MPATH_EXT_CHOICE_H
 #define NVME_MPATH_EXT_CHOICE_H
@@ -22,30 +23,30 @@ enum mp_policy {
 struct mp_candidate {
 	enum mp_state state;
 	unsigned int priority;
-	u64 well_since;		/* ns */
-	u64 not_before;		/* ns: it was tried, and may be tried again then */
+	u64 healthy_since;		/* in ns */
+	u64 not_before;		/* in ns; earliest time of the next activation attempt */
 };
 
 struct mp_situation {
 	enum mp_policy policy;
-	bool owed;		/* queued I/O waits for an acknowledgment */
-	unsigned int wanted;	/* the user's, or MP_NO_PATH */
-	bool failback;		/* automatic */
-	u64 failback_delay;	/* ns */
+	bool fence_pending;		/* queued I/O waits for an acknowledgment */
+	unsigned int requested;	/* slot that the user selected, or MP_NO_PATH */
+	bool failback;		/* automatic failback is allowed */
+	u64 failback_delay;	/* in ns */
 	u64 now;
 };
 
 struct mp_choice {
-	unsigned int path;	/* to be asked, or MP_NO_PATH */
-	unsigned int yields;	/* which must make way for it first, or MP_NO_PATH */
-	u64 again;		/* when to look again, U64_MAX: after the next event */
+	unsigned int path;	/* slot to activate, or MP_NO_PATH */
+	unsigned int yields;	/* slot to deactivate first, or MP_NO_PATH */
+	u64 again;		/* time of the next evaluation; U64_MAX: at the next event */
 };
 
-/* @candidate: MP_MAX_PATHS of them; empty slots are off. */
+/* @candidate is an array of MP_MAX_PATHS entries. Empty slots have the state MP_OFF. */
 struct mp_choice mp_choose(const struct mp_situation *situation,
 			   const struct mp_candidate *candidate);
 
-/* The slot after @last in turn of those in @active, which is not empty. */
+/* Returns the next slot in @active after @last, wrapping around. @active must not be 0. */
 static inline unsigned int mp_next_in_turn(u32 active, unsigned int last)
 {
 	u32 later = active & ~((2u << last) - 1);

@@ -7,7 +7,7 @@
 
 #define STATUS_MASK	0x7fff
 #define TYPE_MASK	0x0700
-#define TYPE_PATH	0x0300	/* also what the host itself says of a command without answer */
+#define TYPE_PATH	0x0300	/* includes the host's own status for a command without a reply */
 #define RESERVED_SHIFT	12
 #define MS_PER_UNIT	100
 
@@ -33,14 +33,14 @@ static const char * const names[SNA_NR_VERDICTS] = {
 	[SNA_REFUSED] = "refused by the target",
 	[SNA_STALE_EPOCH] = "stale epoch",
 	[SNA_NOT_FENCED] = "the previous owner is not fenced",
-	[SNA_UNKNOWN] = "the target does not know the command",
-	[SNA_INVALID] = "the target finds the command invalid",
+	[SNA_UNKNOWN] = "the target does not support the command",
+	[SNA_INVALID] = "the target rejected the command as invalid",
 	[SNA_PATH_ERROR] = "no answer",
 	[SNA_ERROR] = "the target failed the command",
-	[SNA_GARBAGE] = "an answer against the specification",
+	[SNA_GARBAGE] = "the reply violates the specification",
 };
 
-void sna_encode(const struct sna_request *request, struct nvme_command *cmd)
+void mp_sna_encode(const struct sna_request *request, struct nvme_command *cmd)
 {
 	memset(cmd, 0, sizeof(*cmd));
 	cmd->common.opcode = request->opcode;
@@ -51,8 +51,8 @@ void sna_encode(const struct sna_request *request, struct nvme_command *cmd)
 	cmd->common.cdw13 = cpu_to_le32(upper_32_bits(request->epoch));
 }
 
-/* Where the two words on success differ, the driver's counts for less. */
-static enum sna_verdict judge(blk_status_t outcome, u16 status)
+/* A command succeeds only if both the block layer and the NVMe driver report success. */
+static enum sna_verdict mp_sna_status_to_verdict(blk_status_t outcome, u16 status)
 {
 	unsigned int i;
 
@@ -68,14 +68,14 @@ static enum sna_verdict judge(blk_status_t outcome, u16 status)
 	return SNA_ERROR;
 }
 
-/* Whether the specification gives the result of this answer a meaning. */
-static bool has_result(enum sna_verdict verdict)
+/* Returns whether the specification defines the result dwords for this verdict. */
+static bool mp_sna_has_result(enum sna_verdict verdict)
 {
 	return verdict <= SNA_NOT_FENCED;
 }
 
-static bool result_is_valid(const struct sna_request *request, const struct sna_reply *reply,
-			    u32 dword0)
+static bool mp_sna_result_is_valid(const struct sna_request *request, const struct sna_reply *reply,
+				   u32 dword0)
 {
 	if (dword0 >> RESERVED_SHIFT || reply->state > NVME_MPATH_EXT_STATE_FENCED)
 		return false;
@@ -83,7 +83,8 @@ static bool result_is_valid(const struct sna_request *request, const struct sna_
 	       reply->state == NVME_MPATH_EXT_STATE_ACTIVE;
 }
 
-static void decode_result(const struct sna_request *request, u64 result, struct sna_reply *reply)
+static void mp_sna_decode_result(const struct sna_request *request, u64 result,
+				 struct sna_reply *reply)
 {
 	u32 dword0 = lower_32_bits(result);
 
@@ -91,26 +92,26 @@ static void decode_result(const struct sna_request *request, u64 result, struct 
 	reply->retry_ms = ((dword0 >> NVME_MPATH_EXT_RETRY_SHIFT) & NVME_MPATH_EXT_RETRY_MAX) *
 			  MS_PER_UNIT;
 	reply->epoch_low = upper_32_bits(result);
-	if (!result_is_valid(request, reply, dword0))
+	if (!mp_sna_result_is_valid(request, reply, dword0))
 		*reply = (struct sna_reply){ .verdict = SNA_GARBAGE, .status = reply->status };
 }
 
-void sna_decode(const struct sna_request *request, blk_status_t outcome, u16 status, u64 result,
-		struct sna_reply *reply)
+void mp_sna_decode(const struct sna_request *request, blk_status_t outcome, u16 status, u64 result,
+		   struct sna_reply *reply)
 {
 	memset(reply, 0, sizeof(*reply));
 	reply->status = status & STATUS_MASK;
-	reply->verdict = judge(outcome, reply->status);
-	if (has_result(reply->verdict))
-		decode_result(request, result, reply);
+	reply->verdict = mp_sna_status_to_verdict(outcome, reply->status);
+	if (mp_sna_has_result(reply->verdict))
+		mp_sna_decode_result(request, result, reply);
 }
 
-const char *sna_verdict_name(enum sna_verdict verdict)
+const char *mp_sna_verdict_name(enum sna_verdict verdict)
 {
 	return names[verdict];
 }
 
-u64 sna_epoch(u64 known, u32 low)
+u64 mp_sna_epoch(u64 known, u32 low)
 {
 	s32 ahead = (s32)(low - lower_32_bits(known));
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The command Set Namespace Active, put together, and what comes back made into
- * one word: Documentation/design/set-namespace-active.rst, bit by bit. Pure.
+ * Encodes Set Namespace Active and decodes its completion, as specified in
+ * Documentation/internals/set-namespace-active.rst. These functions have no side effects.
  */
 #ifndef NVME_MPATH_EXT_COMMAND_H
 #define NVME_MPATH_EXT_COMMAND_H
@@ -11,15 +11,15 @@
 #include <linux/nvme-mpath-ext.h>
 #include <linux/types.h>
 
-/* Of a status field: status code and its type. */
+/* Status Code and Status Code Type within the status field. */
 #define SNA_CODE_MASK	0x07ff
 
 /**
- * struct sna_request - what is asked
- * @epoch: that the initiator knows, or 0
- * @nsid: namespace
- * @flags: NVME_MPATH_EXT_PLANNED
- * @opcode: vendor specific, NVME_MPATH_EXT_OPCODE by default
+ * struct sna_request - the parameters of a command
+ * @epoch: last epoch known to the initiator, or 0
+ * @nsid: namespace ID
+ * @flags: NVME_MPATH_EXT_PLANNED or 0
+ * @opcode: vendor specific opcode, NVME_MPATH_EXT_OPCODE by default
  * @action: NVME_MPATH_EXT_QUERY, _ACTIVATE or _FENCE_PEER
  */
 struct sna_request {
@@ -30,29 +30,29 @@ struct sna_request {
 	u8 action;
 };
 
-/* What came of it. Only SNA_DONE lets an initiator conclude anything. */
+/* The outcome of a command. Only SNA_DONE gives the initiator any guarantee. */
 enum sna_verdict {
-	SNA_DONE,		/* of ACTIVATE: the previous owner is fenced, this one serves */
-	SNA_IN_PROGRESS,	/* ask again */
-	SNA_NO_AGENT,		/* nobody decides there now: ask again, or another */
-	SNA_REFUSED,		/* not by this controller */
-	SNA_STALE_EPOCH,	/* another owner since the epoch that was named */
-	SNA_NOT_FENCED,		/* some place that keeps the data did not confirm */
-	SNA_UNKNOWN,		/* the target does not know the command */
-	SNA_INVALID,		/* the target finds the command malformed */
-	SNA_PATH_ERROR,		/* no answer: the path failed, or time was over */
-	SNA_ERROR,		/* any other status of the target */
-	SNA_GARBAGE,		/* an answer that the specification forbids */
+	SNA_DONE,		/* for ACTIVATE: the previous owner is fenced, this path serves */
+	SNA_IN_PROGRESS,	/* retry */
+	SNA_NO_AGENT,		/* the target has no agent now; retry or use another path */
+	SNA_REFUSED,		/* this controller refuses the request */
+	SNA_STALE_EPOCH,	/* the owner has changed since the given epoch */
+	SNA_NOT_FENCED,		/* a device that stores the data did not confirm the fence */
+	SNA_UNKNOWN,		/* the target does not support the command */
+	SNA_INVALID,		/* the target rejects a field of the command */
+	SNA_PATH_ERROR,		/* no reply: path failure or timeout */
+	SNA_ERROR,		/* any other error status from the target */
+	SNA_GARBAGE,		/* the reply violates the specification */
 	SNA_NR_VERDICTS,
 };
 
 /**
- * struct sna_reply - an answer, taken apart
- * @verdict: what came of the command; the other fields are 0 where it has none
+ * struct sna_reply - a decoded completion
+ * @verdict: the outcome; fields that it does not define are 0
  * @status: bits 14:0 of the status field
  * @state: NVME_MPATH_EXT_STATE_*
- * @retry_ms: when to ask again; 0: no advice
- * @epoch_low: low half of the epoch in force
+ * @retry_ms: suggested retry delay, or 0
+ * @epoch_low: low 32 bits of the current epoch
  */
 struct sna_reply {
 	enum sna_verdict verdict;
@@ -62,22 +62,21 @@ struct sna_reply {
 	u32 epoch_low;
 };
 
-void sna_encode(const struct sna_request *request, struct nvme_command *cmd);
+void mp_sna_encode(const struct sna_request *request, struct nvme_command *cmd);
 
 /*
- * @outcome is the block layer's word on the request, @status and @result are those
- * of the NVMe driver. Success needs both words: so it cannot come from a status
- * that was read at a wrong place.
+ * @outcome comes from the block layer, @status and @result from the NVMe driver. Both must
+ * report success, so a status that was read at a wrong offset cannot fake an acknowledgment.
  */
-void sna_decode(const struct sna_request *request, blk_status_t outcome, u16 status, u64 result,
-		struct sna_reply *reply);
+void mp_sna_decode(const struct sna_request *request, blk_status_t outcome, u16 status, u64 result,
+		   struct sna_reply *reply);
 
-const char *sna_verdict_name(enum sna_verdict verdict);
+const char *mp_sna_verdict_name(enum sna_verdict verdict);
 
 /*
- * What is known after an answer with this low half of the epoch: never less than
- * before. A half of 0 says nothing.
+ * Extends @low, the low 32 bits of an epoch from a reply, to 64 bits. The result is never less
+ * than @known. A @low of 0 carries no information.
  */
-u64 sna_epoch(u64 known, u32 low);
+u64 mp_sna_epoch(u64 known, u32 low);
 
 #endif /* NVME_MPATH_EXT_COMMAND_H */

@@ -10,31 +10,38 @@
 #include "failover.h"
 #include "path.h"
 
-/* As long as a number may be, or a word. */
+/* Buffer size for a number or a keyword. */
 #define VALUE_LEN 64
 
-static struct mp_head *to_head(struct config_item *item)
+static struct mp_head *mp_to_head(struct config_item *item)
 {
 	return container_of(to_config_group(item), struct mp_config_head, group)->head;
 }
 
-int mp_config_identity(const char *page, size_t count, struct mp_identity *identity)
-{
-	char text[MP_ID_TEXT_LEN];
+static const struct activation_method * const activation_methods[] = {
+	&activation_none,
+	&activation_nvme,
+	&activation_reservation,
+};
 
-	if (mp_config_text(page, count, text, sizeof(text)) < 0)
-		return -EINVAL;
-	return mp_identity_parse(text, identity);
+static const struct activation_method *mp_activation_find(const char *name)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(activation_methods); i++)
+		if (!strcmp(activation_methods[i]->name, name))
+			return activation_methods[i];
+	return NULL;
 }
 
-/* ---- when what may change ---- */
+/* ---- Conditions under which a setting cannot change ---- */
 
-static bool is_live(struct mp_head *head)
+static bool mp_head_is_live(struct mp_head *head)
 {
 	return head->disk;
 }
 
-static bool has_paths(struct mp_head *head)
+static bool mp_head_has_paths(struct mp_head *head)
 {
 	bool any;
 
@@ -44,13 +51,13 @@ static bool has_paths(struct mp_head *head)
 	return any;
 }
 
-static bool never(struct mp_head *head)
+static bool mp_never_busy(struct mp_head *head)
 {
 	return false;
 }
 
-/* What was changed may let the head go on, or give up. */
-static void look_again(struct mp_head *head)
+/* A changed setting may allow an activation or expire queued I/O, so run both work items. */
+static void mp_head_kick(struct mp_head *head)
 {
 	spin_lock_irq(&head->lock);
 	if (head->live) {
@@ -60,9 +67,9 @@ static void look_again(struct mp_head *head)
 	spin_unlock_irq(&head->lock);
 }
 
-/* ---- values ---- */
+/* ---- Settings ---- */
 
-static int parse_number(const char *page, size_t count, u64 min, u64 max, u64 *value)
+static int mp_config_parse_number(const char *page, size_t count, u64 min, u64 max, u64 *value)
 {
 	char text[VALUE_LEN];
 
@@ -71,7 +78,7 @@ static int parse_number(const char *page, size_t count, u64 min, u64 max, u64 *v
 	return *value < min || *value > max ? -EINVAL : 0;
 }
 
-static int parse_word(const char *page, size_t count, const char * const *words, int nr)
+static int mp_config_parse_word(const char *page, size_t count, const char * const *words, int nr)
 {
 	char text[VALUE_LEN];
 
@@ -80,57 +87,58 @@ static int parse_word(const char *page, size_t count, const char * const *words,
 	return match_string(words, nr, text);
 }
 
-/* An unsigned int of the settings: a number, or the index of a word. */
+/* Describes an unsigned int in struct mp_settings, which is a number or a keyword index. */
 struct setting {
 	size_t offset;
 	bool (*is_busy)(struct mp_head *head);
 	u64 min;
-	u64 max;			/* with words: the index of the last */
-	const char * const *words;	/* NULL: a number */
+	u64 max;			/* for keywords, the last index */
+	const char * const *words;	/* NULL for a number */
 	bool hex;
 };
 
-static unsigned int *value_of(struct mp_head *head, const struct setting *setting)
+static unsigned int *mp_setting_value(struct mp_head *head, const struct setting *setting)
 {
 	return (void *)&head->settings + setting->offset;
 }
 
-static ssize_t show(struct config_item *item, const struct setting *setting, char *page)
+static ssize_t mp_setting_show(struct config_item *item, const struct setting *setting, char *page)
 {
-	unsigned int value = READ_ONCE(*value_of(to_head(item), setting));
+	unsigned int value = READ_ONCE(*mp_setting_value(mp_to_head(item), setting));
 
 	if (setting->words)
 		return sysfs_emit(page, "%s\n", setting->words[value]);
 	return sysfs_emit(page, setting->hex ? "%#x\n" : "%u\n", value);
 }
 
-static int parse(const struct setting *setting, const char *page, size_t count, u64 *value)
+static int mp_setting_parse(const struct setting *setting, const char *page, size_t count,
+			    u64 *value)
 {
 	int word;
 
 	if (!setting->words)
-		return parse_number(page, count, setting->min, setting->max, value);
-	word = parse_word(page, count, setting->words, setting->max + 1);
+		return mp_config_parse_number(page, count, setting->min, setting->max, value);
+	word = mp_config_parse_word(page, count, setting->words, setting->max + 1);
 	*value = word;
 	return word < 0 ? -EINVAL : 0;
 }
 
-static ssize_t store(struct config_item *item, const struct setting *setting,
-		     const char *page, size_t count)
+static ssize_t mp_setting_store(struct config_item *item, const struct setting *setting,
+				const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	u64 value;
 	int r;
 
-	r = parse(setting, page, count, &value);
+	r = mp_setting_parse(setting, page, count, &value);
 	if (r)
 		return r;
 	mutex_lock(&head->mutex);
 	if (setting->is_busy(head)) {
 		r = -EBUSY;
 	} else {
-		WRITE_ONCE(*value_of(head, setting), value);
-		look_again(head);
+		WRITE_ONCE(*mp_setting_value(head, setting), value);
+		mp_head_kick(head);
 	}
 	mutex_unlock(&head->mutex);
 	return r ?: count;
@@ -142,105 +150,105 @@ static const struct setting setting_##_name = {					\
 	__VA_ARGS__								\
 };										\
 										\
-static ssize_t head_##_name##_show(struct config_item *item, char *page)	\
+static ssize_t mp_head_##_name##_show(struct config_item *item, char *page)	\
 {										\
-	return show(item, &setting_##_name, page);				\
+	return mp_setting_show(item, &setting_##_name, page);			\
 }										\
 										\
-static ssize_t head_##_name##_store(struct config_item *item, const char *page,	\
-				    size_t count)				\
+static ssize_t mp_head_##_name##_store(struct config_item *item,		\
+				       const char *page, size_t count)		\
 {										\
-	return store(item, &setting_##_name, page, count);			\
+	return mp_setting_store(item, &setting_##_name, page, count);		\
 }
 
-SETTING(activation_timeout_ms, .is_busy = never, .min = 100, .max = 3600000)
-CONFIGFS_ATTR(head_, activation_timeout_ms);
+SETTING(activation_timeout_ms, .is_busy = mp_never_busy, .min = 100, .max = 3600000)
+CONFIGFS_ATTR(mp_head_, activation_timeout_ms);
 
-SETTING(queue_timeout_ms, .is_busy = never, .max = 86400000)
-CONFIGFS_ATTR(head_, queue_timeout_ms);
+SETTING(queue_timeout_ms, .is_busy = mp_never_busy, .max = 86400000)
+CONFIGFS_ATTR(mp_head_, queue_timeout_ms);
 
-SETTING(max_tries, .is_busy = never, .max = 1000)
-CONFIGFS_ATTR(head_, max_tries);
+SETTING(max_tries, .is_busy = mp_never_busy, .max = 1000)
+CONFIGFS_ATTR(mp_head_, max_tries);
 
-SETTING(failover_interval_ms, .is_busy = never, .max = 600000)
-CONFIGFS_ATTR(head_, failover_interval_ms);
+SETTING(failover_interval_ms, .is_busy = mp_never_busy, .max = 600000)
+CONFIGFS_ATTR(mp_head_, failover_interval_ms);
 
-SETTING(failback_delay_ms, .is_busy = never, .max = 86400000)
-CONFIGFS_ATTR(head_, failback_delay_ms);
+SETTING(failback_delay_ms, .is_busy = mp_never_busy, .max = 86400000)
+CONFIGFS_ATTR(mp_head_, failback_delay_ms);
 
-SETTING(silence_timeout_ms, .is_busy = never, .max = 3600000)
-CONFIGFS_ATTR(head_, silence_timeout_ms);
+SETTING(heartbeat_timeout_ms, .is_busy = mp_never_busy, .max = 3600000)
+CONFIGFS_ATTR(mp_head_, heartbeat_timeout_ms);
 
-SETTING(opcode, .is_busy = has_paths, .min = 0xc0, .max = 0xff, .hex = true)
-CONFIGFS_ATTR(head_, opcode);
+SETTING(opcode, .is_busy = mp_head_has_paths, .min = 0xc0, .max = 0xff, .hex = true)
+CONFIGFS_ATTR(mp_head_, opcode);
 
 static const char * const policy_words[MP_NR_POLICIES] = {
 	[MP_ACTIVE_STANDBY] = "active-standby",
 	[MP_ROUND_ROBIN] = "round-robin",
 };
 
-SETTING(policy, .is_busy = is_live, .words = policy_words, .max = MP_NR_POLICIES - 1)
-CONFIGFS_ATTR(head_, policy);
+SETTING(policy, .is_busy = mp_head_is_live, .words = policy_words, .max = MP_NR_POLICIES - 1)
+CONFIGFS_ATTR(mp_head_, policy);
 
 static const char * const failback_words[] = { "manual", "automatic" };
 
-SETTING(failback, .is_busy = never, .words = failback_words, .max = 1)
-CONFIGFS_ATTR(head_, failback);
+SETTING(failback, .is_busy = mp_never_busy, .words = failback_words, .max = 1)
+CONFIGFS_ATTR(mp_head_, failback);
 
-static ssize_t head_pr_key_show(struct config_item *item, char *page)
+static ssize_t mp_head_pr_key_show(struct config_item *item, char *page)
 {
-	return sysfs_emit(page, "%#018llx\n", READ_ONCE(to_head(item)->settings.pr_key));
+	return sysfs_emit(page, "%#018llx\n", READ_ONCE(mp_to_head(item)->settings.pr_key));
 }
 
-static ssize_t head_pr_key_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_pr_key_store(struct config_item *item, const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	u64 key;
 	int r;
 
-	r = parse_number(page, count, 0, U64_MAX, &key);
+	r = mp_config_parse_number(page, count, 0, U64_MAX, &key);
 	if (r)
 		return r;
 	mutex_lock(&head->mutex);
-	if (has_paths(head))
+	if (mp_head_has_paths(head))
 		r = -EBUSY;
 	else
 		WRITE_ONCE(head->settings.pr_key, key);
 	mutex_unlock(&head->mutex);
 	return r ?: count;
 }
-CONFIGFS_ATTR(head_, pr_key);
+CONFIGFS_ATTR(mp_head_, pr_key);
 
-static ssize_t head_activation_show(struct config_item *item, char *page)
+static ssize_t mp_head_activation_show(struct config_item *item, char *page)
 {
-	return sysfs_emit(page, "%s\n", READ_ONCE(to_head(item)->settings.activation)->name);
+	return sysfs_emit(page, "%s\n", READ_ONCE(mp_to_head(item)->settings.activation)->name);
 }
 
-static ssize_t head_activation_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_activation_store(struct config_item *item, const char *page, size_t count)
 {
 	const struct activation_method *method;
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	char text[VALUE_LEN];
 	int r = 0;
 
 	if (mp_config_text(page, count, text, sizeof(text)) < 0)
 		return -EINVAL;
-	method = activation_find(text);
+	method = mp_activation_find(text);
 	if (!method)
 		return -EINVAL;
 	mutex_lock(&head->mutex);
-	if (has_paths(head))
+	if (mp_head_has_paths(head))
 		r = -EBUSY;
 	else
 		head->settings.activation = method;
 	mutex_unlock(&head->mutex);
 	return r ?: count;
 }
-CONFIGFS_ATTR(head_, activation);
+CONFIGFS_ATTR(mp_head_, activation);
 
-static ssize_t head_uuid_show(struct config_item *item, char *page)
+static ssize_t mp_head_uuid_show(struct config_item *item, char *page)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	char text[MP_ID_TEXT_LEN];
 
 	mutex_lock(&head->mutex);
@@ -249,9 +257,9 @@ static ssize_t head_uuid_show(struct config_item *item, char *page)
 	return sysfs_emit(page, "%s\n", text);
 }
 
-static ssize_t head_uuid_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_uuid_store(struct config_item *item, const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	struct mp_identity identity;
 	int r;
 
@@ -259,50 +267,50 @@ static ssize_t head_uuid_store(struct config_item *item, const char *page, size_
 	if (r)
 		return r;
 	mutex_lock(&head->mutex);
-	if (has_paths(head))
+	if (mp_head_has_paths(head))
 		r = -EBUSY;
 	else
 		head->settings.identity = identity;
 	mutex_unlock(&head->mutex);
 	return r ?: count;
 }
-CONFIGFS_ATTR(head_, uuid);
+CONFIGFS_ATTR(mp_head_, uuid);
 
-/* ---- what is not a setting ---- */
+/* ---- Control and status attributes ---- */
 
-static ssize_t head_enable_show(struct config_item *item, char *page)
+static ssize_t mp_head_enable_show(struct config_item *item, char *page)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	bool live;
 
 	mutex_lock(&head->mutex);
-	live = is_live(head);
+	live = mp_head_is_live(head);
 	mutex_unlock(&head->mutex);
 	return sysfs_emit(page, "%d\n", live);
 }
 
-static ssize_t head_enable_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_enable_store(struct config_item *item, const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	u64 enable;
 	int r;
 
-	r = parse_number(page, count, 0, 1, &enable);
+	r = mp_config_parse_number(page, count, 0, 1, &enable);
 	if (r)
 		return r;
 	mutex_lock(&head->mutex);
-	if (enable && !is_live(head))
+	if (enable && !mp_head_is_live(head))
 		r = mp_head_enable(head);
-	else if (!enable && is_live(head))
+	else if (!enable && mp_head_is_live(head))
 		mp_head_disable(head);
 	mutex_unlock(&head->mutex);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(head_, enable);
+CONFIGFS_ATTR(mp_head_, enable);
 
-static ssize_t head_disk_show(struct config_item *item, char *page)
+static ssize_t mp_head_disk_show(struct config_item *item, char *page)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	ssize_t len;
 
 	mutex_lock(&head->mutex);
@@ -310,11 +318,11 @@ static ssize_t head_disk_show(struct config_item *item, char *page)
 	mutex_unlock(&head->mutex);
 	return len;
 }
-CONFIGFS_ATTR_RO(head_, disk);
+CONFIGFS_ATTR_RO(mp_head_, disk);
 
-static ssize_t head_epoch_show(struct config_item *item, char *page)
+static ssize_t mp_head_epoch_show(struct config_item *item, char *page)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	u64 epoch;
 
 	spin_lock_irq(&head->lock);
@@ -323,13 +331,13 @@ static ssize_t head_epoch_show(struct config_item *item, char *page)
 	return sysfs_emit(page, "%llu\n", epoch);
 }
 
-static ssize_t head_epoch_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_epoch_store(struct config_item *item, const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	u64 epoch;
 	int r;
 
-	r = parse_number(page, count, 0, U64_MAX, &epoch);
+	r = mp_config_parse_number(page, count, 0, U64_MAX, &epoch);
 	if (r)
 		return r;
 	spin_lock_irq(&head->lock);
@@ -340,68 +348,68 @@ static ssize_t head_epoch_store(struct config_item *item, const char *page, size
 	spin_unlock_irq(&head->lock);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(head_, epoch);
+CONFIGFS_ATTR(mp_head_, epoch);
 
-static ssize_t head_active_path_show(struct config_item *item, char *page)
+static ssize_t mp_head_active_path_show(struct config_item *item, char *page)
 {
-	int len = mp_head_active_names(to_head(item), page, PAGE_SIZE - 1);
+	int len = mp_head_active_names(mp_to_head(item), page, PAGE_SIZE - 1);
 
 	return len + sysfs_emit_at(page, len, "\n");
 }
 
-static int want(struct mp_head *head, const char *name)
+static int mp_head_request_path(struct mp_head *head, const char *name)
 {
 	struct mp_path *path;
 	int r;
 
-	if (!is_live(head))
+	if (!mp_head_is_live(head))
 		return -ENODEV;
 	if (head->round_robin)
 		return -EOPNOTSUPP;
 	path = mp_path_find(head, name);
 	if (!path)
 		return -ENOENT;
-	r = mp_failover_want(path);
+	r = mp_failover_request(path);
 	mp_path_put(path);
 	return r;
 }
 
-static ssize_t head_active_path_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_head_active_path_store(struct config_item *item, const char *page, size_t count)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 	char name[MP_NAME_LEN];
 	int r;
 
 	if (mp_config_text(page, count, name, sizeof(name)) <= 0)
 		return -EINVAL;
 	mutex_lock(&head->mutex);
-	r = want(head, name);
+	r = mp_head_request_path(head, name);
 	mutex_unlock(&head->mutex);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(head_, active_path);
+CONFIGFS_ATTR(mp_head_, active_path);
 
 static struct configfs_attribute *head_attrs[] = {
-	&head_attr_enable,
-	&head_attr_disk,
-	&head_attr_uuid,
-	&head_attr_policy,
-	&head_attr_activation,
-	&head_attr_activation_timeout_ms,
-	&head_attr_queue_timeout_ms,
-	&head_attr_max_tries,
-	&head_attr_failover_interval_ms,
-	&head_attr_failback,
-	&head_attr_failback_delay_ms,
-	&head_attr_silence_timeout_ms,
-	&head_attr_opcode,
-	&head_attr_pr_key,
-	&head_attr_epoch,
-	&head_attr_active_path,
+	&mp_head_attr_enable,
+	&mp_head_attr_disk,
+	&mp_head_attr_uuid,
+	&mp_head_attr_policy,
+	&mp_head_attr_activation,
+	&mp_head_attr_activation_timeout_ms,
+	&mp_head_attr_queue_timeout_ms,
+	&mp_head_attr_max_tries,
+	&mp_head_attr_failover_interval_ms,
+	&mp_head_attr_failback,
+	&mp_head_attr_failback_delay_ms,
+	&mp_head_attr_heartbeat_timeout_ms,
+	&mp_head_attr_opcode,
+	&mp_head_attr_pr_key,
+	&mp_head_attr_epoch,
+	&mp_head_attr_active_path,
 	NULL
 };
 
-static void head_release(struct config_item *item)
+static void mp_config_head_release(struct config_item *item)
 {
 	struct mp_config_head *config =
 		container_of(to_config_group(item), struct mp_config_head, group);
@@ -411,7 +419,7 @@ static void head_release(struct config_item *item)
 }
 
 static struct configfs_item_operations head_item_ops = {
-	.release = head_release,
+	.release = mp_config_head_release,
 };
 
 static const struct config_item_type head_type = {
@@ -420,9 +428,9 @@ static const struct config_item_type head_type = {
 	.ct_owner = THIS_MODULE,
 };
 
-/* ---- the directory of heads ---- */
+/* ---- The root directory ---- */
 
-static struct config_group *make_head(struct config_group *group, const char *name)
+static struct config_group *mp_config_make_head(struct config_group *group, const char *name)
 {
 	struct mp_config_head *config;
 
@@ -442,23 +450,23 @@ static struct config_group *make_head(struct config_group *group, const char *na
 	return &config->group;
 }
 
-static void drop_head(struct config_group *group, struct config_item *item)
+static void mp_config_drop_head(struct config_group *group, struct config_item *item)
 {
-	struct mp_head *head = to_head(item);
+	struct mp_head *head = mp_to_head(item);
 
 	mutex_lock(&head->mutex);
-	if (is_live(head))
+	if (mp_head_is_live(head))
 		mp_head_disable(head);
 	mutex_unlock(&head->mutex);
 	config_item_put(item);
 }
 
 static struct configfs_group_operations heads_group_ops = {
-	.make_group = make_head,
-	.drop_item = drop_head,
+	.make_group = mp_config_make_head,
+	.drop_item = mp_config_drop_head,
 };
 
-static ssize_t heads_features_show(struct config_item *item, char *page)
+static ssize_t mp_heads_features_show(struct config_item *item, char *page)
 {
 	static const char * const methods[] = { "none", "nvme", "reservation" };
 	unsigned int i;
@@ -467,15 +475,15 @@ static ssize_t heads_features_show(struct config_item *item, char *page)
 	for (i = 0; i < MP_NR_POLICIES; i++)
 		len += sysfs_emit_at(page, len, "policy=%s\n", policy_words[i]);
 	for (i = 0; i < ARRAY_SIZE(methods); i++)
-		if (activation_find(methods[i]))
+		if (mp_activation_find(methods[i]))
 			len += sysfs_emit_at(page, len, "activation=%s\n", methods[i]);
-	len += sysfs_emit_at(page, len, "failback\nresize\nsilence\n");
+	len += sysfs_emit_at(page, len, "failback\nresize\nheartbeat\n");
 	return len;
 }
-CONFIGFS_ATTR_RO(heads_, features);
+CONFIGFS_ATTR_RO(mp_heads_, features);
 
 static struct configfs_attribute *heads_attrs[] = {
-	&heads_attr_features,
+	&mp_heads_attr_features,
 	NULL
 };
 

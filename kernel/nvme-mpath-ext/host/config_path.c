@@ -11,34 +11,34 @@
 #define DEVICE_LEN 256
 #define MAX_PRIORITY 255
 
-/* All under head->mutex. */
+/* The configfs item of a path. head is constant; head->mutex protects the fields after it. */
 struct path_config {
 	struct config_item item;
 	struct mp_head *head;
 	char device[DEVICE_LEN];
 	struct mp_identity stated;
 	unsigned int priority;
-	struct mp_path *path;	/* the last one; NULL: never enabled */
+	struct mp_path *path;	/* most recent path; NULL if never enabled */
 };
 
-static struct path_config *to_path(struct config_item *item)
+static struct path_config *mp_to_config_path(struct config_item *item)
 {
 	return container_of(item, struct path_config, item);
 }
 
-static enum mp_state state_of(const struct path_config *config)
+static enum mp_state mp_config_path_state(const struct path_config *config)
 {
 	return config->path ? READ_ONCE(config->path->state) : MP_OFF;
 }
 
-static bool is_enabled(const struct path_config *config)
+static bool mp_config_path_is_enabled(const struct path_config *config)
 {
-	return state_of(config) != MP_OFF && state_of(config) != MP_GONE;
+	return mp_config_path_state(config) != MP_OFF && mp_config_path_state(config) != MP_GONE;
 }
 
-static ssize_t path_device_show(struct config_item *item, char *page)
+static ssize_t mp_path_device_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	ssize_t len;
 
 	mutex_lock(&config->head->mutex);
@@ -47,27 +47,27 @@ static ssize_t path_device_show(struct config_item *item, char *page)
 	return len;
 }
 
-static ssize_t path_device_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_path_device_store(struct config_item *item, const char *page, size_t count)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	char text[DEVICE_LEN];
 	int r = 0;
 
 	if (mp_config_text(page, count, text, sizeof(text)) < 0)
 		return -EINVAL;
 	mutex_lock(&config->head->mutex);
-	if (is_enabled(config))
+	if (mp_config_path_is_enabled(config))
 		r = -EBUSY;
 	else
 		strscpy(config->device, text, sizeof(config->device));
 	mutex_unlock(&config->head->mutex);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(path_, device);
+CONFIGFS_ATTR(mp_path_, device);
 
-static ssize_t path_uuid_show(struct config_item *item, char *page)
+static ssize_t mp_path_uuid_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	char text[MP_ID_TEXT_LEN];
 
 	mutex_lock(&config->head->mutex);
@@ -76,9 +76,9 @@ static ssize_t path_uuid_show(struct config_item *item, char *page)
 	return sysfs_emit(page, "%s\n", text);
 }
 
-static ssize_t path_uuid_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_path_uuid_store(struct config_item *item, const char *page, size_t count)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	struct mp_identity identity;
 	int r;
 
@@ -86,21 +86,21 @@ static ssize_t path_uuid_store(struct config_item *item, const char *page, size_
 	if (r)
 		return r;
 	mutex_lock(&config->head->mutex);
-	if (is_enabled(config))
+	if (mp_config_path_is_enabled(config))
 		r = -EBUSY;
 	else
 		config->stated = identity;
 	mutex_unlock(&config->head->mutex);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(path_, uuid);
+CONFIGFS_ATTR(mp_path_, uuid);
 
-static ssize_t path_priority_show(struct config_item *item, char *page)
+static ssize_t mp_path_priority_show(struct config_item *item, char *page)
 {
-	return sysfs_emit(page, "%u\n", READ_ONCE(to_path(item)->priority));
+	return sysfs_emit(page, "%u\n", READ_ONCE(mp_to_config_path(item)->priority));
 }
 
-static void set_priority(struct path_config *config, unsigned int priority)
+static void mp_config_path_set_priority(struct path_config *config, unsigned int priority)
 {
 	struct mp_head *head = config->head;
 
@@ -114,9 +114,9 @@ static void set_priority(struct path_config *config, unsigned int priority)
 	spin_unlock_irq(&head->lock);
 }
 
-static ssize_t path_priority_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_path_priority_store(struct config_item *item, const char *page, size_t count)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	unsigned int priority;
 	char text[16];
 
@@ -124,13 +124,13 @@ static ssize_t path_priority_store(struct config_item *item, const char *page, s
 	    kstrtouint(text, 0, &priority) || priority > MAX_PRIORITY)
 		return -EINVAL;
 	mutex_lock(&config->head->mutex);
-	set_priority(config, priority);
+	mp_config_path_set_priority(config, priority);
 	mutex_unlock(&config->head->mutex);
 	return count;
 }
-CONFIGFS_ATTR(path_, priority);
+CONFIGFS_ATTR(mp_path_, priority);
 
-static int enable(struct path_config *config)
+static int mp_config_path_enable(struct path_config *config)
 {
 	const struct mp_path_config with = {
 		.name = config_item_name(&config->item),
@@ -140,9 +140,9 @@ static int enable(struct path_config *config)
 	};
 	struct mp_path *path;
 
-	if (is_enabled(config))
+	if (mp_config_path_is_enabled(config))
 		return 0;
-	if (state_of(config) == MP_GONE)
+	if (mp_config_path_state(config) == MP_GONE)
 		return -EBUSY;
 	if (!*config->device)
 		return -EINVAL;
@@ -155,20 +155,20 @@ static int enable(struct path_config *config)
 	return 0;
 }
 
-static ssize_t path_enable_show(struct config_item *item, char *page)
+static ssize_t mp_path_enable_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	bool enabled;
 
 	mutex_lock(&config->head->mutex);
-	enabled = is_enabled(config);
+	enabled = mp_config_path_is_enabled(config);
 	mutex_unlock(&config->head->mutex);
 	return sysfs_emit(page, "%d\n", enabled);
 }
 
-static ssize_t path_enable_store(struct config_item *item, const char *page, size_t count)
+static ssize_t mp_path_enable_store(struct config_item *item, const char *page, size_t count)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	char text[4];
 	int r = 0;
 
@@ -177,29 +177,29 @@ static ssize_t path_enable_store(struct config_item *item, const char *page, siz
 		return -EINVAL;
 	mutex_lock(&config->head->mutex);
 	if (*text == '1')
-		r = enable(config);
+		r = mp_config_path_enable(config);
 	else if (config->path)
-		mp_path_leave(config->path, MP_DISABLED);
+		mp_path_remove(config->path, MP_DISABLED);
 	mutex_unlock(&config->head->mutex);
 	return r ? r : count;
 }
-CONFIGFS_ATTR(path_, enable);
+CONFIGFS_ATTR(mp_path_, enable);
 
-static ssize_t path_state_show(struct config_item *item, char *page)
+static ssize_t mp_path_state_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	enum mp_state state;
 
 	mutex_lock(&config->head->mutex);
-	state = state_of(config);
+	state = mp_config_path_state(config);
 	mutex_unlock(&config->head->mutex);
 	return sysfs_emit(page, "%s\n", mp_state_name(state));
 }
-CONFIGFS_ATTR_RO(path_, state);
+CONFIGFS_ATTR_RO(mp_path_, state);
 
-static ssize_t path_identity_show(struct config_item *item, char *page)
+static ssize_t mp_path_identity_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	char text[MP_ID_TEXT_LEN] = "none";
 
 	mutex_lock(&config->head->mutex);
@@ -208,11 +208,11 @@ static ssize_t path_identity_show(struct config_item *item, char *page)
 	mutex_unlock(&config->head->mutex);
 	return sysfs_emit(page, "%s\n", text);
 }
-CONFIGFS_ATTR_RO(path_, identity);
+CONFIGFS_ATTR_RO(mp_path_, identity);
 
-static ssize_t path_errors_show(struct config_item *item, char *page)
+static ssize_t mp_path_errors_show(struct config_item *item, char *page)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 	unsigned long errors;
 
 	mutex_lock(&config->head->mutex);
@@ -220,22 +220,22 @@ static ssize_t path_errors_show(struct config_item *item, char *page)
 	mutex_unlock(&config->head->mutex);
 	return sysfs_emit(page, "%lu\n", errors);
 }
-CONFIGFS_ATTR_RO(path_, errors);
+CONFIGFS_ATTR_RO(mp_path_, errors);
 
 static struct configfs_attribute *path_attrs[] = {
-	&path_attr_device,
-	&path_attr_uuid,
-	&path_attr_priority,
-	&path_attr_enable,
-	&path_attr_state,
-	&path_attr_identity,
-	&path_attr_errors,
+	&mp_path_attr_device,
+	&mp_path_attr_uuid,
+	&mp_path_attr_priority,
+	&mp_path_attr_enable,
+	&mp_path_attr_state,
+	&mp_path_attr_identity,
+	&mp_path_attr_errors,
 	NULL
 };
 
-static void path_config_release(struct config_item *item)
+static void mp_config_path_release(struct config_item *item)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 
 	if (config->path)
 		mp_path_put(config->path);
@@ -244,7 +244,7 @@ static void path_config_release(struct config_item *item)
 }
 
 static struct configfs_item_operations path_item_ops = {
-	.release = path_config_release,
+	.release = mp_config_path_release,
 };
 
 static const struct config_item_type path_type = {
@@ -253,9 +253,9 @@ static const struct config_item_type path_type = {
 	.ct_owner = THIS_MODULE,
 };
 
-/* ---- the directory of paths ---- */
+/* ---- The paths directory ---- */
 
-static struct config_item *make_path(struct config_group *group, const char *name)
+static struct config_item *mp_config_make_path(struct config_group *group, const char *name)
 {
 	struct path_config *config;
 
@@ -270,21 +270,21 @@ static struct config_item *make_path(struct config_group *group, const char *nam
 	return &config->item;
 }
 
-/* Its device is closed when nothing is in flight on it; nobody waits here. */
-static void drop_path(struct config_group *group, struct config_item *item)
+/* Does not wait. The device is closed later, when no I/O is in flight on it. */
+static void mp_config_drop_path(struct config_group *group, struct config_item *item)
 {
-	struct path_config *config = to_path(item);
+	struct path_config *config = mp_to_config_path(item);
 
 	mutex_lock(&config->head->mutex);
 	if (config->path)
-		mp_path_leave(config->path, MP_DISABLED);
+		mp_path_remove(config->path, MP_DISABLED);
 	mutex_unlock(&config->head->mutex);
 	config_item_put(item);
 }
 
 static struct configfs_group_operations paths_group_ops = {
-	.make_item = make_path,
-	.drop_item = drop_path,
+	.make_item = mp_config_make_path,
+	.drop_item = mp_config_drop_path,
 };
 
 const struct config_item_type mp_config_paths_type = {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What the disk does besides I/O: it hands ioctls and persistent reservations on
- * to its paths.
+ * The block device operations of a head. ioctls and persistent reservations are passed through
+ * to the paths.
  */
 #ifndef NVME_MPATH_EXT_DISK_H
 #define NVME_MPATH_EXT_DISK_H

@@ -6,48 +6,48 @@
 #include "event.h"
 #include "path.h"
 
-enum tell {
-	TELL_ADDED,
-	TELL_FAILED,
-	TELL_READY,
-	TELL_ACTIVE,
-	TELL_REFUSED,
-	TELL_GONE,
-	TELL_OFF,
-	NR_TELLS
+enum uevent {
+	UEVENT_ADDED,
+	UEVENT_FAILED,
+	UEVENT_READY,
+	UEVENT_ACTIVE,
+	UEVENT_REFUSED,
+	UEVENT_GONE,
+	UEVENT_OFF,
+	NR_UEVENTS
 };
 
-static const char * const names[NR_TELLS] = {
-	[TELL_ADDED] = "path-added",
-	[TELL_FAILED] = "path-failed",
-	[TELL_READY] = "path-ready",
-	[TELL_ACTIVE] = "path-active",
-	[TELL_REFUSED] = "path-refused",
-	[TELL_GONE] = "path-gone",
-	[TELL_OFF] = "path-off",
+static const char * const names[NR_UEVENTS] = {
+	[UEVENT_ADDED] = "path-added",
+	[UEVENT_FAILED] = "path-failed",
+	[UEVENT_READY] = "path-ready",
+	[UEVENT_ACTIVE] = "path-active",
+	[UEVENT_REFUSED] = "path-refused",
+	[UEVENT_GONE] = "path-gone",
+	[UEVENT_OFF] = "path-off",
 };
 
-static enum tell tell_of(enum mp_event event, enum mp_state state)
+static enum uevent mp_event_to_uevent(enum mp_event event, enum mp_state state)
 {
-	static const enum tell by_state[MP_NR_STATES] = {
-		[MP_OFF] = TELL_OFF,
-		[MP_READY] = TELL_READY,
-		[MP_ACTIVE] = TELL_ACTIVE,
-		[MP_FAILED] = TELL_FAILED,
-		[MP_GONE] = TELL_GONE,
+	static const enum uevent by_state[MP_NR_STATES] = {
+		[MP_OFF] = UEVENT_OFF,
+		[MP_READY] = UEVENT_READY,
+		[MP_ACTIVE] = UEVENT_ACTIVE,
+		[MP_FAILED] = UEVENT_FAILED,
+		[MP_GONE] = UEVENT_GONE,
 	};
 
 	if (event == MP_EV_JOIN)
-		return TELL_ADDED;
+		return UEVENT_ADDED;
 	if (event == MP_EV_UNWILLING)
-		return TELL_REFUSED;
+		return UEVENT_REFUSED;
 	return by_state[state];
 }
 
 void mp_event_path(struct mp_path *path, enum mp_event event)
 {
 	lockdep_assert_held(&path->head->lock);
-	path->tells |= BIT(tell_of(event, path->state));
+	path->uevents |= BIT(mp_event_to_uevent(event, path->state));
 	if (path->head->live)
 		queue_work(mp_disk_wq, &path->head->event_work);
 }
@@ -60,20 +60,20 @@ void mp_event_queue_timeout(struct mp_head *head)
 		queue_work(mp_disk_wq, &head->event_work);
 }
 
-static void take_from(struct mp_path *path, struct mp_news *news)
+static void mp_event_take_pending(struct mp_path *path, struct mp_uevents *pending)
 {
 	lockdep_assert_held(&path->head->lock);
-	news->tells = path->tells;
-	path->tells = 0;
-	strscpy(news->path, path->name, MP_NAME_LEN);
+	pending->uevents = path->uevents;
+	path->uevents = 0;
+	strscpy(pending->path, path->name, MP_NAME_LEN);
 }
 
 void mp_event_slot_emptied(struct mp_path *path)
 {
-	take_from(path, &path->head->left[path->slot]);
+	mp_event_take_pending(path, &path->head->removed[path->slot]);
 }
 
-static void send(struct mp_head *head, const char *event, const char *path)
+static void mp_event_send(struct mp_head *head, const char *event, const char *path)
 {
 	char words[3][MP_NAME_LEN + 16];
 	char *env[4] = { words[0], words[1], words[2], NULL };
@@ -84,31 +84,31 @@ static void send(struct mp_head *head, const char *event, const char *path)
 	kobject_uevent_env(&disk_to_dev(head->disk)->kobj, KOBJ_CHANGE, env);
 }
 
-static void send_all(struct mp_head *head, const struct mp_news *news)
+static void mp_event_send_all(struct mp_head *head, const struct mp_uevents *pending)
 {
 	unsigned int bit;
 
-	for_each_set_bit(bit, &news->tells, NR_TELLS)
-		send(head, names[bit], news->path);
+	for_each_set_bit(bit, &pending->uevents, NR_UEVENTS)
+		mp_event_send(head, names[bit], pending->path);
 }
 
-/* Of the path that has left the slot first: the one that has it now may be its successor. */
-static void tell_of_slot(struct mp_head *head, unsigned int slot)
+/* Reports the slot's previous path first, because the current path may be its replacement. */
+static void mp_event_send_slot(struct mp_head *head, unsigned int slot)
 {
-	struct mp_news left = { }, present = { };
+	struct mp_uevents removed = { }, present = { };
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
-	swap(left, head->left[slot]);
-	path = mp_path_in(head, slot);
+	swap(removed, head->removed[slot]);
+	path = mp_path_at(head, slot);
 	if (path)
-		take_from(path, &present);
+		mp_event_take_pending(path, &present);
 	spin_unlock_irq(&head->lock);
-	send_all(head, &left);
-	send_all(head, &present);
+	mp_event_send_all(head, &removed);
+	mp_event_send_all(head, &present);
 }
 
-static bool take_timeout(struct mp_head *head)
+static bool mp_event_take_timeout(struct mp_head *head)
 {
 	bool timed_out = false;
 
@@ -118,14 +118,14 @@ static bool take_timeout(struct mp_head *head)
 	return timed_out;
 }
 
-/* The disk is there: disabling the head waits for this before it goes. */
-void mp_event_tell(struct work_struct *work)
+/* head->disk is valid: mp_head_disable() cancels this work before it removes the disk. */
+void mp_event_work(struct work_struct *work)
 {
 	struct mp_head *head = container_of(work, struct mp_head, event_work);
 	unsigned int slot;
 
 	for (slot = 0; slot < MP_MAX_PATHS; slot++)
-		tell_of_slot(head, slot);
-	if (take_timeout(head))
-		send(head, "queue-timeout", "");
+		mp_event_send_slot(head, slot);
+	if (mp_event_take_timeout(head))
+		mp_event_send(head, "queue-timeout", "");
 }

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * uevents of the disk.
+ * The uevents of a head's disk.
  */
 #ifndef NVME_MPATH_EXT_EVENT_H
 #define NVME_MPATH_EXT_EVENT_H
 
 #include "head.h"
 
-/* Both with head->lock held: soon there is one about the path's new state. */
+/* These two schedule a uevent. The caller holds head->lock. */
 void mp_event_path(struct mp_path *path, enum mp_event event);
 void mp_event_queue_timeout(struct mp_head *head);
 
-/* With head->lock held, when the path gives up its slot: what is due of it is told yet. */
+/* Saves the pending uevents of a path that releases its slot. The caller holds head->lock. */
 void mp_event_slot_emptied(struct mp_path *path);
 
-/* A work item. */
-void mp_event_tell(struct work_struct *work);
+/* Work function: sends the pending uevents. */
+void mp_event_work(struct work_struct *work);
 
 #endif /* NVME_MPATH_EXT_EVENT_H */

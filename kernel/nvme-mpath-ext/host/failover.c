@@ -7,61 +7,61 @@
 
 #include "break.h"
 #include "failover.h"
+#include "io.h"
 #include "path.h"
-#include "queue.h"
 #include "trace.h"
 
-/* Where "in progress" came without advice when to ask again. */
-#define ASK_AGAIN_MS 100
+/* Retry delay if an "in progress" reply suggests none. */
+#define DEFAULT_RETRY_MS 100
 
-/* ---- whom to ask ---- */
+/* ---- Path selection ---- */
 
-static u64 ms_to_ns(unsigned int ms)
+static u64 mp_ms_to_ns(unsigned int ms)
 {
 	return (u64)ms * NSEC_PER_MSEC;
 }
 
-static struct mp_choice choose(struct mp_head *head)
+static struct mp_choice mp_failover_choose(struct mp_head *head)
 {
 	const struct mp_settings *settings = &head->settings;
 	const struct mp_situation situation = {
 		.policy = settings->policy,
-		.owed = head->owed,
-		.wanted = head->wanted,
+		.fence_pending = head->fence_pending,
+		.requested = head->requested,
 		.failback = READ_ONCE(settings->failback) && !head->pinned,
-		.failback_delay = ms_to_ns(READ_ONCE(settings->failback_delay_ms)),
+		.failback_delay = mp_ms_to_ns(READ_ONCE(settings->failback_delay_ms)),
 		.now = ktime_get_ns(),
 	};
-	u64 interval = ms_to_ns(READ_ONCE(settings->failover_interval_ms));
+	u64 interval = mp_ms_to_ns(READ_ONCE(settings->failover_interval_ms));
 	struct mp_candidate candidate[MP_MAX_PATHS] = { };
 	struct mp_path *path;
 
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
+	for (path = mp_path_first(head); path; path = mp_path_next(path))
 		candidate[path->slot] = (struct mp_candidate){
 			.state = path->state,
 			.priority = path->priority,
-			.well_since = path->well_since_ns,
+			.healthy_since = path->healthy_since_ns,
 			.not_before = max(path->tried_ns ? path->tried_ns + interval : 0,
-					  path->advised_ns),
+					  path->retry_after_ns),
 		};
 	return mp_choose(&situation, candidate);
 }
 
-static void begin(struct mp_path *path)
+static void mp_failover_begin(struct mp_path *path)
 {
 	mp_path_apply(path, MP_EV_ASK, MP_START);
-	path->in_question = true;
+	path->activating = true;
 	path->tried_ns = ktime_get_ns();
 	path->losses = path->head->losses;
-	path->stands_back = false;
-	path->head->pinned = path->head->wanted == path->slot;
+	path->superseded = false;
+	path->head->pinned = path->head->requested == path->slot;
 	if (path->head->pinned)
-		path->head->wanted = MP_NO_PATH;
+		path->head->requested = MP_NO_PATH;
 	percpu_ref_get(&path->in_flight);
 }
 
-/* Whoever has asked for a run since this one began wants it at once: that stands. */
-static void look_again(struct mp_head *head, u64 again)
+/* Not mod_delayed_work(): a request for an immediate run must not be postponed. */
+static void mp_failover_schedule(struct mp_head *head, u64 again)
 {
 	u64 now = ktime_get_ns();
 
@@ -70,40 +70,40 @@ static void look_again(struct mp_head *head, u64 again)
 				   again > now ? nsecs_to_jiffies(again - now) + 1 : 0);
 }
 
-/* The path to be asked now, kept open; NULL: none. */
-static struct mp_path *next_to_ask(struct mp_head *head)
+/* Returns the path to activate now, held open, or NULL. */
+static struct mp_path *mp_failover_next_path(struct mp_head *head)
 {
 	struct mp_path *path = NULL;
 	struct mp_choice choice;
 
 	spin_lock_irq(&head->lock);
 	if (head->live) {
-		choice = choose(head);
+		choice = mp_failover_choose(head);
 		if (choice.yields != MP_NO_PATH)
-			mp_path_apply(mp_path_in(head, choice.yields), MP_EV_YIELD,
-				      head->wanted == choice.path ? MP_USER : MP_FAILBACK);
+			mp_path_apply(mp_path_at(head, choice.yields), MP_EV_YIELD,
+				      head->requested == choice.path ? MP_USER : MP_FAILBACK);
 		if (choice.path != MP_NO_PATH) {
-			path = mp_path_in(head, choice.path);
-			begin(path);
+			path = mp_path_at(head, choice.path);
+			mp_failover_begin(path);
 		} else {
-			look_again(head, choice.again);
+			mp_failover_schedule(head, choice.again);
 		}
 	}
 	spin_unlock_irq(&head->lock);
 	return path;
 }
 
-int mp_failover_want(struct mp_path *path)
+int mp_failover_request(struct mp_path *path)
 {
 	struct mp_head *head = path->head;
 	int r = 0;
 
 	spin_lock_irq(&head->lock);
 	if (path->state == MP_READY) {
-		head->wanted = path->slot;
+		head->requested = path->slot;
 		mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	} else if (path->state == MP_ACTIVE || path->state == MP_ASKED) {
-		head->wanted = MP_NO_PATH;
+		head->requested = MP_NO_PATH;
 		head->pinned = true;
 	} else {
 		r = -EHOSTDOWN;
@@ -112,62 +112,64 @@ int mp_failover_want(struct mp_path *path)
 	return r;
 }
 
-/* ---- asking it ---- */
+/* ---- Activation ---- */
 
 /*
- * The present owner is well, as far as we know. Of several a survivor vouches for
- * one that was lost, for whatever reason: it has to be fenced. And a target that
- * tells no epoch may have several, of which "planned" would fence none.
+ * An activation is planned if the current owner is healthy as far as the head knows. With
+ * round-robin, a lost path must always be fenced, whatever the reason for the loss. A target
+ * that reports no epoch may have several owners, and a planned activation would fence none of
+ * them.
  */
-static bool is_planned(const struct mp_head *head)
+static bool mp_failover_is_planned(const struct mp_head *head)
 {
-	if (!head->owed || head->reason == MP_START)
+	if (!head->fence_pending || head->reason == MP_START)
 		return true;
 	return !head->round_robin && head->epoch && head->planned;
 }
 
-static bool is_still_wanted(const struct mp_path *path)
+static bool mp_failover_is_needed(const struct mp_path *path)
 {
 	enum mp_state state = READ_ONCE(path->state);
 
-	return READ_ONCE(path->head->live) && !READ_ONCE(path->stands_back) &&
+	return READ_ONCE(path->head->live) && !READ_ONCE(path->superseded) &&
 	       (state == MP_ASKED || state == MP_ACTIVE);
 }
 
-static struct activation_request make_request(struct mp_head *head, unsigned long deadline)
+static struct activation_request mp_failover_make_request(struct mp_head *head,
+							  unsigned long deadline)
 {
 	struct activation_request request;
 
 	spin_lock_irq(&head->lock);
 	request.epoch = head->epoch;
-	request.planned = is_planned(head);
+	request.planned = mp_failover_is_planned(head);
 	spin_unlock_irq(&head->lock);
 	request.timeout_ms = time_before(jiffies, deadline) ?
 			     jiffies_to_msecs(deadline - jiffies) : 1;
 	return request;
 }
 
-/* A probe by the same method must not make it wait. */
-static enum activation_verdict ask_once(struct mp_path *path, unsigned long deadline,
-					struct activation_answer *answer)
+/* Cancels a running probe instead of waiting for it. */
+static enum activation_verdict mp_failover_send_once(struct mp_path *path, unsigned long deadline,
+						     struct activation_answer *answer)
 {
 	const struct activation_method *method = path->head->settings.activation;
-	struct activation_request request = make_request(path->head, deadline);
+	struct activation_request request = mp_failover_make_request(path->head, deadline);
 	enum activation_verdict verdict = ACTIVATION_NOT_NOW;
 
-	if (!mutex_trylock(&path->asking)) {
+	if (!mutex_trylock(&path->method_mutex)) {
 		mp_path_cancel(path);
-		mutex_lock(&path->asking);
+		mutex_lock(&path->method_mutex);
 	}
-	if (mp_path_may_call(path, is_still_wanted))
+	if (mp_path_may_call(path, mp_failover_is_needed))
 		verdict = method->activate(&path->activation, &request, answer);
-	mutex_unlock(&path->asking);
+	mutex_unlock(&path->method_mutex);
 	trace_mp_activation(path, &request, verdict, answer);
 	return verdict;
 }
 
-/* Says whether the answer told of a newer epoch. */
-static bool note_epoch(struct mp_head *head, u64 epoch)
+/* Returns whether @epoch was newer than the head's. */
+static bool mp_failover_update_epoch(struct mp_head *head, u64 epoch)
 {
 	bool newer;
 
@@ -179,19 +181,23 @@ static bool note_epoch(struct mp_head *head, u64 epoch)
 	return newer;
 }
 
-/* How long to wait before the same path is asked again; 0: not again. */
-static unsigned int ask_again_ms(struct mp_head *head, enum activation_verdict verdict,
-				 const struct activation_answer *answer)
+/* Returns the delay before a retry on the same path, or 0 for no retry. */
+static unsigned int mp_failover_retry_ms(struct mp_head *head, enum activation_verdict verdict,
+					 const struct activation_answer *answer)
 {
-	bool newer = note_epoch(head, answer->epoch);
+	bool newer = mp_failover_update_epoch(head, answer->epoch);
 
 	if (verdict == ACTIVATION_IN_PROGRESS)
-		return answer->retry_ms ? answer->retry_ms : ASK_AGAIN_MS;
+		return answer->retry_ms ? answer->retry_ms : DEFAULT_RETRY_MS;
 	return verdict == ACTIVATION_STALE_EPOCH && newer ? 1 : 0;
 }
 
-/* The last answer, with the time at which the first command was sent. */
-static enum activation_verdict ask(struct mp_path *path, struct activation_answer *answer)
+/*
+ * Retries until the verdict is final or the timeout expires. @answer is the last reply, but its
+ * sent_ns is that of the first command.
+ */
+static enum activation_verdict mp_failover_send(struct mp_path *path,
+						struct activation_answer *answer)
 {
 	struct mp_head *head = path->head;
 	unsigned long deadline = jiffies +
@@ -202,20 +208,20 @@ static enum activation_verdict ask(struct mp_path *path, struct activation_answe
 
 	do {
 		*answer = (struct activation_answer){ };
-		verdict = ask_once(path, deadline, answer);
+		verdict = mp_failover_send_once(path, deadline, answer);
 		first_ns = first_ns ?: answer->sent_ns;
-		again_ms = ask_again_ms(head, verdict, answer);
+		again_ms = mp_failover_retry_ms(head, verdict, answer);
 		if (again_ms)
-			wait_event_timeout(head->changed, !is_still_wanted(path),
+			wait_event_timeout(head->changed, !mp_failover_is_needed(path),
 					   msecs_to_jiffies(again_ms));
-	} while (again_ms && is_still_wanted(path) && time_before(jiffies, deadline));
+	} while (again_ms && mp_failover_is_needed(path) && time_before(jiffies, deadline));
 	answer->sent_ns = first_ns;
 	return verdict;
 }
 
-/* ---- what follows ---- */
+/* ---- Handling the result ---- */
 
-static void record(struct mp_path *path, u64 sent_ns)
+static void mp_failover_record(struct mp_path *path, u64 sent_ns)
 {
 	struct mp_head *head = path->head;
 	struct mp_failover *last = &head->last_failover;
@@ -230,44 +236,44 @@ static void record(struct mp_path *path, u64 sent_ns)
 	last->sent_ns = sent_ns;
 	last->acknowledged_ns = ktime_get_ns();
 	last->completed_ns = 0;
-	WRITE_ONCE(path->stamping, true);
+	WRITE_ONCE(path->record_completion, true);
 	trace_mp_failover(head, last);
 }
 
-static void scan_once(struct mp_head *head)
+static void mp_failover_scan_once(struct mp_head *head)
 {
 	if (!head->scanned && head->live)
 		queue_work(mp_disk_wq, &head->scan_work);
 	head->scanned = true;
 }
 
-/* What was lost after the question was asked is still owed an answer. */
-static void acknowledge(struct mp_path *path, u64 sent_ns)
+/* An acknowledgment does not cover a path that was lost after the activation began. */
+static void mp_failover_acknowledge(struct mp_path *path, u64 sent_ns)
 {
 	struct mp_head *head = path->head;
 
 	mp_path_apply(path, MP_EV_ACKNOWLEDGED, MP_START);
 	if (path->state != MP_ACTIVE || path->losses != head->losses)
 		return;
-	if (head->owed)
-		record(path, sent_ns);
-	head->owed = false;
-	scan_once(head);
+	if (head->fence_pending)
+		mp_failover_record(path, sent_ns);
+	head->fence_pending = false;
+	mp_failover_scan_once(head);
 }
 
-static void settle(struct mp_path *path, enum activation_verdict verdict,
-		   const struct activation_answer *answer)
+static void mp_failover_finish(struct mp_path *path, enum activation_verdict verdict,
+			       const struct activation_answer *answer)
 {
 	struct mp_head *head = path->head;
 
 	spin_lock_irq(&head->lock);
-	path->in_question = false;
-	/* That of "in progress" has been waited for. */
+	path->activating = false;
+	/* mp_failover_send() has already waited for the delay of an "in progress" reply. */
 	if (verdict != ACTIVATION_IN_PROGRESS)
-		path->advised_ns = ktime_get_ns() + ms_to_ns(answer->retry_ms);
+		path->retry_after_ns = ktime_get_ns() + mp_ms_to_ns(answer->retry_ms);
 	switch (verdict) {
 	case ACTIVATION_ACKNOWLEDGED:
-		acknowledge(path, answer->sent_ns);
+		mp_failover_acknowledge(path, answer->sent_ns);
 		break;
 	case ACTIVATION_NO_ANSWER:
 		mp_path_apply(path, MP_EV_ERROR, MP_ERROR);
@@ -278,7 +284,7 @@ static void settle(struct mp_path *path, enum activation_verdict verdict,
 	spin_unlock_irq(&head->lock);
 }
 
-static void activate(struct mp_path *path)
+static void mp_failover_activate(struct mp_path *path)
 {
 	struct mp_head *head = path->head;
 	struct activation_answer answer;
@@ -286,24 +292,24 @@ static void activate(struct mp_path *path)
 
 	if (mp_break_activation())
 		mp_queue_release(head);
-	verdict = ask(path, &answer);
+	verdict = mp_failover_send(path, &answer);
 	if (verdict != ACTIVATION_ACKNOWLEDGED)
-		pr_warn_ratelimited("%s: path %s is not activated: %s (%d)\n", head->name,
-				    path->name, activation_verdict_name(verdict), answer.error);
-	settle(path, verdict, &answer);
+		pr_warn_ratelimited("%s: path %s: activation failed: %s (%d)\n", head->name,
+				    path->name, mp_activation_verdict_name(verdict), answer.error);
+	mp_failover_finish(path, verdict, &answer);
 }
 
-/* One question a run: then everything is looked at anew. */
+/* Each run activates at most one path, and then requeues itself to evaluate the new state. */
 void mp_failover_work(struct work_struct *work)
 {
 	struct mp_head *head = container_of(to_delayed_work(work), struct mp_head, failover_work);
 	struct mp_path *path;
 
 	mp_queue_release(head);
-	path = next_to_ask(head);
+	path = mp_failover_next_path(head);
 	if (!path)
 		return;
-	activate(path);
+	mp_failover_activate(path);
 	mp_path_release(path);
 	mp_queue_release(head);
 	spin_lock_irq(&head->lock);

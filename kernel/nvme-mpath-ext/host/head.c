@@ -11,20 +11,10 @@
 #include "disk.h"
 #include "event.h"
 #include "failover.h"
+#include "io.h"
 #include "path.h"
-#include "queue.h"
 
 static DEFINE_IDA(numbers);
-
-const char * const mp_reason_names[MP_NR_REASONS] = {
-	[MP_START] = "start",
-	[MP_ERROR] = "error",
-	[MP_DEVICE_GONE] = "gone",
-	[MP_USER] = "user",
-	[MP_FAILBACK] = "failback",
-	[MP_DISABLED] = "disabled",
-	[MP_UNWILLING] = "unwilling",
-};
 
 static const struct mp_settings default_settings = {
 	.policy = MP_ACTIVE_STANDBY,
@@ -34,52 +24,13 @@ static const struct mp_settings default_settings = {
 	.max_tries = 10,
 	.failover_interval_ms = 1000,
 	.failback_delay_ms = 10000,
-	.silence_timeout_ms = 3000,
+	.heartbeat_timeout_ms = 3000,
 };
 
-/* ---- what it tells ---- */
+/* ---- Allocation ---- */
 
-int mp_head_active_names(struct mp_head *head, char *text, size_t size)
-{
-	struct mp_path *path;
-	int len = 0;
-
-	spin_lock_irq(&head->lock);
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
-		if (path->state == MP_ACTIVE)
-			len += scnprintf(text + len, size - len, "%s%s", len ? " " : "",
-					 path->name);
-	spin_unlock_irq(&head->lock);
-	return len ? len : scnprintf(text, size, "none");
-}
-
-static bool any_in(struct mp_head *head, enum mp_state state)
-{
-	struct mp_path *path;
-
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
-		if (path->state == state)
-			return true;
-	return false;
-}
-
-const char *mp_head_state_name(struct mp_head *head)
-{
-	const char *name = "down";
-
-	spin_lock_irq(&head->lock);
-	if (any_in(head, MP_ACTIVE))
-		name = head->owed ? "owing" : "up";
-	else if (any_in(head, MP_ASKED) || any_in(head, MP_READY))
-		name = "switching";
-	spin_unlock_irq(&head->lock);
-	return name;
-}
-
-/* ---- its life ---- */
-
-/* Not before: a head without an acknowledged path would keep the scan waiting. */
-static void scan(struct work_struct *work)
+/* The partition scan is deferred to this work, because it blocks until a path is active. */
+static void mp_head_scan_work(struct work_struct *work)
 {
 	struct gendisk *disk = container_of(work, struct mp_head, scan_work)->disk;
 
@@ -89,17 +40,17 @@ static void scan(struct work_struct *work)
 	mutex_unlock(&disk->open_mutex);
 }
 
-static void init_locks(struct mp_head *head)
+static void mp_head_init_locks(struct mp_head *head)
 {
-	mutex_init(&head->registering);
+	mutex_init(&head->pr_mutex);
 	mutex_init(&head->mutex);
 	spin_lock_init(&head->lock);
 	init_waitqueue_head(&head->changed);
 	INIT_DELAYED_WORK(&head->failover_work, mp_failover_work);
 	INIT_DELAYED_WORK(&head->expire_work, mp_queue_expire);
-	INIT_WORK(&head->scan_work, scan);
-	INIT_WORK(&head->event_work, mp_event_tell);
-	INIT_WORK(&head->follow_work, mp_check_follow);
+	INIT_WORK(&head->scan_work, mp_head_scan_work);
+	INIT_WORK(&head->event_work, mp_event_work);
+	INIT_WORK(&head->update_work, mp_update_disk_work);
 }
 
 struct mp_head *mp_head_create(const char *name)
@@ -116,32 +67,16 @@ struct mp_head *mp_head_create(const char *name)
 		return NULL;
 	}
 	kref_init(&head->ref);
-	init_locks(head);
+	mp_head_init_locks(head);
 	strscpy(head->name, name, MP_NAME_LEN);
 	head->settings = default_settings;
-	head->wanted = MP_NO_PATH;
+	head->requested = MP_NO_PATH;
 	return head;
 }
 
-static void free_head(struct kref *ref)
-{
-	struct mp_head *head = container_of(ref, struct mp_head, ref);
+/* ---- Enabling and disabling ---- */
 
-	/* A probe asks for it until its path is closed, also of a head without a disk. */
-	cancel_work_sync(&head->follow_work);
-	bioset_exit(&head->clones);
-	free_percpu(head->last);
-	kfree(head);
-}
-
-void mp_head_put(struct mp_head *head)
-{
-	kref_put(&head->ref, free_head);
-}
-
-/* ---- its disk ---- */
-
-static struct gendisk *make_disk(struct mp_head *head)
+static struct gendisk *mp_head_alloc_disk(struct mp_head *head)
 {
 	struct gendisk *disk;
 
@@ -154,17 +89,17 @@ static struct gendisk *make_disk(struct mp_head *head)
 	snprintf(disk->disk_name, DISK_NAME_LEN, "nvmemp%d", head->number);
 	set_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
 	set_capacity(disk, mp_check_size(head));
-	/* Dropped by free_disk(). */
+	/* mp_disk_free() drops this reference. */
 	mp_head_get(head);
 	return disk;
 }
 
-static void go_live(struct mp_head *head)
+static void mp_head_start(struct mp_head *head)
 {
 	spin_lock_irq(&head->lock);
 	head->round_robin = head->settings.policy == MP_ROUND_ROBIN;
 	head->live = true;
-	head->owed = true;
+	head->fence_pending = true;
 	head->losses++;
 	head->reason = MP_START;
 	head->lost[0] = '\0';
@@ -174,57 +109,60 @@ static void go_live(struct mp_head *head)
 	head->failed = 0;
 	head->queue.ever = 0;
 	head->last_failover = (struct mp_failover){ };
-	memset(head->left, 0, sizeof(head->left));
+	memset(head->removed, 0, sizeof(head->removed));
 	mod_delayed_work(mp_failover_wq, &head->failover_work, 0);
 	spin_unlock_irq(&head->lock);
 }
 
-/* Only when the disk was added: device_add_disk() would scan, too, and wait with our mutex. */
-static void allow_scan(struct mp_head *head)
+/*
+ * Call only after device_add_disk(). Otherwise that function would scan too, and would wait for
+ * I/O while head->mutex is held.
+ */
+static void mp_head_allow_scan(struct mp_head *head)
 {
 	spin_lock_irq(&head->lock);
-	head->scanned = !head->owed;
+	head->scanned = !head->fence_pending;
 	if (head->scanned)
 		queue_work(mp_disk_wq, &head->scan_work);
 	spin_unlock_irq(&head->lock);
 }
 
-static void go_down(struct mp_head *head)
+static void mp_head_stop(struct mp_head *head)
 {
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
 	head->live = false;
 	WRITE_ONCE(head->admitting, 0);
-	for (path = mp_path_first(head); path; path = mp_path_after(path)) {
+	for (path = mp_path_first(head); path; path = mp_path_next(path)) {
 		if (path->state == MP_ACTIVE)
 			mp_path_apply(path, MP_EV_YIELD, MP_DISABLED);
-		if (path->in_question)
+		if (path->activating)
 			mp_path_cancel(path);
 	}
 	wake_up(&head->changed);
 	spin_unlock_irq(&head->lock);
 }
 
-static struct mp_path *get_path(struct mp_head *head, unsigned int slot)
+static struct mp_path *mp_head_get_path(struct mp_head *head, unsigned int slot)
 {
 	struct mp_path *path;
 
 	spin_lock_irq(&head->lock);
-	path = mp_path_in(head, slot);
+	path = mp_path_at(head, slot);
 	if (path)
 		mp_path_get(path);
 	spin_unlock_irq(&head->lock);
 	return path;
 }
 
-static void visit_paths(struct mp_head *head, void (*visit)(struct mp_path *path))
+static void mp_head_visit_paths(struct mp_head *head, void (*visit)(struct mp_path *path))
 {
 	struct mp_path *path;
 	unsigned int i;
 
 	for (i = 0; i < MP_MAX_PATHS; i++) {
-		path = get_path(head, i);
+		path = mp_head_get_path(head, i);
 		if (!path)
 			continue;
 		visit(path);
@@ -232,17 +170,17 @@ static void visit_paths(struct mp_head *head, void (*visit)(struct mp_path *path
 	}
 }
 
-static void wait_until_closed(struct mp_path *path)
+static void mp_path_wait_closed(struct mp_path *path)
 {
 	wait_for_completion(&path->closed);
 }
 
-static void leave(struct mp_path *path)
+static void mp_path_disable(struct mp_path *path)
 {
-	mp_path_leave(path, MP_DISABLED);
+	mp_path_remove(path, MP_DISABLED);
 }
 
-static int check_settings(struct mp_head *head)
+static int mp_head_check_settings(struct mp_head *head)
 {
 	const struct mp_settings *settings = &head->settings;
 
@@ -264,32 +202,32 @@ int mp_head_enable(struct mp_head *head)
 	int r;
 
 	lockdep_assert_held(&head->mutex);
-	r = check_settings(head);
+	r = mp_head_check_settings(head);
 	if (r)
 		return r;
 	head->number = ida_alloc(&numbers, GFP_KERNEL);
 	if (head->number < 0)
 		return head->number;
-	disk = make_disk(head);
+	disk = mp_head_alloc_disk(head);
 	r = PTR_ERR_OR_ZERO(disk);
 	if (r)
 		goto free_number;
 	head->disk = disk;
-	go_live(head);
+	mp_head_start(head);
 	r = device_add_disk(NULL, disk, mp_disk_groups);
 	if (r)
 		goto stop;
-	allow_scan(head);
-	pr_info("%s: is %s\n", head->name, disk->disk_name);
+	mp_head_allow_scan(head);
+	pr_info("%s: enabled as %s\n", head->name, disk->disk_name);
 	return 0;
 
 stop:
-	go_down(head);
+	mp_head_stop(head);
 	cancel_delayed_work_sync(&head->failover_work);
 	cancel_work_sync(&head->event_work);
 	head->disk = NULL;
 	put_disk(disk);
-	/* free_disk() is for those that were added. */
+	/* mp_disk_free() is called only for a disk that was added. */
 	mp_head_put(head);
 free_number:
 	ida_free(&numbers, head->number);
@@ -297,27 +235,28 @@ free_number:
 }
 
 /*
- * 1. Not live: what arrives or comes back with an error fails, an activation ends;
- * 2. the paths leave;
- * 3. no work is under way any more, and none begins;
- * 4. what is queued fails, and with it a scan for partitions ends;
- * 5. the disk goes, and nobody submits any more;
- * 6. what is in flight comes back, and the devices are closed.
+ * Teardown order:
+ * 1. Clear head->live. New and returned I/O fails, and a running activation is cancelled.
+ * 2. Remove all paths.
+ * 3. Cancel the failover and timeout work. Neither can be queued again.
+ * 4. Fail the queued I/O, which also ends a partition scan, and cancel the other work.
+ * 5. Delete the disk. No more bios are submitted.
+ * 6. Wait until the in-flight I/O has completed and all devices are closed.
  */
 void mp_head_disable(struct mp_head *head)
 {
 	lockdep_assert_held(&head->mutex);
-	go_down(head);
-	visit_paths(head, leave);
+	mp_head_stop(head);
+	mp_head_visit_paths(head, mp_path_disable);
 	cancel_delayed_work_sync(&head->failover_work);
 	cancel_delayed_work_sync(&head->expire_work);
 	mp_queue_fail(head);
 	cancel_work_sync(&head->scan_work);
-	cancel_work_sync(&head->follow_work);
+	cancel_work_sync(&head->update_work);
 	cancel_work_sync(&head->event_work);
 	del_gendisk(head->disk);
-	visit_paths(head, wait_until_closed);
-	pr_info("%s: %s is gone\n", head->name, head->disk->disk_name);
+	mp_head_visit_paths(head, mp_path_wait_closed);
+	pr_info("%s: removed %s\n", head->name, head->disk->disk_name);
 	put_disk(head->disk);
 	head->disk = NULL;
 	ida_free(&numbers, head->number);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A head and its paths, as all files of the module see them.
+ * The data structures of a head and its paths.
  *
- * A head lives as long as its directory in configfs, each path, and each disk
- * that it had and somebody has open. A path lives from the opening of its device
- * until that is closed, and as long as somebody has a reference.
+ * A head is referenced by its configfs directory, by each path, and by each of its disks,
+ * including an old disk that is still open. A path exists from the opening of its device until
+ * the device is closed and the last reference is dropped.
  */
 #ifndef NVME_MPATH_EXT_HEAD_H
 #define NVME_MPATH_EXT_HEAD_H
@@ -29,23 +29,24 @@
 
 #define MP_NAME_LEN 64
 
+/* Written under head->mutex. The first group is constant while the head is live. */
 struct mp_settings {
 	unsigned int policy;		/* enum mp_policy */
 	const struct activation_method *activation;
-	struct mp_identity identity;	/* none: that of the first path */
+	struct mp_identity identity;	/* if empty, the first path sets the identity */
 	u64 pr_key;
 	unsigned int opcode;
-	/* These may change while the head is live: read once. */
+	/* The fields below can change while the head is live. Use READ_ONCE(). */
 	unsigned int activation_timeout_ms;
 	unsigned int queue_timeout_ms;
 	unsigned int max_tries;
 	unsigned int failover_interval_ms;
 	unsigned int failback_delay_ms;
-	unsigned int failback;		/* 1: automatic */
-	unsigned int silence_timeout_ms;	/* 0: as long as the path itself takes */
+	unsigned int failback;		/* 0: manual, 1: automatic */
+	unsigned int heartbeat_timeout_ms;	/* 0: only the NVMe host's timeouts apply */
 };
 
-/* Why I/O is owed an acknowledgment. */
+/* The reason why the head needs an acknowledged activation. */
 enum mp_reason {
 	MP_START,
 	MP_ERROR,
@@ -53,10 +54,11 @@ enum mp_reason {
 	MP_USER,
 	MP_FAILBACK,
 	MP_DISABLED,
-	MP_UNWILLING,	/* a survivor would not vouch */
+	MP_UNWILLING,	/* an active path did not confirm the fence of a lost path */
 	MP_NR_REASONS
 };
 
+/* The record of a failover. Protected by head->lock. */
 struct mp_failover {
 	unsigned int number;
 	enum mp_reason reason;
@@ -68,79 +70,81 @@ struct mp_failover {
 	u64 completed_ns;
 };
 
+/* Protected by head->lock. */
 struct mp_queue {
-	struct bio_list returned;	/* clones that came back, oldest first */
-	struct bio_list waiting;	/* clones that were never sent */
+	struct bio_list returned;	/* clones that failed with a path error, oldest first */
+	struct bio_list waiting;	/* clones that have not been sent yet */
 	unsigned int len;
-	unsigned long ever;
+	unsigned long ever;		/* total number of times an I/O was queued */
 };
 
-/* The uevents that are due of one path. */
-struct mp_news {
-	unsigned long tells;
+/* The pending uevents of one path. */
+struct mp_uevents {
+	unsigned long uevents;
 	char path[MP_NAME_LEN];
 };
 
 struct mp_path;
 
 struct mp_head {
-	/* Read by every I/O. */
-	u32 admitting;		/* slots that take I/O; written under lock */
-	bool round_robin;	/* constant while live */
-	u8 __percpu *last;	/* the slot that this CPU used last */
+	/* The first group of fields is read by every I/O. */
+	u32 admitting;		/* bitmap of the slots that accept I/O; written under lock */
+	bool round_robin;	/* constant while the head is live */
+	u8 __percpu *last;	/* slot that this CPU used last; no lock */
 	/*
-	 * A slot is emptied only when its path does not admit any more and a
-	 * grace period has gone by. Written under lock and mutex.
+	 * Written under lock, read under lock or RCU. A slot is cleared only after its path has
+	 * stopped admitting I/O and a grace period has passed.
 	 */
 	struct mp_path __rcu *slot[MP_MAX_PATHS];
-	/* Its own: one that queues keeps its reserve for as long as it does. */
+	/* Per head, because a head that queues I/O can hold the whole reserve indefinitely. */
 	struct bio_set clones;
 
 	struct kref ref;
-	char name[MP_NAME_LEN];
+	char name[MP_NAME_LEN];	/* constant */
 
-	struct mutex registering;	/* one key of its user at a time, on all paths */
+	struct mutex pr_mutex;	/* serializes key registrations across all paths */
 
-	struct mutex mutex;	/* one configuration at a time */
-	struct mp_settings settings;	/* mutex */
-	struct mp_identity identity;	/* mutex; of its first path */
-	struct gendisk *disk;		/* mutex, NULL: not live */
-	struct compat_limits limits;	/* mutex; what the disk has */
-	int number;			/* of the disk; mutex */
+	struct mutex mutex;	/* serializes configuration; protects this group of fields */
+	struct mp_settings settings;	/* written under mutex */
+	struct mp_identity identity;	/* taken from the first path */
+	struct gendisk *disk;		/* NULL while the head is disabled */
+	struct compat_limits limits;	/* current limits of the disk */
+	int number;			/* N in the disk name nvmempN */
 
-	spinlock_t lock;	/* guards what follows, up to the ruler */
+	spinlock_t lock;	/* protects the fields from here to the separator */
 	bool live;
-	bool owed;		/* queued I/O waits for an acknowledgment */
-	unsigned int losses;	/* an acknowledgment covers those before it */
-	unsigned int wanted;	/* the user's, or MP_NO_PATH */
-	bool pinned;		/* the user has chosen: no failback until it is lost */
-	enum mp_reason reason;	/* of the loss that is owed */
-	bool planned;		/* that was a wish, and whoever may be the owner is well */
-	char lost[MP_NAME_LEN];
-	u64 lost_ns;
+	bool fence_pending;	/* queued I/O waits for an acknowledgment */
+	unsigned int losses;	/* counts lost paths; see failover.h */
+	unsigned int requested;	/* slot that the user selected, or MP_NO_PATH */
+	bool pinned;		/* the user selected the active path, so no failback */
+	enum mp_reason reason;	/* cause of the pending fence */
+	bool planned;		/* the loss was intended, and every possible owner is healthy */
+	char lost[MP_NAME_LEN];	/* name of the lost path */
+	u64 lost_ns;		/* time of the loss */
 	u64 epoch;
-	bool scanned;		/* for partitions; or is not to be yet */
+	bool scanned;		/* the partition scan was queued, or is not allowed yet */
 	struct mp_queue queue;
 	unsigned int failovers;
 	unsigned long failed;
 	struct mp_failover last_failover;
-	bool queue_timed_out;	/* for the uevent */
-	struct mp_news left[MP_MAX_PATHS];	/* of the path that had the slot before */
+	bool queue_timed_out;	/* a queue-timeout uevent is pending */
+	struct mp_uevents removed[MP_MAX_PATHS];	/* from each slot's previous path */
 	/* ---------------------------------------------------------------- */
 
-	wait_queue_head_t changed;	/* somebody asks; see failover.c */
+	wait_queue_head_t changed;	/* woken on state changes, for activation retries */
 	struct delayed_work failover_work;
 	struct delayed_work expire_work;
 	struct work_struct scan_work;
 	struct work_struct event_work;
-	struct work_struct follow_work;	/* size and limits */
+	struct work_struct update_work;	/* updates the disk's size and limits */
 };
 
+/* Fields are constant once the path has a slot, unless noted or self-synchronizing. */
 struct mp_path {
 	struct mp_head *head;
 	struct compat_bdev dev;
 	struct percpu_ref in_flight;
-	bool stamping;		/* notes its next completion */
+	bool record_completion;	/* timestamp the next completion; written under head->lock */
 	unsigned int slot;
 
 	struct kref ref;
@@ -148,50 +152,54 @@ struct mp_path {
 	char name[MP_NAME_LEN];
 	struct mp_identity identity;
 	struct activation_path activation;
-	struct mutex asking;	/* one call of the method at a time */
+	struct mutex method_mutex;	/* serializes the method's activate and probe */
 	struct completion drained;
 	struct completion closed;
 
-	enum mp_state state;	/* this and what follows: head->lock */
+	enum mp_state state;	/* head->lock protects this group of fields */
 	unsigned int priority;
-	u64 well_since_ns;
+	u64 healthy_since_ns;
 	u64 tried_ns;
-	u64 advised_ns;		/* its target does not want to be asked again before */
-	bool in_question;	/* the failover work has it: no probe by its method begins */
-	unsigned int losses;	/* that the acknowledgment of the command under way covers */
-	bool stands_back;	/* of that command: a survivor has to be asked first */
+	u64 retry_after_ns;	/* earliest retry time that the target suggested */
+	bool activating;	/* the failover work is using the path; blocks method probes */
+	unsigned int losses;	/* head->losses when the current activation began */
+	bool superseded;	/* abandon that activation; a surviving path goes first */
 	unsigned long errors;
-	bool doubted;		/* its next probe asks for a sign of life at once */
-	unsigned long tells;	/* a bit for each uevent that is due */
+	bool suspect;		/* the next probe sends a heartbeat immediately */
+	unsigned long uevents;	/* bitmap of pending uevents */
 
 	struct work_struct drain_work;
 	struct delayed_work probe_work;
-	struct page *page;	/* what a probe reads into, and nobody looks at */
+	struct page *page;	/* buffer for probe reads; the data is ignored */
 };
 
-/* What a clone hands to the next one. */
+/* The state of an I/O that persists across retries. */
 struct mp_history {
-	unsigned long start;	/* for the statistics */
+	unsigned long start;	/* start time for I/O accounting */
 	unsigned int tries;
-	bool counted;		/* in the statistics */
-};
-
-/* Per clone. */
-struct mp_io {
-	struct bio *bio;	/* the user's */
-	struct mp_path *path;	/* where it is in flight */
-	struct mp_history history;
-	unsigned long queued;	/* jiffies */
-	struct bio clone;	/* the last: front_pad of the bio_set */
+	bool counted;		/* I/O accounting was started */
 };
 
 /*
- * Under memory pressure a workqueue has only its rescuer, so work must not wait for other work of
- * the same queue. Each of these may wait for those above it.
+ * Per-I/O state. Protected by head->lock while queued; otherwise owned by the submitter or the
+ * completion handler.
  */
-extern struct workqueue_struct *mp_failover_wq;	/* failover, and the timeout of queued I/O */
-extern struct workqueue_struct *mp_wq;		/* probes and drains: wait for I/O on a path */
-extern struct workqueue_struct *mp_disk_wq;	/* scan, limits, uevents: wait for the head's I/O */
+struct mp_io {
+	struct bio *bio;	/* the original bio */
+	struct mp_path *path;	/* the path on which the clone is in flight */
+	struct mp_history history;
+	unsigned long queued;	/* time of queueing, in jiffies */
+	struct bio clone;	/* must be last: the fields above are the bio_set's front_pad */
+};
+
+/*
+ * Under memory pressure a workqueue runs only on its rescuer thread, so a work item must not
+ * wait for another item of the same workqueue. Work on each of these may wait for work on the
+ * ones listed before it.
+ */
+extern struct workqueue_struct *mp_failover_wq;	/* failover and queue timeout */
+extern struct workqueue_struct *mp_wq;		/* probes and drains; wait for I/O on a path */
+extern struct workqueue_struct *mp_disk_wq;	/* scan, limits, uevents; wait for the head's I/O */
 extern const char * const mp_reason_names[MP_NR_REASONS];
 
 static inline struct mp_io *mp_io_of(struct bio *clone)
@@ -208,11 +216,11 @@ static inline void mp_head_get(struct mp_head *head)
 	kref_get(&head->ref);
 }
 
-/* Both with head->mutex held. Disabling waits for what is in flight. */
+/* The caller holds head->mutex. mp_head_disable() waits for in-flight I/O. */
 int mp_head_enable(struct mp_head *head);
 void mp_head_disable(struct mp_head *head);
 
-/* The names of those that take I/O, or "none"; returns the length. */
+/* Writes the names of the active paths, or "none", to @text. Returns the length. */
 int mp_head_active_names(struct mp_head *head, char *text, size_t size);
 const char *mp_head_state_name(struct mp_head *head);
 

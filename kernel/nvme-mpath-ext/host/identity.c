@@ -8,7 +8,7 @@
 
 #include "identity.h"
 
-/* As long as the digits of an identity of 8 bytes. */
+/* Number of hex digits in an 8-byte identity. */
 #define EUI64_TEXT_LEN 16
 
 int mp_identity_parse(const char *text, struct mp_identity *identity)
@@ -47,7 +47,7 @@ bool mp_identity_same(const struct mp_identity *a, const struct mp_identity *b)
 	return a->len == b->len && !memcmp(a->id, b->id, a->len);
 }
 
-void mp_identity_ask(struct block_device *bdev, struct mp_identity *identity)
+void mp_identity_read(struct block_device *bdev, struct mp_identity *identity)
 {
 	static const enum blk_unique_id types[] = { BLK_UID_EUI64, BLK_UID_NAA };
 	struct gendisk *disk = bdev->bd_disk;
@@ -55,7 +55,7 @@ void mp_identity_ask(struct block_device *bdev, struct mp_identity *identity)
 	int len;
 
 	memset(identity, 0, sizeof(*identity));
-	/* A partition is not what the identity of its disk names. */
+	/* The disk's identity does not identify one of its partitions. */
 	if (!disk->fops->get_unique_id || bdev_is_partition(bdev))
 		return;
 	for (i = 0; i < ARRAY_SIZE(types); i++) {

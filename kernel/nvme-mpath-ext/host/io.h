@@ -1,27 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The way of a bio. It has exactly three outcomes: it is sent to a path that
- * was acknowledged, it is queued, or it fails.
+ * The I/O path and the queue of a head. A bio is sent to an acknowledged path, is queued, or
+ * fails.
  *
- * What came back from a path with a path error is queued, and goes to another
- * path only after an acknowledgment that was asked for after the path was
- * closed; see failover.c.
+ * The queue holds the I/O that returned with a path error, followed by the I/O that arrived
+ * while no path was active. Returned I/O is sent again only after the acknowledgment of an
+ * activation that began after its path was lost. See failover.h.
  */
 #ifndef NVME_MPATH_EXT_IO_H
 #define NVME_MPATH_EXT_IO_H
 
 #include "head.h"
 
-/* struct block_device_operations */
+/* The submit_bio operation of the disk. */
 void mp_io_submit(struct bio *bio);
 
-/* Sends a clone to a path, a reference to whose in_flight goes with it. */
-void mp_io_send(struct mp_io *io, struct mp_path *path);
+/* Sends the queued I/O unless a fence is pending, and then admits new I/O. May sleep. */
+void mp_queue_release(struct mp_head *head);
 
-/* Sends it anew, also if it was sent before; sleeps. */
-void mp_io_send_again(struct mp_io *io, struct mp_path *path);
+/* Fails all queued I/O. The head must no longer be live. */
+void mp_queue_fail(struct mp_head *head);
 
-/* Ends the user's bio. */
-void mp_io_end(struct mp_io *io, blk_status_t status);
+/* Work function: fails I/O that has been queued for longer than queue_timeout_ms. */
+void mp_queue_expire(struct work_struct *work);
 
 #endif /* NVME_MPATH_EXT_IO_H */

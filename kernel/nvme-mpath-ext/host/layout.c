@@ -10,13 +10,13 @@
 
 #include "layout.h"
 
-/* None of the structures comes near it. */
+/* Far larger than any of the offsets can be. */
 #define MAX_OFFSET 4095
 #define MAX_TEXT 256
 
 static const struct {
 	const char *name;
-	unsigned int size;	/* and alignment */
+	unsigned int size;	/* also the required alignment */
 } fields[LAYOUT_NR_FIELDS] = {
 	[LAYOUT_CTRL_ADMIN_Q] = { "nvme_ctrl.admin_q", sizeof(void *) },
 	[LAYOUT_CTRL_ADMIN_TAGSET] = { "nvme_ctrl.admin_tagset", sizeof(void *) },
@@ -24,8 +24,8 @@ static const struct {
 	[LAYOUT_REQUEST_STATUS] = { "nvme_request.status", sizeof(u16) },
 };
 
-static DEFINE_SPINLOCK(lock);	/* guards in_force */
-static struct layout in_force = {
+static DEFINE_SPINLOCK(lock);	/* protects current_layout */
+static struct layout current_layout = {
 	.at = {
 		[LAYOUT_CTRL_ADMIN_Q] = 56,
 		[LAYOUT_CTRL_ADMIN_TAGSET] = 104,
@@ -34,19 +34,19 @@ static struct layout in_force = {
 	},
 };
 
-struct layout layout_in_force(void)
+struct layout mp_layout_get(void)
 {
 	struct layout layout;
 
 	spin_lock(&lock);
-	layout = in_force;
+	layout = current_layout;
 	spin_unlock(&lock);
 	return layout;
 }
 
-/* ---- The parameter ------------------------------------------------------- */
+/* ---- The module parameter ---- */
 
-static int find_field(const char *name)
+static int mp_layout_find_field(const char *name)
 {
 	int i;
 
@@ -56,8 +56,8 @@ static int find_field(const char *name)
 	return -EINVAL;
 }
 
-/* "nvme_ctrl.admin_q=56" */
-static int parse_field(char *word, struct layout *layout)
+/* Parses one entry, such as "nvme_ctrl.admin_q=56". */
+static int mp_layout_parse_field(char *word, struct layout *layout)
 {
 	char *number = strchr(word, '=');
 	unsigned int offset;
@@ -66,7 +66,7 @@ static int parse_field(char *word, struct layout *layout)
 	if (!number)
 		return -EINVAL;
 	*number++ = '\0';
-	field = find_field(word);
+	field = mp_layout_find_field(word);
 	if (field < 0 || kstrtouint(number, 0, &offset) || offset > MAX_OFFSET ||
 	    offset % fields[field].size)
 		return -EINVAL;
@@ -74,15 +74,15 @@ static int parse_field(char *word, struct layout *layout)
 	return 0;
 }
 
-static int parse_layout(char *text, struct layout *layout)
+static int mp_layout_parse(char *text, struct layout *layout)
 {
 	char *word;
 	int r;
 
 	while ((word = strsep(&text, ","))) {
-		r = parse_field(word, layout);
+		r = mp_layout_parse_field(word, layout);
 		if (r) {
-			pr_err("layout: '%s' names no known field, or no place where it could be\n",
+			pr_err("layout: '%s' has an unknown field or an invalid offset\n",
 			       word);
 			return r;
 		}
@@ -90,26 +90,26 @@ static int parse_layout(char *text, struct layout *layout)
 	return 0;
 }
 
-static int set_layout(const char *value, const struct kernel_param *param)
+static int mp_layout_set_param(const char *value, const struct kernel_param *param)
 {
-	struct layout layout = layout_in_force();
+	struct layout layout = mp_layout_get();
 	char text[MAX_TEXT];
 	int r;
 
 	if (strscpy(text, value, sizeof(text)) < 0)
 		return -EINVAL;
-	r = parse_layout(strim(text), &layout);
+	r = mp_layout_parse(strim(text), &layout);
 	if (r)
 		return r;
 	spin_lock(&lock);
-	in_force = layout;
+	current_layout = layout;
 	spin_unlock(&lock);
 	return 0;
 }
 
-static int get_layout(char *buffer, const struct kernel_param *param)
+static int mp_layout_get_param(char *buffer, const struct kernel_param *param)
 {
-	struct layout layout = layout_in_force();
+	struct layout layout = mp_layout_get();
 	int i, len = 0;
 
 	for (i = 0; i < LAYOUT_NR_FIELDS; i++)
@@ -119,16 +119,16 @@ static int get_layout(char *buffer, const struct kernel_param *param)
 }
 
 static const struct kernel_param_ops layout_ops = {
-	.set = set_layout,
-	.get = get_layout,
+	.set = mp_layout_set_param,
+	.get = mp_layout_get_param,
 };
 
 module_param_cb(layout, &layout_ops, NULL, 0644);
-MODULE_PARM_DESC(layout, "offsets in bytes of private fields of the NVMe host: <struct>.<member>=<offset>,...");
+MODULE_PARM_DESC(layout, "Byte offsets of private fields of the NVMe host driver: <struct>.<member>=<offset>,...");
 
-/* ---- The check ----------------------------------------------------------- */
+/* ---- Validation ---- */
 
-static const void *peek(const void *address)
+static const void *mp_layout_read_pointer(const void *address)
 {
 	const void *value;
 
@@ -136,35 +136,38 @@ static const void *peek(const void *address)
 }
 
 /*
- * The tag sets of I/O and of the admin queue both know the controller; the path's
- * own is the first.
+ * Both the I/O tag set and the admin tag set point to the controller. @io_set, the tag set of
+ * the path, distinguishes them.
  */
-static bool is_admin_set(const struct blk_mq_tag_set *set, const void *ctrl,
-			 const struct blk_mq_tag_set *io_set)
+static bool mp_layout_is_admin_set(const struct blk_mq_tag_set *set, const void *ctrl,
+				   const struct blk_mq_tag_set *io_set)
 {
-	return set && set != io_set && peek(&set->driver_data) == ctrl;
+	return set && set != io_set && mp_layout_read_pointer(&set->driver_data) == ctrl;
 }
 
-static bool fits_request(const struct layout *layout, const struct blk_mq_tag_set *set, int field)
+static bool mp_layout_fits_request(const struct layout *layout, const struct blk_mq_tag_set *set,
+				   int field)
 {
 	return layout->at[field] + fields[field].size <= set->cmd_size;
 }
 
-struct request_queue *layout_admin_queue(const struct layout *layout, const void *ctrl,
-					 const struct blk_mq_tag_set *io_set)
+struct request_queue *mp_layout_admin_queue(const struct layout *layout, const void *ctrl,
+					    const struct blk_mq_tag_set *io_set)
 {
-	const struct blk_mq_tag_set *set = peek(ctrl + layout->at[LAYOUT_CTRL_ADMIN_TAGSET]);
-	const struct request_queue *q = peek(ctrl + layout->at[LAYOUT_CTRL_ADMIN_Q]);
+	const struct blk_mq_tag_set *set =
+		mp_layout_read_pointer(ctrl + layout->at[LAYOUT_CTRL_ADMIN_TAGSET]);
+	const struct request_queue *q =
+		mp_layout_read_pointer(ctrl + layout->at[LAYOUT_CTRL_ADMIN_Q]);
 	int field;
 
 	field = LAYOUT_CTRL_ADMIN_TAGSET;
-	if (!is_admin_set(set, ctrl, io_set))
+	if (!mp_layout_is_admin_set(set, ctrl, io_set))
 		goto refuse;
 	field = LAYOUT_CTRL_ADMIN_Q;
-	if (!q || peek(&q->tag_set) != set)
+	if (!q || mp_layout_read_pointer(&q->tag_set) != set)
 		goto refuse;
 	for (field = LAYOUT_REQUEST_RESULT; field < LAYOUT_NR_FIELDS; field++)
-		if (!fits_request(layout, set, field))
+		if (!mp_layout_fits_request(layout, set, field))
 			goto refuse;
 	return (struct request_queue *)q;
 refuse:

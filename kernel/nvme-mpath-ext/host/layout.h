@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What the module knows of the NVMe host's private structures: where four of
- * their fields are. The same on Debian's 6.1 and 6.12 kernels; for others the
- * module parameter "layout" says it. The way to the admin queue is checked on
- * each controller before it is used; what an answer says is believed only where
- * the block layer says the same (sna_decode()).
+ * The offsets of four fields in private structures of the NVMe host driver.
+ *
+ * The defaults fit Debian's 6.1 and 6.12 kernels. For other kernels, set the module parameter
+ * "layout". The offsets that lead to the admin queue are validated for each controller before
+ * use. A completion status is trusted only if the block layer agrees; see mp_sna_decode().
  */
 #ifndef NVME_MPATH_EXT_LAYOUT_H
 #define NVME_MPATH_EXT_LAYOUT_H
@@ -16,7 +16,7 @@
 struct block_device;
 struct nvme_ctrl;
 
-/* Of nvme-core.ko. */
+/* Exported by nvme-core.ko. */
 void nvme_init_request(struct request *req, struct nvme_command *cmd);
 int nvme_reset_ctrl(struct nvme_ctrl *ctrl);
 
@@ -33,24 +33,24 @@ struct layout {
 	u16 at[LAYOUT_NR_FIELDS];
 };
 
-struct layout layout_in_force(void);
+struct layout mp_layout_get(void);
 
 /*
- * The admin queue of the controller behind a path; -EINVAL, and a line in the log, if
- * a field is not where the layout has it. Reads nothing that could fault. @io_set is
- * the path's own tag set.
+ * Returns the admin queue of @ctrl. If a field is not at the offset in @layout, logs the field
+ * and returns ERR_PTR(-EINVAL). A wrong offset cannot cause a fault. @io_set is the tag set of
+ * the path.
  */
-struct request_queue *layout_admin_queue(const struct layout *layout, const void *ctrl,
-					 const struct blk_mq_tag_set *io_set);
+struct request_queue *mp_layout_admin_queue(const struct layout *layout, const void *ctrl,
+					    const struct blk_mq_tag_set *io_set);
 
-/* What the driver keeps with a request that has ended. */
-static inline u16 layout_status(const struct layout *layout, struct request *req)
+/* Returns the NVMe status of a completed request. */
+static inline u16 mp_layout_status(const struct layout *layout, struct request *req)
 {
 	return *(const u16 *)(blk_mq_rq_to_pdu(req) + layout->at[LAYOUT_REQUEST_STATUS]);
 }
 
-/* Completion dwords 0 (low) and 1 (high). */
-static inline u64 layout_result(const struct layout *layout, struct request *req)
+/* Returns completion dwords 0 (low) and 1 (high). */
+static inline u64 mp_layout_result(const struct layout *layout, struct request *req)
 {
 	const __le64 *result = blk_mq_rq_to_pdu(req) + layout->at[LAYOUT_REQUEST_RESULT];
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Block devices over several paths to the same namespace, of which a path takes
- * I/O only after its activation was acknowledged. See
- * Documentation/admin-guide/nvme-mpath-ext.rst.
+ * A multipath block driver that sends I/O to a path only after the target has acknowledged the
+ * activation of that path. See Documentation/reference/nvme-mpath-ext.rst.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -14,10 +13,6 @@
 #include "break.h"
 #include "config.h"
 #include "head.h"
-
-struct workqueue_struct *mp_failover_wq;
-struct workqueue_struct *mp_wq;
-struct workqueue_struct *mp_disk_wq;
 
 static struct workqueue_struct *mp_alloc_workqueue(const char *name)
 {
@@ -43,39 +38,39 @@ static int __init nvme_mpath_ext_init(void)
 	mp_disk_wq = mp_alloc_workqueue("nvme-mpath-disk");
 	if (!mp_failover_wq || !mp_wq || !mp_disk_wq)
 		goto destroy_wq;
-	r = activate_nvme_init();
+	r = mp_nvme_init();
 	if (r)
 		goto destroy_wq;
-	r = activate_reservation_init();
+	r = mp_pr_init();
 	if (r)
 		goto exit_nvme;
 	r = mp_config_register();
 	if (r)
 		goto exit_reservation;
 #ifdef DNVME_BREAK
-	pr_warn("test build, must not hold data: broken on purpose: " DNVME_BREAK "\n");
+	pr_warn("test build, do not use for real data; disabled protection: " DNVME_BREAK "\n");
 #endif
 	return 0;
 
 exit_reservation:
-	activate_reservation_exit();
+	mp_pr_exit();
 exit_nvme:
-	activate_nvme_exit();
+	mp_nvme_exit();
 destroy_wq:
 	mp_destroy_workqueues();
 	return r;
 }
 
 /*
- * Neither a head nor a path is left: each has a reference to the module. The
- * work that dropped the last one may still be about to return.
+ * No head or path exists, because each holds a module reference. The work item that dropped the
+ * last reference may still be running; destroying the workqueues waits for it.
  */
 static void __exit nvme_mpath_ext_exit(void)
 {
 	mp_config_unregister();
 	mp_destroy_workqueues();
-	activate_reservation_exit();
-	activate_nvme_exit();
+	mp_pr_exit();
+	mp_nvme_exit();
 }
 
 module_init(nvme_mpath_ext_init);

@@ -12,14 +12,13 @@ struct mp_path_config {
 };
 
 /*
- * Opens and checks a device, and lets it join @head. Returns a path with a
- * reference for the caller, or an ERR_PTR after a line in the log. With
- * head->mutex held.
+ * Opens and validates a device, and adds it to @head. Returns the path with a reference for the
+ * caller, or an ERR_PTR. Logs why a device was rejected. The caller holds head->mutex.
  */
 struct mp_path *mp_path_open(struct mp_head *head, const struct mp_path_config *config);
 
-/* The path takes no I/O any more; its device is closed when nothing is in flight. */
-void mp_path_leave(struct mp_path *path, enum mp_reason reason);
+/* Stops I/O to the path. Its device is closed later, when no I/O is in flight. */
+void mp_path_remove(struct mp_path *path, enum mp_reason reason);
 
 void mp_path_put(struct mp_path *path);
 
@@ -29,41 +28,45 @@ static inline void mp_path_get(struct mp_path *path)
 }
 
 /*
- * The only way to change the state of a path. Says whether the event was
- * accepted. With head->lock held.
+ * Applies @event to the state machine; nothing else changes path->state. Returns whether the
+ * event was accepted. The caller holds head->lock.
  */
 bool mp_path_apply(struct mp_path *path, enum mp_event event, enum mp_reason reason);
 
 /*
- * Before a call of the method, with path->asking held: whether it is still due. If so,
- * no mp_path_cancel() that follows a change of that is lost, however soon it comes.
+ * Call before activate or probe, with path->method_mutex held. Returns whether the call is
+ * still needed. If it is, any later mp_path_cancel() takes effect, even before the method has
+ * started.
  */
 bool mp_path_may_call(struct mp_path *path, bool (*is_due)(const struct mp_path *path));
 
-/* The call of the method that is under way, or about to be, returns as soon as it can. */
+/* Makes the running or imminent activate or probe return as soon as possible. */
 void mp_path_cancel(struct mp_path *path);
 
-/* An I/O came back with a path error. */
+/* Reports that an I/O failed with a path error. */
 void mp_path_io_error(struct mp_path *path);
 
-/* From now on I/O goes to all that are active. With head->lock held. */
+/* Admits I/O to all active paths. The caller holds head->lock. */
 void mp_path_admit_all(struct mp_head *head);
 
-/* A path of @head in a slot, or NULL. With head->lock held. */
-static inline struct mp_path *mp_path_in(struct mp_head *head, unsigned int slot)
+/* Returns the path in @slot, or NULL. The caller holds head->lock. */
+static inline struct mp_path *mp_path_at(struct mp_head *head, unsigned int slot)
 {
 	return rcu_dereference_protected(head->slot[slot], lockdep_is_held(&head->lock));
 }
 
-/* By name, with a reference; one that is gone only if it has no namesake. NULL: none. */
+/*
+ * Returns the path called @name with a reference, or NULL. Returns a path in the state MP_GONE
+ * only if no other path has that name.
+ */
 struct mp_path *mp_path_find(struct mp_head *head, const char *name);
 
-/* One that takes I/O, kept open until mp_path_release(); NULL: none does. */
+/* Returns a path that admits I/O, held open until mp_path_release(), or NULL. */
 struct mp_path *mp_path_acquire_active(struct mp_head *head);
 
 /*
- * Keeps its device open until mp_path_release(); false: that is closed, or about to be.
- * With head->lock held.
+ * Holds the device open until mp_path_release(). Returns false if the device is closed or
+ * closing. The caller holds head->lock.
  */
 static inline bool mp_path_hold(struct mp_path *path)
 {
@@ -79,7 +82,7 @@ static inline void mp_path_release(struct mp_path *path)
 	percpu_ref_put(&path->in_flight);
 }
 
-/* The first path in or behind a slot; NULL: there is none. With head->lock held. */
+/* Returns the first path at or after @slot, or NULL. The caller holds head->lock. */
 struct mp_path *mp_path_from(struct mp_head *head, unsigned int slot);
 
 static inline struct mp_path *mp_path_first(struct mp_head *head)
@@ -87,7 +90,7 @@ static inline struct mp_path *mp_path_first(struct mp_head *head)
 	return mp_path_from(head, 0);
 }
 
-static inline struct mp_path *mp_path_after(const struct mp_path *path)
+static inline struct mp_path *mp_path_next(const struct mp_path *path)
 {
 	return mp_path_from(path->head, path->slot + 1);
 }

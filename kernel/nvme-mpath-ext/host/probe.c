@@ -8,11 +8,11 @@
 #include "path.h"
 #include "probe.h"
 
-/* A method may look for this long. */
+/* Timeout for the probe callback of an activation method. */
 #define MP_PROBE_TIMEOUT_MS 5000
 
-/* What is no path error says that the path is well, whatever it says of the block. */
-static int read_a_block(struct mp_path *path)
+/* Only a path error counts as a failure. Any other error shows that the path works. */
+static int mp_probe_read_block(struct mp_path *path)
 {
 	struct block_device *bdev = path->dev.bdev;
 	struct bio_vec vec;
@@ -28,85 +28,87 @@ static int read_a_block(struct mp_path *path)
 	return r;
 }
 
-static bool is_idle(const struct mp_path *path)
+static bool mp_path_is_idle(const struct mp_path *path)
 {
 	enum mp_state state = READ_ONCE(path->state);
 
 	return state == MP_READY || state == MP_FAILED;
 }
 
-/* One that fails while it is asked is idle, and a probe of it would hold the failover up. */
-static bool is_free(const struct mp_path *path)
+/* A path that fails during its activation is idle, but probing it would delay the failover. */
+static bool mp_probe_is_allowed(const struct mp_path *path)
 {
-	return is_idle(path) && !path->in_question;
+	return mp_path_is_idle(path) && !path->activating;
 }
 
-static int ask_method(struct mp_path *path)
+static int mp_probe_by_method(struct mp_path *path)
 {
 	const struct activation_method *method = path->head->settings.activation;
 	int r = -ECANCELED;
 
-	mutex_lock(&path->asking);
-	if (mp_path_may_call(path, is_free))
+	mutex_lock(&path->method_mutex);
+	if (mp_path_may_call(path, mp_probe_is_allowed))
 		r = method->probe(&path->activation, MP_PROBE_TIMEOUT_MS);
-	mutex_unlock(&path->asking);
+	mutex_unlock(&path->method_mutex);
 	return r;
 }
 
 /*
- * The traffic of a path that was activated meanwhile tells more. A probe that was cancelled
- * tells nothing, nor does one that only stood in line behind the questions of other heads.
+ * Ignores the result if the path has been activated since, because its I/O is the better test.
+ * Also ignores a probe that was cancelled or that only waited behind the commands of other
+ * heads.
  */
-static void settle(struct mp_path *path, int error)
+static void mp_probe_finish(struct mp_path *path, int error)
 {
 	spin_lock_irq(&path->head->lock);
-	if (is_idle(path) && error != -ECANCELED && error != -EBUSY)
-		mp_path_apply(path, error ? MP_EV_ERROR : MP_EV_WELL, MP_ERROR);
+	if (mp_path_is_idle(path) && error != -ECANCELED && error != -EBUSY)
+		mp_path_apply(path, error ? MP_EV_ERROR : MP_EV_HEALTHY, MP_ERROR);
 	spin_unlock_irq(&path->head->lock);
 }
 
-/* A target that dies without a word may leave us waiting for longer than its user likes. */
-static void watch(struct mp_path *path, bool doubted)
+/* Detects an unresponsive target sooner than the timeouts of the NVMe host would. */
+static void mp_probe_heartbeat(struct mp_path *path, bool suspect)
 {
 	const struct activation_method *method = path->head->settings.activation;
-	unsigned int silence_ms = READ_ONCE(path->head->settings.silence_timeout_ms);
+	unsigned int timeout_ms = READ_ONCE(path->head->settings.heartbeat_timeout_ms);
 
-	if (method->watch && (silence_ms || doubted))
-		method->watch(&path->activation, doubted ? 0 : MP_PROBE_MS / 2, silence_ms);
+	if (method->heartbeat && (timeout_ms || suspect))
+		method->heartbeat(&path->activation, suspect ? 0 : MP_PROBE_MS / 2, timeout_ms);
 }
 
-static bool is_doubted(struct mp_path *path)
+static bool mp_probe_take_suspect(struct mp_path *path)
 {
-	bool doubted;
+	bool suspect;
 
 	spin_lock_irq(&path->head->lock);
-	doubted = path->doubted;
-	path->doubted = false;
+	suspect = path->suspect;
+	path->suspect = false;
 	spin_unlock_irq(&path->head->lock);
-	return doubted;
+	return suspect;
 }
 
-/* A line that does not move may be that of a target that has died. */
-static void probe_idle(struct mp_path *path)
+/* If the admin queue stays busy, the target may be dead, so send a heartbeat. */
+static void mp_probe_idle(struct mp_path *path)
 {
-	int r = path->head->settings.activation->probe ? ask_method(path) : read_a_block(path);
+	int r = path->head->settings.activation->probe ? mp_probe_by_method(path) :
+							 mp_probe_read_block(path);
 
 	if (r == -EBUSY)
-		watch(path, false);
-	settle(path, r);
+		mp_probe_heartbeat(path, false);
+	mp_probe_finish(path, r);
 }
 
-static void probe(struct mp_path *path)
+static void mp_probe_path(struct mp_path *path)
 {
-	if (is_doubted(path))
-		watch(path, true);
-	else if (is_idle(path))
-		probe_idle(path);
+	if (mp_probe_take_suspect(path))
+		mp_probe_heartbeat(path, true);
+	else if (mp_path_is_idle(path))
+		mp_probe_idle(path);
 	else if (READ_ONCE(path->state) != MP_GONE)
-		watch(path, false);
+		mp_probe_heartbeat(path, false);
 }
 
-static bool hold(struct mp_path *path)
+static bool mp_probe_hold_path(struct mp_path *path)
 {
 	bool held;
 
@@ -116,20 +118,20 @@ static bool hold(struct mp_path *path)
 	return held;
 }
 
-/* Once the path has left, whoever drains it waits for this work. */
+/* mp_path_drain_work() waits for this work before it closes the device. */
 void mp_probe_work(struct work_struct *work)
 {
 	struct mp_path *path = container_of(to_delayed_work(work), struct mp_path, probe_work);
 
-	if (!hold(path))
+	if (!mp_probe_hold_path(path))
 		return;
 	if (disk_live(path->dev.bdev->bd_disk)) {
-		queue_work(mp_disk_wq, &path->head->follow_work);
-		probe(path);
+		queue_work(mp_disk_wq, &path->head->update_work);
+		mp_probe_path(path);
 		queue_delayed_work(mp_wq, &path->probe_work, msecs_to_jiffies(MP_PROBE_MS));
 	} else {
-		pr_warn("%s: path %s: its device went away\n", path->head->name, path->name);
-		mp_path_leave(path, MP_DEVICE_GONE);
+		pr_warn("%s: path %s: the device was removed\n", path->head->name, path->name);
+		mp_path_remove(path, MP_DEVICE_GONE);
 	}
 	mp_path_release(path);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Looks after a path: whether it is well while it is not active, whether it gives
- * signs of life while it is, and whether its device is still there and as large as
- * it was.
+ * Periodic monitoring of a path. Probes an inactive path, sends heartbeats on an active path,
+ * and detects the removal or growth of the device.
  */
 #ifndef NVME_MPATH_EXT_PROBE_H
 #define NVME_MPATH_EXT_PROBE_H

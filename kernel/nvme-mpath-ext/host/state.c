@@ -14,20 +14,20 @@ struct state_row {
 #define REFUSE(_state) \
 	{ .refused = true, .next = MP_##_state }
 
-#define LOSE (MP_DOES_CLOSE | MP_DOES_CHOOSE | MP_DOES_TELL)
+#define LOSE (MP_DOES_CLOSE | MP_DOES_CHOOSE | MP_DOES_UEVENT)
 
 static const struct state_row states[MP_NR_STATES] = {
 	[MP_OFF] = {
 		.name = "off",
 		.rule = {
-			[MP_EV_JOIN] = TO(READY, MP_DOES_CHOOSE | MP_DOES_TELL),
+			[MP_EV_JOIN] = TO(READY, MP_DOES_CHOOSE | MP_DOES_UEVENT),
 			[MP_EV_ASK] = REFUSE(OFF),
 			[MP_EV_YIELD] = REFUSE(OFF),
 			[MP_EV_ACKNOWLEDGED] = STAY(OFF),
 			[MP_EV_UNWILLING] = STAY(OFF),
 			[MP_EV_ERROR] = STAY(OFF),
-			[MP_EV_WELL] = STAY(OFF),
-			[MP_EV_LEAVE] = STAY(OFF),
+			[MP_EV_HEALTHY] = STAY(OFF),
+			[MP_EV_REMOVE] = STAY(OFF),
 			[MP_EV_CLOSED] = STAY(OFF),
 		},
 	},
@@ -39,9 +39,9 @@ static const struct state_row states[MP_NR_STATES] = {
 			[MP_EV_YIELD] = REFUSE(READY),
 			[MP_EV_ACKNOWLEDGED] = STAY(READY),
 			[MP_EV_UNWILLING] = STAY(READY),
-			[MP_EV_ERROR] = TO(FAILED, MP_DOES_CHOOSE | MP_DOES_TELL),
-			[MP_EV_WELL] = STAY(READY),
-			[MP_EV_LEAVE] = TO(GONE, MP_DOES_DRAIN | MP_DOES_TELL),
+			[MP_EV_ERROR] = TO(FAILED, MP_DOES_CHOOSE | MP_DOES_UEVENT),
+			[MP_EV_HEALTHY] = STAY(READY),
+			[MP_EV_REMOVE] = TO(GONE, MP_DOES_DRAIN | MP_DOES_UEVENT),
 			[MP_EV_CLOSED] = STAY(READY),
 		},
 	},
@@ -51,11 +51,11 @@ static const struct state_row states[MP_NR_STATES] = {
 			[MP_EV_JOIN] = REFUSE(ASKED),
 			[MP_EV_ASK] = REFUSE(ASKED),
 			[MP_EV_YIELD] = REFUSE(ASKED),
-			[MP_EV_ACKNOWLEDGED] = TO(ACTIVE, MP_DOES_ADMIT | MP_DOES_TELL),
-			[MP_EV_UNWILLING] = TO(READY, MP_DOES_CHOOSE | MP_DOES_TELL),
-			[MP_EV_ERROR] = TO(FAILED, MP_DOES_CHOOSE | MP_DOES_TELL),
-			[MP_EV_WELL] = STAY(ASKED),
-			[MP_EV_LEAVE] = TO(GONE, MP_DOES_CHOOSE | MP_DOES_DRAIN | MP_DOES_TELL),
+			[MP_EV_ACKNOWLEDGED] = TO(ACTIVE, MP_DOES_ADMIT | MP_DOES_UEVENT),
+			[MP_EV_UNWILLING] = TO(READY, MP_DOES_CHOOSE | MP_DOES_UEVENT),
+			[MP_EV_ERROR] = TO(FAILED, MP_DOES_CHOOSE | MP_DOES_UEVENT),
+			[MP_EV_HEALTHY] = STAY(ASKED),
+			[MP_EV_REMOVE] = TO(GONE, MP_DOES_CHOOSE | MP_DOES_DRAIN | MP_DOES_UEVENT),
 			[MP_EV_CLOSED] = STAY(ASKED),
 		},
 	},
@@ -63,14 +63,14 @@ static const struct state_row states[MP_NR_STATES] = {
 		.name = "active",
 		.rule = {
 			[MP_EV_JOIN] = REFUSE(ACTIVE),
-			/* A survivor vouches for one that was lost. */
+			/* A surviving path confirms the fence of a lost path. */
 			[MP_EV_ASK] = TO(ACTIVE, 0),
 			[MP_EV_YIELD] = TO(READY, LOSE),
 			[MP_EV_ACKNOWLEDGED] = TO(ACTIVE, MP_DOES_ADMIT),
 			[MP_EV_UNWILLING] = TO(READY, LOSE),
 			[MP_EV_ERROR] = TO(FAILED, LOSE),
-			[MP_EV_WELL] = STAY(ACTIVE),
-			[MP_EV_LEAVE] = TO(GONE, LOSE | MP_DOES_DRAIN),
+			[MP_EV_HEALTHY] = STAY(ACTIVE),
+			[MP_EV_REMOVE] = TO(GONE, LOSE | MP_DOES_DRAIN),
 			[MP_EV_CLOSED] = STAY(ACTIVE),
 		},
 	},
@@ -83,8 +83,8 @@ static const struct state_row states[MP_NR_STATES] = {
 			[MP_EV_ACKNOWLEDGED] = STAY(FAILED),
 			[MP_EV_UNWILLING] = STAY(FAILED),
 			[MP_EV_ERROR] = STAY(FAILED),
-			[MP_EV_WELL] = TO(READY, MP_DOES_CHOOSE | MP_DOES_TELL),
-			[MP_EV_LEAVE] = TO(GONE, MP_DOES_DRAIN | MP_DOES_TELL),
+			[MP_EV_HEALTHY] = TO(READY, MP_DOES_CHOOSE | MP_DOES_UEVENT),
+			[MP_EV_REMOVE] = TO(GONE, MP_DOES_DRAIN | MP_DOES_UEVENT),
 			[MP_EV_CLOSED] = STAY(FAILED),
 		},
 	},
@@ -97,9 +97,9 @@ static const struct state_row states[MP_NR_STATES] = {
 			[MP_EV_ACKNOWLEDGED] = STAY(GONE),
 			[MP_EV_UNWILLING] = STAY(GONE),
 			[MP_EV_ERROR] = STAY(GONE),
-			[MP_EV_WELL] = STAY(GONE),
-			[MP_EV_LEAVE] = STAY(GONE),
-			[MP_EV_CLOSED] = TO(OFF, MP_DOES_TELL),
+			[MP_EV_HEALTHY] = STAY(GONE),
+			[MP_EV_REMOVE] = STAY(GONE),
+			[MP_EV_CLOSED] = TO(OFF, MP_DOES_UEVENT),
 		},
 	},
 };

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Documentation/ABI/testing/sysfs-nvme-mpath-ext */
+/*
+ * The sysfs attributes of a head. See Documentation/ABI/testing/sysfs-nvme-mpath-ext.
+ */
 
 #include <linux/blkdev.h>
 #include <linux/device.h>
@@ -8,16 +10,16 @@
 #include "disk.h"
 #include "path.h"
 
-static struct mp_head *head_of(struct device *dev)
+static struct mp_head *mp_dev_to_head(struct device *dev)
 {
 	return dev_to_disk(dev)->private_data;
 }
 
-/* A number that is guarded by head->lock. */
+/* Defines a read-only attribute for a number that head->lock protects. */
 #define NUMBER(_name, _format, _value)							\
 static ssize_t _name##_show(struct device *dev, struct device_attribute *attr, char *page) \
 {											\
-	struct mp_head *head = head_of(dev);						\
+	struct mp_head *head = mp_dev_to_head(dev);					\
 	typeof(_value) value;								\
 											\
 	spin_lock_irq(&head->lock);							\
@@ -35,19 +37,19 @@ NUMBER(epoch, "%llu", head->epoch);
 
 static ssize_t name_show(struct device *dev, struct device_attribute *attr, char *page)
 {
-	return sysfs_emit(page, "%s\n", head_of(dev)->name);
+	return sysfs_emit(page, "%s\n", mp_dev_to_head(dev)->name);
 }
 static DEVICE_ATTR_RO(name);
 
 static ssize_t state_show(struct device *dev, struct device_attribute *attr, char *page)
 {
-	return sysfs_emit(page, "%s\n", mp_head_state_name(head_of(dev)));
+	return sysfs_emit(page, "%s\n", mp_head_state_name(mp_dev_to_head(dev)));
 }
 static DEVICE_ATTR_RO(state);
 
 static ssize_t active_path_show(struct device *dev, struct device_attribute *attr, char *page)
 {
-	int len = mp_head_active_names(head_of(dev), page, PAGE_SIZE - 1);
+	int len = mp_head_active_names(mp_dev_to_head(dev), page, PAGE_SIZE - 1);
 
 	return len + sysfs_emit_at(page, len, "\n");
 }
@@ -55,34 +57,34 @@ static DEVICE_ATTR_RO(active_path);
 
 static ssize_t path_errors_show(struct device *dev, struct device_attribute *attr, char *page)
 {
-	struct mp_head *head = head_of(dev);
+	struct mp_head *head = mp_dev_to_head(dev);
 	struct mp_path *path;
 	int len = 0;
 
 	spin_lock_irq(&head->lock);
-	for (path = mp_path_first(head); path; path = mp_path_after(path))
+	for (path = mp_path_first(head); path; path = mp_path_next(path))
 		len += sysfs_emit_at(page, len, "%s %lu\n", path->name, path->errors);
 	spin_unlock_irq(&head->lock);
 	return len;
 }
 static DEVICE_ATTR_RO(path_errors);
 
-static const char *name_or_none(const char *name)
+static const char *mp_name_or_none(const char *name)
 {
 	return *name ? name : "none";
 }
 
 static ssize_t last_failover_show(struct device *dev, struct device_attribute *attr, char *page)
 {
-	struct mp_head *head = head_of(dev);
+	struct mp_head *head = mp_dev_to_head(dev);
 	struct mp_failover last;
 
 	spin_lock_irq(&head->lock);
 	last = head->last_failover;
 	spin_unlock_irq(&head->lock);
 	return sysfs_emit(page, "%u %s %s %s %llu %llu %llu %llu\n", last.number,
-			  mp_reason_names[last.reason], name_or_none(last.from),
-			  name_or_none(last.to), last.detected_ns, last.sent_ns,
+			  mp_reason_names[last.reason], mp_name_or_none(last.from),
+			  mp_name_or_none(last.to), last.detected_ns, last.sent_ns,
 			  last.acknowledged_ns, last.completed_ns);
 }
 static DEVICE_ATTR_RO(last_failover);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A trace event for each change of a path's state, each answer to an activation
- * and each failover. Those of a state are written under head->lock, so that they
- * stand in the order in which the changes were made.
+ * Trace events for path state changes, activation replies and failovers. State changes are
+ * traced under head->lock, so they appear in the order in which they happened.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM nvme_mpath_ext
@@ -21,8 +20,8 @@
 	{ MP_EV_ACKNOWLEDGED, "acknowledged" },	\
 	{ MP_EV_UNWILLING, "unwilling" },	\
 	{ MP_EV_ERROR, "error" },		\
-	{ MP_EV_WELL, "well" },			\
-	{ MP_EV_LEAVE, "leave" },		\
+	{ MP_EV_HEALTHY, "healthy" },			\
+	{ MP_EV_REMOVE, "remove" },		\
 	{ MP_EV_CLOSED, "closed" }
 
 TRACE_DEFINE_ENUM(MP_EV_JOIN);
@@ -31,8 +30,8 @@ TRACE_DEFINE_ENUM(MP_EV_YIELD);
 TRACE_DEFINE_ENUM(MP_EV_ACKNOWLEDGED);
 TRACE_DEFINE_ENUM(MP_EV_UNWILLING);
 TRACE_DEFINE_ENUM(MP_EV_ERROR);
-TRACE_DEFINE_ENUM(MP_EV_WELL);
-TRACE_DEFINE_ENUM(MP_EV_LEAVE);
+TRACE_DEFINE_ENUM(MP_EV_HEALTHY);
+TRACE_DEFINE_ENUM(MP_EV_REMOVE);
 TRACE_DEFINE_ENUM(MP_EV_CLOSED);
 
 TRACE_EVENT(mp_path_state,
@@ -77,7 +76,7 @@ TRACE_EVENT(mp_activation,
 		memcpy(__entry->path, path->name, MP_NAME_LEN);
 		__entry->planned = request->planned;
 		__entry->epoch = request->epoch;
-		__entry->verdict = activation_verdict_name(verdict);
+		__entry->verdict = mp_activation_verdict_name(verdict);
 		__entry->answered = answer->epoch;
 		__entry->error = answer->error;
 	),

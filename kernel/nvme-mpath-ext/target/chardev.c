@@ -10,48 +10,51 @@
 #include "chardev.h"
 #include "pending.h"
 
-static int device_open(struct inode *inode, struct file *file)
+static int nvmet_mp_chardev_open(struct inode *inode, struct file *file)
 {
-	return pending_open(file) ?: stream_open(inode, file);
+	return nvmet_mp_pending_open(file) ?: stream_open(inode, file);
 }
 
-static int device_release(struct inode *inode, struct file *file)
+static int nvmet_mp_chardev_release(struct inode *inode, struct file *file)
 {
-	pending_close(file);
+	nvmet_mp_pending_close(file);
 	return 0;
 }
 
-/* Another thread may take what this one was woken for: then it waits again. */
-static int take(struct file *file, struct nvmet_mpath_ext_command *command)
+/* Loops because another thread may take the command for which this thread was woken. */
+static int nvmet_mp_chardev_take(struct file *file, struct nvmet_mpath_ext_command *command)
 {
 	int r;
 
-	while ((r = pending_take(file, command)) == -EAGAIN && !(file->f_flags & O_NONBLOCK)) {
-		r = wait_event_interruptible(pending_wait, pending_poll(file) & EPOLLIN);
+	while ((r = nvmet_mp_pending_take(file, command)) == -EAGAIN &&
+	       !(file->f_flags & O_NONBLOCK)) {
+		r = wait_event_interruptible(pending_wait, nvmet_mp_pending_poll(file) & EPOLLIN);
 		if (r)
 			return r;
 	}
 	return r;
 }
 
-static ssize_t device_read(struct file *file, char __user *buffer, size_t len, loff_t *pos)
+static ssize_t nvmet_mp_chardev_read(struct file *file, char __user *buffer, size_t len,
+				     loff_t *pos)
 {
 	struct nvmet_mpath_ext_command command;
 	int r;
 
 	if (len < sizeof(command))
 		return -EINVAL;
-	r = take(file, &command);
+	r = nvmet_mp_chardev_take(file, &command);
 	if (r)
 		return r;
 	if (copy_to_user(buffer, &command, sizeof(command))) {
-		pending_untake(command.id);
+		nvmet_mp_pending_requeue(command.id);
 		return -EFAULT;
 	}
 	return sizeof(command);
 }
 
-static ssize_t device_write(struct file *file, const char __user *buffer, size_t len, loff_t *pos)
+static ssize_t nvmet_mp_chardev_write(struct file *file, const char __user *buffer, size_t len,
+				      loff_t *pos)
 {
 	struct nvmet_mpath_ext_answer answer;
 	int r;
@@ -62,25 +65,25 @@ static ssize_t device_write(struct file *file, const char __user *buffer, size_t
 		return -EFAULT;
 	if (answer.head.version != NVMET_MPATH_EXT_VERSION || answer.head.size != sizeof(answer))
 		return -EINVAL;
-	r = command_check_answer(&answer);
+	r = nvmet_mp_command_check_answer(&answer);
 	if (!r)
-		r = pending_answer(file, &answer);
+		r = nvmet_mp_pending_answer(file, &answer);
 	return r ?: len;
 }
 
-static __poll_t device_poll(struct file *file, poll_table *table)
+static __poll_t nvmet_mp_chardev_poll(struct file *file, poll_table *table)
 {
 	poll_wait(file, &pending_wait, table);
-	return pending_poll(file);
+	return nvmet_mp_pending_poll(file);
 }
 
 static const struct file_operations device_fops = {
 	.owner = THIS_MODULE,
-	.open = device_open,
-	.release = device_release,
-	.read = device_read,
-	.write = device_write,
-	.poll = device_poll,
+	.open = nvmet_mp_chardev_open,
+	.release = nvmet_mp_chardev_release,
+	.read = nvmet_mp_chardev_read,
+	.write = nvmet_mp_chardev_write,
+	.poll = nvmet_mp_chardev_poll,
 };
 
 static struct miscdevice device = {
@@ -90,12 +93,12 @@ static struct miscdevice device = {
 	.mode = 0600,
 };
 
-int chardev_register(void)
+int nvmet_mp_chardev_register(void)
 {
 	return misc_register(&device);
 }
 
-void chardev_unregister(void)
+void nvmet_mp_chardev_unregister(void)
 {
 	misc_deregister(&device);
 }

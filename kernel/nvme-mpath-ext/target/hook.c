@@ -25,7 +25,7 @@
 
 #define FIRST_VENDOR_OPCODE 0xc0
 
-static int set_opcode(const char *text, const struct kernel_param *param)
+static int nvmet_mp_set_opcode(const char *text, const struct kernel_param *param)
 {
 	unsigned int value;
 	int r = kstrtouint(text, 0, &value);
@@ -33,7 +33,7 @@ static int set_opcode(const char *text, const struct kernel_param *param)
 	if (!r && (value < FIRST_VENDOR_OPCODE || value > U8_MAX))
 		r = -EINVAL;
 	if (r) {
-		pr_err("opcode must be a vendor specific one, 0xc0 to 0xff, not '%s'\n", text);
+		pr_err("invalid opcode '%s': use a vendor specific opcode, 0xc0 to 0xff\n", text);
 		return r;
 	}
 	*(unsigned int *)param->arg = value;
@@ -41,95 +41,99 @@ static int set_opcode(const char *text, const struct kernel_param *param)
 }
 
 static const struct kernel_param_ops opcode_ops = {
-	.set = set_opcode,
+	.set = nvmet_mp_set_opcode,
 	.get = param_get_uint,
 };
 
 static unsigned int opcode = NVME_MPATH_EXT_OPCODE;
 module_param_cb(opcode, &opcode_ops, &opcode, 0444);
-MODULE_PARM_DESC(opcode, "admin opcode of Set Namespace Active, 0xc0 to 0xff (0xfe)");
+MODULE_PARM_DESC(opcode, "Admin opcode of Set Namespace Active, 0xc0 to 0xff (default: 0xfe)");
 
 static DEFINE_MUTEX(arming);
 static bool armed;			/* written under arming */
 
-/* What nvmet gets to hear of a claimed command. */
-static u16 notrace accept(struct nvmet_req *req)
+/* Replaces nvmet_report_invalid_opcode() for a claimed command, and returns success. */
+static u16 notrace nvmet_mp_accept_command(struct nvmet_req *req)
 {
 	return 0;
 }
 
 /*
- * Only a command without data: the transports execute it right after nvmet has
- * taken it, which disarm() relies on. nvmet asks for I/O commands here too.
- * Not over nvme-loop: its host side gives up a request, and its memory, while the
- * target still has it.
+ * Claims only commands without data. The transports execute these immediately after nvmet has
+ * parsed them, which nvmet_mp_disarm() relies on. The queue ID is checked because nvmet also
+ * reports unknown I/O commands here. nvme-loop is excluded because its host side can abort and
+ * free a request that the target still holds.
  */
-static bool is_ours(const struct nvmet_req *req)
+static bool nvmet_mp_should_claim(const struct nvmet_req *req)
 {
-	const struct nvme_common_command *cmd = &layout_cmd(req)->common;
+	const struct nvme_common_command *cmd = &nvmet_mp_req_cmd(req)->common;
 
-	return cmd->opcode == opcode && !cmd->dptr.sgl.length && !layout_qid(layout_sq(req)) &&
-	       scope_includes(layout_ctrl(layout_sq(req))) &&
-	       layout_transport(req) != NVMF_TRTYPE_LOOP;
+	return cmd->opcode == opcode && !cmd->dptr.sgl.length &&
+	       !nvmet_mp_sq_qid(nvmet_mp_req_sq(req)) &&
+	       nvmet_mp_in_scope(nvmet_mp_sq_ctrl(nvmet_mp_req_sq(req))) &&
+	       nvmet_mp_req_transport(req) != NVMF_TRTYPE_LOOP;
 }
 
 /* nvmet_report_invalid_opcode(req) */
-static void claim(struct pt_regs *regs)
+static void nvmet_mp_hook_claim_command(struct pt_regs *regs)
 {
 	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
 
-	if (!is_ours(req))
+	if (!nvmet_mp_should_claim(req))
 		return;
-	layout_set_execute(req, pending_execute);
-	instruction_pointer_set(regs, (unsigned long)accept);
+	nvmet_mp_set_execute(req, nvmet_mp_pending_execute);
+	instruction_pointer_set(regs, (unsigned long)nvmet_mp_accept_command);
 }
 
 /* nvmet_execute_admin_connect(req). The subsystem is not known yet. */
-static void hook_track_connect(struct pt_regs *regs)
+static void nvmet_mp_hook_track_connect(struct pt_regs *regs)
 {
 	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
 
-	if (layout_transport(req) == NVMF_TRTYPE_TCP && !reconnect_is_tracked())
-		instruction_pointer_set(regs, (unsigned long)reconnect_execute);
+	if (nvmet_mp_req_transport(req) == NVMF_TRTYPE_TCP && !nvmet_mp_reconnect_is_tracked())
+		instruction_pointer_set(regs, (unsigned long)nvmet_mp_reconnect_execute);
 }
 
 /* nvmet_tcp_install_queue(sq) */
-static void order(struct pt_regs *regs)
+static void nvmet_mp_hook_install_queue(struct pt_regs *regs)
 {
 	struct nvmet_sq *sq = (struct nvmet_sq *)regs_get_kernel_argument(regs, 0);
 
-	if (layout_qid(sq))
+	if (nvmet_mp_sq_qid(sq))
 		return;
-	if (scope_includes(layout_ctrl(sq)))
-		instruction_pointer_set(regs, (unsigned long)reconnect_install);
+	if (nvmet_mp_in_scope(nvmet_mp_sq_ctrl(sq)))
+		instruction_pointer_set(regs, (unsigned long)nvmet_mp_reconnect_install);
 	else
-		reconnect_untrack();
+		nvmet_mp_reconnect_untrack();
 }
 
 /* nvmet_copy_to_sgl(req, offset, data, len) */
-static void hook_filter_reply(struct pt_regs *regs)
+static void nvmet_mp_hook_filter_reply(struct pt_regs *regs)
 {
 	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
 	void *data = (void *)regs_get_kernel_argument(regs, 2);
 	size_t len = regs_get_kernel_argument(regs, 3);
 
-	identify_filter_reply(req, data, len);
-	hosts_filter_reply(req, data, len);
+	nvmet_mp_identify_filter_reply(req, data, len);
+	nvmet_mp_hosts_filter_reply(req, data, len);
 }
 
-/* nvmet exports no way to find its subsystems. A read of attr_model reveals one, and its parent. */
-static void hook_note_subsystem(struct pt_regs *regs)
+/*
+ * nvmet exports no way to find its subsystems. A read of attr_model reveals one subsystem and
+ * its parent group.
+ */
+static void nvmet_mp_hook_note_subsystem(struct pt_regs *regs)
 {
 	struct config_item *item = (struct config_item *)regs_get_kernel_argument(regs, 0);
 
-	hosts_note_subsystem(item);
-	pin_add(item);
+	nvmet_mp_hosts_note_subsystem(item);
+	nvmet_mp_pin_add(item);
 }
 
 /* nvmet_subsys_release(item) */
-static void hook_forget_subsystem(struct pt_regs *regs)
+static void nvmet_mp_hook_forget_subsystem(struct pt_regs *regs)
 {
-	pin_remove((struct config_item *)regs_get_kernel_argument(regs, 0));
+	nvmet_mp_pin_remove((struct config_item *)regs_get_kernel_argument(regs, 0));
 }
 
 /**
@@ -148,20 +152,28 @@ struct hook {
 };
 
 static struct hook hooks[] = {
-	{ .symbol = "nvmet_report_invalid_opcode", .handler = claim, .redirects = true },
-	{ .symbol = "nvmet_tcp_install_queue", .handler = order, .redirects = true },
 	{
-		.symbol = "nvmet_execute_admin_connect",
-		.handler = hook_track_connect,
+		.symbol = "nvmet_report_invalid_opcode",
+		.handler = nvmet_mp_hook_claim_command,
 		.redirects = true,
 	},
-	{ .symbol = "nvmet_copy_to_sgl", .handler = hook_filter_reply },
-	{ .symbol = "nvmet_subsys_attr_model_show", .handler = hook_note_subsystem },
-	{ .symbol = "nvmet_subsys_release", .handler = hook_forget_subsystem },
+	{
+		.symbol = "nvmet_tcp_install_queue",
+		.handler = nvmet_mp_hook_install_queue,
+		.redirects = true,
+	},
+	{
+		.symbol = "nvmet_execute_admin_connect",
+		.handler = nvmet_mp_hook_track_connect,
+		.redirects = true,
+	},
+	{ .symbol = "nvmet_copy_to_sgl", .handler = nvmet_mp_hook_filter_reply },
+	{ .symbol = "nvmet_subsys_attr_model_show", .handler = nvmet_mp_hook_note_subsystem },
+	{ .symbol = "nvmet_subsys_release", .handler = nvmet_mp_hook_forget_subsystem },
 };
 
-static void notrace hook_dispatch(unsigned long ip, unsigned long parent_ip,
-				  struct ftrace_ops *ops, struct ftrace_regs *regs)
+static void notrace nvmet_mp_hook_dispatch(unsigned long ip, unsigned long parent_ip,
+					   struct ftrace_ops *ops, struct ftrace_regs *regs)
 {
 	preempt_disable_notrace();
 	if (READ_ONCE(armed))
@@ -169,31 +181,31 @@ static void notrace hook_dispatch(unsigned long ip, unsigned long parent_ip,
 	preempt_enable_notrace();
 }
 
-static int get_armed(char *buffer, const struct kernel_param *param)
+static int nvmet_mp_get_armed(char *buffer, const struct kernel_param *param)
 {
 	return sysfs_emit(buffer, "%c\n", READ_ONCE(armed) ? 'Y' : 'N');
 }
 
-/* Whatever the mode of its file, modprobe can name a parameter. */
-static int set_armed(const char *text, const struct kernel_param *param)
+/* Needed although the file is read-only, because modprobe can pass any parameter. */
+static int nvmet_mp_set_armed(const char *text, const struct kernel_param *param)
 {
-	pr_err("armed can only be read\n");
+	pr_err("the parameter armed is read-only\n");
 	return -EINVAL;
 }
 
 static const struct kernel_param_ops armed_ops = {
-	.set = set_armed,
-	.get = get_armed,
+	.set = nvmet_mp_set_armed,
+	.get = nvmet_mp_get_armed,
 };
 
 module_param_cb(armed, &armed_ops, NULL, 0444);
-MODULE_PARM_DESC(armed, "whether nvmet takes the command, and hosts that connect anew wait for their old connections");
+MODULE_PARM_DESC(armed, "Whether the hooks in nvmet are active (read-only)");
 
 /*
  * Modules cannot call kallsyms_lookup_name(), and a filter by name decodes every symbol of the
  * kernel. A kprobe that is never enabled finds the address.
  */
-static int hook_set_filter(struct hook *hook)
+static int nvmet_mp_hook_set_filter(struct hook *hook)
 {
 	struct kprobe probe = { .symbol_name = hook->symbol, .flags = KPROBE_FLAG_DISABLED };
 	int r = register_kprobe(&probe);
@@ -209,28 +221,28 @@ static int hook_set_filter(struct hook *hook)
  * Not a kprobe: kernel.ftrace_enabled=0 and debugfs's kprobes/enabled switch those off without
  * notice. The kernel refuses the former while a permanent ftrace user exists.
  */
-static int hook_register(struct hook *hook)
+static int nvmet_mp_hook_register(struct hook *hook)
 {
 	int r;
 
 	memset(&hook->ops, 0, sizeof(hook->ops));
-	hook->ops.func = hook_dispatch;
+	hook->ops.func = nvmet_mp_hook_dispatch;
 	hook->ops.flags = FTRACE_OPS_FL_SAVE_REGS | FTRACE_OPS_FL_PERMANENT |
 			  (hook->redirects ? FTRACE_OPS_FL_IPMODIFY : 0);
-	r = hook_set_filter(hook) ?: register_ftrace_function(&hook->ops);
+	r = nvmet_mp_hook_set_filter(hook) ?: register_ftrace_function(&hook->ops);
 	if (!r)
 		return 0;
 	ftrace_free_filter(&hook->ops);
 	if (r == -ENOENT)
-		pr_err("there is no %s: load nvmet-tcp first\n", hook->symbol);
+		pr_err("cannot find %s: load nvmet-tcp first\n", hook->symbol);
 	else
-		pr_err("%s cannot be hooked (%d): is it used by a livepatch or another tracer, or is kernel.ftrace_enabled 0?\n",
+		pr_err("cannot hook %s (%d): check that no livepatch or tracer uses it, and that kernel.ftrace_enabled is 1\n",
 		       hook->symbol, r);
 	return r == -ENOENT ? -ENODEV : -EBUSY;
 }
 
 /* Unregisters the first @count hooks, and waits for their handlers. */
-static void hook_unregister_first(unsigned int count)
+static void nvmet_mp_hook_unregister_first(unsigned int count)
 {
 	while (count--) {
 		unregister_ftrace_function(&hooks[count].ops);
@@ -238,7 +250,7 @@ static void hook_unregister_first(unsigned int count)
 	}
 }
 
-static int arm(void)
+static int nvmet_mp_arm(void)
 {
 	unsigned int i;
 	int r;
@@ -246,13 +258,13 @@ static int arm(void)
 	lockdep_assert_held(&arming);
 	if (armed)
 		return 0;
-	r = layout_check();
+	r = nvmet_mp_layout_check();
 	if (r)
 		return r;
 	for (i = 0; i < ARRAY_SIZE(hooks); i++) {
-		r = hook_register(&hooks[i]);
+		r = nvmet_mp_hook_register(&hooks[i]);
 		if (r) {
-			hook_unregister_first(i);
+			nvmet_mp_hook_unregister_first(i);
 			return r;
 		}
 	}
@@ -262,25 +274,29 @@ static int arm(void)
 }
 
 /*
- * 1. Nothing is claimed any more;
- * 2. no handler runs;
- * 3. nobody stands between accept() and the call of pending_execute(), but for
- * 4. a transport that leaves that call to nvmet's workqueue.
+ * Teardown order:
+ * 1. Stop claiming commands.
+ * 2. Unregister the hooks, which waits for running handlers.
+ * 3. Wait for tasks between nvmet_mp_accept_command() and nvmet_mp_pending_execute().
+ * 4. Flush nvmet's workqueue, to which a transport may have deferred that call.
  */
-static void disarm(void)
+static void nvmet_mp_disarm(void)
 {
 	lockdep_assert_held(&arming);
 	if (!armed)
 		return;
 	WRITE_ONCE(armed, false);
-	hook_unregister_first(ARRAY_SIZE(hooks));
+	nvmet_mp_hook_unregister_first(ARRAY_SIZE(hooks));
 	synchronize_rcu_tasks();
 	flush_workqueue(nvmet_wq);
-	pin_remove_all();
+	nvmet_mp_pin_remove_all();
 }
 
-/* A hook ends with the module that it is in, and the next nvmet-tcp may be another one. */
-static int follow_transport(struct notifier_block *block, unsigned long state, void *data)
+/*
+ * A hook disappears with the module that contains its function, and the next nvmet-tcp may have
+ * a different layout. So disarm when nvmet-tcp is unloaded, and arm again when it is loaded.
+ */
+static int nvmet_mp_module_notify(struct notifier_block *block, unsigned long state, void *data)
 {
 	const struct module *module = data;
 
@@ -288,35 +304,35 @@ static int follow_transport(struct notifier_block *block, unsigned long state, v
 		return NOTIFY_DONE;
 	mutex_lock(&arming);
 	if (state == MODULE_STATE_GOING)
-		disarm();
-	else if (state == MODULE_STATE_COMING && arm())
-		pr_err("not armed: this nvmet-tcp runs without Set Namespace Active\n");
+		nvmet_mp_disarm();
+	else if (state == MODULE_STATE_COMING && nvmet_mp_arm())
+		pr_err("cannot arm the hooks: nvmet-tcp runs without Set Namespace Active\n");
 	mutex_unlock(&arming);
 	return NOTIFY_OK;
 }
 
-static struct notifier_block transport_follower = {
-	.notifier_call = follow_transport,
-	/* After the kernel has published the types of a module that comes. */
+static struct notifier_block module_notifier = {
+	.notifier_call = nvmet_mp_module_notify,
+	/* Run after the kernel has published the BTF of the new module. */
 	.priority = -1,
 };
 
-int hook_init(void)
+int nvmet_mp_hook_init(void)
 {
-	int r = register_module_notifier(&transport_follower);
+	int r = register_module_notifier(&module_notifier);
 
 	if (r)
 		return r;
 	mutex_lock(&arming);
-	r = arm();
+	r = nvmet_mp_arm();
 	mutex_unlock(&arming);
 	return r;
 }
 
-void hook_exit(void)
+void nvmet_mp_hook_exit(void)
 {
-	unregister_module_notifier(&transport_follower);
+	unregister_module_notifier(&module_notifier);
 	mutex_lock(&arming);
-	disarm();
+	nvmet_mp_disarm();
 	mutex_unlock(&arming);
 }

@@ -1,24 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * How an unmodified nvmet comes to execute the command: it asks
- * nvmet_report_invalid_opcode() for the status of each command that it does not
- * know, and a hook there claims ours. Commands that nvmet knows never come by.
- * The other hooks serve reconnect.h, hosts.h and pin.h.
+ * The ftrace hooks that add the command to an unmodified nvmet.
+ *
+ * nvmet calls nvmet_report_invalid_opcode() for each unknown command, and a hook on that
+ * function claims Set Namespace Active. Known commands never reach this hook. The other hooks
+ * serve reconnect.h, hosts.h, identify.h and pin.h.
  */
 #ifndef NVMET_MPATH_EXT_HOOK_H
 #define NVMET_MPATH_EXT_HOOK_H
 
 /*
- * Checks the layout and arms the hooks, now and whenever nvmet-tcp is loaded again.
- * -EINVAL: another layout; -EBUSY: a hook is taken, or ftrace is disabled; -ENODEV: nvmet-tcp is
- * not loaded. The log says more. hook_exit() must follow in any case.
+ * Validates the layout and arms the hooks, now and whenever nvmet-tcp is loaded again. Returns
+ * 0, or logs the details and returns:
+ *
+ *	-EINVAL		the layout of nvmet is different
+ *	-EBUSY		a function has another hook, or ftrace is disabled
+ *	-ENODEV		nvmet-tcp is not loaded
+ *
+ * Call nvmet_mp_hook_exit() even after a failure.
  */
-int hook_init(void);
+int nvmet_mp_hook_init(void);
 
 /*
- * Claims nothing any more. Afterwards no claimed command is left to be executed, and
- * reconnect_execute() and reconnect_install() have been begun for the last time. May sleep.
+ * Disarms the hooks. On return, every claimed command has been passed to
+ * nvmet_mp_pending_execute(), and no new call of nvmet_mp_reconnect_execute() or
+ * nvmet_mp_reconnect_install() can start. May sleep.
  */
-void hook_exit(void);
+void nvmet_mp_hook_exit(void);
 
 #endif /* NVMET_MPATH_EXT_HOOK_H */

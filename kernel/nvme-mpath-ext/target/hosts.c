@@ -41,7 +41,7 @@ static LIST_HEAD(hosts_evictions);
 /* A static object of nvmet.ko, which this module depends on. NULL until it is found. */
 static struct config_group *hosts_subsystems;
 
-void hosts_note_subsystem(struct config_item *item)
+void nvmet_mp_hosts_note_subsystem(struct config_item *item)
 {
 	struct config_group *group = READ_ONCE(item->ci_group);
 
@@ -49,14 +49,15 @@ void hosts_note_subsystem(struct config_item *item)
 		WRITE_ONCE(hosts_subsystems, group);
 }
 
-static bool hosts_matches(const struct hosts_eviction *eviction, const struct nvmet_ctrl *ctrl)
+static bool nvmet_mp_hosts_matches(const struct hosts_eviction *eviction,
+				   const struct nvmet_ctrl *ctrl)
 {
-	return scope_includes(ctrl) && !strcmp(eviction->subsysnqn, layout_subsysnqn(ctrl)) &&
-	       !strcmp(eviction->hostnqn, layout_hostnqn(ctrl));
+	return nvmet_mp_in_scope(ctrl) && !strcmp(eviction->subsysnqn, nvmet_mp_subsysnqn(ctrl)) &&
+	       !strcmp(eviction->hostnqn, nvmet_mp_hostnqn(ctrl));
 }
 
 /* Returns whether the host of @ctrl is being evicted. With @scans, also counts a scan. */
-static bool hosts_check_evictions(const struct nvmet_ctrl *ctrl, bool scans)
+static bool nvmet_mp_hosts_check_evictions(const struct nvmet_ctrl *ctrl, bool scans)
 {
 	struct hosts_eviction *eviction;
 	unsigned long flags;
@@ -64,35 +65,36 @@ static bool hosts_check_evictions(const struct nvmet_ctrl *ctrl, bool scans)
 
 	spin_lock_irqsave(&hosts_lock, flags);
 	list_for_each_entry(eviction, &hosts_evictions, entry) {
-		if (!hosts_matches(eviction, ctrl))
+		if (!nvmet_mp_hosts_matches(eviction, ctrl))
 			continue;
 		found = true;
-		if (scans && test_and_set_bit(layout_cntlid(ctrl), eviction->scanned))
-			set_bit(layout_cntlid(ctrl), eviction->rescanned);
+		if (scans && test_and_set_bit(nvmet_mp_cntlid(ctrl), eviction->scanned))
+			set_bit(nvmet_mp_cntlid(ctrl), eviction->rescanned);
 	}
 	spin_unlock_irqrestore(&hosts_lock, flags);
 	return found;
 }
 
-bool hosts_is_evicted(const struct nvmet_ctrl *ctrl)
+bool nvmet_mp_hosts_is_evicted(const struct nvmet_ctrl *ctrl)
 {
-	return hosts_check_evictions(ctrl, false);
+	return nvmet_mp_hosts_check_evictions(ctrl, false);
 }
 
-void hosts_filter_reply(const struct nvmet_req *req, void *data, size_t len)
+void nvmet_mp_hosts_filter_reply(const struct nvmet_req *req, void *data, size_t len)
 {
-	const struct nvme_identify *cmd = &layout_cmd(req)->identify;
-	const struct nvmet_sq *sq = layout_sq(req);
+	const struct nvme_identify *cmd = &nvmet_mp_req_cmd(req)->identify;
+	const struct nvmet_sq *sq = nvmet_mp_req_sq(req);
 
-	if (!layout_qid(sq) && layout_ctrl(sq) && cmd->opcode == nvme_admin_identify &&
-	    cmd->cns == NVME_ID_CNS_NS_ACTIVE_LIST && hosts_check_evictions(layout_ctrl(sq), true))
+	if (!nvmet_mp_sq_qid(sq) && nvmet_mp_sq_ctrl(sq) && cmd->opcode == nvme_admin_identify &&
+	    cmd->cns == NVME_ID_CNS_NS_ACTIVE_LIST &&
+	    nvmet_mp_hosts_check_evictions(nvmet_mp_sq_ctrl(sq), true))
 		memset(data, 0, len);
 }
 
 /* Runs under the lock of the controller's subsystem. A result other than 0 ends the walk. */
 typedef int (*hosts_visitor)(struct nvmet_ctrl *ctrl, void *data);
 
-static int hosts_walk_subsystem(void *subsys, hosts_visitor visit, void *data)
+static int nvmet_mp_hosts_walk_subsystem(void *subsys, hosts_visitor visit, void *data)
 {
 	struct list_head *ctrls = subsys + NVMET_SUBSYS_CTRLS;
 	struct mutex *lock = subsys + NVMET_SUBSYS_LOCK;
@@ -101,13 +103,13 @@ static int hosts_walk_subsystem(void *subsys, hosts_visitor visit, void *data)
 
 	mutex_lock(lock);
 	for (entry = ctrls->next; entry != ctrls && !r; entry = entry->next)
-		r = visit(layout_ctrl_at(entry), data);
+		r = visit(nvmet_mp_ctrl_at(entry), data);
 	mutex_unlock(lock);
 	return r;
 }
 
 /* Visits every controller. The lock order is that of nvmet's own configfs operations. */
-static int hosts_walk(hosts_visitor visit, void *data)
+static int nvmet_mp_hosts_walk(hosts_visitor visit, void *data)
 {
 	struct config_group *group = READ_ONCE(hosts_subsystems);
 	struct config_item *item;
@@ -119,7 +121,7 @@ static int hosts_walk(hosts_visitor visit, void *data)
 	if (r)
 		return r;
 	list_for_each_entry(item, &group->cg_children, ci_entry) {
-		r = hosts_walk_subsystem(layout_subsys_of(item), visit, data);
+		r = nvmet_mp_hosts_walk_subsystem(nvmet_mp_subsys_of(item), visit, data);
 		if (r)
 			break;
 	}
@@ -127,42 +129,43 @@ static int hosts_walk(hosts_visitor visit, void *data)
 	return r;
 }
 
-static int hosts_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
+static int nvmet_mp_hosts_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
 {
-	if (!scope_includes(ctrl))
+	if (!nvmet_mp_in_scope(ctrl))
 		return 0;
-	seq_escape(seq, layout_subsysnqn(ctrl), "\n ");
+	seq_escape(seq, nvmet_mp_subsysnqn(ctrl), "\n ");
 	seq_putc(seq, ' ');
-	seq_escape(seq, layout_hostnqn(ctrl), "\n");
+	seq_escape(seq, nvmet_mp_hostnqn(ctrl), "\n");
 	seq_putc(seq, '\n');
 	return 0;
 }
 
-static int hosts_show(struct seq_file *seq, void *unused)
+static int nvmet_mp_hosts_show(struct seq_file *seq, void *unused)
 {
-	return hosts_walk(hosts_show_ctrl, seq);
+	return nvmet_mp_hosts_walk(nvmet_mp_hosts_show_ctrl, seq);
 }
 
-static int hosts_check_ctrl_scanned(struct nvmet_ctrl *ctrl, void *data)
+static int nvmet_mp_hosts_check_ctrl_scanned(struct nvmet_ctrl *ctrl, void *data)
 {
 	struct hosts_eviction *eviction = data;
 
-	if (hosts_matches(eviction, ctrl) && !test_bit(layout_cntlid(ctrl), eviction->rescanned))
+	if (nvmet_mp_hosts_matches(eviction, ctrl) &&
+	    !test_bit(nvmet_mp_cntlid(ctrl), eviction->rescanned))
 		return -EAGAIN;
 	return 0;
 }
 
-static int hosts_disconnect_ctrl(struct nvmet_ctrl *ctrl, void *eviction)
+static int nvmet_mp_hosts_disconnect_ctrl(struct nvmet_ctrl *ctrl, void *eviction)
 {
-	if (hosts_matches(eviction, ctrl)) {
-		pending_drop(ctrl);
+	if (nvmet_mp_hosts_matches(eviction, ctrl)) {
+		nvmet_mp_pending_drop(ctrl);
 		nvmet_ctrl_fatal_error(ctrl);
 	}
 	return 0;
 }
 
 /* @arguments: "SUBSYSNQN HOSTNQN" */
-static int hosts_evict(struct seq_file *seq, char *arguments)
+static int nvmet_mp_hosts_evict(struct seq_file *seq, char *arguments)
 {
 	const char *subsysnqn = strsep(&arguments, " ");
 	struct hosts_eviction *eviction;
@@ -185,23 +188,24 @@ static int hosts_evict(struct seq_file *seq, char *arguments)
 }
 
 /* seq->lock protects seq->private, the eviction of this file. */
-static int hosts_run(struct seq_file *seq, char *line)
+static int nvmet_mp_hosts_run(struct seq_file *seq, char *line)
 {
 	const char *verb = strsep(&line, " ");
 
 	lockdep_assert_held(&seq->lock);
 	if (!strcmp(verb, NVMET_MPATH_EXT_HOSTS_EVICT))
-		return hosts_evict(seq, line);
+		return nvmet_mp_hosts_evict(seq, line);
 	if (!seq->private || line)
 		return -EINVAL;
 	if (!strcmp(verb, NVMET_MPATH_EXT_HOSTS_SCANNED))
-		return hosts_walk(hosts_check_ctrl_scanned, seq->private);
+		return nvmet_mp_hosts_walk(nvmet_mp_hosts_check_ctrl_scanned, seq->private);
 	if (!strcmp(verb, NVMET_MPATH_EXT_HOSTS_DISCONNECT))
-		return hosts_walk(hosts_disconnect_ctrl, seq->private);
+		return nvmet_mp_hosts_walk(nvmet_mp_hosts_disconnect_ctrl, seq->private);
 	return -EINVAL;
 }
 
-static ssize_t hosts_write(struct file *file, const char __user *buffer, size_t len, loff_t *pos)
+static ssize_t nvmet_mp_hosts_write(struct file *file, const char __user *buffer, size_t len,
+				    loff_t *pos)
 {
 	struct seq_file *seq = file->private_data;
 	char *line;
@@ -214,20 +218,20 @@ static ssize_t hosts_write(struct file *file, const char __user *buffer, size_t 
 		return PTR_ERR(line);
 	line[strcspn(line, "\n")] = '\0';
 	mutex_lock(&seq->lock);
-	r = hosts_run(seq, line);
+	r = nvmet_mp_hosts_run(seq, line);
 	mutex_unlock(&seq->lock);
 	kfree(line);
 	return r ?: len;
 }
 
-static int hosts_open(struct inode *inode, struct file *file)
+static int nvmet_mp_hosts_open(struct inode *inode, struct file *file)
 {
 	/* misc_open() has stored the miscdevice here, and seq_open() expects NULL. */
 	file->private_data = NULL;
-	return single_open(file, hosts_show, NULL);
+	return single_open(file, nvmet_mp_hosts_show, NULL);
 }
 
-static int hosts_release(struct inode *inode, struct file *file)
+static int nvmet_mp_hosts_release(struct inode *inode, struct file *file)
 {
 	struct hosts_eviction *eviction = ((struct seq_file *)file->private_data)->private;
 
@@ -242,10 +246,10 @@ static int hosts_release(struct inode *inode, struct file *file)
 
 static const struct file_operations hosts_fops = {
 	.owner = THIS_MODULE,
-	.open = hosts_open,
-	.release = hosts_release,
+	.open = nvmet_mp_hosts_open,
+	.release = nvmet_mp_hosts_release,
 	.read = seq_read,
-	.write = hosts_write,
+	.write = nvmet_mp_hosts_write,
 	.llseek = seq_lseek,
 };
 
@@ -256,12 +260,12 @@ static struct miscdevice hosts_device = {
 	.mode = 0600,
 };
 
-int hosts_register(void)
+int nvmet_mp_hosts_register(void)
 {
 	return misc_register(&hosts_device);
 }
 
-void hosts_unregister(void)
+void nvmet_mp_hosts_unregister(void)
 {
 	misc_deregister(&hosts_device);
 }

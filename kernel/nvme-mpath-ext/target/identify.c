@@ -12,13 +12,14 @@
  */
 #define IDENTIFY_MDTS 8
 
-void identify_filter_reply(const struct nvmet_req *req, void *data, size_t len)
+void nvmet_mp_identify_filter_reply(const struct nvmet_req *req, void *data, size_t len)
 {
-	const struct nvme_identify *cmd = &layout_cmd(req)->identify;
-	const struct nvmet_sq *sq = layout_sq(req);
+	const struct nvme_identify *cmd = &nvmet_mp_req_cmd(req)->identify;
+	const struct nvmet_sq *sq = nvmet_mp_req_sq(req);
 	struct nvme_id_ctrl *id = data;
 
-	if (!layout_qid(sq) && cmd->opcode == nvme_admin_identify &&
-	    cmd->cns == NVME_ID_CNS_CTRL && len == sizeof(*id) && scope_includes(layout_ctrl(sq)))
+	if (!nvmet_mp_sq_qid(sq) && cmd->opcode == nvme_admin_identify &&
+	    cmd->cns == NVME_ID_CNS_CTRL && len == sizeof(*id) &&
+	    nvmet_mp_in_scope(nvmet_mp_sq_ctrl(sq)))
 		id->mdts = min_not_zero(id->mdts, (u8)IDENTIFY_MDTS);
 }

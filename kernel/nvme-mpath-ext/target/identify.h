@@ -17,6 +17,6 @@ struct nvmet_req;
  * Lowers MDTS to 1 MiB if @data, @len bytes that nvmet is about to send, is the Identify Controller
  * reply of one of dnvme's subsystems. Any context.
  */
-void identify_filter_reply(const struct nvmet_req *req, void *data, size_t len);
+void nvmet_mp_identify_filter_reply(const struct nvmet_req *req, void *data, size_t len);
 
 #endif /* NVMET_MPATH_EXT_IDENTIFY_H */

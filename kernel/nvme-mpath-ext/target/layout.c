@@ -14,10 +14,10 @@
 #define MAX_BTF_BYTES SZ_64M
 
 static char *btf[] = { "/sys/kernel/btf/vmlinux", "/sys/kernel/btf/nvmet_tcp" };
-/* Where nvmet-tcp is built in, its types are among the kernel's. */
+/* If nvmet-tcp is built in, its types are part of the kernel's BTF. */
 static unsigned int btf_count = IS_BUILTIN(CONFIG_NVME_TARGET_TCP) ? 1 : 2;
 module_param_array(btf, charp, &btf_count, 0444);
-MODULE_PARM_DESC(btf, "the types of nvmet-tcp, for a kernel that has none in /sys/kernel/btf: a file of BTF, or a base and what is split from it");
+MODULE_PARM_DESC(btf, "BTF of nvmet-tcp: one file, or a base file and a split file (default: from /sys/kernel/btf)");
 
 static const struct field {
 	const char *structure;
@@ -45,7 +45,7 @@ static const struct field {
 	{ "nvmet_tcp_queue", "nvme_sq", NVMET_TCP_QUEUE_SQ },
 };
 
-static ssize_t read_all(struct file *file, void **data)
+static ssize_t nvmet_mp_layout_read_all(struct file *file, void **data)
 {
 	loff_t size = i_size_read(file_inode(file)), at = 0;
 	ssize_t got;
@@ -61,47 +61,51 @@ static ssize_t read_all(struct file *file, void **data)
 	return got < 0 ? got : at;
 }
 
-/* Not by kernel_read_file(): that wants one of its purposes named, and IPE warns of any other. */
-static ssize_t read_file(const char *path, void **data)
+/*
+ * kernel_read_file() needs a purpose ID. None fits, and the IPE security module warns about
+ * unknown ones.
+ */
+static ssize_t nvmet_mp_layout_read_file(const char *path, void **data)
 {
 	struct file *file = filp_open(path, O_RDONLY | O_NONBLOCK, 0);
 	ssize_t size;
 
 	if (IS_ERR(file))
 		return PTR_ERR(file);
-	size = read_all(file, data);
+	size = nvmet_mp_layout_read_all(file, data);
 	filp_close(file, NULL);
 	return size;
 }
 
-/* *@data, NULL before, is the caller's to vfree(), whatever is returned. */
-static int read_types(const char *path, void **data, struct types *types, const struct types *base)
+/* *@data must be NULL on entry. The caller must vfree() it, even after an error. */
+static int nvmet_mp_layout_read_types(const char *path, void **data, struct types *types,
+				      const struct types *base)
 {
-	ssize_t size = read_file(path, data);
+	ssize_t size = nvmet_mp_layout_read_file(path, data);
 
 	if (size < 0) {
-		pr_err("%s cannot be read (%pe), so the layout of nvmet is not known: load nvmet-tcp first; the kernel needs CONFIG_DEBUG_INFO_BTF_MODULES, or this module the parameter btf\n",
+		pr_err("cannot read %s (%pe) to check the layout of nvmet: load nvmet-tcp first; without CONFIG_DEBUG_INFO_BTF_MODULES, set the parameter btf\n",
 		       path, ERR_PTR(size));
 		return -EINVAL;
 	}
-	if (types_parse(types, *data, size, base)) {
-		pr_err("%s is no BTF that this module can read\n", path);
+	if (nvmet_mp_btf_parse(types, *data, size, base)) {
+		pr_err("%s is not valid BTF, or uses an unsupported format\n", path);
 		return -EINVAL;
 	}
 	return 0;
 }
 
-static int check_field(const struct types *types, const struct field *field)
+static int nvmet_mp_layout_check_field(const struct types *types, const struct field *field)
 {
-	int offset = types_offset(types, field->structure, field->member);
+	int offset = nvmet_mp_btf_offset(types, field->structure, field->member);
 
 	if (offset == field->offset)
 		return 0;
 	if (offset < 0)
-		pr_err("the running kernel has no %s.%s: this module was made for another kernel\n",
+		pr_err("the running kernel has no %s.%s: this module does not support this kernel\n",
 		       field->structure, field->member);
 	else
-		pr_err("%s.%s is at byte %d in the running kernel, but at %d for this module: it was made for another kernel\n",
+		pr_err("%s.%s is at byte %d in the running kernel, but %d is expected: this module does not support this kernel\n",
 		       field->structure, field->member, offset, field->offset);
 	return -EINVAL;
 }
@@ -109,12 +113,13 @@ static int check_field(const struct types *types, const struct field *field)
 int layout_subsys_group;
 int layout_subsys_model;
 
-static int layout_find_in_subsys(const struct types *types, const char *member, int *result)
+static int nvmet_mp_layout_find_in_subsys(const struct types *types, const char *member,
+					  int *result)
 {
-	int offset = types_offset(types, "nvmet_subsys", member);
+	int offset = nvmet_mp_btf_offset(types, "nvmet_subsys", member);
 
 	if (offset < 0) {
-		pr_err("the running kernel has no nvmet_subsys.%s: this module was made for another kernel\n",
+		pr_err("the running kernel has no nvmet_subsys.%s: this module does not support this kernel\n",
 		       member);
 		return -EINVAL;
 	}
@@ -122,7 +127,7 @@ static int layout_find_in_subsys(const struct types *types, const char *member, 
 	return 0;
 }
 
-int layout_check(void)
+int nvmet_mp_layout_check(void)
 {
 	struct types types[ARRAY_SIZE(btf)];
 	void *data[ARRAY_SIZE(btf)] = { };
@@ -130,14 +135,16 @@ int layout_check(void)
 	int r = 0;
 
 	for (i = 0; i < btf_count && !r; i++)
-		r = read_types(btf[i], &data[i], &types[i], i ? &types[i - 1] : NULL);
+		r = nvmet_mp_layout_read_types(btf[i], &data[i], &types[i],
+					       i ? &types[i - 1] : NULL);
 	for (i = 0; i < ARRAY_SIZE(fields) && !r; i++)
-		r = check_field(&types[btf_count - 1], &fields[i]);
+		r = nvmet_mp_layout_check_field(&types[btf_count - 1], &fields[i]);
 	if (!r)
-		r = layout_find_in_subsys(&types[btf_count - 1], "group", &layout_subsys_group);
+		r = nvmet_mp_layout_find_in_subsys(&types[btf_count - 1], "group",
+						   &layout_subsys_group);
 	if (!r)
-		r = layout_find_in_subsys(&types[btf_count - 1], "model_number",
-					  &layout_subsys_model);
+		r = nvmet_mp_layout_find_in_subsys(&types[btf_count - 1], "model_number",
+						   &layout_subsys_model);
 	for (i = 0; i < btf_count; i++)
 		vfree(data[i]);
 	return r;

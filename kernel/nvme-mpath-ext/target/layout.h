@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What the module knows of nvmet's private structures: where some of their
- * fields are. The same on Debian's 6.1 and 6.12 kernels. Nothing here is used
- * before the layout of the running kernel has been found to be the same.
+ * The offsets of some fields in private structures of nvmet. They are the same in Debian's 6.1
+ * and 6.12 kernels. Do not use the accessors before nvmet_mp_layout_check() has succeeded.
  */
 #ifndef NVMET_MPATH_EXT_LAYOUT_H
 #define NVMET_MPATH_EXT_LAYOUT_H
@@ -21,7 +20,7 @@ struct nvmet_sq;
 struct socket;
 struct workqueue_struct;
 
-/* Of nvmet.ko. */
+/* Exported by nvmet.ko. */
 extern struct workqueue_struct *nvmet_wq;
 bool nvmet_check_transfer_len(struct nvmet_req *req, size_t len);
 void nvmet_req_complete(struct nvmet_req *req, u16 status);
@@ -37,7 +36,7 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #define NVMET_SUBSYS_LOCK	8
 #define NVMET_TCP_QUEUE_SOCK	0
 #ifdef CONFIG_PROVE_LOCKING
-/* The kernel that the tests find bugs with: its locks are larger. */
+/* The debug kernel of the tests has larger locks. */
 #define NVMET_REQ_EXECUTE	424
 #define NVMET_REQ_OPS		432
 #define NVMET_CTRL_CNTLID	200
@@ -60,128 +59,128 @@ void nvmet_ctrl_fatal_error(struct nvmet_ctrl *ctrl);
 #endif
 
 /*
- * Compares these with the type information of the running kernel. Returns 0, or -EINVAL if
- * one differs or nothing is known; the log says which. May sleep.
+ * Compares the offsets with the BTF of the running kernel. Returns 0, or logs the reason and
+ * returns -EINVAL if an offset differs or no BTF is available. May sleep.
  */
-int layout_check(void);
+int nvmet_mp_layout_check(void);
 
-/* Byte offsets in struct nvmet_subsys of the running kernel; set by layout_check(). */
+/* Byte offsets in struct nvmet_subsys. Set by nvmet_mp_layout_check() before arming. */
 extern int layout_subsys_group;
 extern int layout_subsys_model;
 
-static inline void *layout_pointer(const void *object, unsigned int offset)
+static inline void *nvmet_mp_pointer_at(const void *object, unsigned int offset)
 {
 	return *(void * const *)(object + offset);
 }
 
-static inline const struct nvme_command *layout_cmd(const struct nvmet_req *req)
+static inline const struct nvme_command *nvmet_mp_req_cmd(const struct nvmet_req *req)
 {
-	return layout_pointer(req, NVMET_REQ_CMD);
+	return nvmet_mp_pointer_at(req, NVMET_REQ_CMD);
 }
 
-static inline struct nvme_completion *layout_cqe(const struct nvmet_req *req)
+static inline struct nvme_completion *nvmet_mp_req_cqe(const struct nvmet_req *req)
 {
-	return layout_pointer(req, NVMET_REQ_CQE);
+	return nvmet_mp_pointer_at(req, NVMET_REQ_CQE);
 }
 
-static inline const struct nvmet_sq *layout_sq(const struct nvmet_req *req)
+static inline const struct nvmet_sq *nvmet_mp_req_sq(const struct nvmet_req *req)
 {
-	return layout_pointer(req, NVMET_REQ_SQ);
+	return nvmet_mp_pointer_at(req, NVMET_REQ_SQ);
 }
 
-/* NULL: the queue is not connected yet. */
-static inline struct nvmet_ctrl *layout_ctrl(const struct nvmet_sq *sq)
+/* Returns NULL if the queue is not connected yet. */
+static inline struct nvmet_ctrl *nvmet_mp_sq_ctrl(const struct nvmet_sq *sq)
 {
-	return layout_pointer(sq, NVMET_SQ_CTRL);
+	return nvmet_mp_pointer_at(sq, NVMET_SQ_CTRL);
 }
 
-static inline u16 layout_qid(const struct nvmet_sq *sq)
+static inline u16 nvmet_mp_sq_qid(const struct nvmet_sq *sq)
 {
 	return *(const u16 *)((const void *)sq + NVMET_SQ_QID);
 }
 
-static inline void layout_set_qid(struct nvmet_sq *sq, u16 qid)
+static inline void nvmet_mp_sq_set_qid(struct nvmet_sq *sq, u16 qid)
 {
 	*(u16 *)((void *)sq + NVMET_SQ_QID) = qid;
 }
 
-/* Of a queue over TCP. */
-static inline struct socket *layout_socket(const struct nvmet_sq *sq)
+/* Valid only for a TCP queue. */
+static inline struct socket *nvmet_mp_sq_socket(const struct nvmet_sq *sq)
 {
-	return layout_pointer((const void *)sq - NVMET_TCP_QUEUE_SQ, NVMET_TCP_QUEUE_SOCK);
+	return nvmet_mp_pointer_at((const void *)sq - NVMET_TCP_QUEUE_SQ, NVMET_TCP_QUEUE_SOCK);
 }
 
-/* NVMF_TRTYPE_* */
-static inline unsigned int layout_transport(const struct nvmet_req *req)
+/* Returns an NVMF_TRTYPE_* value. */
+static inline unsigned int nvmet_mp_req_transport(const struct nvmet_req *req)
 {
-	return *(const unsigned int *)(layout_pointer(req, NVMET_REQ_OPS) + NVMET_OPS_TYPE);
+	return *(const unsigned int *)(nvmet_mp_pointer_at(req, NVMET_REQ_OPS) + NVMET_OPS_TYPE);
 }
 
-static inline u16 layout_cntlid(const struct nvmet_ctrl *ctrl)
+static inline u16 nvmet_mp_cntlid(const struct nvmet_ctrl *ctrl)
 {
 	return *(const u16 *)((const void *)ctrl + NVMET_CTRL_CNTLID);
 }
 
-static inline const char *layout_hostnqn(const struct nvmet_ctrl *ctrl)
+static inline const char *nvmet_mp_hostnqn(const struct nvmet_ctrl *ctrl)
 {
 	return (const char *)ctrl + NVMET_CTRL_HOSTNQN;
 }
 
-static inline void *layout_subsys(const struct nvmet_ctrl *ctrl)
+static inline void *nvmet_mp_subsys(const struct nvmet_ctrl *ctrl)
 {
-	return layout_pointer(ctrl, NVMET_CTRL_SUBSYS);
+	return nvmet_mp_pointer_at(ctrl, NVMET_CTRL_SUBSYS);
 }
 
-static inline const char *layout_subsysnqn(const struct nvmet_ctrl *ctrl)
+static inline const char *nvmet_mp_subsysnqn(const struct nvmet_ctrl *ctrl)
 {
-	return layout_pointer(layout_subsys(ctrl), NVMET_SUBSYS_SUBSYSNQN);
+	return nvmet_mp_pointer_at(nvmet_mp_subsys(ctrl), NVMET_SUBSYS_SUBSYSNQN);
 }
 
-static inline void *layout_subsys_of(struct config_item *item)
+static inline void *nvmet_mp_subsys_of(struct config_item *item)
 {
 	return (void *)to_config_group(item) - layout_subsys_group;
 }
 
-static inline const char *layout_model(const void *subsys)
+static inline const char *nvmet_mp_model(const void *subsys)
 {
-	return layout_pointer(subsys, layout_subsys_model);
+	return nvmet_mp_pointer_at(subsys, layout_subsys_model);
 }
 
-/* Guards the list of the subsystem's controllers, which is in the order in which they came. */
-static inline struct mutex *layout_ctrls_lock(const struct nvmet_ctrl *ctrl)
+/* This mutex protects the subsystem's list of controllers, which is ordered oldest first. */
+static inline struct mutex *nvmet_mp_ctrls_lock(const struct nvmet_ctrl *ctrl)
 {
-	return layout_subsys(ctrl) + NVMET_SUBSYS_LOCK;
+	return nvmet_mp_subsys(ctrl) + NVMET_SUBSYS_LOCK;
 }
 
-static inline struct list_head *layout_ctrls(const struct nvmet_ctrl *ctrl)
+static inline struct list_head *nvmet_mp_ctrls(const struct nvmet_ctrl *ctrl)
 {
-	return layout_subsys(ctrl) + NVMET_SUBSYS_CTRLS;
+	return nvmet_mp_subsys(ctrl) + NVMET_SUBSYS_CTRLS;
 }
 
-static inline struct nvmet_ctrl *layout_ctrl_at(struct list_head *entry)
+static inline struct nvmet_ctrl *nvmet_mp_ctrl_at(struct list_head *entry)
 {
 	return (void *)entry - NVMET_CTRL_SUBSYS_ENTRY;
 }
 
-/* What the transport does for a queue that is connected. */
-static inline u16 layout_install_queue(struct nvmet_sq *sq)
+/* Calls the transport's install_queue operation for a connected queue. */
+static inline u16 nvmet_mp_install_queue(struct nvmet_sq *sq)
 {
-	const void *ops = layout_pointer(layout_ctrl(sq), NVMET_CTRL_OPS);
+	const void *ops = nvmet_mp_pointer_at(nvmet_mp_sq_ctrl(sq), NVMET_CTRL_OPS);
 	u16 (*install)(struct nvmet_sq *sq);
 
-	install = layout_pointer(ops, NVMET_OPS_INSTALL_QUEUE);
+	install = nvmet_mp_pointer_at(ops, NVMET_OPS_INSTALL_QUEUE);
 	return install(sq);
 }
 
-static inline void layout_execute(struct nvmet_req *req)
+static inline void nvmet_mp_execute(struct nvmet_req *req)
 {
 	void (*execute)(struct nvmet_req *req);
 
-	execute = layout_pointer(req, NVMET_REQ_EXECUTE);
+	execute = nvmet_mp_pointer_at(req, NVMET_REQ_EXECUTE);
 	execute(req);
 }
 
-static inline void layout_set_execute(struct nvmet_req *req, void (*execute)(struct nvmet_req *))
+static inline void nvmet_mp_set_execute(struct nvmet_req *req, void (*execute)(struct nvmet_req *))
 {
 	*(void (**)(struct nvmet_req *))((void *)req + NVMET_REQ_EXECUTE) = execute;
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Gives an unmodified nvmet the admin command "Set Namespace Active": each one
- * goes to the reader of /dev/nvmet-mpath-ext and is completed by its answer.
- * Specified in Documentation/design/set-namespace-active.rst. And a host that
- * connects anew waits for its old connection: see reconnect.h.
+ * Adds the admin command Set Namespace Active to an unmodified nvmet. Each command is passed to
+ * the reader of /dev/nvmet-mpath-ext, whose answer completes it. See
+ * Documentation/internals/set-namespace-active.rst.
+ *
+ * The module also makes a reconnecting host wait until its old connection has ended. See
+ * reconnect.h.
  */
 
 #include <linux/module.h>
@@ -16,46 +18,49 @@
 #include "reconnect.h"
 
 /*
- * Nobody has the device open, so nothing waits for an answer. The last grace
- * period is for those who are about to return from the module.
+ * The device is not open, so no command is waiting for an answer. Teardown order:
+ * 1. Disarm the hooks.
+ * 2. Cancel the timeout work of the pending commands.
+ * 3. Wait for running Connect commands.
+ * 4. Wait for tasks that are still returning from the module's code.
  */
-static void leave_nvmet(void)
+static void nvmet_mp_detach(void)
 {
-	hook_exit();
-	pending_exit();
-	reconnect_exit();
+	nvmet_mp_hook_exit();
+	nvmet_mp_pending_exit();
+	nvmet_mp_reconnect_exit();
 	synchronize_rcu_tasks();
 }
 
-static int __init nvmet_mpath_ext_register_devices(void)
+static int __init nvmet_mp_register_devices(void)
 {
-	int r = hosts_register();
+	int r = nvmet_mp_hosts_register();
 
 	if (r)
 		return r;
-	r = chardev_register();
+	r = nvmet_mp_chardev_register();
 	if (r)
-		hosts_unregister();
+		nvmet_mp_hosts_unregister();
 	return r;
 }
 
-/* The devices come last: loading must not fail while one of them is open. */
+/* Register the devices last, because loading must not fail while one of them is open. */
 static int __init nvmet_mpath_ext_init(void)
 {
-	int r = hook_init();
+	int r = nvmet_mp_hook_init();
 
 	if (!r)
-		r = nvmet_mpath_ext_register_devices();
+		r = nvmet_mp_register_devices();
 	if (r)
-		leave_nvmet();
+		nvmet_mp_detach();
 	return r;
 }
 
 static void __exit nvmet_mpath_ext_exit(void)
 {
-	chardev_unregister();
-	hosts_unregister();
-	leave_nvmet();
+	nvmet_mp_chardev_unregister();
+	nvmet_mp_hosts_unregister();
+	nvmet_mp_detach();
 }
 
 MODULE_SOFTDEP("pre: nvmet-tcp");

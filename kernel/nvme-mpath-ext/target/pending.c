@@ -21,60 +21,65 @@
  */
 #define MAX_PER_CTRL 32
 #define MAX_PER_HOST 256
-/* The advice where the answer is ours: half a second. */
+/* The retry delay in completions that the module generates itself: 500 ms. */
 #define RETRY_100MS 5
 
 static unsigned int answer_ms = 10000;
 module_param(answer_ms, uint, 0644);
-MODULE_PARM_DESC(answer_ms, "how long a command waits for its answer, in ms (10000); keep it well below the time-out of the initiators");
+MODULE_PARM_DESC(answer_ms, "Time in ms that a command waits for its answer; keep it well below the initiators' timeout (default: 10000)");
 
+/* A command that waits for its answer. Protected by lock while it is listed. */
 struct pending {
 	struct list_head entry;
 	struct nvmet_req *req;
-	unsigned long deadline;		/* jiffies */
+	unsigned long deadline;		/* in jiffies */
 	bool taken;
 	struct nvmet_mpath_ext_command command;
 };
 
 DECLARE_WAIT_QUEUE_HEAD(pending_wait);
 
-static DEFINE_SPINLOCK(lock);		/* guards what follows */
-static LIST_HEAD(all);			/* in order of arrival */
+static DEFINE_SPINLOCK(lock);		/* protects the variables below and the listed commands */
+static LIST_HEAD(all);			/* pending commands, oldest first */
 static const struct file *reader_file;
-static struct pid *reader_pid;		/* of the process that has opened it */
+static struct pid *reader_pid;		/* the process that opened reader_file */
 static u64 last_id;
 
-static void expire_work(struct work_struct *work);
-static DECLARE_DELAYED_WORK(expire, expire_work);
+static void nvmet_mp_pending_expire_work(struct work_struct *work);
+static DECLARE_DELAYED_WORK(expire, nvmet_mp_pending_expire_work);
 
-static void complete_req(struct nvmet_req *req, u16 status, u64 result)
+static void nvmet_mp_complete_req(struct nvmet_req *req, u16 status, u64 result)
 {
-	layout_cqe(req)->result.u64 = cpu_to_le64(result);
+	nvmet_mp_req_cqe(req)->result.u64 = cpu_to_le64(result);
 	nvmet_req_complete(req, status);
 }
 
-/* Not answered: where nobody reads, or nobody has read, the initiator may try elsewhere. */
-static void complete_unanswered(struct pending *pending, bool reader)
+/*
+ * Completes a command that got no answer. The status is "in progress" if the reader still
+ * exists and has read the command. Otherwise it is "no agent", so that the initiator can try
+ * another path.
+ */
+static void nvmet_mp_complete_unanswered(struct pending *pending, bool reader)
 {
 	u16 status = reader && pending->taken ? NVME_MPATH_EXT_SC_IN_PROGRESS :
 						NVME_MPATH_EXT_SC_NO_AGENT;
 
-	complete_req(pending->req, status, RETRY_100MS << NVME_MPATH_EXT_RETRY_SHIFT);
+	nvmet_mp_complete_req(pending->req, status, RETRY_100MS << NVME_MPATH_EXT_RETRY_SHIFT);
 	kfree(pending);
 }
 
-static void complete_all_unanswered(struct list_head *list, bool reader)
+static void nvmet_mp_complete_all_unanswered(struct list_head *list, bool reader)
 {
 	struct pending *pending, *next;
 
 	list_for_each_entry_safe(pending, next, list, entry)
-		complete_unanswered(pending, reader);
+		nvmet_mp_complete_unanswered(pending, reader);
 }
 
-static struct pending *make_pending(struct nvmet_req *req)
+static struct pending *nvmet_mp_pending_alloc(struct nvmet_req *req)
 {
 	struct pending *pending = kzalloc(sizeof(*pending), GFP_ATOMIC);
-	const struct nvmet_ctrl *ctrl = layout_ctrl(layout_sq(req));
+	const struct nvmet_ctrl *ctrl = nvmet_mp_sq_ctrl(nvmet_mp_req_sq(req));
 
 	if (!pending)
 		return NULL;
@@ -82,17 +87,18 @@ static struct pending *make_pending(struct nvmet_req *req)
 	pending->deadline = jiffies + msecs_to_jiffies(answer_ms);
 	pending->command.head.version = NVMET_MPATH_EXT_VERSION;
 	pending->command.head.size = sizeof(pending->command);
-	pending->command.cntlid = layout_cntlid(ctrl);
-	strscpy(pending->command.subsysnqn, layout_subsysnqn(ctrl), NVMET_MPATH_EXT_NQN_LEN);
-	strscpy(pending->command.hostnqn, layout_hostnqn(ctrl), NVMET_MPATH_EXT_NQN_LEN);
+	pending->command.cntlid = nvmet_mp_cntlid(ctrl);
+	strscpy(pending->command.subsysnqn, nvmet_mp_subsysnqn(ctrl), NVMET_MPATH_EXT_NQN_LEN);
+	strscpy(pending->command.hostnqn, nvmet_mp_hostnqn(ctrl), NVMET_MPATH_EXT_NQN_LEN);
 	return pending;
 }
 
 /*
- * A process that has died keeps its files for as long as one of its threads
- * waits for I/O. One that is gone altogether has handed the file on.
+ * Returns whether a live process has the device open. A killed process keeps its files open
+ * while one of its threads waits for I/O, and does not count. If the opener no longer exists at
+ * all, it has passed the file to another process, which counts.
  */
-static bool has_reader(void)
+static bool nvmet_mp_has_reader(void)
 {
 	struct task_struct *task;
 	bool is_dead;
@@ -106,7 +112,7 @@ static bool has_reader(void)
 }
 
 /* Controller IDs are unique across all subsystems of nvmet. */
-static bool pending_exceeds_limit(const struct nvmet_mpath_ext_command *command)
+static bool nvmet_mp_pending_exceeds_limit(const struct nvmet_mpath_ext_command *command)
 {
 	unsigned int of_ctrl = 0, of_host = 0;
 	struct pending *other;
@@ -119,16 +125,16 @@ static bool pending_exceeds_limit(const struct nvmet_mpath_ext_command *command)
 	return of_ctrl >= MAX_PER_CTRL || (of_ctrl && of_host >= MAX_PER_HOST);
 }
 
-/* Returns the status with which to complete at once, or 0: it waits. */
-static u16 add(struct pending *pending)
+/* Returns 0 if the command was queued, or the status with which to complete it now. */
+static u16 nvmet_mp_pending_add(struct pending *pending)
 {
 	unsigned long flags;
 	u16 status = 0;
 
 	spin_lock_irqsave(&lock, flags);
-	if (!has_reader()) {
+	if (!nvmet_mp_has_reader()) {
 		status = NVME_MPATH_EXT_SC_NO_AGENT;
-	} else if (pending_exceeds_limit(&pending->command)) {
+	} else if (nvmet_mp_pending_exceeds_limit(&pending->command)) {
 		status = NVME_MPATH_EXT_SC_IN_PROGRESS;
 	} else {
 		pending->command.id = ++last_id;
@@ -139,38 +145,38 @@ static u16 add(struct pending *pending)
 	return status;
 }
 
-void pending_execute(struct nvmet_req *req)
+void nvmet_mp_pending_execute(struct nvmet_req *req)
 {
 	struct pending *pending;
 	u16 status;
 
 	if (!nvmet_check_transfer_len(req, 0))
 		return;
-	pending = make_pending(req);
+	pending = nvmet_mp_pending_alloc(req);
 	if (!pending) {
-		complete_req(req, NVME_MPATH_EXT_SC_IN_PROGRESS,
-			     RETRY_100MS << NVME_MPATH_EXT_RETRY_SHIFT);
+		nvmet_mp_complete_req(req, NVME_MPATH_EXT_SC_IN_PROGRESS,
+				      RETRY_100MS << NVME_MPATH_EXT_RETRY_SHIFT);
 		return;
 	}
-	status = command_decode(layout_cmd(req), &pending->command);
+	status = nvmet_mp_command_decode(nvmet_mp_req_cmd(req), &pending->command);
 	if (!status)
-		status = add(pending);
+		status = nvmet_mp_pending_add(pending);
 	if (!status) {
 		wake_up(&pending_wait);
 		return;
 	}
 	kfree(pending);
-	complete_req(req, status, 0);
+	nvmet_mp_complete_req(req, status, 0);
 }
 
-static void remove(struct pending *pending)
+static void nvmet_mp_pending_remove(struct pending *pending)
 {
 	lockdep_assert_held(&lock);
 	list_del(&pending->entry);
 }
 
-/* answer_ms may have been changed, so the oldest need not be the first to expire. */
-static void expire_work(struct work_struct *work)
+/* answer_ms can change at run time, so the oldest command does not always expire first. */
+static void nvmet_mp_pending_expire_work(struct work_struct *work)
 {
 	struct pending *pending, *next;
 	unsigned long now = jiffies;
@@ -183,17 +189,17 @@ static void expire_work(struct work_struct *work)
 			left = min_t(long, left, pending->deadline - now);
 			continue;
 		}
-		remove(pending);
+		nvmet_mp_pending_remove(pending);
 		list_add_tail(&pending->entry, &expired);
 	}
 	if (left != LONG_MAX)
 		queue_delayed_work(system_wq, &expire, left);
 	spin_unlock_irq(&lock);
-	complete_all_unanswered(&expired, true);
+	nvmet_mp_complete_all_unanswered(&expired, true);
 }
 
-/* @file: NULL for none. What waited for the one before is moved to @left. */
-static void change_reader(const struct file *file, struct list_head *left)
+/* Makes @file, which may be NULL, the reader. Moves all pending commands to @left. */
+static void nvmet_mp_change_reader(const struct file *file, struct list_head *left)
 {
 	lockdep_assert_held(&lock);
 	put_pid(reader_pid);
@@ -202,50 +208,50 @@ static void change_reader(const struct file *file, struct list_head *left)
 	list_splice_init(&all, left);
 }
 
-int pending_open(const struct file *file)
+int nvmet_mp_pending_open(const struct file *file)
 {
 	LIST_HEAD(left);
 	int r = 0;
 
 	spin_lock_irq(&lock);
-	if (has_reader())
+	if (nvmet_mp_has_reader())
 		r = -EBUSY;
 	else
-		change_reader(file, &left);
+		nvmet_mp_change_reader(file, &left);
 	spin_unlock_irq(&lock);
 	wake_up(&pending_wait);
-	complete_all_unanswered(&left, false);
+	nvmet_mp_complete_all_unanswered(&left, false);
 	return r;
 }
 
-void pending_close(const struct file *file)
+void nvmet_mp_pending_close(const struct file *file)
 {
 	LIST_HEAD(left);
 
 	spin_lock_irq(&lock);
 	if (file == reader_file)
-		change_reader(NULL, &left);
+		nvmet_mp_change_reader(NULL, &left);
 	spin_unlock_irq(&lock);
-	complete_all_unanswered(&left, false);
+	nvmet_mp_complete_all_unanswered(&left, false);
 }
 
-void pending_drop(const struct nvmet_ctrl *ctrl)
+void nvmet_mp_pending_drop(const struct nvmet_ctrl *ctrl)
 {
 	struct pending *pending, *next;
 	LIST_HEAD(left);
 
 	spin_lock_irq(&lock);
 	list_for_each_entry_safe(pending, next, &all, entry) {
-		if (layout_ctrl(layout_sq(pending->req)) != ctrl)
+		if (nvmet_mp_sq_ctrl(nvmet_mp_req_sq(pending->req)) != ctrl)
 			continue;
-		remove(pending);
+		nvmet_mp_pending_remove(pending);
 		list_add_tail(&pending->entry, &left);
 	}
 	spin_unlock_irq(&lock);
-	complete_all_unanswered(&left, false);
+	nvmet_mp_complete_all_unanswered(&left, false);
 }
 
-static struct pending *oldest_untaken(void)
+static struct pending *nvmet_mp_pending_oldest_unread(void)
 {
 	struct pending *pending;
 
@@ -256,7 +262,7 @@ static struct pending *oldest_untaken(void)
 	return NULL;
 }
 
-static struct pending *find(u64 id)
+static struct pending *nvmet_mp_pending_find(u64 id)
 {
 	struct pending *pending;
 
@@ -267,26 +273,26 @@ static struct pending *find(u64 id)
 	return NULL;
 }
 
-__poll_t pending_poll(const struct file *file)
+__poll_t nvmet_mp_pending_poll(const struct file *file)
 {
 	__poll_t events = EPOLLOUT | EPOLLWRNORM;
 
 	spin_lock_irq(&lock);
 	if (file != reader_file)
 		events |= EPOLLIN | EPOLLRDNORM | EPOLLERR;
-	else if (oldest_untaken())
+	else if (nvmet_mp_pending_oldest_unread())
 		events |= EPOLLIN | EPOLLRDNORM;
 	spin_unlock_irq(&lock);
 	return events;
 }
 
-int pending_take(const struct file *file, struct nvmet_mpath_ext_command *command)
+int nvmet_mp_pending_take(const struct file *file, struct nvmet_mpath_ext_command *command)
 {
 	struct pending *pending;
 	int r = 0;
 
 	spin_lock_irq(&lock);
-	pending = oldest_untaken();
+	pending = nvmet_mp_pending_oldest_unread();
 	if (file != reader_file) {
 		r = -ESTALE;
 	} else if (!pending) {
@@ -299,36 +305,36 @@ int pending_take(const struct file *file, struct nvmet_mpath_ext_command *comman
 	return r;
 }
 
-void pending_untake(u64 id)
+void nvmet_mp_pending_requeue(u64 id)
 {
 	struct pending *pending;
 
 	spin_lock_irq(&lock);
-	pending = find(id);
+	pending = nvmet_mp_pending_find(id);
 	if (pending)
 		pending->taken = false;
 	spin_unlock_irq(&lock);
 }
 
-int pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer)
+int nvmet_mp_pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer)
 {
 	struct pending *pending;
 
 	spin_lock_irq(&lock);
-	pending = find(answer->id);
+	pending = nvmet_mp_pending_find(answer->id);
 	if (pending && (!pending->taken || file != reader_file))
 		pending = NULL;
 	if (pending)
-		remove(pending);
+		nvmet_mp_pending_remove(pending);
 	spin_unlock_irq(&lock);
 	if (!pending)
 		return -ENOENT;
-	complete_req(pending->req, answer->status, command_result(answer));
+	nvmet_mp_complete_req(pending->req, answer->status, nvmet_mp_command_result(answer));
 	kfree(pending);
 	return 0;
 }
 
-void pending_exit(void)
+void nvmet_mp_pending_exit(void)
 {
 	cancel_delayed_work_sync(&expire);
 }

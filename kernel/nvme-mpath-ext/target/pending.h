@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Commands on their way to the reader of the device and back. Each is completed
- * exactly once: by an answer, when its time is over, or when nobody can answer
- * any more. A command that waits keeps its queue, and so its controller, from
- * being torn down: hence the bound.
+ * The commands that wait for an answer from the reader of the character device.
+ *
+ * Each command is completed exactly once: by an answer, by a timeout, or when the reader goes
+ * away. The timeout is needed because a pending command blocks the teardown of its queue and
+ * its controller.
  */
 #ifndef NVMET_MPATH_EXT_PENDING_H
 #define NVMET_MPATH_EXT_PENDING_H
@@ -18,32 +19,38 @@ struct nvmet_req;
 
 extern struct wait_queue_head pending_wait;
 
-/* What nvmet executes for a command that was claimed. Any context. */
-void pending_execute(struct nvmet_req *req);
-
-/* A reader comes: -EBUSY if there is one that lives. It goes: what waits is told so. */
-int pending_open(const struct file *file);
-void pending_close(const struct file *file);
-
-/* Its host has given the controller up: nobody waits for the answers. */
-void pending_drop(const struct nvmet_ctrl *ctrl);
-
-/* With EPOLLIN unless pending_take() would say -EAGAIN. */
-__poll_t pending_poll(const struct file *file);
+/* The execute function that nvmet calls for a claimed command. Any context. */
+void nvmet_mp_pending_execute(struct nvmet_req *req);
 
 /*
- * Hands out the oldest command that was not. -EAGAIN: there is none. -ESTALE:
- * whoever has opened @file is dead, and another reader has come.
+ * Register and unregister the reader. Opening returns -EBUSY if a live reader exists. Closing
+ * completes all pending commands with "no agent".
  */
-int pending_take(const struct file *file, struct nvmet_mpath_ext_command *command);
+int nvmet_mp_pending_open(const struct file *file);
+void nvmet_mp_pending_close(const struct file *file);
 
-/* Takes back what pending_take() handed out and could not be delivered. */
-void pending_untake(u64 id);
+/* Completes the pending commands of @ctrl, which is being disconnected. */
+void nvmet_mp_pending_drop(const struct nvmet_ctrl *ctrl);
 
-/* Completes a command. -ENOENT: it has been completed already, or is not for @file. */
-int pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer);
+/* Reports EPOLLIN unless nvmet_mp_pending_take() would return -EAGAIN. */
+__poll_t nvmet_mp_pending_poll(const struct file *file);
 
-/* After the last pending_execute(). May sleep. */
-void pending_exit(void);
+/*
+ * Copies the oldest unread command to @command. Returns 0, -EAGAIN if there is none, or -ESTALE
+ * if the process that opened @file has died and another reader has replaced it.
+ */
+int nvmet_mp_pending_take(const struct file *file, struct nvmet_mpath_ext_command *command);
+
+/* Marks a command as unread again, after it could not be copied to user space. */
+void nvmet_mp_pending_requeue(u64 id);
+
+/*
+ * Completes a command. Returns 0, or -ENOENT if the command was already completed or was not
+ * read through @file.
+ */
+int nvmet_mp_pending_answer(const struct file *file, const struct nvmet_mpath_ext_answer *answer);
+
+/* Call after the last nvmet_mp_pending_execute(). May sleep. */
+void nvmet_mp_pending_exit(void);
 
 #endif /* NVMET_MPATH_EXT_PENDING_H */

@@ -12,49 +12,49 @@
 /* The items, indexed by their address. Each entry holds a reference to the module. */
 static DEFINE_XARRAY(pin_items);
 
-void pin_add(struct config_item *item)
+void nvmet_mp_pin_add(struct config_item *item)
 {
-	if (!scope_includes_subsys(layout_subsys_of(item)) || !try_module_get(THIS_MODULE))
+	if (!nvmet_mp_subsys_in_scope(nvmet_mp_subsys_of(item)) || !try_module_get(THIS_MODULE))
 		return;
 	/* If memory is short, the next read of attr_model tries again. */
 	if (xa_insert(&pin_items, (unsigned long)item, item, GFP_NOWAIT | __GFP_NOWARN))
 		module_put(THIS_MODULE);
 }
 
-void pin_remove(struct config_item *item)
+void nvmet_mp_pin_remove(struct config_item *item)
 {
 	if (xa_erase(&pin_items, (unsigned long)item))
 		module_put(THIS_MODULE);
 }
 
-void pin_remove_all(void)
+void nvmet_mp_pin_remove_all(void)
 {
 	struct config_item *item;
 	unsigned long index;
 
 	xa_for_each(&pin_items, index, item)
-		pin_remove(item);
+		nvmet_mp_pin_remove(item);
 }
 
-static int pin_get_param(char *buffer, const struct kernel_param *param)
+static int nvmet_mp_pin_get_param(char *buffer, const struct kernel_param *param)
 {
 	return sysfs_emit(buffer, "%c\n", xa_empty(&pin_items) ? 'N' : 'Y');
 }
 
-static int pin_set_param(const char *text, const struct kernel_param *param)
+static int nvmet_mp_pin_set_param(const char *text, const struct kernel_param *param)
 {
 	bool pinned;
 
 	if (kstrtobool(text, &pinned) || pinned)
 		return -EINVAL;
-	pin_remove_all();
+	nvmet_mp_pin_remove_all();
 	return 0;
 }
 
 static const struct kernel_param_ops pin_param_ops = {
-	.set = pin_set_param,
-	.get = pin_get_param,
+	.set = nvmet_mp_pin_set_param,
+	.get = nvmet_mp_pin_get_param,
 };
 
 module_param_cb(pinned, &pin_param_ops, NULL, 0644);
-MODULE_PARM_DESC(pinned, "whether dnvme's subsystems keep the module loaded; write N to unload it all the same");
+MODULE_PARM_DESC(pinned, "Whether dnvme's subsystems keep the module loaded; write N to allow unloading");

@@ -10,9 +10,9 @@
 struct config_item;
 
 /* @item: the configfs item of any nvmet subsystem. Repeated calls have no further effect. */
-void pin_add(struct config_item *item);
-void pin_remove(struct config_item *item);
+void nvmet_mp_pin_add(struct config_item *item);
+void nvmet_mp_pin_remove(struct config_item *item);
 
-void pin_remove_all(void);
+void nvmet_mp_pin_remove_all(void);
 
 #endif /* NVMET_MPATH_EXT_PIN_H */

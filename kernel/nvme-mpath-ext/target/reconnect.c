@@ -20,11 +20,11 @@
 #include "pending.h"
 #include "reconnect.h"
 
-/* Below the usual keep-alive time-out, after which nvmet ends the new controller too. */
+/* Shorter than the default keep-alive timeout, after which nvmet deletes the new controller too. */
 #define WAIT_MS 3000
 #define POLL_MS 10
 
-/* The ends of a TCP connection, but for the host's port, which is another one each time. */
+/* The endpoints of a TCP connection, without the host's port, which changes on each connect. */
 struct route {
 	struct in6_addr host;
 	struct in6_addr target;
@@ -32,11 +32,11 @@ struct route {
 };
 
 /*
- * That of the last controller with each identifier. An identifier is given away again
- * only when its controller has left the list of its subsystem.
+ * Maps a controller ID to the route of the last controller that had it. nvmet reuses an ID only
+ * after its controller has left the subsystem's list. Protected by the xarray's lock.
  */
 static DEFINE_XARRAY(routes);
-static atomic_t running;
+static atomic_t running;	/* calls that nvmet_mp_reconnect_exit() must wait for */
 
 /**
  * struct reconnect_attempt - an admin Connect command whose route is not stored yet
@@ -57,7 +57,7 @@ static DEFINE_SPINLOCK(reconnect_lock);	/* protects the following, and the liste
 static LIST_HEAD(reconnect_attempts);
 static u64 reconnect_last_number;
 
-static struct reconnect_attempt *reconnect_own_attempt(void)
+static struct reconnect_attempt *nvmet_mp_reconnect_own_attempt(void)
 {
 	struct reconnect_attempt *attempt;
 
@@ -68,28 +68,28 @@ static struct reconnect_attempt *reconnect_own_attempt(void)
 	return NULL;
 }
 
-bool reconnect_is_tracked(void)
+bool nvmet_mp_reconnect_is_tracked(void)
 {
 	bool tracked;
 
 	spin_lock(&reconnect_lock);
-	tracked = reconnect_own_attempt();
+	tracked = nvmet_mp_reconnect_own_attempt();
 	spin_unlock(&reconnect_lock);
 	return tracked;
 }
 
-void reconnect_untrack(void)
+void nvmet_mp_reconnect_untrack(void)
 {
 	struct reconnect_attempt *attempt;
 
 	spin_lock(&reconnect_lock);
-	attempt = reconnect_own_attempt();
+	attempt = nvmet_mp_reconnect_own_attempt();
 	if (attempt)
 		list_del(&attempt->entry);
 	spin_unlock(&reconnect_lock);
 }
 
-void reconnect_execute(struct nvmet_req *req)
+void nvmet_mp_reconnect_execute(struct nvmet_req *req)
 {
 	struct reconnect_attempt attempt = { .task = current };
 
@@ -98,14 +98,14 @@ void reconnect_execute(struct nvmet_req *req)
 	attempt.number = ++reconnect_last_number;
 	list_add_tail(&attempt.entry, &reconnect_attempts);
 	spin_unlock(&reconnect_lock);
-	layout_execute(req);
-	reconnect_untrack();
+	nvmet_mp_execute(req);
+	nvmet_mp_reconnect_untrack();
 	if (atomic_dec_and_test(&running))
 		wake_up_var(&running);
 }
 
 /* The number of the oldest attempt, or the next number if there is none. */
-static u64 reconnect_oldest_number(void)
+static u64 nvmet_mp_reconnect_oldest_number(void)
 {
 	struct reconnect_attempt *oldest;
 	u64 number;
@@ -118,14 +118,14 @@ static u64 reconnect_oldest_number(void)
 }
 
 /* Waits until every controller that is listed now has stored its route. False at @deadline. */
-static bool reconnect_wait_for_routes(unsigned long deadline)
+static bool nvmet_mp_reconnect_wait_for_routes(unsigned long deadline)
 {
 	u64 newest;
 
 	spin_lock(&reconnect_lock);
 	newest = reconnect_last_number;
 	spin_unlock(&reconnect_lock);
-	while (reconnect_oldest_number() <= newest) {
+	while (nvmet_mp_reconnect_oldest_number() <= newest) {
 		if (time_after(jiffies, deadline))
 			return false;
 		msleep(POLL_MS);
@@ -133,8 +133,8 @@ static bool reconnect_wait_for_routes(unsigned long deadline)
 	return true;
 }
 
-static void read_address(const struct sockaddr_storage *from, struct in6_addr *address,
-			 u32 *service)
+static void nvmet_mp_read_address(const struct sockaddr_storage *from, struct in6_addr *address,
+				  u32 *service)
 {
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)from;
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)from;
@@ -148,24 +148,24 @@ static void read_address(const struct sockaddr_storage *from, struct in6_addr *a
 	}
 }
 
-/* Returns 0, or -ENOTCONN: the host has gone already. */
-static int read_route(const struct nvmet_sq *sq, struct route *route)
+/* Returns 0, or -ENOTCONN if the host has already disconnected. */
+static int nvmet_mp_read_route(const struct nvmet_sq *sq, struct route *route)
 {
 	struct sockaddr_storage address = {};
 	int r;
 
-	r = kernel_getpeername(layout_socket(sq), (struct sockaddr *)&address);
+	r = kernel_getpeername(nvmet_mp_sq_socket(sq), (struct sockaddr *)&address);
 	if (r < 0)
 		return r;
-	read_address(&address, &route->host, &route->service);
-	r = kernel_getsockname(layout_socket(sq), (struct sockaddr *)&address);
+	nvmet_mp_read_address(&address, &route->host, &route->service);
+	r = kernel_getsockname(nvmet_mp_sq_socket(sq), (struct sockaddr *)&address);
 	if (r < 0)
 		return r;
-	read_address(&address, &route->target, &route->service);
+	nvmet_mp_read_address(&address, &route->target, &route->service);
 	return 0;
 }
 
-static int remember_route(const struct nvmet_sq *sq)
+static int nvmet_mp_store_route(const struct nvmet_sq *sq)
 {
 	struct route *route = kmalloc(sizeof(*route), GFP_KERNEL);
 	void *before = NULL;
@@ -173,88 +173,93 @@ static int remember_route(const struct nvmet_sq *sq)
 
 	if (!route)
 		return -ENOMEM;
-	r = read_route(sq, route);
+	r = nvmet_mp_read_route(sq, route);
 	if (!r) {
-		before = xa_store(&routes, layout_cntlid(layout_ctrl(sq)), route, GFP_KERNEL);
+		before = xa_store(&routes, nvmet_mp_cntlid(nvmet_mp_sq_ctrl(sq)), route,
+				  GFP_KERNEL);
 		r = xa_err(before);
 	}
 	kfree(r ? route : before);
 	return r;
 }
 
-/* What an older controller is to a new one. */
-enum kinship {
+/* How an older controller relates to a new one, in ascending order of closeness. */
+enum ctrl_relation {
 	UNRELATED,
-	RIVAL,		/* from another address: it may be well */
+	OTHER_ADDRESS,		/* same host and port, but another address; may still be in use */
 	REPLACED,
 };
 
 /*
- * Of a controller that is older than the module nothing is on record: it may be the same.
- * Under the lock, since one that is just connecting frees the route that its identifier had.
+ * A controller that predates the module has no stored route, and is treated as replaced. The
+ * lock is needed because a connecting controller frees the previous route of its ID.
  */
-static enum kinship kinship(const struct nvmet_ctrl *old, const struct nvmet_ctrl *ctrl)
+static enum ctrl_relation nvmet_mp_ctrl_relation(const struct nvmet_ctrl *old,
+						 const struct nvmet_ctrl *ctrl)
 {
 	const struct route *before, *now;
-	enum kinship found = REPLACED;
+	enum ctrl_relation found = REPLACED;
 
-	if (strcmp(layout_hostnqn(old), layout_hostnqn(ctrl)))
+	if (strcmp(nvmet_mp_hostnqn(old), nvmet_mp_hostnqn(ctrl)))
 		return UNRELATED;
 	xa_lock(&routes);
-	before = xa_load(&routes, layout_cntlid(old));
-	now = xa_load(&routes, layout_cntlid(ctrl));
+	before = xa_load(&routes, nvmet_mp_cntlid(old));
+	now = xa_load(&routes, nvmet_mp_cntlid(ctrl));
 	if (before && (before->service != now->service ||
 		       !ipv6_addr_equal(&before->target, &now->target)))
 		found = UNRELATED;
 	else if (before && !ipv6_addr_equal(&before->host, &now->host))
-		found = RIVAL;
+		found = OTHER_ADDRESS;
 	xa_unlock(&routes);
 	return found;
 }
 
-/* Returns the closest kinship of those that have not ended yet. */
-static enum kinship end_replaced(const struct nvmet_ctrl *ctrl)
+/*
+ * Disconnects the older controllers that @ctrl replaces. Returns the closest relation among the
+ * older controllers that still exist.
+ */
+static enum ctrl_relation nvmet_mp_disconnect_replaced(const struct nvmet_ctrl *ctrl)
 {
-	struct mutex *lock = layout_ctrls_lock(ctrl);
-	enum kinship left = UNRELATED;
+	struct mutex *lock = nvmet_mp_ctrls_lock(ctrl);
+	enum ctrl_relation left = UNRELATED;
 	struct list_head *entry;
 
 	mutex_lock(lock);
-	list_for_each(entry, layout_ctrls(ctrl)) {
-		struct nvmet_ctrl *old = layout_ctrl_at(entry);
-		enum kinship found;
+	list_for_each(entry, nvmet_mp_ctrls(ctrl)) {
+		struct nvmet_ctrl *old = nvmet_mp_ctrl_at(entry);
+		enum ctrl_relation found;
 
 		if (old == ctrl)
 			break;
-		found = kinship(old, ctrl);
+		found = nvmet_mp_ctrl_relation(old, ctrl);
 		left = max(left, found);
 		if (found != REPLACED)
 			continue;
-		pending_drop(old);
+		nvmet_mp_pending_drop(old);
 		nvmet_ctrl_fatal_error(old);
 	}
 	mutex_unlock(lock);
 	return left;
 }
 
-static bool wait_for_replaced(const struct nvmet_ctrl *ctrl)
+static bool nvmet_mp_wait_for_replaced(const struct nvmet_ctrl *ctrl)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(WAIT_MS);
-	enum kinship left;
+	enum ctrl_relation left;
 
-	if (!reconnect_wait_for_routes(deadline))
+	if (!nvmet_mp_reconnect_wait_for_routes(deadline))
 		return false;
-	left = end_replaced(ctrl);
+	left = nvmet_mp_disconnect_replaced(ctrl);
 	if (left == UNRELATED)
 		return true;
-	if (left == RIVAL) {
+	if (left == OTHER_ADDRESS) {
 		pr_info_ratelimited("host %s is refused at %s while it is connected to that port from another address\n",
-				    layout_hostnqn(ctrl), layout_subsysnqn(ctrl));
+				    nvmet_mp_hostnqn(ctrl), nvmet_mp_subsysnqn(ctrl));
 		return false;
 	}
-	pr_info("host %s connects anew to %s: its controllers before %u end first\n",
-		layout_hostnqn(ctrl), layout_subsysnqn(ctrl), layout_cntlid(ctrl));
-	while (end_replaced(ctrl) != UNRELATED) {
+	pr_info("host %s reconnects to %s: disconnecting its controllers older than %u\n",
+		nvmet_mp_hostnqn(ctrl), nvmet_mp_subsysnqn(ctrl), nvmet_mp_cntlid(ctrl));
+	while (nvmet_mp_disconnect_replaced(ctrl) != UNRELATED) {
 		if (time_after(jiffies, deadline))
 			return false;
 		msleep(POLL_MS);
@@ -263,38 +268,39 @@ static bool wait_for_replaced(const struct nvmet_ctrl *ctrl)
 }
 
 /*
- * As if it were an I/O queue: the hook lets these pass, and nvmet-tcp of 6.1 would wait
- * for all connections that end on this node, also for one whose disk does not answer,
- * or which waits for this one.
+ * Installs the admin queue as if it were an I/O queue, for two reasons. The hook ignores I/O
+ * queues. And for an admin queue, nvmet-tcp in Linux 6.1 waits for every connection that is
+ * being released on this node, even one that is blocked on a hung disk or that waits for this
+ * connect.
  */
-static u16 install(struct nvmet_sq *sq)
+static u16 nvmet_mp_call_install_queue(struct nvmet_sq *sq)
 {
 	u16 status;
 
-	layout_set_qid(sq, 1);
-	status = layout_install_queue(sq);
-	layout_set_qid(sq, 0);
+	nvmet_mp_sq_set_qid(sq, 1);
+	status = nvmet_mp_install_queue(sq);
+	nvmet_mp_sq_set_qid(sq, 0);
 	return status;
 }
 
-u16 reconnect_install(struct nvmet_sq *sq)
+u16 nvmet_mp_reconnect_install(struct nvmet_sq *sq)
 {
 	u16 status = NVME_SC_CONNECT_CTRL_BUSY;
 	int r;
 
 	atomic_inc(&running);
-	r = remember_route(sq);
-	reconnect_untrack();
-	if (hosts_is_evicted(layout_ctrl(sq)))
+	r = nvmet_mp_store_route(sq);
+	nvmet_mp_reconnect_untrack();
+	if (nvmet_mp_hosts_is_evicted(nvmet_mp_sq_ctrl(sq)))
 		status = NVME_SC_CONNECT_INVALID_HOST | NVMET_MPATH_EXT_DNR;
-	else if (!r && wait_for_replaced(layout_ctrl(sq)))
-		status = install(sq);
+	else if (!r && nvmet_mp_wait_for_replaced(nvmet_mp_sq_ctrl(sq)))
+		status = nvmet_mp_call_install_queue(sq);
 	if (atomic_dec_and_test(&running))
 		wake_up_var(&running);
 	return status;
 }
 
-void reconnect_exit(void)
+void nvmet_mp_reconnect_exit(void)
 {
 	struct route *route;
 	unsigned long cntlid;

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A host whose connection broke makes another one and sends again what was under
- * way. Its first copy may still be below the old connection, and would land after
- * the second: nvmet orders nothing between the two. So an admin queue over TCP is
- * accepted only when the controllers before it of the same host on the same port
- * have ended, and with them all that they had to do. Those from the same address
- * are ended here: who connects anew has given them up. One from another address is
- * left to its keep-alive time-out, or two links of a host would end each other.
+ * Orders a host's new connection after its old one.
+ *
+ * When a connection breaks, the host reconnects and resends its in-flight writes. The first
+ * copy of a write may still be in flight below the old connection and could land after the
+ * second, because nvmet does not order the two. So a TCP admin queue is accepted only after all
+ * older controllers of the same host on the same port have ended, and their commands with them.
+ *
+ * An older controller from the same address is disconnected here, because the host has
+ * abandoned it. One from another address is left to its keep-alive timeout. Otherwise two links
+ * of one host would keep disconnecting each other.
  */
 #ifndef NVMET_MPATH_EXT_RECONNECT_H
 #define NVMET_MPATH_EXT_RECONNECT_H
@@ -17,22 +20,22 @@ struct nvmet_req;
 struct nvmet_sq;
 
 /*
- * In place of nvmet_execute_admin_connect(). Calls that function, and tracks the current task
- * until reconnect_untrack(). Later connects wait for tracked tasks. May sleep.
+ * Replaces nvmet_execute_admin_connect(). Calls that function, and tracks the current task
+ * until nvmet_mp_reconnect_untrack(). Later connects wait for tracked tasks. May sleep.
  */
-void reconnect_execute(struct nvmet_req *req);
+void nvmet_mp_reconnect_execute(struct nvmet_req *req);
 
 /* Both refer to the current task, and do not sleep. */
-bool reconnect_is_tracked(void);
-void reconnect_untrack(void);
+bool nvmet_mp_reconnect_is_tracked(void);
+void nvmet_mp_reconnect_untrack(void);
 
 /*
- * In place of nvmet_tcp_install_queue(), for an admin queue. May sleep. Returns its
- * status, or that the controller is busy: then the host tries again.
+ * Replaces nvmet_tcp_install_queue() for an admin queue. Returns the status of that function,
+ * "controller busy" to make the host retry, or "invalid host" for an evicted host. May sleep.
  */
-u16 reconnect_install(struct nvmet_sq *sq);
+u16 nvmet_mp_reconnect_install(struct nvmet_sq *sq);
 
-/* After the last reconnect_execute() and reconnect_install() were begun. May sleep. */
-void reconnect_exit(void);
+/* Call when no new call of the functions above can start. Waits for running ones. May sleep. */
+void nvmet_mp_reconnect_exit(void);
 
 #endif /* NVMET_MPATH_EXT_RECONNECT_H */

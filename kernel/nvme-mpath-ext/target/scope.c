@@ -11,15 +11,15 @@
  * Until a host has identified the subsystem, a write to attr_model may free the string at any
  * time, under a mutex that cannot be taken here. dnvmed sets the model before it exports.
  */
-bool scope_includes_subsys(const void *subsys)
+bool nvmet_mp_subsys_in_scope(const void *subsys)
 {
 	char model[sizeof(NVMET_MPATH_EXT_MODEL)];
 
-	return !copy_from_kernel_nofault(model, layout_model(subsys), sizeof(model)) &&
+	return !copy_from_kernel_nofault(model, nvmet_mp_model(subsys), sizeof(model)) &&
 	       !memcmp(model, NVMET_MPATH_EXT_MODEL, sizeof(model));
 }
 
-bool scope_includes(const struct nvmet_ctrl *ctrl)
+bool nvmet_mp_in_scope(const struct nvmet_ctrl *ctrl)
 {
-	return ctrl && scope_includes_subsys(layout_subsys(ctrl));
+	return ctrl && nvmet_mp_subsys_in_scope(nvmet_mp_subsys(ctrl));
 }

@@ -14,9 +14,9 @@ struct nvmet_ctrl;
  * Returns whether @ctrl belongs to one of dnvme's subsystems. @ctrl may be NULL, as for a queue
  * that is not connected; then the result is false. Any context.
  */
-bool scope_includes(const struct nvmet_ctrl *ctrl);
+bool nvmet_mp_in_scope(const struct nvmet_ctrl *ctrl);
 
 /* The same for a struct nvmet_subsys. */
-bool scope_includes_subsys(const void *subsys);
+bool nvmet_mp_subsys_in_scope(const void *subsys);
 
 #endif /* NVMET_MPATH_EXT_SCOPE_H */

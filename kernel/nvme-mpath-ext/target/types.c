@@ -9,7 +9,7 @@
 
 #include "types.h"
 
-/* The bytes that follow the record of a type: once, and for each of its parts. */
+/* The size of the data after a type record: a fixed part, and a part for each of its vlen items. */
 static const struct {
 	u8 once;
 	u8 each;
@@ -26,15 +26,15 @@ static const struct {
 	[BTF_KIND_ENUM64] = { .each = sizeof(struct btf_enum64) },
 };
 
-/* With its tail. Of a known kind. */
-static size_t length_of(const struct btf_type *type)
+/* Returns the size of a type record with its trailing data. The kind must be known. */
+static size_t nvmet_mp_btf_type_size(const struct btf_type *type)
 {
 	unsigned int kind = BTF_INFO_KIND(type->info);
 
 	return sizeof(*type) + tails[kind].once + tails[kind].each * BTF_INFO_VLEN(type->info);
 }
 
-static bool header_fits(const struct btf_header *header, size_t size)
+static bool nvmet_mp_btf_header_fits(const struct btf_header *header, size_t size)
 {
 	return size >= sizeof(*header) && header->magic == BTF_MAGIC &&
 	       header->version == BTF_VERSION && header->hdr_len >= sizeof(*header) &&
@@ -43,26 +43,26 @@ static bool header_fits(const struct btf_header *header, size_t size)
 	       (u64)header->hdr_len + header->str_off + header->str_len <= size;
 }
 
-static bool records_fit(const struct types *types)
+static bool nvmet_mp_btf_records_fit(const struct types *types)
 {
 	const void *at;
 
-	for (at = types->first; at < types->end; at += length_of(at)) {
+	for (at = types->first; at < types->end; at += nvmet_mp_btf_type_size(at)) {
 		const struct btf_type *type = at;
 		size_t left = types->end - at;
 
 		if (left < sizeof(*type) || BTF_INFO_KIND(type->info) >= ARRAY_SIZE(tails) ||
-		    left < length_of(type))
+		    left < nvmet_mp_btf_type_size(type))
 			return false;
 	}
 	return true;
 }
 
-int types_parse(struct types *types, const void *data, size_t size, const struct types *base)
+int nvmet_mp_btf_parse(struct types *types, const void *data, size_t size, const struct types *base)
 {
 	const struct btf_header *header = data;
 
-	if (!header_fits(header, size))
+	if (!nvmet_mp_btf_header_fits(header, size))
 		return -EINVAL;
 	types->first = data + header->hdr_len + header->type_off;
 	types->end = types->first + header->type_len;
@@ -72,10 +72,10 @@ int types_parse(struct types *types, const void *data, size_t size, const struct
 	types->base = base;
 	if (types->strings_size && types->strings[types->strings_size - 1])
 		return -EINVAL;
-	return records_fit(types) ? 0 : -EINVAL;
+	return nvmet_mp_btf_records_fit(types) ? 0 : -EINVAL;
 }
 
-static bool is_called(const struct types *types, u32 string, const char *name)
+static bool nvmet_mp_btf_name_equals(const struct types *types, u32 string, const char *name)
 {
 	while (string < types->strings_from)
 		types = types->base;
@@ -83,13 +83,14 @@ static bool is_called(const struct types *types, u32 string, const char *name)
 	return string < types->strings_size && !strcmp(types->strings + string, name);
 }
 
-static int offset_in(const struct types *types, const struct btf_type *type, const char *name)
+static int nvmet_mp_btf_member_offset(const struct types *types, const struct btf_type *type,
+				      const char *name)
 {
 	const struct btf_member *member = (const void *)(type + 1);
 	unsigned int i;
 
 	for (i = 0; i < BTF_INFO_VLEN(type->info); i++, member++) {
-		if (!is_called(types, member->name_off, name))
+		if (!nvmet_mp_btf_name_equals(types, member->name_off, name))
 			continue;
 		if (BTF_MEMBER_BITFIELD_SIZE(member->offset) || member->offset % BITS_PER_BYTE)
 			break;
@@ -98,17 +99,17 @@ static int offset_in(const struct types *types, const struct btf_type *type, con
 	return -ENOENT;
 }
 
-int types_offset(const struct types *types, const char *structure, const char *member)
+int nvmet_mp_btf_offset(const struct types *types, const char *structure, const char *member)
 {
 	const void *at;
 
 	for (; types; types = types->base) {
-		for (at = types->first; at < types->end; at += length_of(at)) {
+		for (at = types->first; at < types->end; at += nvmet_mp_btf_type_size(at)) {
 			const struct btf_type *type = at;
 
 			if (BTF_INFO_KIND(type->info) == BTF_KIND_STRUCT &&
-			    is_called(types, type->name_off, structure))
-				return offset_in(types, type, member);
+			    nvmet_mp_btf_name_equals(types, type->name_off, structure))
+				return nvmet_mp_btf_member_offset(types, type, member);
 		}
 	}
 	return -ENOENT;

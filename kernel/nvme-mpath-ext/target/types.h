@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Where a member of a structure is, by type information in the BPF Type Format
- * (Documentation/bpf/btf.rst of Linux). The kernel has a reader of its own, but
- * lets no module look up a name. Pure: knows no file and allocates nothing.
+ * Looks up the offset of a structure member in BPF Type Format data (see
+ * Documentation/bpf/btf.rst in Linux). The kernel has a BTF parser, but does not export lookup
+ * by name to modules. This code does no I/O and allocates no memory.
  */
 #ifndef NVMET_MPATH_EXT_TYPES_H
 #define NVMET_MPATH_EXT_TYPES_H
@@ -10,13 +10,13 @@
 #include <linux/types.h>
 
 /**
- * struct types - a view of BTF that was found to be well-formed
- * @first: the record of the first type
- * @end: behind the last one
- * @strings: its own names; the last byte is zero
- * @strings_from: the number by which the first byte of @strings is referred to
- * @strings_size: in bytes
- * @base: what this adds to, as a module's types do to the kernel's; or NULL
+ * struct types - a view of validated BTF data; constant after parsing
+ * @first: the first type record
+ * @end: the end of the last type record
+ * @strings: the string section, which ends with a NUL
+ * @strings_from: the string offset that refers to the first byte of @strings
+ * @strings_size: size of @strings in bytes
+ * @base: the base of split BTF, such as the kernel's BTF for a module; or NULL
  */
 struct types {
 	const void *first;
@@ -28,25 +28,26 @@ struct types {
 };
 
 /**
- * types_parse() - check BTF and make a view of it
- * @types: the view; of use as long as @data and @base are
- * @data: any bytes, aligned to 4
- * @size: how many
- * @base: what they add to, or NULL
+ * nvmet_mp_btf_parse() - validate BTF data and create a view of it
+ * @types: the resulting view, valid as long as @data and @base are
+ * @data: untrusted data, aligned to 4 bytes
+ * @size: size of @data in bytes
+ * @base: the base of split BTF, or NULL
  *
- * Return: 0, or -EINVAL if they are no BTF of this byte order, are cut off, or have
- * a kind of type that is not known here.
+ * Return: 0, or -EINVAL if @data is not BTF in native byte order, is truncated, or contains an
+ * unknown kind of type.
  */
-int types_parse(struct types *types, const void *data, size_t size, const struct types *base);
+int nvmet_mp_btf_parse(struct types *types, const void *data, size_t size,
+		       const struct types *base);
 
 /**
- * types_offset() - find a member of a structure
- * @types: searched first, and then its base
- * @structure: the name, without "struct"
- * @member: the name of one of its own members, not of one in a nameless union
+ * nvmet_mp_btf_offset() - find the offset of a structure member
+ * @types: the view to search; its base is searched afterwards
+ * @structure: name of the structure, without "struct"
+ * @member: name of a direct member; anonymous unions are not searched
  *
- * Return: the offset in bytes, or -ENOENT if there is none such or it is a bit field.
+ * Return: the offset in bytes, or -ENOENT if the member does not exist or is a bit field.
  */
-int types_offset(const struct types *types, const char *structure, const char *member);
+int nvmet_mp_btf_offset(const struct types *types, const char *structure, const char *member);
 
 #endif /* NVMET_MPATH_EXT_TYPES_H */

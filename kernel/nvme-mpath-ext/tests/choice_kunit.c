@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Which path is asked next, and whose turn it is.
+ * Tests for path selection: the path to activate next, and the round-robin order.
  */
 
 #include <kunit/test.h>
@@ -13,189 +13,192 @@
 #define NOW 1000000
 #define ROUNDS 20000
 
-struct stage {
+struct fixture {
 	struct mp_situation situation;
 	struct mp_candidate candidate[MP_MAX_PATHS];
 };
 
-/* Queued I/O waits, no wish, no failback; a and b are ready, the first preferred. */
-static struct stage two_ready(void)
+/*
+ * A fence is pending, with no user request and no failback. Paths 0 and 1 are ready, and path 0
+ * has the higher priority.
+ */
+static struct fixture mp_test_two_ready(void)
 {
-	struct stage stage = {
+	struct fixture fixture = {
 		.situation = {
 			.policy = MP_ACTIVE_STANDBY,
-			.owed = true,
-			.wanted = MP_NO_PATH,
+			.fence_pending = true,
+			.requested = MP_NO_PATH,
 			.now = NOW,
 		},
 		.candidate = {
-			[0] = { .state = MP_READY, .priority = 10, .well_since = 500 },
-			[1] = { .state = MP_READY, .priority = 5, .well_since = 100 },
+			[0] = { .state = MP_READY, .priority = 10, .healthy_since = 500 },
+			[1] = { .state = MP_READY, .priority = 5, .healthy_since = 100 },
 		},
 	};
 
-	return stage;
+	return fixture;
 }
 
-/* a is active and nothing is owed. */
-static struct stage settled(void)
+/* Path 0 is active, and no fence is pending. */
+static struct fixture mp_test_one_active(void)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.situation.owed = false;
-	stage.candidate[0].state = MP_ACTIVE;
-	return stage;
+	fixture.situation.fence_pending = false;
+	fixture.candidate[0].state = MP_ACTIVE;
+	return fixture;
 }
 
-static void expect(struct kunit *test, const struct stage *stage, unsigned int path,
-		   unsigned int yields, u64 again)
+static void mp_test_expect(struct kunit *test, const struct fixture *fixture, unsigned int path,
+			   unsigned int yields, u64 again)
 {
-	struct mp_choice choice = mp_choose(&stage->situation, stage->candidate);
+	struct mp_choice choice = mp_choose(&fixture->situation, fixture->candidate);
 
 	KUNIT_EXPECT_EQ(test, choice.path, path);
 	KUNIT_EXPECT_EQ(test, choice.yields, yields);
 	KUNIT_EXPECT_EQ(test, choice.again, again);
 }
 
-static void highest_priority(struct kunit *test)
+static void mp_test_highest_priority(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
-	stage.candidate[1].priority = 11;
-	expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
+	fixture.candidate[1].priority = 11;
+	mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
 }
 
-static void longest_well_among_equals(struct kunit *test)
+static void mp_test_longest_healthy_wins_tie(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.candidate[1].priority = 10;
-	expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
+	fixture.candidate[1].priority = 10;
+	mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
 }
 
-static void only_who_is_ready(struct kunit *test)
+static void mp_test_only_ready_paths(struct kunit *test)
 {
 	static const enum mp_state others[] = { MP_OFF, MP_ASKED, MP_FAILED, MP_GONE };
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(others); i++) {
-		stage.candidate[0].state = others[i];
-		expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
+		fixture.candidate[0].state = others[i];
+		mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
 	}
 }
 
-static void nobody_is_ready(struct kunit *test)
+static void mp_test_no_ready_path(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.candidate[0].state = MP_FAILED;
-	stage.candidate[1].state = MP_GONE;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, U64_MAX);
+	fixture.candidate[0].state = MP_FAILED;
+	fixture.candidate[1].state = MP_GONE;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, U64_MAX);
 }
 
-static void who_was_tried_lets_others_go_first(struct kunit *test)
+static void mp_test_tried_path_is_deferred(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.candidate[0].not_before = NOW + 1;
-	expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
-	stage.candidate[0].not_before = NOW;
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
+	fixture.candidate[0].not_before = NOW + 1;
+	mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
+	fixture.candidate[0].not_before = NOW;
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
 }
 
-/* The interval never leaves a head without its only good path. */
-static void the_only_one_is_waited_for(struct kunit *test)
+/* The failover interval delays the only healthy path, but never excludes it. */
+static void mp_test_waits_for_deferred_path(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.candidate[0].not_before = NOW + 70;
-	stage.candidate[1].not_before = NOW + 50;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, NOW + 50);
-	stage.candidate[1].state = MP_FAILED;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, NOW + 70);
-	stage.situation.now = NOW + 70;
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
+	fixture.candidate[0].not_before = NOW + 70;
+	fixture.candidate[1].not_before = NOW + 50;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, NOW + 50);
+	fixture.candidate[1].state = MP_FAILED;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, NOW + 70);
+	fixture.situation.now = NOW + 70;
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
 }
 
-static void the_user_comes_first(struct kunit *test)
+static void mp_test_requested_path_wins(struct kunit *test)
 {
-	struct stage stage = two_ready();
+	struct fixture fixture = mp_test_two_ready();
 
-	stage.situation.wanted = 1;
-	stage.candidate[1].not_before = NOW + 50;
-	expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
-	stage.candidate[1].state = MP_FAILED;
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
+	fixture.situation.requested = 1;
+	fixture.candidate[1].not_before = NOW + 50;
+	mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
+	fixture.candidate[1].state = MP_FAILED;
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
 }
 
-static void a_wish_makes_the_active_one_yield(struct kunit *test)
+static void mp_test_request_makes_active_path_yield(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, U64_MAX);
-	stage.situation.wanted = 1;
-	expect(test, &stage, 1, 0, U64_MAX);
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, U64_MAX);
+	fixture.situation.requested = 1;
+	mp_test_expect(test, &fixture, 1, 0, U64_MAX);
 }
 
-static void failback_waits_for_health(struct kunit *test)
+static void mp_test_failback_waits_for_health(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	stage.candidate[1].priority = 20;
-	stage.candidate[1].well_since = NOW - 10;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, U64_MAX);
-	stage.situation.failback = true;
-	stage.situation.failback_delay = 30;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, NOW + 20);
-	stage.situation.now = NOW + 20;
-	expect(test, &stage, 1, 0, U64_MAX);
+	fixture.candidate[1].priority = 20;
+	fixture.candidate[1].healthy_since = NOW - 10;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, U64_MAX);
+	fixture.situation.failback = true;
+	fixture.situation.failback_delay = 30;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, NOW + 20);
+	fixture.situation.now = NOW + 20;
+	mp_test_expect(test, &fixture, 1, 0, U64_MAX);
 }
 
-static void failback_keeps_the_interval(struct kunit *test)
+static void mp_test_failback_keeps_the_interval(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	stage.situation.failback = true;
-	stage.candidate[1].priority = 20;
-	stage.candidate[1].not_before = NOW + 5;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, NOW + 5);
+	fixture.situation.failback = true;
+	fixture.candidate[1].priority = 20;
+	fixture.candidate[1].not_before = NOW + 5;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, NOW + 5);
 }
 
-static void no_failback_to_equals(struct kunit *test)
+static void mp_test_no_failback_to_equals(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	stage.situation.failback = true;
-	stage.candidate[1].priority = 10;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, U64_MAX);
+	fixture.situation.failback = true;
+	fixture.candidate[1].priority = 10;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, U64_MAX);
 }
 
-static void a_survivor_vouches(struct kunit *test)
+static void mp_test_surviving_path_confirms_fence(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	stage.situation.owed = true;
-	stage.candidate[0].priority = 1;
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
-	stage.situation.policy = MP_ROUND_ROBIN;
-	expect(test, &stage, 0, MP_NO_PATH, U64_MAX);
+	fixture.situation.fence_pending = true;
+	fixture.candidate[0].priority = 1;
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
+	fixture.situation.policy = MP_ROUND_ROBIN;
+	mp_test_expect(test, &fixture, 0, MP_NO_PATH, U64_MAX);
 }
 
-static void round_robin_takes_all(struct kunit *test)
+static void mp_test_round_robin_takes_all(struct kunit *test)
 {
-	struct stage stage = settled();
+	struct fixture fixture = mp_test_one_active();
 
-	stage.situation.policy = MP_ROUND_ROBIN;
-	expect(test, &stage, 1, MP_NO_PATH, U64_MAX);
-	stage.candidate[1].not_before = NOW + 9;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, NOW + 9);
-	stage.candidate[1].state = MP_ACTIVE;
-	expect(test, &stage, MP_NO_PATH, MP_NO_PATH, U64_MAX);
+	fixture.situation.policy = MP_ROUND_ROBIN;
+	mp_test_expect(test, &fixture, 1, MP_NO_PATH, U64_MAX);
+	fixture.candidate[1].not_before = NOW + 9;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, NOW + 9);
+	fixture.candidate[1].state = MP_ACTIVE;
+	mp_test_expect(test, &fixture, MP_NO_PATH, MP_NO_PATH, U64_MAX);
 }
 
-static void turns(struct kunit *test)
+static void mp_test_round_robin_order(struct kunit *test)
 {
 	static const u32 masks[] = { BIT(0), BIT(31), BIT(0) | BIT(31), 0x11111111, U32_MAX };
 	unsigned int i, slot, n, seen;
@@ -211,76 +214,81 @@ static void turns(struct kunit *test)
 	}
 }
 
-static struct stage random_stage(struct rnd_state *random)
+static struct fixture mp_test_random_fixture(struct rnd_state *random)
 {
-	struct stage stage = { };
+	struct fixture fixture = { };
 	unsigned int i;
 
-	stage.situation.policy = prandom_u32_state(random) % MP_NR_POLICIES;
-	stage.situation.owed = prandom_u32_state(random) & 1;
-	stage.situation.failback = prandom_u32_state(random) & 1;
-	stage.situation.failback_delay = prandom_u32_state(random) % 100;
-	stage.situation.wanted = prandom_u32_state(random) % (MP_MAX_PATHS + 1);
-	stage.situation.now = NOW;
+	fixture.situation.policy = prandom_u32_state(random) % MP_NR_POLICIES;
+	fixture.situation.fence_pending = prandom_u32_state(random) & 1;
+	fixture.situation.failback = prandom_u32_state(random) & 1;
+	fixture.situation.failback_delay = prandom_u32_state(random) % 100;
+	fixture.situation.requested = prandom_u32_state(random) % (MP_MAX_PATHS + 1);
+	fixture.situation.now = NOW;
 	for (i = 0; i < 4; i++) {
-		stage.candidate[i].state = prandom_u32_state(random) % MP_NR_STATES;
-		stage.candidate[i].priority = prandom_u32_state(random) % 3;
-		stage.candidate[i].well_since = NOW - prandom_u32_state(random) % 100;
-		stage.candidate[i].not_before = NOW - 50 + prandom_u32_state(random) % 100;
+		fixture.candidate[i].state = prandom_u32_state(random) % MP_NR_STATES;
+		fixture.candidate[i].priority = prandom_u32_state(random) % 3;
+		fixture.candidate[i].healthy_since = NOW - prandom_u32_state(random) % 100;
+		fixture.candidate[i].not_before = NOW - 50 + prandom_u32_state(random) % 100;
 	}
-	return stage;
+	return fixture;
 }
 
-static bool any_ready(const struct stage *stage)
+static bool mp_test_any_ready(const struct fixture *fixture)
 {
 	unsigned int i;
 
 	for (i = 0; i < MP_MAX_PATHS; i++)
-		if (stage->candidate[i].state == MP_READY)
+		if (fixture->candidate[i].state == MP_READY)
 			return true;
 	return false;
 }
 
-/* Whatever the situation: who is asked may be, and a head with a good path goes on. */
-static void always(struct kunit *test)
+/*
+ * In every situation the selected path can be activated, and a head with a ready path makes
+ * progress.
+ */
+static void mp_test_random_situations(struct kunit *test)
 {
 	struct rnd_state random;
 	struct mp_choice choice;
-	struct stage stage;
+	struct fixture fixture;
 	unsigned int i;
 
 	prandom_seed_state(&random, 4);
 	for (i = 0; i < ROUNDS; i++) {
-		stage = random_stage(&random);
-		choice = mp_choose(&stage.situation, stage.candidate);
+		fixture = mp_test_random_fixture(&random);
+		choice = mp_choose(&fixture.situation, fixture.candidate);
 		if (choice.path != MP_NO_PATH)
-			KUNIT_EXPECT_FALSE(test, mp_rule(stage.candidate[choice.path].state,
-							 MP_EV_ASK)->refused);
-		else if (stage.situation.owed && any_ready(&stage))
-			KUNIT_EXPECT_GT(test, choice.again, stage.situation.now);
-		if (choice.path == MP_NO_PATH && stage.situation.owed && any_ready(&stage))
+			KUNIT_EXPECT_FALSE(test,
+					   mp_rule(fixture.candidate[choice.path].state, MP_EV_ASK)
+						   ->refused);
+		else if (fixture.situation.fence_pending && mp_test_any_ready(&fixture))
+			KUNIT_EXPECT_GT(test, choice.again, fixture.situation.now);
+		if (choice.path == MP_NO_PATH && fixture.situation.fence_pending &&
+		    mp_test_any_ready(&fixture))
 			KUNIT_EXPECT_NE(test, choice.again, U64_MAX);
 		if (choice.yields != MP_NO_PATH)
-			KUNIT_EXPECT_EQ(test, stage.candidate[choice.yields].state, MP_ACTIVE);
+			KUNIT_EXPECT_EQ(test, fixture.candidate[choice.yields].state, MP_ACTIVE);
 	}
 }
 
 static struct kunit_case cases[] = {
-	KUNIT_CASE(highest_priority),
-	KUNIT_CASE(longest_well_among_equals),
-	KUNIT_CASE(only_who_is_ready),
-	KUNIT_CASE(nobody_is_ready),
-	KUNIT_CASE(who_was_tried_lets_others_go_first),
-	KUNIT_CASE(the_only_one_is_waited_for),
-	KUNIT_CASE(the_user_comes_first),
-	KUNIT_CASE(a_wish_makes_the_active_one_yield),
-	KUNIT_CASE(failback_waits_for_health),
-	KUNIT_CASE(failback_keeps_the_interval),
-	KUNIT_CASE(no_failback_to_equals),
-	KUNIT_CASE(a_survivor_vouches),
-	KUNIT_CASE(round_robin_takes_all),
-	KUNIT_CASE(turns),
-	KUNIT_CASE(always),
+	KUNIT_CASE(mp_test_highest_priority),
+	KUNIT_CASE(mp_test_longest_healthy_wins_tie),
+	KUNIT_CASE(mp_test_only_ready_paths),
+	KUNIT_CASE(mp_test_no_ready_path),
+	KUNIT_CASE(mp_test_tried_path_is_deferred),
+	KUNIT_CASE(mp_test_waits_for_deferred_path),
+	KUNIT_CASE(mp_test_requested_path_wins),
+	KUNIT_CASE(mp_test_request_makes_active_path_yield),
+	KUNIT_CASE(mp_test_failback_waits_for_health),
+	KUNIT_CASE(mp_test_failback_keeps_the_interval),
+	KUNIT_CASE(mp_test_no_failback_to_equals),
+	KUNIT_CASE(mp_test_surviving_path_confirms_fence),
+	KUNIT_CASE(mp_test_round_robin_takes_all),
+	KUNIT_CASE(mp_test_round_robin_order),
+	KUNIT_CASE(mp_test_random_situations),
 	{ }
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Takes the function that nvmet-mpath-ext hooks, as a livepatch would, so that a
- * selftest can see it refuse to share it.
+ * Hooks the same function as nvmet-mpath-ext, as a livepatch would. A selftest uses this to
+ * check that nvmet-mpath-ext then refuses to load.
  */
 
 #include <linux/ftrace.h>
@@ -9,13 +9,13 @@
 
 static unsigned char taken[] = "nvmet_report_invalid_opcode";
 
-static void notrace change_nothing(unsigned long ip, unsigned long parent,
-				   struct ftrace_ops *ops, struct ftrace_regs *regs)
+static void notrace taker_ignore(unsigned long ip, unsigned long parent,
+				 struct ftrace_ops *ops, struct ftrace_regs *regs)
 {
 }
 
 static struct ftrace_ops taker = {
-	.func = change_nothing,
+	.func = taker_ignore,
 	.flags = FTRACE_OPS_FL_SAVE_REGS | FTRACE_OPS_FL_IPMODIFY,
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Identities: what is written is what is read, and garbage is refused.
+ * Tests for identities: parsing and formatting are inverse, and invalid text is rejected.
  */
 
 #include <kunit/test.h>
@@ -10,7 +10,7 @@
 
 #define UUID "00112233-4455-6677-8899-aabbccddeeff"
 
-static void round_trip(struct kunit *test)
+static void mp_test_round_trip(struct kunit *test)
 {
 	static const struct {
 		const char *text;
@@ -27,8 +27,8 @@ static void round_trip(struct kunit *test)
 	}
 }
 
-/* The bytes are those of an NGUID: in the order in which they are written. */
-static void in_order(struct kunit *test)
+/* The bytes are stored in the order of the text, as in an NGUID. */
+static void mp_test_byte_order(struct kunit *test)
 {
 	struct mp_identity identity;
 	unsigned int i;
@@ -38,7 +38,7 @@ static void in_order(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, identity.id[i], 0x11 * i);
 }
 
-static void garbage_changes_nothing(struct kunit *test)
+static void mp_test_garbage_changes_nothing(struct kunit *test)
 {
 	static const char * const bad[] = {
 		"x", "0123456789abcde", "0123456789abcdeg", "0123456789abcdef0",
@@ -55,7 +55,7 @@ static void garbage_changes_nothing(struct kunit *test)
 	}
 }
 
-static void length_counts(struct kunit *test)
+static void mp_test_length_counts(struct kunit *test)
 {
 	struct mp_identity eui64 = { .len = 8, .id = "12345678" };
 	struct mp_identity nguid = { .len = 16, .id = "12345678" };
@@ -67,10 +67,10 @@ static void length_counts(struct kunit *test)
 }
 
 static struct kunit_case cases[] = {
-	KUNIT_CASE(round_trip),
-	KUNIT_CASE(in_order),
-	KUNIT_CASE(garbage_changes_nothing),
-	KUNIT_CASE(length_counts),
+	KUNIT_CASE(mp_test_round_trip),
+	KUNIT_CASE(mp_test_byte_order),
+	KUNIT_CASE(mp_test_garbage_changes_nothing),
+	KUNIT_CASE(mp_test_length_counts),
 	{ }
 };
 

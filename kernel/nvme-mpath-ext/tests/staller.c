@@ -10,7 +10,7 @@
 #include <linux/rcupdate.h>
 #include <asm/ibt.h>
 
-static unsigned char staller_symbol[] = "reconnect_install";
+static unsigned char staller_symbol[] = "nvmet_mp_reconnect_install";
 static unsigned long staller_original;		/* set once */
 static DECLARE_COMPLETION(staller_released);
 static DECLARE_COMPLETION(staller_finished);

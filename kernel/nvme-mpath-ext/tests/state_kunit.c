@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The table of Documentation/design/head-states.rst, written down once more: each
- * state with each event.
+ * An independent copy of the table in Documentation/internals/head-states.rst, with every
+ * combination of state and event.
  */
 
 #include <kunit/test.h>
@@ -13,7 +13,7 @@
 #define ADMIT	MP_DOES_ADMIT
 #define CHOOSE	MP_DOES_CHOOSE
 #define DRAIN	MP_DOES_DRAIN
-#define TELL	MP_DOES_TELL
+#define UEVENT	MP_DOES_UEVENT
 
 struct row {
 	enum mp_event event;
@@ -26,7 +26,7 @@ struct row {
 #define REFUSED .refused = true
 
 static const struct row rows[] = {
-	{ MP_EV_JOIN, MP_OFF, MP_READY, CHOOSE | TELL },
+	{ MP_EV_JOIN, MP_OFF, MP_READY, CHOOSE | UEVENT },
 	{ MP_EV_JOIN, MP_READY, MP_READY, REFUSED },
 	{ MP_EV_JOIN, MP_ASKED, MP_ASKED, REFUSED },
 	{ MP_EV_JOIN, MP_ACTIVE, MP_ACTIVE, REFUSED },
@@ -43,55 +43,55 @@ static const struct row rows[] = {
 	{ MP_EV_YIELD, MP_OFF, MP_OFF, REFUSED },
 	{ MP_EV_YIELD, MP_READY, MP_READY, REFUSED },
 	{ MP_EV_YIELD, MP_ASKED, MP_ASKED, REFUSED },
-	{ MP_EV_YIELD, MP_ACTIVE, MP_READY, CLOSE | CHOOSE | TELL },
+	{ MP_EV_YIELD, MP_ACTIVE, MP_READY, CLOSE | CHOOSE | UEVENT },
 	{ MP_EV_YIELD, MP_FAILED, MP_FAILED, REFUSED },
 	{ MP_EV_YIELD, MP_GONE, MP_GONE, REFUSED },
 
-	/* An answer that comes too late changes nothing. */
+	/* A late acknowledgment changes nothing. */
 	{ MP_EV_ACKNOWLEDGED, MP_OFF, MP_OFF },
 	{ MP_EV_ACKNOWLEDGED, MP_READY, MP_READY },
-	{ MP_EV_ACKNOWLEDGED, MP_ASKED, MP_ACTIVE, ADMIT | TELL },
+	{ MP_EV_ACKNOWLEDGED, MP_ASKED, MP_ACTIVE, ADMIT | UEVENT },
 	{ MP_EV_ACKNOWLEDGED, MP_ACTIVE, MP_ACTIVE, ADMIT },
 	{ MP_EV_ACKNOWLEDGED, MP_FAILED, MP_FAILED },
 	{ MP_EV_ACKNOWLEDGED, MP_GONE, MP_GONE },
 
 	{ MP_EV_UNWILLING, MP_OFF, MP_OFF },
 	{ MP_EV_UNWILLING, MP_READY, MP_READY },
-	{ MP_EV_UNWILLING, MP_ASKED, MP_READY, CHOOSE | TELL },
-	{ MP_EV_UNWILLING, MP_ACTIVE, MP_READY, CLOSE | CHOOSE | TELL },
+	{ MP_EV_UNWILLING, MP_ASKED, MP_READY, CHOOSE | UEVENT },
+	{ MP_EV_UNWILLING, MP_ACTIVE, MP_READY, CLOSE | CHOOSE | UEVENT },
 	{ MP_EV_UNWILLING, MP_FAILED, MP_FAILED },
 	{ MP_EV_UNWILLING, MP_GONE, MP_GONE },
 
 	{ MP_EV_ERROR, MP_OFF, MP_OFF },
-	{ MP_EV_ERROR, MP_READY, MP_FAILED, CHOOSE | TELL },
-	{ MP_EV_ERROR, MP_ASKED, MP_FAILED, CHOOSE | TELL },
-	{ MP_EV_ERROR, MP_ACTIVE, MP_FAILED, CLOSE | CHOOSE | TELL },
+	{ MP_EV_ERROR, MP_READY, MP_FAILED, CHOOSE | UEVENT },
+	{ MP_EV_ERROR, MP_ASKED, MP_FAILED, CHOOSE | UEVENT },
+	{ MP_EV_ERROR, MP_ACTIVE, MP_FAILED, CLOSE | CHOOSE | UEVENT },
 	{ MP_EV_ERROR, MP_FAILED, MP_FAILED },
 	{ MP_EV_ERROR, MP_GONE, MP_GONE },
 
-	{ MP_EV_WELL, MP_OFF, MP_OFF },
-	{ MP_EV_WELL, MP_READY, MP_READY },
-	{ MP_EV_WELL, MP_ASKED, MP_ASKED },
-	{ MP_EV_WELL, MP_ACTIVE, MP_ACTIVE },
-	{ MP_EV_WELL, MP_FAILED, MP_READY, CHOOSE | TELL },
-	{ MP_EV_WELL, MP_GONE, MP_GONE },
+	{ MP_EV_HEALTHY, MP_OFF, MP_OFF },
+	{ MP_EV_HEALTHY, MP_READY, MP_READY },
+	{ MP_EV_HEALTHY, MP_ASKED, MP_ASKED },
+	{ MP_EV_HEALTHY, MP_ACTIVE, MP_ACTIVE },
+	{ MP_EV_HEALTHY, MP_FAILED, MP_READY, CHOOSE | UEVENT },
+	{ MP_EV_HEALTHY, MP_GONE, MP_GONE },
 
-	{ MP_EV_LEAVE, MP_OFF, MP_OFF },
-	{ MP_EV_LEAVE, MP_READY, MP_GONE, DRAIN | TELL },
-	{ MP_EV_LEAVE, MP_ASKED, MP_GONE, CHOOSE | DRAIN | TELL },
-	{ MP_EV_LEAVE, MP_ACTIVE, MP_GONE, CLOSE | CHOOSE | DRAIN | TELL },
-	{ MP_EV_LEAVE, MP_FAILED, MP_GONE, DRAIN | TELL },
-	{ MP_EV_LEAVE, MP_GONE, MP_GONE },
+	{ MP_EV_REMOVE, MP_OFF, MP_OFF },
+	{ MP_EV_REMOVE, MP_READY, MP_GONE, DRAIN | UEVENT },
+	{ MP_EV_REMOVE, MP_ASKED, MP_GONE, CHOOSE | DRAIN | UEVENT },
+	{ MP_EV_REMOVE, MP_ACTIVE, MP_GONE, CLOSE | CHOOSE | DRAIN | UEVENT },
+	{ MP_EV_REMOVE, MP_FAILED, MP_GONE, DRAIN | UEVENT },
+	{ MP_EV_REMOVE, MP_GONE, MP_GONE },
 
 	{ MP_EV_CLOSED, MP_OFF, MP_OFF },
 	{ MP_EV_CLOSED, MP_READY, MP_READY },
 	{ MP_EV_CLOSED, MP_ASKED, MP_ASKED },
 	{ MP_EV_CLOSED, MP_ACTIVE, MP_ACTIVE },
 	{ MP_EV_CLOSED, MP_FAILED, MP_FAILED },
-	{ MP_EV_CLOSED, MP_GONE, MP_OFF, TELL },
+	{ MP_EV_CLOSED, MP_GONE, MP_OFF, UEVENT },
 };
 
-static void row_name(const struct row *row, char *name)
+static void mp_test_row_name(const struct row *row, char *name)
 {
 	static const char * const events[MP_NR_EVENTS] = {
 		[MP_EV_JOIN] = "join",
@@ -100,8 +100,8 @@ static void row_name(const struct row *row, char *name)
 		[MP_EV_ACKNOWLEDGED] = "acknowledged",
 		[MP_EV_UNWILLING] = "unwilling",
 		[MP_EV_ERROR] = "error",
-		[MP_EV_WELL] = "well",
-		[MP_EV_LEAVE] = "leave",
+		[MP_EV_HEALTHY] = "healthy",
+		[MP_EV_REMOVE] = "remove",
 		[MP_EV_CLOSED] = "closed",
 	};
 
@@ -109,9 +109,9 @@ static void row_name(const struct row *row, char *name)
 		 mp_state_name(row->from));
 }
 
-KUNIT_ARRAY_PARAM(row, rows, row_name);
+KUNIT_ARRAY_PARAM(row, rows, mp_test_row_name);
 
-static void path_follows_its_table(struct kunit *test)
+static void mp_test_path_follows_its_table(struct kunit *test)
 {
 	const struct row *row = test->param_value;
 	const struct mp_rule *rule = mp_rule(row->from, row->event);
@@ -121,7 +121,7 @@ static void path_follows_its_table(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, rule->does, row->does);
 }
 
-static void every_state_and_event_once(struct kunit *test)
+static void mp_test_every_state_and_event_once(struct kunit *test)
 {
 	unsigned int seen[MP_NR_STATES][MP_NR_EVENTS] = { };
 	unsigned int i, state, event;
@@ -134,8 +134,8 @@ static void every_state_and_event_once(struct kunit *test)
 					    state, event);
 }
 
-/* I/O is taken after an acknowledgment only, and by who leaves that state no more. */
-static void only_the_acknowledged_admit(struct kunit *test)
+/* Only an acknowledgment makes a path active, and leaving that state always stops its I/O. */
+static void mp_test_only_acknowledged_paths_admit(struct kunit *test)
 {
 	const struct mp_rule *rule;
 	unsigned int state, event;
@@ -151,7 +151,7 @@ static void only_the_acknowledged_admit(struct kunit *test)
 	}
 }
 
-static void names(struct kunit *test)
+static void mp_test_state_names(struct kunit *test)
 {
 	KUNIT_EXPECT_STREQ(test, mp_state_name(MP_OFF), "off");
 	KUNIT_EXPECT_STREQ(test, mp_state_name(MP_READY), "ready");
@@ -162,10 +162,10 @@ static void names(struct kunit *test)
 }
 
 static struct kunit_case cases[] = {
-	KUNIT_CASE_PARAM(path_follows_its_table, row_gen_params),
-	KUNIT_CASE(every_state_and_event_once),
-	KUNIT_CASE(only_the_acknowledged_admit),
-	KUNIT_CASE(names),
+	KUNIT_CASE_PARAM(mp_test_path_follows_its_table, row_gen_params),
+	KUNIT_CASE(mp_test_every_state_and_event_once),
+	KUNIT_CASE(mp_test_only_acknowledged_paths_admit),
+	KUNIT_CASE(mp_test_state_names),
 	{ }
 };
 

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The target's reader of BTF: it finds members, and never reads beside what it
- * was given, whatever that is. KASAN sees to the latter.
+ * Tests for the target's BTF parser: it finds members, and never reads outside its input, even
+ * if the input is corrupt. KASAN checks the latter.
  */
 
 #include <kunit/test.h>
 #include <linux/prandom.h>
 
-/* It is in a module of its own otherwise. */
+/* This code is normally part of the other module. */
 #include "../target/types.c"
 
 #define ROUNDS 5000
 #define INFO(kind, parts) ((kind) << 24 | (parts))
 #define WITH_BIT_FIELDS BIT(31)
 
-/* Where the names are among the strings: those of a module follow the kernel's. */
+/* String offsets. The module's strings follow the kernel's. */
 #define KERNEL_NAMES "\0list\0next\0prev"
 #define MODULE_NAMES "req\0flag\0odd"
 enum { LIST = 1, NEXT = 6, PREV = 11, REQ = 16, FLAG = 20, ODD = 25 };
 
-/* One type of each kind that has a tail, and then a structure. */
+/* One type of each kind that has trailing data, followed by a structure. */
 static const u32 kernel_types[] = {
 	0, INFO(BTF_KIND_INT, 0), 4, 32,
 	0, INFO(BTF_KIND_ARRAY, 0), 0, 1, 1, 9,
@@ -45,8 +45,8 @@ struct blob {
 	size_t size;
 };
 
-static struct blob make_blob(struct kunit *test, const u32 *records, u32 records_size,
-			     const char *names, u32 names_size)
+static struct blob mp_test_make_blob(struct kunit *test, const u32 *records, u32 records_size,
+				     const char *names, u32 names_size)
 {
 	const struct btf_header header = {
 		.magic = BTF_MAGIC, .version = BTF_VERSION, .hdr_len = sizeof(header),
@@ -62,73 +62,73 @@ static struct blob make_blob(struct kunit *test, const u32 *records, u32 records
 	return blob;
 }
 
-static struct blob of_kernel(struct kunit *test)
+static struct blob mp_test_kernel_blob(struct kunit *test)
 {
-	return make_blob(test, kernel_types, sizeof(kernel_types), KERNEL_NAMES,
-			 sizeof(KERNEL_NAMES));
+	return mp_test_make_blob(test, kernel_types, sizeof(kernel_types), KERNEL_NAMES,
+				 sizeof(KERNEL_NAMES));
 }
 
-static void parse_both(struct kunit *test, struct types *kernel, struct types *module)
+static void mp_test_parse_both(struct kunit *test, struct types *kernel, struct types *module)
 {
-	struct blob blob = of_kernel(test);
+	struct blob blob = mp_test_kernel_blob(test);
 
-	KUNIT_ASSERT_EQ(test, types_parse(kernel, blob.data, blob.size, NULL), 0);
-	blob = make_blob(test, module_types, sizeof(module_types), MODULE_NAMES,
-			 sizeof(MODULE_NAMES));
-	KUNIT_ASSERT_EQ(test, types_parse(module, blob.data, blob.size, kernel), 0);
+	KUNIT_ASSERT_EQ(test, nvmet_mp_btf_parse(kernel, blob.data, blob.size, NULL), 0);
+	blob = mp_test_make_blob(test, module_types, sizeof(module_types), MODULE_NAMES,
+				 sizeof(MODULE_NAMES));
+	KUNIT_ASSERT_EQ(test, nvmet_mp_btf_parse(module, blob.data, blob.size, kernel), 0);
 }
 
-static void members_are_found(struct kunit *test)
+static void mp_test_members_are_found(struct kunit *test)
 {
 	struct types kernel, module;
 
-	parse_both(test, &kernel, &module);
-	KUNIT_EXPECT_EQ(test, types_offset(&kernel, "list", "next"), 0);
-	KUNIT_EXPECT_EQ(test, types_offset(&kernel, "list", "prev"), 8);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "list", "prev"), 8);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "req", "next"), 24);
+	mp_test_parse_both(test, &kernel, &module);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&kernel, "list", "next"), 0);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&kernel, "list", "prev"), 8);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "list", "prev"), 8);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "req", "next"), 24);
 }
 
-static void others_are_not(struct kunit *test)
+static void mp_test_missing_members(struct kunit *test)
 {
 	struct types kernel, module;
 
-	parse_both(test, &kernel, &module);
-	KUNIT_EXPECT_EQ(test, types_offset(&kernel, "req", "next"), -ENOENT);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "req", "prev"), -ENOENT);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "req", "nex"), -ENOENT);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "req", "flag"), -ENOENT);
-	KUNIT_EXPECT_EQ(test, types_offset(&module, "req", "odd"), -ENOENT);
+	mp_test_parse_both(test, &kernel, &module);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&kernel, "req", "next"), -ENOENT);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "req", "prev"), -ENOENT);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "req", "nex"), -ENOENT);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "req", "flag"), -ENOENT);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_offset(&module, "req", "odd"), -ENOENT);
 }
 
-static void what_is_cut_off_is_refused(struct kunit *test)
+static void mp_test_truncated_data_is_refused(struct kunit *test)
 {
-	struct blob blob = of_kernel(test);
+	struct blob blob = mp_test_kernel_blob(test);
 	struct btf_header *header = (void *)blob.data;
 	struct types types;
 	size_t size;
 
 	for (size = 0; size < blob.size; size++)
-		KUNIT_EXPECT_EQ(test, types_parse(&types, blob.data, size, NULL), -EINVAL);
+		KUNIT_EXPECT_EQ(test, nvmet_mp_btf_parse(&types, blob.data, size, NULL), -EINVAL);
 	header->type_len -= sizeof(u32);
-	KUNIT_EXPECT_EQ(test, types_parse(&types, blob.data, blob.size, NULL), -EINVAL);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_parse(&types, blob.data, blob.size, NULL), -EINVAL);
 	header->type_len += sizeof(u32);
 	header->str_len--;
-	KUNIT_EXPECT_EQ(test, types_parse(&types, blob.data, blob.size, NULL), -EINVAL);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_parse(&types, blob.data, blob.size, NULL), -EINVAL);
 }
 
-static void an_unknown_kind_is_refused(struct kunit *test)
+static void mp_test_an_unknown_kind_is_refused(struct kunit *test)
 {
 	static const u32 records[] = { 0, INFO(BTF_KIND_ENUM64 + 1, 0), 0 };
-	struct blob blob = make_blob(test, records, sizeof(records), "", 1);
+	struct blob blob = mp_test_make_blob(test, records, sizeof(records), "", 1);
 	struct types types;
 
-	KUNIT_EXPECT_EQ(test, types_parse(&types, blob.data, blob.size, NULL), -EINVAL);
+	KUNIT_EXPECT_EQ(test, nvmet_mp_btf_parse(&types, blob.data, blob.size, NULL), -EINVAL);
 }
 
-static void garbage_does_no_harm(struct kunit *test)
+static void mp_test_garbage_does_no_harm(struct kunit *test)
 {
-	struct blob good = of_kernel(test), bad = of_kernel(test);
+	struct blob good = mp_test_kernel_blob(test), bad = mp_test_kernel_blob(test);
 	unsigned int round, i, searched = 0;
 	struct rnd_state random;
 	struct types types;
@@ -139,9 +139,9 @@ static void garbage_does_no_harm(struct kunit *test)
 		for (i = 0; i <= round % 4; i++)
 			prandom_bytes_state(&random,
 					    &bad.data[prandom_u32_state(&random) % bad.size], 1);
-		if (types_parse(&types, bad.data, bad.size, NULL))
+		if (nvmet_mp_btf_parse(&types, bad.data, bad.size, NULL))
 			continue;
-		KUNIT_ASSERT_GE(test, types_offset(&types, "list", "prev"), -ENOENT);
+		KUNIT_ASSERT_GE(test, nvmet_mp_btf_offset(&types, "list", "prev"), -ENOENT);
 		searched++;
 	}
 	KUNIT_EXPECT_GT(test, searched, 0);
@@ -149,11 +149,11 @@ static void garbage_does_no_harm(struct kunit *test)
 }
 
 static struct kunit_case types_cases[] = {
-	KUNIT_CASE(members_are_found),
-	KUNIT_CASE(others_are_not),
-	KUNIT_CASE(what_is_cut_off_is_refused),
-	KUNIT_CASE(an_unknown_kind_is_refused),
-	KUNIT_CASE(garbage_does_no_harm),
+	KUNIT_CASE(mp_test_members_are_found),
+	KUNIT_CASE(mp_test_missing_members),
+	KUNIT_CASE(mp_test_truncated_data_is_refused),
+	KUNIT_CASE(mp_test_an_unknown_kind_is_refused),
+	KUNIT_CASE(mp_test_garbage_does_no_harm),
 	{ }
 };
 

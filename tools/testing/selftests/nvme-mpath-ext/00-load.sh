@@ -26,7 +26,7 @@ same "it is armed as soon as it is loaded" Y "$(cat $PARAMETERS/armed)"
 cat "${TYPES##*,}" >"$TMP/true"
 check "both are unloaded" rmmod nvmet-mpath-ext nvmet-tcp
 refused "it is not loaded without nvmet-tcp" insmod "$(modinfo -n nvmet-mpath-ext)" btf="$BASE$TMP/true"
-check "and the log says what to do" logged "there is no nvmet_tcp_install_queue: load nvmet-tcp first"
+check "and the log says what to do" logged "cannot find nvmet_tcp_install_queue: load nvmet-tcp first"
 cp "$TMP/true" "$TMP/types"
 check "modprobe brings that along" load_with "$TMP/types"
 falsify nvmet_subsys.lock moved
@@ -45,15 +45,15 @@ done
 like "nor where a field is missing" "$EINVAL" "$(load_falsified nvmet_sq.qid nameless 2>&1)"
 check "and the log names it" logged "the running kernel has no nvmet_sq.qid"
 like "nor without types" "$EINVAL" "$(load_with "$TMP/none" 2>&1)"
-check "and the log says what to do" logged "$TMP/none cannot be read"
+check "and the log says what to do" logged "cannot read $TMP/none"
 head -c 1000 "$TMP/true" >"$TMP/part"
 like "nor with a part of them" "$EINVAL" "$(load_with "$TMP/part" 2>&1)"
-check "and the log names the file" logged "$TMP/part is no BTF"
+check "and the log names the file" logged "$TMP/part is not valid BTF"
 if [ -n "${DNVME_BREAK_MODULES:-}" ]; then
 	check "somebody else changes the function that it hooks" \
 		insmod "$DNVME_BREAK_MODULES/break-activation/hook-taker.ko"
 	like "then it is not loaded" "$EBUSY" "$(modprobe nvmet-mpath-ext 2>&1)"
-	check "and the log says why" logged "cannot be hooked (-16): is it used by a livepatch"
+	check "and the log says why" logged "(-16): check that no livepatch"
 	check "the other one lets go" rmmod hook-taker
 fi
 like "nobody can tell it that it is armed" "$EINVAL" "$(modprobe nvmet-mpath-ext armed=1 2>&1)"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# A host that connects anew is served only when nothing of its old connection is under way: what it
+# A host that connects anew is served only when nothing of its old connection is in progress: what it
 # sends again would be overtaken by its own first copy. Without the module it is served at once.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/lib.sh
@@ -52,7 +52,7 @@ check "a target and its host" target /dev/mapper/slow
 # The target of 6.1 waits for connections that have ended, but not for those that it thinks well.
 if [[ $(uname -r) != 6.1.* ]]; then
 	check "the module is unloaded" wait_for rmmod_quietly
-	check "a write is under way" stuck_write
+	check "a write is in flight" stuck_write
 	reset
 	check "the host is served all the same" wait_for made
 	check "and the write ends" end_write
@@ -60,15 +60,15 @@ if [[ $(uname -r) != 6.1.* ]]; then
 	check "the module is loaded" modprobe nvmet-mpath-ext
 fi
 
-check "a write is under way" stuck_write
+check "a write is in flight" stuck_write
 reset
-check "the host connects anew" wait_for logged "host $HOST_NQN connects anew to $NQN"
+check "the host connects anew" wait_for logged "host $HOST_NQN reconnects to $NQN"
 same "and waits" 0 "$(made)"
 check "the port is closed and opened again meanwhile" reopen_port
 mark
-check "the host connects anew" wait_for logged "host $HOST_NQN connects anew to $NQN"
+check "the host connects anew" wait_for logged "host $HOST_NQN reconnects to $NQN"
 check "until it is told that the target is busy" wait_for logged "failed to install queue 0"
-same "for as long as the write is under way" 0 "$(made)"
+same "for as long as the write is in flight" 0 "$(made)"
 check "the write ends" end_write
 check "and the host is served" wait_for made
 wait
@@ -90,9 +90,9 @@ refused "the same host, from another address, would not be ordered with it" \
 check "as the log says" logged "host $HOST_NQN is refused at $NQN"
 check "another host connects" connect "$OTHER_NQN" "$OTHER_ID"
 same "and is served" 1 "$(made)"
-refused "neither has ended a connection" logged "connects anew"
+refused "neither has ended a connection" logged "reconnects to"
 check "the same once more" connect "$OTHER_NQN" "$OTHER_ID" ,duplicate_connect
-check "ends the one before" logged "host $OTHER_NQN connects anew to $NQN"
+check "ends the one before" logged "host $OTHER_NQN reconnects to $NQN"
 nvme disconnect -n "$NQN" >/dev/null
 check "without a connection a host may come from another address" \
 	wait_for connect "$OTHER_NQN" "$OTHER_ID" ,host_traddr=127.0.0.2

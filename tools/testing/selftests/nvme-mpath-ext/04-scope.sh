@@ -21,7 +21,7 @@ MODEL=dnvme2 check "a subsystem of other software, and its host" target
 same "the command is unknown there" "0x4001 0 0" "$(sna 1 0)"
 check "the host may connect from a second address" connect_again ,host_traddr=127.0.0.2
 check "and twice from the same address" connect_again
-refused "no connection was ended" logged "connects anew"
+refused "no connection was ended" logged "reconnects to"
 cat "$NVMET/subsystems/$NQN/attr_model" >/dev/null
 same "the host is not listed" "" "$(cat $HOSTS)"
 exec {eviction}>$HOSTS

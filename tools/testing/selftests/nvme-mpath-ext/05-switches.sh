@@ -18,7 +18,7 @@ hooks_work() {
 	local eviction
 	like "$1: the command is known" "^0x783 " "$(sna 1 0)"
 	raw_host "$HOST_NQN" 0 4420
-	check "$1: a new connection ends the old one" logged "host $HOST_NQN connects anew"
+	check "$1: a new connection ends the old one" logged "host $HOST_NQN reconnects"
 	end_raw_hosts
 	nvme disconnect -n "$NQN" >/dev/null
 	host_connects >/dev/null
@@ -48,7 +48,7 @@ set_to $KPROBES 1
 
 check "without the module ftrace can be disabled" eval "rmmod $MODULE && set_to $FTRACE 0"
 refused "then the module is not loaded" modprobe "$MODULE"
-check "and the log says why" logged "or is kernel.ftrace_enabled 0?"
+check "and the log says why" logged "and that kernel.ftrace_enabled is 1"
 set_to $FTRACE 1
 check "with ftrace it is" modprobe "$MODULE"
 

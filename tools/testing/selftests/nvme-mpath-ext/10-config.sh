@@ -49,7 +49,7 @@ refused "a name of 64 bytes is refused" mkdir "$HEADS/$(printf '%064d' 0)"
 same "defaults" \
 	"0 none  active-standby none 60000 0 10 1000 manual 10000 3000 0xfe 0x0000000000000000 0 none" \
 	"$(for file in enable disk uuid policy activation activation_timeout_ms queue_timeout_ms \
-		max_tries failover_interval_ms failback failback_delay_ms silence_timeout_ms opcode pr_key epoch \
+		max_tries failover_interval_ms failback failback_delay_ms heartbeat_timeout_ms opcode pr_key epoch \
 		active_path; do
 		cat "$HEADS/h/$file"
 	done | paste -sd ' ')"
@@ -74,8 +74,8 @@ refuses h/failback EINVAL "" auto 1
 takes h/failback automatic
 refuses h/failback_delay_ms EINVAL "" 86400001
 takes h/failback_delay_ms 0
-refuses h/silence_timeout_ms EINVAL "" -1 3600001
-takes h/silence_timeout_ms 0
+refuses h/heartbeat_timeout_ms EINVAL "" -1 3600001
+takes h/heartbeat_timeout_ms 0
 refuses h/opcode EINVAL "" 0xbf 0x100 0
 takes h/opcode 192 0xc0
 takes h/opcode 0xfe
@@ -113,10 +113,10 @@ takes h/paths/a/device /dev/null
 refuses h/paths/a/enable ENOTBLK 1
 takes h/paths/a/device /dev/mapper/a
 refuses h/paths/a/enable EBADSLT 1
-check "the log says why" logged "does not tell its identity"
+check "the log says why" logged "does not report an identity"
 takes h/paths/a/uuid "$OTHER"
 refuses h/paths/a/enable EXDEV 1
-check "the log has both" logged "is $OTHER, but the head is $UUID"
+check "the log has both" logged "has identity $OTHER, but the head's uuid is $UUID"
 takes h/uuid ""
 takes h/paths/a/uuid "$UUID"
 takes h/paths/a/enable 1
@@ -125,11 +125,11 @@ same "it is ready" ready "$(cat "$HEADS/h/paths/a/state")"
 takes h/paths/b/device /dev/mapper/b
 takes h/paths/b/uuid "$OTHER"
 refuses h/paths/b/enable EXDEV 1
-check "the log has both" logged "is $OTHER, but the head's first path is $UUID"
+check "the log has both" logged "has identity $OTHER, but the head's identity is $UUID"
 takes h/paths/b/uuid "$UUID"
 takes h/paths/b/device /dev/nullb1
 refuses h/paths/b/enable EFBIG 1
-check "the log has both" logged "nullb1 has blocks of 4096 bytes, but the head of 512"
+check "the log has both" logged "nullb1 has a block size of 4096 bytes, but the head uses 512"
 takes h/paths/b/device /dev/mapper/a
 refuses h/paths/b/enable EBUSY 1
 refuses h/paths/a/device EBUSY /dev/mapper/b

@@ -90,5 +90,5 @@ mend_lane a
 check "it gets one path again" put h/paths/a enable=1
 break_lane a
 check "which breaks just before it is enabled: that waits for no scan" \
-	timeout "$DNVME_PATIENCE" sh -c "echo 1 >$HEADS/h/enable"
+	timeout "$DNVME_WAIT_LIMIT" sh -c "echo 1 >$HEADS/h/enable"
 end

@@ -56,12 +56,12 @@ put h/paths/b device="$(namespace_through "${PORT[b]}")"
 if grep -qw nvme_get_unique_id /proc/kallsyms; then
 	put h/paths/a uuid="$UUID"
 	refused "a statement that does not agree with the device" put h/paths/a enable=1
-	check "the log has both" logged "is $NGUID, but its stated uuid is $UUID"
+	check "the log has both" logged "has identity $NGUID, but the path's uuid is $UUID"
 	put h/paths/a uuid=
 	check "without it the device is taken" put h/paths/a enable=1
 else
 	refused "a namespace that tells nothing in this kernel" put h/paths/a enable=1
-	check "the log says what to do" logged "does not tell its identity; state it in uuid"
+	check "the log says what to do" logged "does not report an identity; set the path's uuid attribute"
 	for side in a b; do put "h/paths/$side" uuid="$NGUID"; done
 	check "with a statement it is taken" put h/paths/a enable=1
 fi
@@ -70,7 +70,7 @@ check "so is the other" put h/paths/b enable=1
 lane other
 put h/paths/other device=/dev/mapper/other uuid="$EUI64"
 refused "another identity is refused" put h/paths/other enable=1
-check "the log has both" logged "is $EUI64, but "
+check "the log has both" logged "has identity $EUI64, but "
 check "the head starts" start_head h
 same "on a" a "$(of h active_path)"
 check "it serves I/O" write_block "$DISK" 3 x

@@ -23,10 +23,10 @@ begin
 : >"$TRACING/trace"
 echo 1 | tee "$EVENT/enable" >"$TRACING/tracing_on"
 check "a head with two paths" two_lanes h
-check "its paths are probed" wait_for workqueue_of mp_check_follow
+check "its paths are probed" wait_for workqueue_of mp_update_disk_work
 echo 0 | tee "$EVENT/enable" >"$TRACING/tracing_on"
-check "the partition scan cannot block a failover" apart scan mp_failover_work
-check "nor the probe that finds a path for it" apart scan mp_probe_work
+check "the partition scan cannot block a failover" apart mp_head_scan_work mp_failover_work
+check "nor the probe that finds a path for it" apart mp_head_scan_work mp_probe_work
 check "a probe of a hung path cannot block a failover" apart mp_probe_work mp_failover_work
-check "nor can a change of the limits" apart mp_check_follow mp_failover_work
+check "nor can a change of the limits" apart mp_update_disk_work mp_failover_work
 end

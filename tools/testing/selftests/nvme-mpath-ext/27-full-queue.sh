@@ -41,7 +41,7 @@ check "the user wants the standby" put h active_path=b
 check "the head asks for it" wait_for has_tried
 trace_head 0
 check "its command passes the others" is_held b
-let_go b
+end_hold b
 wait "${OTHERS[@]}"
 is_held b || end
 check "the standby becomes the active path" wait_for reads get h active_path b

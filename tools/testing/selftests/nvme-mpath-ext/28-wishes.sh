@@ -32,8 +32,8 @@ check "a is lost" cut_target a
 check "b is asked again" wait_for is_held b
 same "and that is not" 0 "$(last "$ACTIVATE" b 3)"
 end_agent KILL
-let_go a
-let_go b
+end_hold a
+end_hold b
 link_target a
 check "the keeper is willing" keeper
 check "the head is up again" wait_for is_up h
@@ -46,9 +46,9 @@ check "then the first one again" put h active_path="$first"
 check "which is lost" cut_target "$first"
 check "as the head notices" wait_for path_is h "$first" failed
 hold "$first"
-let_go "$other"
+end_hold "$other"
 check "the other one serves" wait_for is_active h "$other"
 check "the first one is well again, and left alone" wait_for is_left_alone "$first"
 same "so the other one still serves" "$other" "$(of h active_path)"
-let_go "$first"
+end_hold "$first"
 end

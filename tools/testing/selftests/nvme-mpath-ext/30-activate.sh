@@ -38,7 +38,7 @@ put h/paths/a device="$(namespace a)" uuid="$UUID" priority=10
 leg 7 "$SIZE_MIB"
 put h/paths/x device=/dev/nullb7 uuid="$UUID"
 refused "a device that is no namespace is refused" put h/paths/x enable=1
-check "and the log says why" logged "this is no namespace of the NVMe host: use another activation"
+check "and the log says why" logged "not an NVMe namespace: use another activation"
 
 # The right places of other fields: the queue of connects and the tags of I/O also belong together.
 for wrong in nvme_ctrl.admin_q=64 nvme_ctrl.admin_q=4088 nvme_ctrl.admin_tagset=96 \

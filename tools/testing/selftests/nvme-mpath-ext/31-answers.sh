@@ -35,8 +35,8 @@ end_agent
 
 for words in "status=0x4782 state=1 epoch=9:stale epoch" \
 	"status=0x784 state=1:the previous owner is not fenced" \
-	"status=6 state=0:the target failed the command" "status=0x4001 state=0:does not know the command" \
-	"status=0 state=1:an answer against the specification"; do
+	"status=6 state=0:the target failed the command" "status=0x4001 state=0:does not support the command" \
+	"status=0 state=1:the reply violates the specification"; do
 	# shellcheck disable=SC2086 # several words
 	keeper ${words%%:*}
 	check "${words#*:}: b is asked" wait_for asked "$ACTIVATE" b

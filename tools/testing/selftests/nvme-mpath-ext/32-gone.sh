@@ -14,7 +14,7 @@ waiting_head() {
 
 begin
 check "two targets and their host" two_targets
-# Neither end is to lose its patience.
+# Neither end may time out.
 echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 echo 600000 >/sys/module/nvme_mpath_ext/parameters/command_timeout_ms
 keeper
@@ -40,8 +40,8 @@ UNLOADING=$!
 check "the agent is killed" end_agent KILL
 check "then the module can go" wait "$UNLOADING"
 check "each block holds what was acknowledged last" stamps_are_right
-let_go a
-let_go b
+end_hold a
+end_hold b
 modprobe nvme-mpath-ext command_timeout_ms=600000
 
 keeper delay=600

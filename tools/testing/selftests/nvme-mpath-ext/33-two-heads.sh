@@ -24,7 +24,7 @@ a_is_ready() { wait_for reads path_state "h$1/paths/a" ready; }
 b_is_ready() { wait_for reads path_state "h$1/paths/b" ready; }
 
 with_a_alone() {
-	make_head "h$1" activation=nvme silence_timeout_ms=0 activation_timeout_ms=600000 &&
+	make_head "h$1" activation=nvme heartbeat_timeout_ms=0 activation_timeout_ms=600000 &&
 		add_path "h$1" a "$(namespace a "$1")"
 }
 lines_up() { put "h$1" enable=1 && wait_for path_is "h$1" a asked; }
@@ -68,7 +68,7 @@ check "two more have a path there" eval "with_a_alone 2 && with_a_alone 3"
 sleep $((PROBE_TIMEOUT_S + 2))
 same "a probe that only stood in line fails no path" ready "$(path_state h2/paths/a)"
 check "they wait for their turn" eval "lines_up 2 && lines_up 3"
-let_go a
+end_hold a
 check "all of them come up" each is_up_one
 same "first come, first served" "1 2 3" "$(sed -n "s/^\([0-9]*\) $ACTIVATE .*/\1/p" "$TMP/agent" | xargs)"
 check "the timeline has the first command before the last head came" \

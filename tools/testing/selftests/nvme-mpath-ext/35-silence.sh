@@ -23,7 +23,7 @@ patient_host() {
 
 other_head() {
 	wait_for namespace_is_there a 2 || return 1
-	make_head g activation=nvme silence_timeout_ms=0 && add_path g a "$(namespace a 2)" &&
+	make_head g activation=nvme heartbeat_timeout_ms=0 && add_path g a "$(namespace a 2)" &&
 		put g enable=1
 }
 
@@ -31,7 +31,7 @@ begin
 modprobe nf_tables || skip "this kernel has no packet filter"
 check "two targets and their host, which is patient" patient_host
 check "the gates have a keeper" keeper
-command_head h 1 silence_timeout_ms=4000
+command_head h 1 heartbeat_timeout_ms=4000
 check "the head is up" start_head h
 check "a is active" wait_for is_active h a
 check "b is well" wait_for path_is h b ready
@@ -45,7 +45,7 @@ check "where its command waits" wait_for is_held a 2
 
 check "a falls silent" "$HERE/silence" "${PORT[a]}"
 # Its answer gets nowhere; but the target cannot end a connection while it has the command.
-let_go a
+end_hold a
 check "b is active" wait_for is_active h b
 same "because of an error" error "$(failover h 2)"
 check "a speaks again" "$HERE/silence" end
@@ -56,7 +56,7 @@ put h activation_timeout_ms=3600000
 hold a
 check "the user wants a, whose activation waits" wait_for ask_for a
 check "a falls silent again" "$HERE/silence" "${PORT[a]}"
-let_go a
+end_hold a
 check "b is active again" wait_for is_active h b
 check "a speaks again" "$HERE/silence" end
 check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right

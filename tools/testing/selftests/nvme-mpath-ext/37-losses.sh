@@ -54,7 +54,7 @@ check "the gates have a keeper again" keeper
 check "the write ends well" wait "$WRITER"
 same "it is on the disk" y "$(read_letter /dev/nullb0 "$FAR")"
 
-# Only the head loses its patience: the success does reach the host.
+# Only the head times out: the success does reach the host.
 echo 600000 >/sys/module/nvmet_mpath_ext/parameters/answer_ms
 echo 600000 >/sys/module/nvme_mpath_ext/parameters/command_timeout_ms
 first=$(of h active_path)
@@ -67,7 +67,7 @@ check "the head gives it up and goes back" wait_for is_active h "$first"
 check "a write goes through there" write_block "$DISK" "$FAR" z
 before=$(activations)
 epoch=$(of h epoch)
-let_go "$late"
+end_hold "$late"
 check "now the activation succeeds, and fences the path in use" \
 	wait_for grep -q "owner 1 $late $((epoch + 1))" "$TMP/agent"
 same "the write is read again" z "$(read_letter "$DISK" "$FAR")"

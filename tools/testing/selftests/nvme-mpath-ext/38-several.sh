@@ -13,7 +13,7 @@ letters() { echo "$(read_letter /dev/nullb0 1)$(read_letter /dev/nullb0 2)"; }
 
 # lose_while_joining HOW: of two active paths through a one is lost, while b is asked and answers so.
 lose_while_joining() {
-	make_head h activation=nvme policy=round-robin silence_timeout_ms=0 \
+	make_head h activation=nvme policy=round-robin heartbeat_timeout_ms=0 \
 		activation_timeout_ms=3600000 failover_interval_ms=3600000
 	add_path h a "$(namespace a 1)" && add_path h c "$(namespace a 2)"
 	check "a head with two active paths" eval "start_head h && wait_for has_names h 2"
@@ -34,7 +34,7 @@ lose_while_joining "is in progress for ever"
 hold b
 keeper
 lose_while_joining "does not answer"
-let_go b
+end_hold b
 
 check "both can be written to" eval "open_side a && open_side b"
 

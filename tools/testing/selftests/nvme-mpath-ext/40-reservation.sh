@@ -90,7 +90,7 @@ like "but cannot reserve what the head has" "^status" "$(pr c reserve "$STRANGER
 same "it takes it by force" ok "$(pr c preempt "$STRANGER" $((KEY)) 1)"
 same "then a write fails" "$CONFLICT" "$(write_error "$DISK" 3 y)"
 check "the user wants a" put h active_path=a
-check "it is refused" wait_for logged "somebody holds a reservation under another key than $KEY"
+check "it is refused" wait_for logged "the device is reserved with a key other than $KEY"
 in_background write_block "$DISK" 4 z
 WRITER=${PIDS[-1]}
 check "a write waits" wait_for queues h 1

@@ -38,7 +38,7 @@ check "the active path is cut" cut_group "$first"
 same "the user writes on under the reservation" ok "$(write_error "$DISK" 3 x)"
 same "on the other path" "$second" "$(of u active_path)"
 same "the key is changed meanwhile" ok "$(users register 2 1)"
-check "the log says who has missed that" logged "path $first has missed a registration"
+check "the log says who has missed that" logged "path $first missed a key registration"
 check "that one comes back" open_group "$first"
 check "and is well" wait_for path_is u "$first" ready
 same "the user repeats it" ok "$(users register 1 1)"

@@ -24,7 +24,7 @@ from keeper import NVMET, PORT, PORTS
 HERE = Path(__file__).resolve().parent
 HEADS = Path("/sys/kernel/config/nvme_mpath_ext")
 WRITES_BETWEEN = 20
-PATIENCE = float(os.environ["DNVME_PATIENCE"])
+WAIT_LIMIT = float(os.environ["DNVME_WAIT_LIMIT"])
 LINGER_MS = 40
 
 
@@ -88,7 +88,7 @@ class Rounds:
             link.unlink()
 
     def await_(self, what: str, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + WAIT_LIMIT
         while not condition():
             self.arrivals.take()
             if self.arrivals.early:

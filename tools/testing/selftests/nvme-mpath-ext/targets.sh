@@ -113,7 +113,7 @@ remove_target() {
 
 # command_head NAME [NUMBER [ATTRIBUTE=VALUE...]]: over namespace NUMBER of both; a is preferred.
 command_head() {
-	make_head "$1" activation=nvme silence_timeout_ms=0 "${@:3}" &&
+	make_head "$1" activation=nvme heartbeat_timeout_ms=0 "${@:3}" &&
 		add_path "$1" a "$(namespace a "${2:-1}")" priority=10 &&
 		add_path "$1" b "$(namespace b "${2:-1}")"
 }
@@ -131,9 +131,9 @@ keeper() {
 	run_agent "$HERE/keeper.py" holds="$TMP" "$@"
 }
 
-# hold SIDE: its activations wait at the keeper, from now until let_go SIDE.
+# hold SIDE: its activations wait at the keeper, from now until end_hold SIDE.
 hold() { : >"$TMP/hold-$1"; }
-let_go() { rm "$TMP/hold-$1"; }
+end_hold() { rm "$TMP/hold-$1"; }
 # is_held SIDE [NUMBER]: one has come since, for that namespace.
 is_held() { grep -q "held $1${2:-1}" "$TMP/agent"; }
 # ask_for SIDE: until one has, for head h. A path that seems well may not know yet that its connection was cut.
