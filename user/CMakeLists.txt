@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
 
-# The version stands in VERSION at the top of the tree and nowhere else.
+# The file VERSION at the top of the tree is the only source of the version.
 file(STRINGS ${CMAKE_CURRENT_SOURCE_DIR}/../VERSION dnvme_version REGEX "^[0-9]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
              ${CMAKE_CURRENT_SOURCE_DIR}/../VERSION)
@@ -13,13 +13,24 @@ include(DnvmeCompiler)
 include(DnvmeDependencies)
 include(DnvmeTargets)
 
-# What the kernel modules say; in the words of the kernel's own headers.
+# The user-space API of the kernel modules.
 add_library(dnvme_uapi INTERFACE)
 target_include_directories(dnvme_uapi INTERFACE ${PROJECT_SOURCE_DIR}/../include/uapi)
 
 add_subdirectory(proto)
-dnvme_add_folders(${CMAKE_CURRENT_SOURCE_DIR} lib/base lib/model lib/plan lib/plan/placement
-                  lib/store lib/sys lib/scrub dnvmed dnvmectl)
+# The components, lowest layer first. A component can use only those before it.
+foreach(folder
+        lib/base lib/model lib/placement lib/scheduler lib/store
+        lib/plan/state lib/plan/layers lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
+        lib/sys/os lib/sys/transport lib/sys/dm lib/sys/nvmet lib/sys/backend lib/sys/nvme_host
+        lib/sys/blockdev lib/sys/executor
+        lib/sim lib/scrub lib/client
+        dnvmed/runtime dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors dnvmed/ha
+        dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations dnvmed/core dnvmed/api dnvmed
+        dnvmectl/output dnvmectl/cli dnvmectl/commands dnvmectl)
+    add_subdirectory(${folder})
+endforeach()
+
 if(BUILD_TESTING)
     add_subdirectory(../tools/testing/cluster/torture torture)
     add_subdirectory(../tools/testing/cluster/daemons test-daemons)

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# Completion of dnvmectl for bash; installed as /usr/share/bash-completion/completions/dnvmectl.
+# Bash completion for dnvmectl, installed as /usr/share/bash-completion/completions/dnvmectl.
 
 # Verbs of a noun.
 _dnvmectl_verbs() {
 	case $1 in
-	node) echo "create add list show set maintenance drain fill delete remove" ;;
+	node) echo "create add list show set maintenance drain rebalance delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
 	volume) echo "create list show attach detach activate failover set rename resize scrub repair delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
@@ -20,9 +20,9 @@ _dnvmectl_verbs() {
 }
 
 _dnvmectl_head_settings="--activation-timeout-ms --queue-timeout-ms --max-tries --failover-interval-ms \
-	--silence-timeout-ms --failback --no-failback --failback-delay-ms --opcode --pr-key"
+	--heartbeat-timeout-ms --failback --no-failback --failback-delay-ms --opcode --pr-key"
 
-# Options of a verb, "NOUN VERB", and those that every verb takes.
+# Prints the options of the command "NOUN VERB" and the global options.
 _dnvmectl_options() {
 	case $1 in
 	node\ create | node\ add) echo "--portal --label --dry-run" ;;
@@ -47,7 +47,7 @@ _dnvmectl_options() {
 	volume\ scrub) echo "--rate --every --cancel --wait --dry-run" ;;
 	volume\ repair) echo "--disk --parity --wait --yes --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
-	node\ drain | node\ fill) echo "--cancel --dry-run" ;;
+	node\ drain | node\ rebalance) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
 	events) echo "--follow" ;;
 	status) echo "--check" ;;
@@ -63,19 +63,19 @@ _dnvmectl_options() {
 	echo "--help --version --output --no-headers --quiet --verbose --socket --timeout"
 }
 
-# Names of all objects of a kind, from the daemon that the line names; none if it does not answer.
+# Prints the names of all objects of one kind, or nothing if the daemon is unreachable.
 _dnvmectl_names() {
 	dnvmectl -q "$1" list --timeout 2 "${socket[@]}" 2>/dev/null
 }
 
-# What stands in the place of an argument: $1 is "NOUN VERB", $2 counts the arguments before it.
+# Prints the candidates for an argument. $1 is "NOUN VERB"; $2 is the argument's index, from 0.
 _dnvmectl_arguments() {
 	case "$1 $2" in
 	*\ attach\ 0 | *\ detach\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
 		volume\ scrub\ 0 | volume\ repair\ 0 | \
 		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
-	node\ maintenance\ 0 | node\ drain\ 0 | node\ fill\ 0) _dnvmectl_names node ;;
+	node\ maintenance\ 0 | node\ drain\ 0 | node\ rebalance\ 0) _dnvmectl_names node ;;
 	node\ maintenance\ 1) echo "on off" ;;
 	disk\ replace\ [01]) _dnvmectl_names disk ;;
 	path\ list\ * | path\ *\ 0) _dnvmectl_names head ;;
@@ -89,7 +89,7 @@ _dnvmectl_arguments() {
 	esac
 }
 
-# What may follow an option that takes a value.
+# Prints the candidates for the value of an option.
 _dnvmectl_values() {
 	case $1 in
 	-o | --output) echo "table json" ;;
@@ -110,7 +110,7 @@ _dnvmectl_takes_value() {
 		--redundancy | --chunk | --actives | --mode | --standbys | --standby-nodes | --controller | \
 		--controllers | --retries | --nqn | --identity | --activation | \
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
-		--failover-interval-ms | --silence-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
+		--failover-interval-ms | --heartbeat-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
 		--add-portal | --remove-portal | \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/output/text.h"
 #include "dnvmectl/run.h"
-#include "dnvmectl/text.h"
 
 int main(int argc, char** argv) {
     dnvme::ctl::use_utf8();

@@ -3,15 +3,16 @@
 
 #include <fmt/format.h>
 
-#include "dnvmectl/command_line.h"
-#include "dnvmectl/exit_code.h"
-#include "dnvmectl/usage.h"
+#include "dnvmectl/cli/usage.h"
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/output/exit_code.h"
 
 namespace dnvme::ctl {
 
 namespace {
 
-/// To the API nothing means "as usual": a variable that is not set would choose this node's disk.
+/// The API treats an empty string as the default, so an unset shell variable could select the wrong
+/// object, such as a disk of the local node.
 void refuse_empty(int argc, const char* const* argv) {
     for (int i = 1; i < argc; ++i) {
         if (*argv[i] == '\0') {
@@ -22,7 +23,7 @@ void refuse_empty(int argc, const char* const* argv) {
 }
 
 Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
-    auto client = Client::connect(line.options);
+    auto client = Client::connect(line.options.socket, line.options.timeout);
     if (!client) {
         return tl::unexpected(client.error());
     }
@@ -30,7 +31,7 @@ Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
     Session session{line.options, streams, *client, *formatter};
     Status done = line.run(session);
     if (done && !streams.out.flush()) {
-        return fail(Code::internal, "it was done, but standard output cannot be written to");
+        return fail(Code::internal, "the command succeeded, but writing to standard output failed");
     }
     return done.map([&] { return session.exit_code; });
 }
@@ -38,7 +39,7 @@ Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
 }  // namespace
 
 int run_command(int argc, const char* const* argv, const Streams& streams) {
-    CLI::App app("Manages dnvme, a block store for NVMe.", "dnvmectl");
+    CLI::App app("Manage dnvme, a distributed NVMe block store", "dnvmectl");
     CommandLine line;
     build(app, line);
     try {

@@ -11,36 +11,37 @@
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
-#include "archive.h"
+#include "api/service.h"
 #include "base/log.h"
 #include "base/whole_file.h"
-#include "daemon.h"
-#include "instance_lock.h"
-#include "memory_protection.h"
-#include "open_store.h"
-#include "options.h"
-#include "service.h"
-#include "sys/executor.h"
-#include "watchdog.h"
+#include "cluster/archive.h"
+#include "cluster/open_store.h"
+#include "core/daemon.h"
+#include "runtime/instance_lock.h"
+#include "runtime/memory_protection.h"
+#include "runtime/options.h"
+#include "runtime/watchdog.h"
+#include "sim/sim.h"
+#include "sys/executor/executor.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
 constexpr const char* kNodeLock = "/run/dnvme/dnvmed.lock";
-/// There from `dnvmed --halt` until the next boot.
+/// `dnvmed --halt` creates this file. It exists until the next boot.
 constexpr const char* kHalted = "/run/dnvme/halted";
-/// Store and socket are nobody else's business; the socket's group is let in afterwards.
+/// Keeps the store and the socket private. The socket's group gets access later.
 constexpr mode_t kUmask = 0077;
-/// How long clients may go on reading the end of what they asked for.
+/// The time that clients get at shutdown to read their remaining responses.
 constexpr std::chrono::seconds kGrace{2};
 
-/// The directory of a file of ours, in case nobody (systemd, say) made it.
+/// Creates the parent directory of @p file, in case systemd has not done so.
 Status make_directory_of(const std::string& file) {
     std::error_code error;
     std::filesystem::create_directories((std::filesystem::path(".") / file).parent_path(), error);
     if (error) {
-        return fail_errno(error.value(), fmt::format("make the directory of {}", file));
+        return fail_errno(error.value(), fmt::format("create the directory of {}", file));
     }
     return {};
 }
@@ -60,7 +61,7 @@ Status make_directories(const Config& config, std::vector<std::string> files) {
     return {};
 }
 
-/// One daemon a socket, and one a machine that is not simulated.
+/// Allows one daemon per socket, and one per machine unless it is simulated.
 std::vector<std::string> lock_files(const Config& config, bool simulate) {
     if (simulate) {
         return {config.socket + ".lock"};
@@ -77,8 +78,8 @@ Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread
     }
     thread.post([&daemon] { daemon.start(); });
     const Status ended = thread.run();
-    spdlog::info("stopping; what was built stays and goes on serving");
-    tell_of_stop();
+    spdlog::info("stopping; the kernel devices remain and continue to serve I/O");
+    notify_stopping();
     daemon.stop();
     (*server)->Shutdown(std::chrono::system_clock::now() + kGrace);
     (*server)->Wait();
@@ -128,7 +129,7 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
     return serve_until_stopped(daemon, archive, **thread, config.socket);
 }
 
-/// Needs neither configuration nor store: either may be what is wrong with the node.
+/// Uses neither the configuration nor the store, because either may be broken.
 Status halt() {
     const auto lock =
         make_directory_of(kNodeLock).and_then([] { return take_instance_lock(kNodeLock); });
@@ -161,7 +162,7 @@ int start(int argc, char** argv, const Surroundings& surroundings) {
         return report({Code::invalid, config.error().message()});
     }
     if (options.check_config) {
-        fmt::print("the configuration is fine\n");
+        fmt::print("the configuration is valid\n");
         return 0;
     }
     const auto unprotected =
@@ -172,9 +173,9 @@ int start(int argc, char** argv, const Surroundings& surroundings) {
     for (const Error& error : unprotected) {
         spdlog::warn("{}; I/O may hang when this node runs out of memory", error.message());
     }
-    // Debian builds Abseil so that each lock inside gRPC searches a graph of all the others.
+    // Debian builds Abseil with deadlock detection, which makes every lock in gRPC search a graph.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-    // A client that goes away while it is written to is no reason to die.
+    // A client that disconnects during a write must not kill the daemon.
     std::signal(SIGPIPE, SIG_IGN);
     const Status ran = run(*config, options.simulate, surroundings);
     end_log();

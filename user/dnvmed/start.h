@@ -6,20 +6,20 @@
 
 #include "base/result.h"
 #include "store/store.h"
-#include "sys/doors.h"
+#include "sys/backend/backend.h"
 
 namespace dnvme::daemon {
 
-/// What builds for tests have otherwise.
+/// The dependencies that test builds replace.
 struct Surroundings {
-    /// Of this machine.
+    /// Opens the kernel backend of this machine.
     std::function<Result<std::unique_ptr<sys::Kernel>>()> open_kernel = sys::open_kernel;
-    /// Makes of the store that is configured what the daemon uses.
+    /// Wraps the configured store before the daemon uses it.
     std::function<std::unique_ptr<store::Store>(std::unique_ptr<store::Store>)> wrap_store =
         std::identity();
 };
 
-/// What dnvmed(8) does, from its arguments to its exit status.
+/// The main function of dnvmed(8). Returns the exit status.
 int start(int argc, char** argv, const Surroundings& surroundings = {});
 
 }  // namespace dnvme::daemon

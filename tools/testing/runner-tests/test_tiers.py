@@ -55,14 +55,14 @@ def fixture_tiers() -> dict[str, str]:
 def test_ci_has_the_essential_cluster_tests(tiers: dict[str, str]) -> None:
     for name in ("test_volume.VolumeTest.test_only_attached_hosts_connect",
                  "test_member.MemberTest.test_member_is_lost_and_comes_back",
-                 "test_handover.NodeLossTest.test_owner_is_lost_with_a_copy",
+                 "test_owner_change.NodeLossTest.test_owner_is_lost_with_a_copy",
                  "test_unfenced.FencedTest.test_old_writes_do_not_land",
                  "test_unfenced.UnfencedTest.test_old_writes_land"):
         assert tiers[name] == "check"
 
 
 def test_every_test_file_is_in_a_step(tiers: dict[str, str]) -> None:
-    files = {path.stem for path in TESTING.glob("cluster/cases/test_*.py")}
+    files = {path.stem for path in TESTING.glob("cluster/cases/*/test_*.py")}
     files |= {f"{path.parent.name}/{path.stem}" for path in TESTING.glob("selftests/*/[0-9]*.sh")}
     assert files == {name.split(".")[0] for name in tiers}, "a file is misnamed or has no test"
 

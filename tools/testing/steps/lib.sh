@@ -14,9 +14,9 @@ failed=0
 {
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
 	cluster_cases_for_combinations=(CombinationsTest)
-	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_fronts
-		test_handover test_invitation test_lasting test_lease test_missed test_move test_only_member
-		test_orphans test_partition test_unfenced)
+	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_frontends
+		test_owner_change test_preconnect test_lasting test_lease test_missed test_move test_only_member
+		test_stuck_threads test_partition test_unfenced)
 }
 
 # is_selected NAME: run-check has selected this test, or the step was started directly.

@@ -13,11 +13,11 @@ struct Erase {
     Record record;
 };
 
-/// One record as it shall be, or shall no longer be.
+/// A record to write or to erase.
 using Edit = std::variant<v1::Node, v1::Disk, v1::Volume, v1::Host, v1::Head, Erase<v1::Node>,
                           Erase<v1::Disk>, Erase<v1::Volume>>;
 
-/// The same edit on a copy of the model and on the store.
+/// Applies @p edit to an in-memory cluster, or adds it to a store transaction.
 void apply(model::Cluster& cluster, const Edit& edit);
 void apply(store::Change& change, const Edit& edit);
 

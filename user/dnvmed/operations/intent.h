@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "agent.h"
+#include "agent/agent.h"
 #include "base/result.h"
 #include "dnvme/v1/api.pb.h"
 #include "model/controllers.h"
@@ -16,59 +16,63 @@
 
 namespace dnvme::daemon {
 
-/// Something to do on the machine before the records are written, such as labelling a disk.
-struct Errand {
+/// A local action that runs before the records are written, such as labelling a disk.
+struct PreCommitStep {
     std::string sentence;
     std::function<Status()> run;
-    /// Takes it back when the records could not be written, with the reason: if that is
-    /// Code::unknown they may be there all the same. May be empty.
+    /// Reverts the step if the records could not be written. If @p why is Code::unknown, the write
+    /// may still have succeeded. May be empty.
     std::function<Status(Code why)> undo;
 };
 
-/// What a request wants, worked out on a copy of the model. Nothing has been done yet.
+/// The changes that a request asks for, computed on a copy of the model. Building an intent changes
+/// nothing.
 struct Intent {
-    /// "create volume 'v1'": stands in front of an error of the kernel.
+    /// The prefix for error messages, such as "create volume 'v1'".
     std::string what;
-    /// What was decided; one sentence each.
+    /// The decisions that were made, one sentence each.
     std::vector<std::string> notes;
-    /// As v1::Plan::warnings.
+    /// See v1::Plan::warnings.
     std::vector<std::string> warnings{};
-    std::vector<Errand> errands;
+    std::vector<PreCommitStep> pre_commit_steps;
     std::vector<Edit> edits;
-    /// Each of them is a volume, and right without the others: there may be more than one
-    /// transaction takes.
+    /// The edits may be split over several transactions. Each one must be a volume that is valid
+    /// without the other edits.
     bool is_divisible = false;
-    /// Owners (see owners.h) whose part of the plan this request needs done.
+    /// The failure scopes (agent/failure_scopes.h) whose actions must succeed for this request.
     std::vector<std::string> owners;
-    /// Takes the edits back when the plan fails, or says why they have to stay. Empty: the agent
-    /// goes on trying.
+    /// Returns the edits that revert the request if the plan fails, or an error that says why it
+    /// cannot be reverted. If this is empty, the agent keeps retrying.
     std::function<Result<std::vector<Edit>>(const model::Cluster&)> undo;
-    /// Volume that has to be whole for this (its uuid); empty if none has to.
+    /// The uuid of a volume that must not be down for this request. May be empty.
     std::string needs;
-    /// With all its members that are recorded in-sync.
+    /// That volume must also have all members that are recorded as in-sync.
     bool needs_members = false;
-    /// Nodes that have a part in this and are not waited for.
+    /// Nodes that are involved, but for which the request does not wait.
     std::set<std::string> without{};
-    /// It comes true later than the records are reconciled: finish() is asked until then.
+    /// The request takes effect some time after the records are reconciled. finish() is polled
+    /// until it succeeds.
     bool is_awaited = false;
-    /// Asked while it is waited for. An error ends it: somebody has decided otherwise since.
+    /// Polled while the request waits. An error means that a later decision has superseded the
+    /// request, and ends it.
     std::function<Status(const model::Cluster&)> check_stands{};
-    /// Looks whether it came true, and shows the object; nothing to show after a delete.
+    /// Checks that the request took effect, and returns the view of the object. Returns no event
+    /// after a delete.
     std::function<Result<std::optional<v1::Event>>(const Observation&)> finish;
 };
 
-/// What the verbs look at.
+/// The input from which an operation builds its intent.
 struct Context {
     const model::Cluster& cluster;
     sys::Disks& disks;
     sys::Heads& heads;
     const std::string& node;          ///< name of this daemon's node
-    const store::Statuses& statuses;  ///< what all daemons say
-    /// sys::Kernel::probe_exports() of this node; null: unknown.
+    const store::Statuses& statuses;  ///< the statuses of all nodes
+    /// The result of sys::Kernel::probe_exports() on this node. Null if it is unknown.
     const plan::KernelState* exports = nullptr;
 };
 
-/// The record called @p name, or not_found: "volume 'v1' does not exist".
+/// Returns the record called @p name. @p noun names its type in the message. Errors: not_found.
 template <class Record>
 Result<Record> find(const std::map<std::string, Record>& records, const char* noun,
                     const std::string& name) {
@@ -79,7 +83,7 @@ Result<Record> find(const std::map<std::string, Record>& records, const char* no
     return record->second;
 }
 
-/// A name that is well-formed and free.
+/// Checks that @p name is well-formed and unused. Errors: invalid, exists.
 template <class Record>
 Status check_new_name(const std::map<std::string, Record>& records, const char* noun,
                       const std::string& name) {
@@ -87,42 +91,44 @@ Status check_new_name(const std::map<std::string, Record>& records, const char* 
         return formed;
     }
     if (records.contains(name)) {
-        return fail(Code::exists, std::string(noun) + " '" + name + "' exists already");
+        return fail(Code::exists, std::string(noun) + " '" + name + "' already exists");
     }
     return {};
 }
 
-/// Nothing is begun with what goes.
+/// Checks that @p record is not being deleted. Errors: precondition.
 template <class Record>
 Status check_not_deleting(const char* noun, const Record& record) {
     if (record.deleting()) {
         return fail(Code::precondition,
                     std::string(noun) + " '" + record.name() +
-                        "' is being deleted: its view tells what holds that up");
+                        "' is being deleted: its 'show' command reports what delays the deletion");
     }
     return {};
 }
 
-/// The end of a delete: the agent forgot the record.
+/// Completes a delete request: checks that the agent has erased the record. Errors: internal.
 template <class Record>
 Result<std::optional<v1::Event>> check_gone(const std::map<std::string, Record>& records,
                                             const std::string& name) {
     if (records.contains(name)) {
-        return fail(Code::internal, "it is not gone yet: dnvmed goes on trying");
+        return fail(Code::internal, "the deletion is not complete yet: dnvmed keeps retrying");
     }
     return std::nullopt;
 }
 
-/// Nothing is begun on a node that takes its leave.
+/// Checks that node @p name is not being evacuated. Errors: precondition.
 Status check_takes_new(const model::Cluster& cluster, const std::string& name);
-/// Those whose daemons do not run.
+/// The names of the offline nodes. Never includes this node.
 std::set<std::string> offline_nodes(const Context& context);
-/// What needs the machine of a node: the others hand it on (see relay.h), if that one is online.
+/// Checks that @p node is the local node, for requests that need its hardware. Such requests are
+/// relayed (cluster/relay.h) if that node is online. Errors: precondition (offline), conflict (it
+/// has only just come online).
 Status check_here(const Context& context, const std::string& node);
 
 Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& request);
 Result<Intent> drain_node(const Context& context, const v1::DrainNodeRequest& request);
-Result<Intent> fill_node(const Context& context, const v1::FillNodeRequest& request);
+Result<Intent> rebalance_node(const Context& context, const v1::RebalanceNodeRequest& request);
 Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceRequest& request);
 Result<Intent> set_node(const Context& context, const v1::SetNodeRequest& request);
 Result<Intent> delete_node(const Context& context, const v1::DeleteRequest& request);

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "model/sectors.h"
-#include "operations/afterwards.h"
+#include "operations/completion.h"
 
 namespace dnvme::daemon {
 
@@ -22,8 +22,8 @@ Status check_labels(const Labels& labels) {
     for (const auto& [key, value] : labels) {
         if (!is_word(key) || !is_word(value)) {
             return fail(Code::invalid,
-                        fmt::format("'{}={}' is no label: key and value are words without blanks, "
-                                    "'=', '!' and ',', such as site=a",
+                        fmt::format("'{}={}' is not a valid label: key and value must be words "
+                                    "without spaces, '=', '!' or ',', such as site=a",
                                     key, value));
         }
         if (key == "node") {
@@ -31,7 +31,8 @@ Status check_labels(const Labels& labels) {
         }
         if (key == model::kSectorLabel) {
             return fail(Code::invalid,
-                        "label 'sector' cannot be set: disks with sectors of 4096 bytes have it");
+                        "label 'sector' cannot be set: it is set automatically on disks with "
+                        "4096-byte sectors");
         }
     }
     return {};
@@ -44,7 +45,8 @@ Status change_labels(Labels& labels, const std::string& of, const Labels& set,
     }
     for (const auto& key : remove) {
         if (set.contains(key)) {
-            return fail(Code::invalid, fmt::format("label '{}' is to be set and removed", key));
+            return fail(Code::invalid,
+                        fmt::format("label '{}' cannot be both set and removed", key));
         }
         if (labels.erase(key) == 0) {
             return fail(Code::not_found, fmt::format("{} has no label '{}'", of, key));
@@ -62,7 +64,7 @@ Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& requ
         return pass(disk.error());
     }
     if (request.labels().empty() && request.remove().empty()) {
-        return fail(Code::invalid, "nothing to change: give labels to set or to remove");
+        return fail(Code::invalid, "nothing to change: specify labels to set or to remove");
     }
     const std::string of = fmt::format("disk '{}'", disk->name());
     if (auto changed =

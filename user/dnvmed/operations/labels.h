@@ -12,13 +12,15 @@ namespace dnvme::daemon {
 
 using Labels = google::protobuf::Map<std::string, std::string>;
 
-/// Labels that rules of placement can name. Errors: invalid (a key or value that is empty or has a
-/// blank, '=', '!' or ',' in it; key "node", which is the node's name).
+/// Checks that placement rules can refer to @p labels.
+/// Errors: invalid (a key or value is empty or contains white space, '=', '!' or ','; the key is
+/// "node" or "sector", which are reserved).
 Status check_labels(const Labels& labels);
 
-/// Takes the keys @p remove away from @p labels, and adds @p set or gives them these values. @p of:
-/// whose they are, "node 'n1'". Errors: as check_labels(), invalid (a key is in both), not_found (a
-/// key to be removed is not there: it is most likely misspelt).
+/// Removes the keys in @p remove from @p labels, and adds or overwrites those in @p set. @p of
+/// names the object in messages, such as "node 'n1'".
+/// Errors: those of check_labels(), invalid (a key is both set and removed), not_found (a key to
+/// remove does not exist, and is probably misspelt).
 Status change_labels(Labels& labels, const std::string& of, const Labels& set,
                      const google::protobuf::RepeatedPtrField<std::string>& remove);
 

@@ -10,15 +10,15 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
-#include "model/spread.h"
-#include "operations/others.h"
+#include "model/multi_active.h"
+#include "operations/remote_nodes.h"
 #include "store/batches.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
-/// So often a request is worked out at most: each time somebody else got what he wanted.
+/// The limit of attempts to plan a request. Each conflict means that another write succeeded.
 constexpr int kMostAttempts = 20;
 
 store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
@@ -42,7 +42,8 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
     return change.revision();
 }
 
-/// What was written before an error stays. Where that is a conflict, the rest is worked out anew.
+/// Pieces that were written before an error stay. After a conflict, the caller plans the rest
+/// again.
 Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
                                       std::span<const Edit> volumes) {
     while (true) {
@@ -54,26 +55,26 @@ Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
         if (!written || volumes.empty()) {
             return written;
         }
-        loaded.places = *written;
+        loaded.allocation_revision = *written;
     }
 }
 
 Status check_there(const Intent& intent, const std::map<std::string, std::string>& missing) {
     if (const auto waits = missing.find(intent.needs); waits != missing.end()) {
         return fail(Code::precondition,
-                    fmt::format("the volume {}: try again when it is there", waits->second));
+                    fmt::format("the volume {}: try again when that is resolved", waits->second));
     }
     return {};
 }
 
-Status check(const Intent& intent, const Outcome& rehearsed) {
-    if (auto there = check_there(intent, rehearsed.down); !there) {
+Status check(const Intent& intent, const Outcome& simulated_run) {
+    if (auto there = check_there(intent, simulated_run.down); !there) {
         return there;
     }
-    if (auto whole = check_there(intent, rehearsed.lacking); intent.needs_members && !whole) {
+    if (auto whole = check_there(intent, simulated_run.lacking); intent.needs_members && !whole) {
         return whole;
     }
-    return rehearsed.of(intent.owners);
+    return simulated_run.of(intent.owners);
 }
 
 v1::Event plan_event(const Intent& intent, const std::vector<std::string>& sentences) {
@@ -94,11 +95,11 @@ v1::Event step_event(std::size_t done, std::size_t total, const std::string& sen
 }
 
 std::string others_sentence(const std::string& node) {
-    return fmt::format("node {} does its part", node);
+    return fmt::format("node {} applies the change", node);
 }
 
-/// The last ones of the plan.
-void tell_steps(const Pending& pending, EventSink& events) {
+/// Reports the steps of the other nodes, which are the last ones of the plan.
+void report_steps(const Pending& pending, EventSink& events) {
     std::size_t done = pending.steps - pending.nodes.size();
     for (const std::string& node : pending.nodes) {
         events.push(step_event(++done, pending.steps, others_sentence(node)));
@@ -107,7 +108,7 @@ void tell_steps(const Pending& pending, EventSink& events) {
 
 }  // namespace
 
-/// What somebody else was faster with is worked out anew.
+/// Plans the request again if a concurrent write causes a conflict.
 Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dry_run,
                                                  EventSink& events) {
     for (int tries = 1;; ++tries) {
@@ -153,14 +154,14 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
                       .intent = std::move(*intent),
                       .others = std::move(others),
                       .sentences = {}};
-    if (auto rehearsed = rehearse(prepared); !rehearsed) {
-        return pass(rehearsed.error(), prepared.intent.what);
+    if (auto simulated_run = simulate(prepared); !simulated_run) {
+        return pass(simulated_run.error(), prepared.intent.what);
     }
     return prepared;
 }
 
-/// A plan that is refused ends the request before anything changed.
-Status Operations::rehearse(Prepared& prepared) {
+/// Does a dry run, so that a refused plan ends the request before anything has changed.
+Status Operations::simulate(Prepared& prepared) {
     const store::Loaded& loaded = prepared.loaded;
     const Intent& intent = prepared.intent;
     if (auto online = check_online(prepared.others, loaded.statuses); !online) {
@@ -169,27 +170,27 @@ Status Operations::rehearse(Prepared& prepared) {
     if (auto whole = check_needs(prepared.others, loaded.statuses, intent.needs); !whole) {
         return whole;
     }
-    auto rehearsal = agent_.rehearse(edited(loaded, intent.edits));
-    if (!rehearsal) {
-        return pass(rehearsal.error());
+    auto simulated = agent_.simulate(edited(loaded, intent.edits));
+    if (!simulated) {
+        return pass(simulated.error());
     }
-    if (auto possible = check(intent, rehearsal->outcome); !possible) {
+    if (auto possible = check(intent, simulated->outcome); !possible) {
         return possible;
     }
-    for (const Errand& errand : intent.errands) {
-        prepared.sentences.push_back(errand.sentence);
+    for (const PreCommitStep& pre_commit_step : intent.pre_commit_steps) {
+        prepared.sentences.push_back(pre_commit_step.sentence);
     }
-    std::ranges::move(rehearsal->plan, std::back_inserter(prepared.sentences));
+    std::ranges::move(simulated->plan, std::back_inserter(prepared.sentences));
     for (const std::string& node : prepared.others) {
         prepared.sentences.push_back(others_sentence(node));
     }
     return {};
 }
 
-/// With what has to be done before. Returns the revision of the store.
+/// Runs the pre-commit steps and writes the records. Returns the revision of the store.
 Result<std::int64_t> Operations::record(const Prepared& prepared, EventSink& events) {
     spdlog::info("{}", prepared.intent.what);
-    if (auto ran = run_errands(prepared.intent, prepared.sentences.size(), events); !ran) {
+    if (auto ran = run_pre_commit_steps(prepared.intent, prepared.sentences.size(), events); !ran) {
         return pass(ran.error());
     }
     return write(prepared.intent, prepared.loaded);
@@ -213,12 +214,12 @@ Result<std::optional<Pending>> Operations::carry_out(Prepared prepared, std::int
     return std::nullopt;
 }
 
-/// A store that does not answer just now tells nothing; nor does an end that is still to come.
-std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& events,
+/// Until the request times out, an unreachable store or a failing Intent::finish means "not yet".
+std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& events,
                                        const store::Loaded* recent) {
     const Intent& intent = pending.intent;
-    // What was read for a change of some status may be older than the request: a node that has come
-    // since would count as offline.
+    // Records that were read for a status change may predate the request. A node that has come
+    // online since would then count as offline.
     const bool is_outdated = recent != nullptr && recent->revision < pending.revision;
     if (is_outdated && !late) {
         return std::nullopt;
@@ -249,7 +250,7 @@ std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& e
         return pass(undo(intent, pending.nodes, heard->error()), intent.what);
     }
     if (!std::exchange(pending.heard, true)) {
-        tell_steps(pending, events);
+        report_steps(pending, events);
     }
     auto finished = finish(intent, events, {.records = recent});
     if (!finished) {
@@ -259,14 +260,15 @@ std::optional<Status> Operations::look(Pending& pending, bool late, EventSink& e
     return Status();
 }
 
-Status Operations::run_errands(const Intent& intent, std::size_t total, EventSink& events) {
+Status Operations::run_pre_commit_steps(const Intent& intent, std::size_t total,
+                                        EventSink& events) {
     std::size_t done = 0;
-    for (const Errand& errand : intent.errands) {
-        if (auto ran = errand.run(); !ran) {
-            return pass(ran.error(), errand.sentence);
+    for (const PreCommitStep& pre_commit_step : intent.pre_commit_steps) {
+        if (auto ran = pre_commit_step.run(); !ran) {
+            return pass(ran.error(), pre_commit_step.sentence);
         }
-        spdlog::info("{}", errand.sentence);
-        events.push(step_event(++done, total, errand.sentence));
+        spdlog::info("{}", pre_commit_step.sentence);
+        events.push(step_event(++done, total, pre_commit_step.sentence));
     }
     return {};
 }
@@ -277,52 +279,55 @@ Result<std::int64_t> Operations::write(const Intent& intent, const store::Loaded
     if (written) {
         return written;
     }
-    for (const Errand& errand : intent.errands) {
-        if (!errand.undo) {
+    for (const PreCommitStep& pre_commit_step : intent.pre_commit_steps) {
+        if (!pre_commit_step.undo) {
             continue;
         }
-        if (auto undone = errand.undo(written.error().code()); !undone) {
-            spdlog::error("take back '{}': {}", errand.sentence, undone.error().message());
+        if (auto undone = pre_commit_step.undo(written.error().code()); !undone) {
+            spdlog::error("cannot roll back '{}': {}", pre_commit_step.sentence,
+                          undone.error().message());
         }
     }
     return written;
 }
 
-/// Nothing has changed since it was rehearsed but what errands did.
+/// The plan of the dry run is still valid, unless pre-commit steps have changed the machine.
 Status Operations::reconcile(const Intent& intent, std::int64_t revision, EventSink& events) {
-    const std::size_t before = intent.errands.size();
+    const std::size_t before = intent.pre_commit_steps.size();
     const Outcome outcome = agent_.reconcile(
         [&](std::size_t done, std::size_t total, const std::string& sentence) {
             events.push(step_event(before + done, before + total, sentence));
         },
-        {.written = revision, .rehearsed = before == 0});
+        {.written = revision, .simulated_run = before == 0});
     return outcome.of(intent.owners);
 }
 
 Error Operations::undo(const Intent& intent, const std::set<std::string>& others, Error error) {
     if (!intent.undo) {
-        return {error.code(), error.message() + " (dnvmed goes on trying)", error.sys_errno()};
+        return {error.code(), error.message() + " (dnvmed keeps retrying)", error.sys_errno()};
     }
     if (auto written = take_back(intent); !written) {
-        return {error.code(),
-                fmt::format("{}; it was not taken back: {} (dnvmed goes on trying to carry it out)",
-                            error.message(), written.error().message()),
-                error.sys_errno()};
+        return {
+            error.code(),
+            fmt::format("{}; the change was not rolled back: {} (dnvmed keeps trying to apply it)",
+                        error.message(), written.error().message()),
+            error.sys_errno()};
     }
     if (auto undone = agent_.reconcile().of(intent.owners); !undone) {
         return {error.code(),
-                fmt::format("{}; undoing it failed, too: {} (dnvmed goes on trying)",
+                fmt::format("{}; the rollback also failed: {} (dnvmed keeps retrying)",
                             error.message(), undone.error().message()),
                 error.sys_errno()};
     }
     const std::string undone =
         others.empty()
-            ? "everything was undone"
-            : fmt::format("it was taken back, node {} undoes its part", fmt::join(others, ", "));
+            ? "all changes were rolled back"
+            : fmt::format("the change was rolled back; the rollback continues on node {}",
+                          fmt::join(others, ", "));
     return {error.code(), fmt::format("{} ({})", error.message(), undone), error.sys_errno()};
 }
 
-/// In the store. Agents write the same records meanwhile.
+/// Reverts the records. Retries after conflicts, because agents write the same records.
 Status Operations::take_back(const Intent& intent) {
     for (int tries = 1;; ++tries) {
         const auto written = store::load(store_).and_then([&](const store::Loaded& loaded) {
@@ -346,7 +351,7 @@ Result<std::optional<Observation>> Operations::finish(const Intent& intent, Even
     }
     auto seen = agent_.observe_outcome(recent);
     if (!seen) {
-        return pass(seen.error(), "it was done, but cannot be looked at");
+        return pass(seen.error(), "the change was applied, but its result cannot be read");
     }
     const auto last = intent.finish(*seen);
     if (!last) {

@@ -9,38 +9,38 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// For what no change of a status tells: that it is late.
-constexpr std::chrono::milliseconds kLookAgain{1000};
+/// Polls for timeouts, which no status change reports.
+constexpr std::chrono::milliseconds kPollAgain{1000};
 
 }  // namespace
 
 void Waiting::add(Pending pending, std::shared_ptr<QueueSink> sink) {
-    requests_.push_back({.pending = std::move(pending),
-                         .sink = std::move(sink),
-                         .until = Clock::now() + patience_});
-    look();
+    requests_.push_back(
+        {.pending = std::move(pending), .sink = std::move(sink), .until = Clock::now() + timeout_});
+    poll();
 }
 
-void Waiting::look(const store::Loaded* recent) {
+void Waiting::poll(const store::Loaded* recent) {
     requests_.remove_if([&](Request& request) { return finish(request, recent); });
     if (requests_.empty()) {
         alarm_.clear();
-    } else if (auto set = alarm_.set(kLookAgain, [this] { look(); }); !set) {
+    } else if (auto set = alarm_.set(kPollAgain, [this] { poll(); }); !set) {
         spdlog::error("{}", set.error().message());
     }
 }
 
 void Waiting::give_up() {
     for (const Request& request : std::exchange(requests_, {})) {
-        request.sink->finish(fail(Code::conflict, request.pending.intent.what +
-                                                      ": dnvmed is stopping (it is recorded, and "
-                                                      "the nodes go on with it)"));
+        request.sink->finish(
+            fail(Code::conflict, request.pending.intent.what +
+                                     ": dnvmed is stopping (the change is recorded, and "
+                                     "the nodes continue to apply it)"));
     }
 }
 
 bool Waiting::finish(Request& request, const store::Loaded* recent) {
     const bool late = Clock::now() >= request.until;
-    auto result = operations_.look(request.pending, late, *request.sink, recent);
+    auto result = operations_.poll(request.pending, late, *request.sink, recent);
     if (!result) {
         return false;
     }

@@ -6,29 +6,31 @@
 #include <list>
 #include <memory>
 
-#include "event_sources.h"
 #include "operations/runner.h"
+#include "runtime/event_sources.h"
 
 namespace dnvme::daemon {
 
-/// Requests that wait for other nodes. State thread only.
+/// The requests that are waiting for other nodes. State thread only.
 class Waiting {
   public:
     using BeforeEnd = std::function<void(const std::optional<Observation>& seen)>;
 
-    /// @p patience: how long nodes that are online may take. @p before_end is called before a
-    /// request ends, with what was seen just now: whoever made it may ask another node next.
-    Waiting(Operations& operations, StateThread& thread, std::chrono::milliseconds patience,
+    /// @p timeout limits the wait for online nodes. @p before_end runs before a request ends, with
+    /// the latest observation. It can publish the status, because the client may query another node
+    /// next.
+    Waiting(Operations& operations, StateThread& thread, std::chrono::milliseconds timeout,
             BeforeEnd before_end)
         : operations_(operations),
-          patience_(patience),
+          timeout_(timeout),
           before_end_(std::move(before_end)),
           alarm_(thread) {}
 
     void add(Pending pending, std::shared_ptr<QueueSink> sink);
-    /// To be called when some status has changed; with the records as of then, or they are read.
-    void look(const store::Loaded* recent = nullptr);
-    /// Tells all that nobody waits here any more. What they asked for stays recorded.
+    /// Call this when a node status has changed. If @p recent is null, the records are read from
+    /// the store.
+    void poll(const store::Loaded* recent = nullptr);
+    /// Ends all waiting requests with an error. Their changes stay recorded.
     void give_up();
     [[nodiscard]] bool is_empty() const { return requests_.empty(); }
 
@@ -43,7 +45,7 @@ class Waiting {
     bool finish(Request& request, const store::Loaded* recent);
 
     Operations& operations_;
-    const std::chrono::milliseconds patience_;
+    const std::chrono::milliseconds timeout_;
     const BeforeEnd before_end_;
     std::list<Request> requests_;
     Alarm alarm_;

@@ -85,7 +85,7 @@ class BurstSink final : public spdlog::sinks::base_sink<std::mutex> {
     }
     void flush_() override { write(); }
     void write() {
-        (void)std::fwrite(lines_.data(), 1, lines_.size(), stderr);  // nobody to tell
+        (void)std::fwrite(lines_.data(), 1, lines_.size(), stderr);  // no way to report errors
         lines_.clear();
     }
 
@@ -110,7 +110,7 @@ std::unique_ptr<spdlog::formatter> make_log_formatter(LogStyle style) {
 
 Status set_up_log(LogStyle style, std::string_view level) {
     const auto parsed = spdlog::level::from_str(std::string(level));
-    // from_str() takes what it does not know for "off", which nobody may ask for.
+    // from_str() maps unknown names to "off", which is not a permitted level.
     if (parsed == spdlog::level::off)
         return fail(
             Code::invalid,

@@ -10,28 +10,27 @@ namespace spdlog {
 class formatter;
 }  // namespace spdlog
 
-/// Set-up of spdlog's default logger; everybody logs with spdlog::info() and its like.
+/// Configures spdlog's default logger. All code logs through spdlog::info() and related functions.
 namespace dnvme {
 
 enum class LogStyle {
-    plain,    ///< time and level, for a terminal or a file
-    systemd,  ///< "<6>" priorities that systemd takes from standard error into the journal
+    plain,    ///< with time and level, for a terminal or a file
+    systemd,  ///< with priority prefixes such as "<6>", for the journal
 };
 
-/// systemd if its journal reads our standard error, else plain.
+/// Returns systemd if standard error is connected to the journal, and plain otherwise.
 LogStyle detect_log_style();
 
-/// Logs to standard error from now on, in a thread of its own: nobody waits for whoever reads it.
-/// A line may be a tenth of a second late.
-/// @p level: "debug", "info", "warning" or "error". Errors: invalid (no such level). Call it before
-/// other threads log.
+/// Starts logging to standard error from a background thread, so that a slow reader blocks no
+/// caller. A line may be delayed by 0.1 s. @p level is "debug", "info", "warning" or "error". Call
+/// this before other threads log. Errors: invalid (unknown level).
 Status set_up_log(LogStyle style, std::string_view level);
 
-/// Returns when all is written; what comes later is written at once. Call it when no other thread
-/// logs any more.
+/// Flushes the log and makes later logging synchronous. Call this when no other thread logs any
+/// more.
 void end_log();
 
-/// What turns a message into a line of that style.
+/// Returns the formatter for a log style.
 std::unique_ptr<spdlog::formatter> make_log_formatter(LogStyle style);
 
 }  // namespace dnvme

@@ -5,8 +5,8 @@
 #include <condition_variable>
 #include <mutex>
 
-// Clang checks at compile time (-Wthread-safety) that what is guarded by a mutex is touched only
-// under it; other compilers ignore the words.
+// Thread-safety annotations. Clang (-Wthread-safety) checks at compile time that guarded data is
+// accessed only under its mutex. Other compilers ignore them.
 #ifdef __clang__
 #define DNVME_THREAD_ANNOTATION(x) __attribute__((x))
 #else
@@ -18,7 +18,7 @@
 
 namespace dnvme {
 
-/// std::mutex that clang's analysis understands.
+/// A std::mutex with annotations for Clang's analysis.
 class DNVME_THREAD_ANNOTATION(capability("mutex")) Mutex {
   public:
     void lock() DNVME_THREAD_ANNOTATION(acquire_capability()) { mutex_.lock(); }
@@ -28,7 +28,7 @@ class DNVME_THREAD_ANNOTATION(capability("mutex")) Mutex {
     std::mutex mutex_;
 };
 
-/// Holds a Mutex as long as it lives.
+/// Locks a Mutex for the lifetime of the object.
 class DNVME_THREAD_ANNOTATION(scoped_lockable) MutexLock {
   public:
     explicit MutexLock(Mutex& mutex) DNVME_THREAD_ANNOTATION(acquire_capability(mutex))
@@ -43,7 +43,7 @@ class DNVME_THREAD_ANNOTATION(scoped_lockable) MutexLock {
     Mutex& mutex_;
 };
 
-/// Wait in a loop: it wakes up without a reason, too.
+/// A condition variable for Mutex. Wait in a loop, because wakeups can be spurious.
 class CondVar {
   public:
     void wait(Mutex& mutex) DNVME_REQUIRES(mutex) { condition_.wait(mutex); }

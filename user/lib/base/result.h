@@ -9,22 +9,21 @@
 
 namespace dnvme {
 
-/// What kind of failure; maps one to one to a gRPC status and to an exit code of dnvmectl.
+/// The category of a failure. Each maps to one gRPC status code and one exit code of dnvmectl.
 enum class Code {
-    invalid,       ///< the request itself is wrong
-    not_found,     ///< no such object
-    exists,        ///< the name or the thing is taken
-    precondition,  ///< right, but not in this state; the message says what to do first
-    no_space,      ///< does not fit
-    conflict,      ///< somebody else changed it meanwhile: try again
-    unavailable,   ///< the other side cannot be reached
-    unknown,       ///< asked for, and no answer says whether it was done: look before trying again
-    compacted,     ///< the history asked for is gone: read the present
-    internal,      ///< the kernel, the store or a library refused
+    invalid,       ///< the request is malformed
+    not_found,     ///< the object does not exist
+    exists,        ///< the name or resource is already in use
+    precondition,  ///< not possible in the current state; the message says what to do first
+    no_space,      ///< not enough space
+    conflict,      ///< concurrent modification; retry
+    unavailable,   ///< the peer is unreachable
+    unknown,       ///< the outcome is unknown; check the state before retrying
+    compacted,     ///< the requested history is gone; read the current state
+    internal,      ///< the kernel, the store or a library failed
 };
 
-/// An error that a person can act on: what was wrong, where, what to do.
-/// Value type; any thread.
+/// An error whose message says what failed, where, and what to do. A value type.
 class Error {
   public:
     Error(Code code, std::string message, int sys_errno = 0)
@@ -33,10 +32,10 @@ class Error {
     [[nodiscard]] Code code() const { return code_; }
     /// errno of the failed system call; 0 if there was none.
     [[nodiscard]] int sys_errno() const { return errno_; }
-    /// The whole sentence, outermost context first: "create volume v1: load table: ...".
+    /// The full message, outermost context first: "create volume v1: load table: ...".
     [[nodiscard]] const std::string& message() const { return message_; }
 
-    /// Puts what was being done in front of what went wrong.
+    /// Prefixes the message with @p context, the operation that was in progress.
     [[nodiscard]] Error in(std::string_view context) && {
         message_.insert(0, ": ").insert(0, context);
         return std::move(*this);
@@ -48,20 +47,20 @@ class Error {
     std::string message_;
 };
 
-/// Either a value or an Error. Exceptions are for start-up and bugs only.
+/// Either a value or an Error. Exceptions are used only at start-up and for bugs.
 template <class T>
 using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
-/// `return fail(Code::not_found, "volume 'v1' does not exist");`
+/// Creates an error result: `return fail(Code::not_found, "volume 'v1' does not exist");`
 inline tl::unexpected<Error> fail(Code code, std::string message) {
     return tl::unexpected<Error>(Error(code, std::move(message)));
 }
 
-/// As fail(), with the system's words for @p sys_errno appended.
+/// Like fail(), with the description of @p sys_errno appended.
 tl::unexpected<Error> fail_errno(int sys_errno, std::string message);
 
-/// Hands an error on, with @p context in front.
+/// Propagates an error, prefixed with @p context.
 inline tl::unexpected<Error> pass(Error error, std::string_view context) {
     return tl::unexpected<Error>(std::move(error).in(context));
 }

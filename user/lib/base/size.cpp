@@ -18,10 +18,10 @@ __extension__ using Wide = unsigned __int128;
 constexpr std::string_view kUnits = "KMGTPE";
 constexpr std::uint64_t kStep = 1024;
 constexpr std::string_view kDigits = "0123456789";
-/// More decimals than this say nothing about a byte, whatever the unit.
+/// Further decimal places amount to about one byte at most, even for the largest unit.
 constexpr std::size_t kMaxDecimals = 18;
 
-/// What a number and its unit looked like, still as text.
+/// The unparsed components of a size.
 struct Parts {
     std::string_view whole;
     std::string_view decimals;
@@ -56,13 +56,13 @@ char upper(char letter) {
     return letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
 }
 
-/// Bytes of one unit; nothing if it is no unit.
+/// Returns the number of bytes in @p unit, or nullopt if the unit is unknown.
 std::optional<std::uint64_t> unit_bytes(std::string_view unit) {
     if (unit.empty() || unit == "B")
         return 1;
     const std::size_t power = kUnits.find(upper(unit[0]));
     const std::string_view rest = unit.substr(1);
-    if (power == std::string_view::npos || !(rest.empty() || rest == "iB"))
+    if (power == std::string_view::npos || !(rest.empty() || rest == "i" || rest == "iB"))
         return std::nullopt;
     std::uint64_t bytes = kStep;
     for (std::size_t i = 0; i < power; i++)
@@ -79,7 +79,7 @@ std::optional<std::uint64_t> number(std::string_view digits) {
     return value;
 }
 
-/// The part of a unit that "0.<decimals>" says, rounded down.
+/// Returns 0.<decimals> times @p unit, rounded down.
 std::uint64_t fraction_bytes(std::string_view decimals, std::uint64_t unit) {
     Wide numerator = 0;
     Wide denominator = 1;
@@ -93,7 +93,7 @@ std::uint64_t fraction_bytes(std::string_view decimals, std::uint64_t unit) {
 tl::unexpected<Error> not_a_size(std::string_view text) {
     return fail(Code::invalid,
                 fmt::format("'{}' is not a size: expected a number with an optional unit K, M, G, "
-                            "T, P or E (powers of 1024), such as 10G, 1.5T or 4096",
+                            "T, P or E (powers of 1024), such as 10G, 10Gi, 1.5TiB or 4096",
                             text));
 }
 

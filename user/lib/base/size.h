@@ -7,14 +7,14 @@
 
 #include "base/result.h"
 
-/// Sizes as people write them. Units are powers of 1024: K, M, G, T, P, E, also KiB, MiB and so on.
+/// Human-readable sizes. The units K, M, G, T, P and E are powers of 1024; G, Gi and GiB are equal.
 namespace dnvme {
 
-/// "10G", "1.5T", "64 KiB", "4096", "4096B". A fraction is rounded down to whole bytes.
-/// Errors: invalid (says what was expected; "GB" is refused because it means two things).
+/// Parses sizes such as "10G", "10Gi", "1.5T", "64 KiB", "4096" and "4096B". Fractions are rounded
+/// down to whole bytes. Errors: invalid. "GB" is rejected because it is ambiguous.
 Result<std::uint64_t> parse_size(std::string_view text);
 
-/// At most one decimal, the largest unit of which there is one: "10 GiB", "1.5 TiB", "512 B".
+/// Formats a size with the largest fitting unit and at most one decimal: "10 GiB", "1.5 TiB".
 std::string format_size(std::uint64_t bytes);
 
 }  // namespace dnvme

@@ -4,14 +4,14 @@
 #include <cstdint>
 #include <string>
 
-/// Seconds since 1970, UTC: what people are told, never what anything is decided by.
+/// Returns the wall-clock time in Unix seconds. It is meant for display, not for decisions.
 namespace dnvme {
 
 std::int64_t unix_now();
-/// The same in milliseconds.
+/// Returns the wall-clock time in Unix milliseconds.
 std::int64_t unix_now_ms();
 
-/// "2026-11-27 12:01:56 UTC".
+/// Formats a time as "2026-11-27 12:01:56 UTC".
 std::string time_words(std::int64_t unix_s);
 
 }  // namespace dnvme

@@ -6,14 +6,14 @@
 
 namespace dnvme {
 
-/// A new random UUID in lower case with hyphens.
+/// Returns a new random UUID, in lower case with hyphens.
 std::string make_uuid();
 
-/// The same one for the same arguments, on every machine (RFC 4122, version 5). Precondition:
-/// is_uuid(space).
+/// Returns a name-based UUID (RFC 4122, version 5), which is the same on every machine.
+/// Precondition: is_uuid(space).
 std::string derive_uuid(const std::string& space, std::string_view name);
 
-/// Whether @p text is a UUID in lower case with hyphens, as all records have them.
+/// Whether @p text is a UUID in lower case with hyphens, the form that all records use.
 bool is_uuid(std::string_view text);
 
 }  // namespace dnvme

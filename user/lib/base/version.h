@@ -5,7 +5,7 @@
 
 namespace dnvme {
 
-/// Version of this build, "0.1.0"; it stands in VERSION at the top of the tree.
+/// Returns the version of this build, such as "0.1.0". It comes from the top-level VERSION file.
 std::string_view version();
 
 }  // namespace dnvme

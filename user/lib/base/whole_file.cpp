@@ -53,7 +53,7 @@ bool sync_directory_of(const std::string& path) {
     return sync(Fd(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)));
 }
 
-/// A link, unlike a rename, never replaces what somebody else has put there meanwhile.
+/// Unlike rename(), link() never replaces a file that another process has created in the meantime.
 bool publish(const Draft& draft, const std::string& path, IfThere if_there) {
     const int failed = if_there == IfThere::refuse ? link(draft.name.c_str(), path.c_str())
                                                    : rename(draft.name.c_str(), path.c_str());
@@ -74,7 +74,7 @@ Status write_whole(const std::string& path, std::string_view bytes, IfThere if_t
     }
     const int reason = errno;
     if (reason == EEXIST) {
-        return fail(Code::exists, fmt::format("{} exists already", path));
+        return fail(Code::exists, fmt::format("{} already exists", path));
     }
     auto error = fail_errno(reason, fmt::format("write {}", path));
     if (reason == ENOSPC) {

@@ -10,11 +10,11 @@ namespace dnvme {
 
 enum class IfThere { replace, refuse };
 
-/// Writes a file for its owner alone, whole or not at all, durable on return. Errors: exists (only
-/// with refuse), no_space, internal; they name the file. Any thread.
+/// Writes a file atomically and durably, accessible only to its owner. Thread-safe. Errors: exists
+/// (only with IfThere::refuse), no_space, internal. They name the file.
 Status write_whole(const std::string& path, std::string_view bytes, IfThere if_there);
 
-/// All of a file. Errors: not_found, internal; they name it. Any thread.
+/// Reads a whole file. Thread-safe. Errors: not_found, internal. They name the file.
 Result<std::string> read_whole(const std::string& path);
 
 }  // namespace dnvme

@@ -6,16 +6,17 @@
 #include <string_view>
 #include <vector>
 
-/// Text as words between blanks.
+/// Helpers for whitespace-separated text.
 namespace dnvme {
 
-/// Split at runs of blanks, tabs and newlines; no empty words.
+/// Splits at runs of spaces, tabs and newlines. Returns no empty words.
 std::vector<std::string> split_words(std::string_view text);
 
-/// One blank between words.
+/// Joins words with single spaces.
 std::string join_words(const std::vector<std::string>& words);
 
-/// One after the other. For names, which are made thousands of times where there are many volumes.
+/// Concatenates strings efficiently. Used for device names, which are built thousands of times when
+/// there are many volumes.
 std::string concat(std::initializer_list<std::string_view> parts);
 
 }  // namespace dnvme

@@ -10,7 +10,7 @@
 
 namespace dnvme::model {
 
-/// All records of the store at one revision, by name. A value; any thread.
+/// A snapshot of all records at one store revision, keyed by name. A plain value type.
 struct Cluster {
     v1::Cluster self;
     std::map<std::string, v1::Node> nodes;
@@ -18,9 +18,9 @@ struct Cluster {
     std::map<std::string, v1::Volume> volumes;
     std::map<std::string, v1::Host> hosts;
     std::map<std::string, v1::Head> heads;
-    /// No record: names of the nodes that say so of themselves (v1::NodeStatus::isolated).
+    /// Names of the nodes that report v1::NodeStatus::isolated. Not from a record.
     std::set<std::string> isolated{};
-    /// No record: v1::NodeStatus::busy_port_offsets, by node name.
+    /// v1::NodeStatus::busy_port_offsets by node name. Not from a record.
     std::map<std::string, std::set<std::uint32_t>> busy_port_offsets{};
 };
 

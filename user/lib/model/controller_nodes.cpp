@@ -10,9 +10,9 @@
 #include <fmt/ranges.h>
 
 #include "model/controllers.h"
-#include "model/fronts.h"
-#include "model/places.h"
+#include "model/frontends.h"
 #include "model/redundancy.h"
+#include "model/topology.h"
 
 namespace dnvme::model {
 namespace {
@@ -27,7 +27,8 @@ struct Duties {
 
 bool is_drained(const Cluster& cluster, const std::string& node) {
     const auto record = cluster.nodes.find(node);
-    return record != cluster.nodes.end() && record->second.leave().kind() == v1::Leave::DRAIN;
+    return record != cluster.nodes.end() &&
+           record->second.evacuation().kind() == v1::Evacuation::DRAIN;
 }
 
 /// The order of the nodes for the next controller of one volume.
@@ -57,23 +58,23 @@ class Ranking {
     [[nodiscard]] std::vector<std::string> sorted(std::vector<std::string> names) const;
 
     const Cluster& cluster_;
-    const Places places_;
+    const Topology topology_;
     const bool has_parity_;
     std::map<std::string, Node> nodes_;
     std::set<std::string> taken_;
-    std::set<std::string> sites_;   ///< of those taken
-    std::set<Places::Rack> racks_;  ///< the same
+    std::set<std::string> sites_;     ///< of those taken
+    std::set<Topology::Rack> racks_;  ///< the same
 };
 
 Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
-    : cluster_(cluster), places_(cluster), has_parity_(has_parity(volume.redundancy())) {
+    : cluster_(cluster), topology_(cluster), has_parity_(has_parity(volume.redundancy())) {
     for (const auto& [name, node] : cluster.nodes)
         nodes_[name] = {};
     for (const auto& [name, disk] : cluster.disks)
         nodes_[disk.node()].has_disks = true;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members())
-            nodes_[places_.node_of(member)].members++;
+            nodes_[topology_.node_of(member)].members++;
     }
     const std::string& key = volume.placement().anti_affinity();
     for (const auto& [name, other] : cluster.volumes) {
@@ -84,7 +85,7 @@ Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
 
 void Ranking::count(const v1::Volume& other, bool is_alike) {
     for (std::uint32_t number = 0; has_controller(other, number); number++) {
-        Node& node = nodes_[places_.node_of(other, number)];
+        Node& node = nodes_[topology_.node_of(other, number)];
         const int owns = number == other.owner() ? 1 : 0;
         node.all.owners += owns;
         node.all.controllers++;
@@ -99,8 +100,8 @@ void Ranking::take(const std::string& node) {
     taken_.insert(node);
     if (is_drained(cluster_, node))
         return;
-    sites_.insert(places_.site_of(node));
-    racks_.insert(places_.rack_of(node));
+    sites_.insert(topology_.site_of(node));
+    racks_.insert(topology_.rack_of(node));
 }
 
 bool Ranking::stands_aside(const std::string& node) const {
@@ -111,8 +112,8 @@ std::vector<std::string> Ranking::sorted(std::vector<std::string> names) const {
     const auto rank = [&](const std::string& name) {
         const Node& node = nodes_.at(name);
         return std::tuple(!stands_aside(name), -node.members,
-                          sites_.contains(places_.site_of(name)),
-                          racks_.contains(places_.rack_of(name)), node.alike, node.all, name);
+                          sites_.contains(topology_.site_of(name)),
+                          racks_.contains(topology_.rack_of(name)), node.alike, node.all, name);
     };
     std::sort(names.begin(), names.end(),
               [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
@@ -122,7 +123,7 @@ std::vector<std::string> Ranking::sorted(std::vector<std::string> names) const {
 std::vector<std::string> Ranking::spare() const {
     std::vector<std::string> names;
     for (const auto& [name, record] : cluster_.nodes) {
-        if (!taken_.contains(name) && !record.has_leave())
+        if (!taken_.contains(name) && !record.has_evacuation())
             names.push_back(name);
     }
     return sorted(std::move(names));
@@ -143,8 +144,9 @@ std::string first_node(const Cluster& cluster, const v1::Volume& volume) {
     const Ranking ranking(cluster, volume);
     auto nodes = ranking.spare();
     if (!volume.placement().preferred_site().empty()) {
-        const Places places(cluster);
-        std::erase_if(nodes, [&](const auto& node) { return !places.is_preferred(volume, node); });
+        const Topology topology(cluster);
+        std::erase_if(nodes,
+                      [&](const auto& node) { return !topology.is_preferred(volume, node); });
     } else if (nodes.empty() || !ranking.stands_aside(nodes.front())) {
         nodes = ranking.with_members();
     }
@@ -162,14 +164,14 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
         ranking.take(standby.node());
     const auto had = static_cast<std::uint32_t>(volume.standbys_size());
     if (const std::size_t spare = ranking.spare().size(); spare < count)
-        return fail(
-            Code::precondition,
-            fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each is on a "
-                        "node of its own",
-                        had + count, had + count + 1, cluster.nodes.size(),
-                        had + spare + 1 < cluster.nodes.size()
-                            ? ", not all of which are online, let in by its rules and take new ones"
-                            : ""));
+        return fail(Code::precondition,
+                    fmt::format("{} standbys need {} nodes, and the cluster has {}{}: each "
+                                "controller needs its own node",
+                                had + count, had + count + 1, cluster.nodes.size(),
+                                had + spare + 1 < cluster.nodes.size()
+                                    ? ", not all of which are online, match the placement rules "
+                                      "and accept new placements"
+                                    : ""));
     while (chosen.size() < count) {
         chosen.push_back(ranking.spare().front());
         ranking.take(chosen.back());
@@ -178,39 +180,39 @@ Result<std::vector<std::string>> standby_nodes(const Cluster& cluster, const v1:
 }
 
 std::vector<std::string> nodes_for_controller(const Cluster& cluster, const v1::Volume& volume) {
-    const Places places(cluster);
+    const Topology topology(cluster);
     Ranking ranking(cluster, volume);
     bool has_preferred = false;
-    for (const v1::Volume* front : fronts_of(cluster, volume)) {
-        for (std::uint32_t number = 0; has_controller(*front, number); number++) {
-            const std::string node = places.node_of(*front, number);
+    for (const v1::Volume* frontend : frontends_of(cluster, volume)) {
+        for (std::uint32_t number = 0; has_controller(*frontend, number); number++) {
+            const std::string node = topology.node_of(*frontend, number);
             ranking.take(node);
-            has_preferred |= places.is_preferred(volume, node) && !is_drained(cluster, node);
+            has_preferred |= topology.is_preferred(volume, node) && !is_drained(cluster, node);
         }
     }
     auto nodes = ranking.spare();
     if (!has_preferred)
         std::stable_partition(nodes.begin(), nodes.end(), [&](const std::string& node) {
-            return places.is_preferred(volume, node);
+            return topology.is_preferred(volume, node);
         });
     return nodes;
 }
 
-Status check_controller_in_preferred(const Places& places, const v1::Volume& volume) {
+Status check_controller_in_preferred(const Topology& topology, const v1::Volume& volume) {
     if (volume.placement().preferred_site().empty())
         return {};
     std::vector<std::string> nodes;
     for (std::uint32_t number = 0; has_controller(volume, number); number++) {
-        nodes.push_back(places.node_of(volume, number));
-        if (places.is_preferred(volume, nodes.back()))
+        nodes.push_back(topology.node_of(volume, number));
+        if (topology.is_preferred(volume, nodes.back()))
             return {};
     }
     return fail(Code::precondition,
-                fmt::format("{} '{}' has no controller on a node with the label site={}; those "
-                            "that it has are on {}{}",
+                fmt::format("{} '{}' has no controller on a node with the label site={}; its "
+                            "controllers are on {}{}",
                             volume.leg_of().empty() ? "volume" : "leg", volume.name(),
                             volume.placement().preferred_site(), fmt::join(nodes, ", "),
-                            volume.leg_of().empty() ? "" : ": ask for more --standbys"));
+                            volume.leg_of().empty() ? "" : ": increase --standbys"));
 }
 
 }  // namespace dnvme::model

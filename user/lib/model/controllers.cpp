@@ -4,8 +4,9 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "model/handover.h"
+#include "model/failover_timers.h"
 #include "model/names.h"
+#include "model/owner_change.h"
 
 namespace dnvme::model {
 namespace {
@@ -13,9 +14,9 @@ namespace {
 /// For controller 0 and each of its standbys.
 constexpr std::uint32_t kIdsEach = 13000;
 static_assert((kMaxStandbys + 1) * kIdsEach <= ControllerIds().last);
-/// For each front of an active-active volume.
-constexpr std::uint32_t kIdsOfFront = 4000;
-static_assert(kMaxActives * kIdsOfFront <= ControllerIds().last);
+/// For each frontend of an active-active volume.
+constexpr std::uint32_t kIdsOfFrontend = 4000;
+static_assert(kMaxActives * kIdsOfFrontend <= ControllerIds().last);
 
 constexpr std::int64_t kMinuteMs = 60'000;
 constexpr std::int64_t kDayMs = 24 * 60 * kMinuteMs;
@@ -51,7 +52,7 @@ v1::Controller owner_of(const v1::Volume& volume) {
                                : controllers_of(volume).at(volume.owner());
 }
 
-bool are_apart(const v1::Volume& volume) {
+bool is_multi_node(const v1::Volume& volume) {
     return is_active_active(volume) ||
            std::any_of(volume.standbys().begin(), volume.standbys().end(),
                        [](const v1::Controller& standby) { return !standby.node().empty(); });
@@ -72,23 +73,25 @@ std::uint64_t next_epoch(std::uint64_t epoch) {
 }
 
 void change_owner(v1::Volume& volume, std::uint32_t owner) {
-    hand_over(volume, owner);
+    begin_owner_change(volume, owner);
     volume.set_owner(owner);
     volume.set_epoch(next_epoch(volume.epoch()));
-    volume.clear_home();
+    volume.clear_preferred_owner();
 }
 
-void take_elsewhere(v1::Volume& volume, std::uint32_t owner) {
-    const std::uint32_t home = volume.has_home() ? volume.home() : volume.owner();
+void move_owner(v1::Volume& volume, std::uint32_t owner) {
+    const std::uint32_t preferred_owner =
+        volume.has_preferred_owner() ? volume.preferred_owner() : volume.owner();
     change_owner(volume, owner);
-    if (owner != home)
-        volume.set_home(home);
+    if (owner != preferred_owner)
+        volume.set_preferred_owner(preferred_owner);
 }
 
 bool may_move_again(const v1::Volume& volume, std::int64_t now_unix_ms) {
     const std::uint32_t count = volume.own_moves().count();
-    return count == 0 ||
-           since_last(volume, now_unix_ms) >= (kMinuteMs << std::min(count, kMostDoublings));
+    return count == 0 || since_last(volume, now_unix_ms) >=
+                             (std::chrono::milliseconds(timers::kSwitchoverBackoff).count()
+                              << std::min(count, kMostDoublings));
 }
 
 void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms) {
@@ -102,8 +105,8 @@ ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number) {
     const bool joint = is_active_active(volume);
     if (!joint && volume.standbys().empty())
         return {};
-    const std::uint32_t index = joint ? volume.front() : number;
-    const std::uint32_t each = joint ? kIdsOfFront : kIdsEach;
+    const std::uint32_t index = joint ? volume.frontend_number() : number;
+    const std::uint32_t each = joint ? kIdsOfFrontend : kIdsEach;
     return {.first = static_cast<std::uint16_t>(index * each + 1),
             .last = static_cast<std::uint16_t>((index + 1) * each)};
 }

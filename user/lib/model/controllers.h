@@ -7,73 +7,75 @@
 
 #include "dnvme/v1/records.pb.h"
 
-/// The controllers of a volume, by number, and which of them owns it. Pure.
+/// Numbering and ownership of the controllers of a volume. Pure.
 namespace dnvme::model {
 
 inline constexpr std::uint32_t kMaxActives = 16;
 inline constexpr std::uint32_t kMaxStandbys = 4;
 
-/// Controller 0, which is the volume itself, and its standbys.
+/// Returns controller 0, which is derived from the volume record, followed by the standbys.
 std::vector<v1::Controller> controllers_of(const v1::Volume& volume);
 
-/// Whether the volume has a controller of this number.
+/// Whether the volume has a controller with this number.
 bool has_controller(const v1::Volume& volume, std::uint32_t number);
-/// The one that has the legs. Precondition: has_controller(volume, volume.owner()).
+/// Returns the controller that owns the legs. Precondition: has_controller(volume, volume.owner()).
 v1::Controller owner_of(const v1::Volume& volume);
 
-/// Whether several controllers serve it at the same time: see fronts.h.
+/// Whether several controllers serve hosts at the same time. See model/frontends.h.
 inline bool is_active_active(const v1::Volume& volume) {
     return volume.mode() == v1::MODE_ACTIVE_ACTIVE;
 }
 
-/// Whether its controllers are on several nodes.
-bool are_apart(const v1::Volume& volume);
+/// Whether the controllers of the volume are on several nodes.
+bool is_multi_node(const v1::Volume& volume);
 
-/// Whether it is a part of another one, as a leg or a front: nobody but dnvme deals with it.
+/// Whether the record is internal: a leg or an additional frontend of another volume.
 inline bool is_part(const v1::Volume& volume) {
-    return !volume.leg_of().empty() || !volume.front_of().empty();
+    return !volume.leg_of().empty() || !volume.frontend_of().empty();
 }
 
-/// Its name, or that of the volume that it is a part of: see leg_name() and front_name().
+/// Returns the name of the volume or, for a leg or frontend, of its parent volume. See leg_name()
+/// and frontend_name().
 inline std::string name_of_whole(const v1::Volume& volume) {
     return volume.name().substr(0, volume.name().find('/'));
 }
 
-/// The uuid of the namespace that hosts see: that of the volume, or of the one it is a front of.
+/// Returns the namespace uuid that hosts see. An additional frontend uses that of its parent
+/// volume.
 inline const std::string& namespace_of(const v1::Volume& volume) {
-    return volume.front_of().empty() ? volume.uuid() : volume.front_of();
+    return volume.frontend_of().empty() ? volume.uuid() : volume.frontend_of();
 }
 
-/// What hosts see of a controller: the uuid of its namespace, after which its subsystem is named,
-/// and the NQN of that. Controllers on several nodes show the same ones, as paths to one namespace.
+/// Return the namespace uuid that a controller exports, and the subsystem NQN derived from it.
+/// Controllers on different nodes export the same values, so hosts see paths to one namespace.
 std::string exported_uuid(const v1::Volume& volume, const v1::Controller& controller);
 std::string exported_nqn(const v1::Volume& volume, const v1::Controller& controller);
 
-/// The epoch after this one. Set Namespace Active tells the low 32 bits only, and 0 there says
-/// nothing: such an epoch is left out.
+/// Returns the next epoch. Skips epochs whose low 32 bits are 0, because Set Namespace Active
+/// reports only these bits and 0 means "no epoch" there.
 std::uint64_t next_epoch(std::uint64_t epoch);
-/// L3: another owner, another epoch. To be written by compare-and-swap. From one node to another it
-/// is the beginning of a handover, see handover.h. Precondition: both controllers exist,
-/// may_hand_over().
+/// Sets a new owner and increases the epoch (invariant 3). The caller must write the record by
+/// compare-and-swap. A change between nodes starts the protocol in model/owner_change.h.
+/// Precondition: both controllers exist and may_change_owner().
 void change_owner(v1::Volume& volume, std::uint32_t owner);
-/// The same if nobody has asked for it: the volume remembers where it belongs.
-void take_elsewhere(v1::Volume& volume, std::uint32_t owner);
+/// Like change_owner(), for an automatic change. Also records the preferred owner.
+void move_owner(v1::Volume& volume, std::uint32_t owner);
 
-/// Whether dnvme may move the volume only to serve it better, so long after it last did. It waits
-/// two minutes after the first time, and twice as long after each that follows within a day: what
-/// comes and goes does not send a volume back and forth for ever.
+/// Whether enough time has passed for another optional automatic switchover. The delay is two
+/// minutes after the first one and doubles with each further one within a day. This keeps an
+/// intermittent fault from moving the volume back and forth indefinitely.
 bool may_move_again(const v1::Volume& volume, std::int64_t now_unix_ms);
-/// That it does so now.
+/// Records an optional automatic switchover for may_move_again().
 void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms);
 
-/// Identifiers that an NVMe subsystem gives to its connections.
+/// A range of NVMe controller IDs, which a subsystem assigns to its connections.
 struct ControllerIds {
     std::uint16_t first = 1;
-    std::uint16_t last = 65519;  ///< the highest that NVMe has
+    std::uint16_t last = 65519;  ///< highest valid NVMe controller ID
 
     bool operator==(const ControllerIds&) const = default;
 };
-/// Those of one controller of a volume; controllers of one volume share none.
+/// Returns the ID range of one controller. The ranges within a volume do not overlap.
 ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number);
 
 }  // namespace dnvme::model

@@ -6,7 +6,7 @@
 
 namespace dnvme::model {
 
-/// The record with this uuid among those that a Cluster keeps by name; null if there is none.
+/// Finds a record by uuid in one of the maps of a Cluster. Returns null if there is none.
 template <class Record>
 const Record* find_uuid(const std::map<std::string, Record>& records, const std::string& uuid) {
     for (const auto& [name, record] : records) {

@@ -15,7 +15,7 @@ namespace {
 constexpr int kMaxResizes = 100;
 /// Of these a thin volume needs so many at most to get all of its size: see pool_share().
 constexpr int kFills = 16;
-/// What a pool gets the first time that it lacks some: more than the writes of a usual queue.
+/// The first allocation of spare blocks. It exceeds the number of writes in a typical queue.
 constexpr std::uint64_t kSpareBlocks = 256;
 
 std::uint64_t first_slice_bytes(const v1::LogicalDisk& member) {
@@ -66,25 +66,25 @@ void add_piece(std::vector<Piece>& pieces, Piece piece) {
 }
 
 tl::unexpected<Error> too_large(const std::string& why) {
-    return fail(Code::invalid, why + ": make a new volume of that size");
+    return fail(Code::invalid, why + ": create a new volume of that size");
 }
 
 Status check_larger(const v1::Volume& volume, const VolumeLayout& layout) {
     if (layout.size > volume.size_bytes())
         return {};
     if (layout.size == volume.size_bytes())
-        return fail(Code::invalid, fmt::format("it has {} already", format_size(layout.size)));
-    return fail(Code::invalid,
-                fmt::format("it has {} and cannot shrink to {}: what hosts keep behind the new end "
-                            "would be lost",
-                            format_size(volume.size_bytes()), format_size(layout.size)));
+        return fail(Code::invalid, fmt::format("its size is already {}", format_size(layout.size)));
+    return fail(
+        Code::invalid,
+        fmt::format("it has {} and cannot shrink to {}: data beyond the new end would be lost",
+                    format_size(volume.size_bytes()), format_size(layout.size)));
 }
 
 Status check_resizes(const v1::Volume& volume) {
     if (std::all_of(volume.legs().begin(), volume.legs().end(),
                     [](const v1::Leg& leg) { return leg.earlier_size() < kMaxResizes; }))
         return {};
-    return too_large(fmt::format("it was resized {} times, which is the most", kMaxResizes));
+    return too_large(fmt::format("it was resized {} times, which is the maximum", kMaxResizes));
 }
 
 Status check_can_fill(const v1::Volume& volume) {
@@ -92,16 +92,16 @@ Status check_can_fill(const v1::Volume& volume) {
     if (!is_thin(volume) || std::all_of(volume.legs().begin(), volume.legs().end(), can))
         return {};
     return too_large(
-        fmt::format("it has grown so often that it could not be filled: that takes "
-                    "up to {} steps, and {} are the most in all",
+        fmt::format("it was resized too often to allocate its full size: that takes up to {} "
+                    "steps, and the total limit is {}",
                     kFills, kMaxResizes));
 }
 
 Status check_regions(const v1::Volume& volume, const LegLayout& leg) {
     const std::uint64_t regions = kMaxRegions * raid_region(volume.legs(0), volume.redundancy());
     if (has_raid(volume.redundancy()) && raid_bytes(leg.member, *shape_of(volume)) > regions)
-        return too_large(fmt::format("the write-intent bitmap of its legs is for {} each at most",
-                                     format_size(regions)));
+        return too_large(fmt::format(
+            "the write-intent bitmap of its legs covers at most {} per leg", format_size(regions)));
     return {};
 }
 
@@ -137,7 +137,7 @@ Result<VolumeLayout> layout_with(const v1::Volume& volume, std::uint64_t pool_da
     return VolumeLayout{.size = volume.size_bytes(), .leg = leg};
 }
 
-/// What every controller shows no longer has to be told.
+/// Drops the progress record when every controller exposes the full size.
 void end_growth(v1::Volume& volume) {
     if (not_grown(volume).empty() && resizes_shown(volume, volume.owner()) >= resizes_of(volume))
         volume.clear_growth();
@@ -202,21 +202,22 @@ v1::Volume as_of(v1::Volume volume, int resizes) {
 }
 
 void begin_growth(v1::Volume& volume) {
-    if (!are_apart(volume) || volume.has_growth())
+    if (!is_multi_node(volume) || volume.has_growth())
         return;
     const auto resizes = static_cast<std::uint32_t>(resizes_of(volume));
     v1::Growth& growth = *volume.mutable_growth();
     growth.set_legs(resizes);
     for (std::uint32_t number = 0; has_controller(volume, number); number++)
-        growth.add_fronts(resizes);
+        growth.add_frontends(resizes);
 }
 
 int resizes_shown(const v1::Volume& volume, std::uint32_t controller) {
     const int index = static_cast<int>(controller);
     if (!volume.has_growth())
         return resizes_of(volume);
-    return index < volume.growth().fronts_size() ? static_cast<int>(volume.growth().fronts(index))
-                                                 : 0;
+    return index < volume.growth().frontends_size()
+               ? static_cast<int>(volume.growth().frontends(index))
+               : 0;
 }
 
 int resizes_to_show(const v1::Volume& volume, std::uint32_t controller) {
@@ -250,13 +251,13 @@ void record_legs_grown(v1::Volume& volume, int resizes) {
         volume.mutable_growth()->set_legs(static_cast<std::uint32_t>(resizes));
 }
 
-void record_front_grown(v1::Volume& volume, std::uint32_t controller, int resizes) {
+void record_frontend_grown(v1::Volume& volume, std::uint32_t controller, int resizes) {
     if (!volume.has_growth())
         return;
-    auto& fronts = *volume.mutable_growth()->mutable_fronts();
-    while (fronts.size() <= static_cast<int>(controller))
-        fronts.Add(0);
-    fronts.Set(static_cast<int>(controller), static_cast<std::uint32_t>(resizes));
+    auto& frontends = *volume.mutable_growth()->mutable_frontends();
+    while (frontends.size() <= static_cast<int>(controller))
+        frontends.Add(0);
+    frontends.Set(static_cast<int>(controller), static_cast<std::uint32_t>(resizes));
     end_growth(volume);
 }
 
@@ -305,7 +306,7 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
     leg.member = member_bytes(leg, *shape_of(volume));
     if (Status possible = check_limits(volume, leg); !possible)
         return pass(possible.error());
-    // A record may be of a dnvmed that set aside more.
+    // Another version of dnvmed may have reserved more metadata space.
     leg.pool_metadata = std::max(leg.pool_metadata, old.pool_metadata_bytes());
     if (is_thin(volume)) {
         leg.thin = true;
@@ -319,7 +320,7 @@ Result<VolumeLayout> layout_filled(const v1::Volume& volume) {
     const v1::Leg& old = volume.legs(0);
     const std::uint64_t block = old.pool_block_bytes();
     if (has_all_blocks(old))
-        return fail(Code::invalid, "it has all of its size already");
+        return fail(Code::invalid, "its full size is already allocated");
     const std::uint64_t more = old.pool_data_bytes() + pool_share(old.size_bytes(), block);
     return layout_with(volume, std::min(more, whole_blocks(old.size_bytes(), block)),
                        old.pool_spare_bytes());

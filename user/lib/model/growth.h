@@ -8,11 +8,11 @@
 #include "base/result.h"
 #include "model/layout.h"
 
-/// How volumes grow: what each resize puts where, and how to look at a volume as it was before.
-/// Pure. All legs of a volume are resized together, by the same.
+/// Resize arithmetic: the extents that each resize adds, and views of a volume at earlier sizes.
+/// All legs of a volume grow together and by the same amount. Pure.
 namespace dnvme::model {
 
-/// Part of a device, in bytes.
+/// An extent of a device, in bytes.
 struct Piece {
     std::uint64_t offset = 0;
     std::uint64_t size = 0;
@@ -20,68 +20,68 @@ struct Piece {
     bool operator==(const Piece&) const = default;
 };
 
-/// The pieces of its disk that are a member, in order. Together they have its size.
+/// Returns the disk extents of a member, in order. Their sizes add up to the member's size.
 std::vector<Piece> slices_of(const v1::LogicalDisk& member);
-/// Translates an offset in the concatenation of @p pieces. Not set if it is beyond their end.
+/// Translates an offset in the concatenation of @p pieces. Returns nullopt if it is beyond their
+/// end.
 std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset);
 
-/// @p bytes more for a member: behind its last slice if @p offset is where that ends, else as a
-/// further one.
+/// Extends a member by @p bytes at @p offset. Extends the last slice if it ends at @p offset, and
+/// appends a new slice otherwise.
 void add_slice(v1::LogicalDisk& member, std::uint64_t offset, std::uint64_t bytes);
 
-/// What a leg takes and has ever taken, the oldest first; the last is what its record says of now.
+/// Returns the size history of a leg, oldest first. The last entry holds the current sizes.
 std::vector<v1::LegSizes> sizes_of(const v1::Leg& leg);
 
-/// How often a volume was resized. Precondition: it has legs.
+/// Returns the number of resizes. Precondition: the volume has legs.
 int resizes_of(const v1::Volume& volume);
 
-/// The volume as it is recorded but for all resizes after the first @p resizes, 0 to resizes_of().
-/// Whatever is built from it is part of what is built from the record.
+/// Returns the volume with only its first @p resizes resizes applied (0 to resizes_of()). The
+/// devices built from the result are a subset of those built from the full record.
 v1::Volume as_of(v1::Volume volume, int resizes);
 
-/// To be called when a volume is about to be resized: where its controllers are on several nodes,
-/// its record tells how far that has come from here on (see v1::Growth).
+/// Call before a resize. Starts progress tracking (v1::Growth) for a multi-node volume.
 void begin_growth(v1::Volume& volume);
-/// How many resizes the front of a controller shows, as far as that is on record.
+/// Returns the number of resizes that a controller's frontend exposes according to the record.
 int resizes_shown(const v1::Volume& volume, std::uint32_t controller);
-/// How many of the resizes that its legs have taken the front of a controller is to show: the
-/// owner's no more than some controller does already.
+/// Returns the number of resizes that a controller's frontend should expose, at most as many as the
+/// legs have applied. The owner exposes no more than some controller already does.
 int resizes_to_show(const v1::Volume& volume, std::uint32_t controller);
-/// Whether hosts have ever seen it smaller. Precondition: it has legs.
+/// Whether the size that hosts see has ever grown. Precondition: the volume has legs.
 bool was_resized(const v1::Volume& volume);
-/// Controllers that do not show all of the volume yet, but for its owner.
+/// Returns the controllers, except the owner, that do not expose the full size yet.
 std::vector<std::uint32_t> not_grown(const v1::Volume& volume);
-/// All legs have taken so many resizes; or the front of a controller shows them.
+/// Record that all legs have applied, or that a controller's frontend exposes, @p resizes resizes.
 void record_legs_grown(v1::Volume& volume, int resizes);
-void record_front_grown(v1::Volume& volume, std::uint32_t controller, int resizes);
+void record_frontend_grown(v1::Volume& volume, std::uint32_t controller, int resizes);
 
-/// A thin volume's pools begin small, and grow as they fill. Precondition: it has legs.
+/// Whether the pools start small and grow as they fill. Precondition: the volume has legs.
 bool is_thin(const v1::Volume& volume);
-/// What the data area of the leg's pool has.
+/// Returns the size of the data area of the leg's pool.
 std::uint64_t pool_data_bytes(const v1::Leg& leg);
-/// Whether that is a block for each of the leg, beside the spare ones.
+/// Whether the pool can back every block of the leg without using spare blocks.
 bool has_all_blocks(const v1::Leg& leg);
 
-/// Where the two areas of a leg's thin pool are on the device that the leg is built on.
+/// The extents of a thin pool's metadata and data areas on the leg's underlying device.
 struct PoolAreas {
     std::vector<Piece> metadata;
     std::vector<Piece> data;
 };
 PoolAreas pool_areas(const v1::Leg& leg);
 
-/// What the volume takes when hosts see at least @p size_bytes of it. Legs, chunk, redundancy and
-/// the blocks of the pools stay. Precondition: a volume that can be built.
-/// Errors: invalid (no larger than it is, or larger than it can become: it was resized 100 times,
-/// 84 if it is thin, or a leg has more than 4 PiB, 2^26 blocks or 2^21 regions of the write-intent
-/// bitmap).
+/// Computes the layout after growing the volume to at least @p size_bytes. The number of legs,
+/// chunk size, redundancy and pool block size do not change. Precondition: the volume is valid.
+/// Errors: invalid (the size is not larger; the volume was resized 100 times, or 84 times if thin;
+/// a leg would exceed 4 PiB, 2^26 blocks or 2^21 write-intent bitmap regions).
 Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_bytes);
 
-/// What a thin volume takes when each of its pools has got one more share. Errors: invalid (it was
-/// resized 100 times, or has all of its size).
+/// Computes the layout of a thin volume after each pool has grown by one pool_share(). Errors:
+/// invalid (the volume was resized 100 times or is fully allocated).
 Result<VolumeLayout> layout_filled(const v1::Volume& volume);
 
-/// What any volume takes when each of its pools has got spare blocks: 256, or twice as many as it
-/// has. Errors: invalid (it was resized 100 times, or its write-intent bitmap has no room).
+/// Computes the layout after each pool has gained spare blocks: 256 at first, then twice the
+/// current number. Errors: invalid (the volume was resized 100 times, or its write-intent bitmap is
+/// full).
 Result<VolumeLayout> layout_with_spare(const v1::Volume& volume);
 
 }  // namespace dnvme::model

@@ -3,24 +3,25 @@
 
 #include "dnvme/v1/records.pb.h"
 
-/// How a leg without redundancy comes to another disk while it is used. For so long its record has
-/// a second member, the successor: stale until it is copied to, rebuilding while it is, and the
-/// only one from the moment when it is in-sync. Pure.
+/// Online move of a leg without redundancy to another disk. Pure.
+///
+/// During the move the leg has a second member, the successor. It is stale before the copy starts
+/// and rebuilding during the copy. When it is in-sync, it becomes the only member.
 namespace dnvme::model {
 
-/// Index of the successor among the members of a leg that moves.
+/// Index of the successor in the members of a moving leg.
 inline constexpr int kSuccessor = 1;
 
 inline bool is_moving(const v1::Volume& volume, const v1::Leg& leg) {
     return volume.redundancy() == v1::REDUNDANCY_NONE && leg.members_size() == kSuccessor + 1;
 }
 
-/// It stands on a mirror over its member and the successor.
+/// Whether the leg currently runs on a mirror of its member and the successor.
 inline bool is_copying(const v1::Volume& volume, const v1::Leg& leg) {
     return is_moving(volume, leg) && leg.members(kSuccessor).sync() == v1::LogicalDisk::REBUILDING;
 }
 
-/// The successor takes the place of the member. Precondition: is_moving().
+/// Replaces the member by the successor. Precondition: is_moving().
 inline void end_move(v1::Leg& leg) {
     leg.mutable_members()->DeleteSubrange(0, 1);
 }

@@ -18,8 +18,9 @@ namespace {
 using namespace std::string_view_literals;
 
 /// By DmKind.
-constexpr std::array kDmKinds = {"ld"sv,    "gate"sv,  "rmeta"sv, "rdata"sv, "zero"sv, "raid"sv,
-                                 "tmeta"sv, "tdata"sv, "pool"sv,  "thin"sv,  "leg"sv,  "front"sv};
+constexpr std::array kDmKinds = {"ld"sv,   "gate"sv, "rmeta"sv, "rdata"sv,
+                                 "zero"sv, "raid"sv, "tmeta"sv, "tdata"sv,
+                                 "pool"sv, "thin"sv, "leg"sv,   "frontend"sv};
 constexpr std::string_view kUuidPrefix = "DNVME-";
 constexpr std::string_view kNqnUuidPrefix = "nqn.2014-08.org.nvmexpress:uuid:";
 constexpr std::string_view kHeadPrefix = "dnvme-";
@@ -71,10 +72,11 @@ bool is_nqn_tail(std::string_view tail) {
 }
 
 tl::unexpected<Error> bad_nqn(std::string_view nqn, std::string_view why) {
-    return fail(Code::invalid,
-                fmt::format("'{}' is not an NVMe qualified name: {}; a host's own stands in its "
-                            "/etc/nvme/hostnqn",
-                            nqn, why));
+    return fail(
+        Code::invalid,
+        fmt::format(
+            "'{}' is not an NVMe qualified name: {}; a host's NQN is in its /etc/nvme/hostnqn", nqn,
+            why));
 }
 
 }  // namespace
@@ -182,9 +184,10 @@ Status check_identity(std::string_view identity) {
         identity.size() == 16 && identity.find_first_not_of("0123456789abcdef") == identity.npos;
     if (eui64 || is_uuid(identity))
         return {};
-    return fail(Code::invalid,
-                fmt::format("'{}' is no identity: expected a UUID in lower case, or 16 hex digits",
-                            identity));
+    return fail(
+        Code::invalid,
+        fmt::format("'{}' is not a valid identity: expected a UUID in lower case, or 16 hex digits",
+                    identity));
 }
 
 std::uint16_t nvmet_port_id(std::uint16_t first, std::uint32_t portal, std::uint32_t port_offset) {
@@ -197,8 +200,8 @@ Status check_name(std::string_view what, std::string_view name) {
     if (good)
         return {};
     return fail(Code::invalid,
-                fmt::format("'{}' is not a name for a {}: expected 1 to {} of a-z, 0-9, '-', '_' "
-                            "and '.', starting with a letter or digit",
+                fmt::format("'{}' is not a valid name for a {}: expected 1 to {} of a-z, 0-9, '-', "
+                            "'_' and '.', starting with a letter or digit",
                             name, what, kMaxName));
 }
 
@@ -206,7 +209,7 @@ Status check_nqn(std::string_view nqn) {
     if (nqn.size() > kMaxNqn)
         return bad_nqn(nqn, fmt::format("it is longer than {} bytes", kMaxNqn));
     if (!std::all_of(nqn.begin(), nqn.end(), is_nqn_letter))
-        return bad_nqn(nqn, "blanks, '/', ',' and characters outside ASCII are not taken");
+        return bad_nqn(nqn, "spaces, '/', ',' and non-ASCII characters are not allowed");
     if (!nqn.starts_with("nqn.") || !is_nqn_tail(nqn.substr(4)))
         return bad_nqn(nqn, "expected nqn.<yyyy-mm>.<reverse domain>:<name>");
     if (nqn.starts_with(kNqnUuidPrefix) && !is_uuid_of_any_case(nqn.substr(kNqnUuidPrefix.size())))

@@ -9,88 +9,92 @@
 
 #include "base/result.h"
 
-/// Every name that dnvme gives to a thing in the kernel, and the way back from it. Pure.
+/// Builds and parses the names that dnvme gives to kernel objects. Pure.
 namespace dnvme::model {
 
-/// What a device-mapper device of ours is for. The word is part of its name and uuid.
-enum class DmKind { ld, gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, front };
+/// The role of a dnvme device-mapper device. It is part of the device's name and uuid.
+enum class DmKind { ld, gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, frontend };
 
 std::string_view to_string(DmKind kind);
 
-/// "DNVME-<kind>-<uuid>": ld, gate, rmeta and rdata carry the uuid of the logical disk; zero, raid,
-/// tmeta, tdata, pool, thin and leg that of the leg; front that of the controller, which for
-/// controller 0 is the volume's.
+/// Returns "DNVME-<kind>-<uuid>". ld, gate, rmeta and rdata use the uuid of the logical disk. zero,
+/// raid, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the uuid of the
+/// controller, which is the volume's uuid for controller 0.
 std::string dm_uuid(DmKind kind, std::string_view uuid);
-/// "dnvme-<kind>-<uuid>", the name under /dev/mapper.
+/// Returns "dnvme-<kind>-<uuid>", the name under /dev/mapper.
 std::string dm_name(DmKind kind, std::string_view uuid);
 
 struct DmIdentity {
     DmKind kind;
     std::string uuid;
 };
-/// Back from dm_uuid(); nothing if the device is not ours.
+/// Inverse of dm_uuid(). Returns nullopt if the device does not belong to dnvme.
 std::optional<DmIdentity> parse_dm_uuid(std::string_view dm_uuid);
-/// Whether it is a device of ours, for one of these.
+/// Whether the device belongs to dnvme and has one of these kinds.
 bool is_kind(std::string_view dm_uuid, std::initializer_list<DmKind> kinds);
 
 /// "nqn.2014-08.org.nvmexpress:uuid:<controller uuid>" (NVMe base specification 2.0, 4.5).
 std::string subsystem_nqn(std::string_view controller_uuid);
-/// NQN of the subsystem through which another node reaches a logical disk; made as that of a
-/// controller.
+/// Returns the NQN of the subsystem that exports a logical disk to another node. It has the same
+/// format as subsystem_nqn().
 std::string logical_disk_nqn(std::string_view logical_disk_uuid);
-/// "nqn.2014-08.org.nvmexpress:uuid:<node uuid>": as whom a node connects to the logical disks of
-/// others. Its host id is the node's uuid.
+/// Returns "nqn.2014-08.org.nvmexpress:uuid:<node uuid>", the host NQN with which a node connects
+/// to remote logical disks. The host ID is the node's uuid.
 std::string node_nqn(std::string_view node_uuid);
-/// Back from these three; nothing if the NQN holds no uuid.
+/// Inverse of the three functions above. Returns nullopt if the NQN contains no uuid.
 std::optional<std::string> uuid_in_nqn(std::string_view nqn);
-/// Serial number of the subsystem: 20 hex digits of the uuid of the volume. By it a host knows
-/// controllers of one volume whose namespaces differ.
+/// Returns the subsystem serial number: 20 hex digits of the volume's uuid. A host uses it to
+/// recognize controllers of one volume whose namespaces differ.
 std::string subsystem_serial(std::string_view uuid);
-/// The same for a logical disk, but that it begins with "ld": by that udev knows a device that is
-/// not to be looked into (dist/udev).
+/// Like subsystem_serial(), for a logical disk. The prefix "ld" makes udev skip probing the device
+/// (see dist/udev).
 std::string logical_disk_serial(std::string_view uuid);
 /// NSID of the only namespace of each subsystem.
 inline constexpr std::uint32_t exported_nsid = 1;
-/// NGUID of a namespace that tells none. Only that of controller 0 tells one, the volume's uuid.
+/// The value for a namespace without an NGUID. Only the namespace of controller 0 has an NGUID,
+/// which is the volume's uuid.
 inline constexpr std::string_view no_nguid = "00000000-0000-0000-0000-000000000000";
-/// The module by which hosts change the owner of a volume.
+/// The module that lets hosts request an owner change.
 inline constexpr const char* command_module = "nvmet_mpath_ext";
-/// The module by which a node sees who is connected to its own.
-inline constexpr const char* witness_module = "tcp_diag";
-/// The module by which a node reaches the logical disks of others.
+/// The module needed to list the TCP connections to this node.
+inline constexpr const char* sock_diag_module = "tcp_diag";
+/// The module needed to connect to remote logical disks.
 inline constexpr const char* initiator_module = "nvme_tcp";
-/// The module of heads, and the directory of one in configfs, by which it is known as ours:
-/// "dnvme-<head uuid>".
+/// The module that implements heads, and the configfs directory name "dnvme-<head uuid>" that marks
+/// a head as managed by dnvme.
 inline constexpr const char* head_module = "nvme_mpath_ext";
 std::string head_dir(std::string_view head_uuid);
-/// "dnvme-leg-<member uuid>": that of a head over the paths to a leg. By it udev knows a device
-/// that is not to be looked into (dist/udev).
+/// Returns "dnvme-leg-<member uuid>", the directory of a head over the paths to a leg. This name
+/// makes udev skip probing the device (see dist/udev).
 std::string leg_head_dir(std::string_view member_uuid);
-/// Back from that; nothing if it is no such head.
+/// Inverse of leg_head_dir(). Returns nullopt for any other name.
 std::optional<std::string> member_of_head(std::string_view name);
-/// Of either kind.
+/// Whether @p name comes from head_dir() or leg_head_dir().
 bool is_head_dir(std::string_view name);
-/// A UUID in lower case, or 16 hex digits: what a head states as the identity of its paths.
+/// Validates the path identity of a head: a lower-case UUID or 16 hex digits.
 Status check_identity(std::string_view identity);
 
-/// attr_model of every subsystem of ours, by which they are known.
+/// The attr_model value that marks a subsystem as managed by dnvme.
 inline constexpr std::string_view subsystem_model = "dnvme";
 
-/// Portals that a node may have, and the highest Volume.port_offset: together they number the nvmet
-/// ports in 16 bits.
+/// Maximum number of portals per node and highest Volume.port_offset. Together they must fit in the
+/// 16-bit nvmet port id.
 inline constexpr std::uint32_t kMaxPortals = 3;
 inline constexpr std::uint32_t kMaxPortOffset = 16383;
 inline constexpr std::uint32_t kMaxTcpPort = 65535;
-/// Id of the nvmet port that one controller has on one portal (counted from 0) of its node.
+/// Returns the id of a controller's nvmet port on a portal (zero-based index) of its node.
 std::uint16_t nvmet_port_id(std::uint16_t first, std::uint32_t portal, std::uint32_t port_offset);
 
-/// 1 to 63 of a-z 0-9 - _ . starting with a letter or digit. @p what names the thing in the error.
+/// Validates a name: 1-63 characters from a-z 0-9 - _ . that start with a letter or digit. @p what
+/// is the object type for the error message.
 Status check_name(std::string_view what, std::string_view name);
-/// "nqn.yyyy-mm.reverse.domain:..." or the uuid form, at most 223 bytes (NVMe base 2.0, 4.5).
+/// Validates an NQN: "nqn.yyyy-mm.reverse.domain:..." or the uuid form, at most 223 bytes (NVMe
+/// base specification 2.0, 4.5).
 Status check_nqn(std::string_view nqn);
-/// As inet_ntop(3) writes it: an IPv6 address has several forms. Others are returned as they are.
+/// Returns an IPv6 address in the canonical form of inet_ntop(3). Other input is returned
+/// unchanged.
 std::string canonical_address(const std::string& address);
-/// Numeric IPv4 or IPv6 address and port 1 to 65535.
+/// Validates a portal: a numeric IPv4 or IPv6 address and a port of 1-65535.
 Status check_portal(const std::string& address, std::uint32_t port);
 
 }  // namespace dnvme::model

@@ -39,8 +39,8 @@ LogicalDisk* newest(const Members& copies, const std::set<std::string>& disks) {
 
 void set_sync(LogicalDisk& member, LogicalDisk::Sync sync, std::int64_t now_unix_s) {
     member.set_sync(sync);
-    member.set_trouble(sync == LogicalDisk::STALE ? LogicalDisk::ABSENT
-                                                  : LogicalDisk::TROUBLE_UNSPECIFIED);
+    member.set_fault_reason(sync == LogicalDisk::STALE ? LogicalDisk::ABSENT
+                                                       : LogicalDisk::FAULT_REASON_UNSPECIFIED);
     member.set_sync_since_unix_s(now_unix_s);
 }
 
@@ -49,9 +49,9 @@ void set_sync(LogicalDisk& member, LogicalDisk::Sync sync, std::int64_t now_unix
 Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<std::string>& disks,
                                              std::int64_t now_unix_s) {
     if (!has_raid(volume.redundancy()) || has_parity(volume.redundancy()))
-        return fail(Code::precondition,
-                    "its redundancy has no copies that it could start from: only raid1 and raid10 "
-                    "have");
+        return fail(
+            Code::precondition,
+            "its redundancy has no copies to start from: only raid1 and raid10 have copies");
     std::vector<OldCopy> taken;
     for (int leg = 0; leg < volume.legs_size(); leg++) {
         const std::size_t before = taken.size();
@@ -67,7 +67,7 @@ Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<
             if (old == nullptr)
                 return fail(
                     Code::precondition,
-                    fmt::format("there is no complete copy of leg {}, not even an old one", leg));
+                    fmt::format("there is no complete copy of leg {}, not even a stale one", leg));
             taken.push_back({.leg = leg, .member = *old});
             for (LogicalDisk* copy : copies) {
                 if (copy->sync() == LogicalDisk::IN_SYNC)
@@ -81,7 +81,7 @@ Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<
     }
     if (taken.empty())
         return fail(Code::precondition,
-                    "nothing is missing: members that are there have all its data");
+                    "nothing is missing: the available members have all its data");
     return taken;
 }
 

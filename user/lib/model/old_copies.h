@@ -9,19 +9,19 @@
 #include "base/result.h"
 #include "dnvme/v1/records.pb.h"
 
-/// What a volume can start from when all members that have its data are lost. Pure.
+/// Recovery of a volume from stale copies after all in-sync members are lost. Pure.
 namespace dnvme::model {
 
-/// A member that counts as in-sync from here on, as it was before.
+/// A stale member that was promoted to in-sync. Holds its state before the promotion.
 struct OldCopy {
     int leg = 0;
     v1::LogicalDisk member;
 };
 
-/// For each part of the data that is on none of the @p disks (uuids) in sync: takes the copy there
-/// that was in-sync last, and records those members stale that have the data but are not there.
-/// What was written since then is lost, whoever comes back. Errors: precondition (there are no
-/// copies, but parity or none; some part has no complete copy there; nothing is missing).
+/// For all data without an in-sync copy on @p disks (uuids), promotes the copy on these disks that
+/// was in-sync most recently, and marks the missing in-sync members stale. Later writes are lost
+/// permanently, even if those members return. Errors: precondition (the volume uses parity or has
+/// no redundancy; some data has no complete copy on @p disks; nothing is missing).
 Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<std::string>& disks,
                                              std::int64_t now_unix_s);
 

@@ -9,7 +9,7 @@
 namespace dnvme::model {
 
 bool trusts_parity(const v1::Volume& volume) {
-    return volume.handover().trusts_parity() && volume.handover().served_unix_ms() == 0;
+    return volume.owner_change().trusts_parity() && volume.owner_change().served_unix_ms() == 0;
 }
 
 bool may_start_degraded(const v1::Volume& volume) {
@@ -17,7 +17,7 @@ bool may_start_degraded(const v1::Volume& volume) {
 }
 
 bool outlives_its_owner(const v1::Volume& volume) {
-    return !has_parity(volume.redundancy()) || is_in_sync(volume) || !are_apart(volume);
+    return !has_parity(volume.redundancy()) || is_in_sync(volume) || !is_multi_node(volume);
 }
 
 Result<std::vector<Gap>> find_gaps(const v1::Volume& volume, const std::set<std::string>& disks) {
@@ -33,23 +33,24 @@ Result<std::vector<Gap>> find_gaps(const v1::Volume& volume, const std::set<std:
                 gaps.push_back({.leg = leg, .member = member});
         }
         if (!survives(volume.redundancy(), there))
-            return fail(Code::precondition,
-                        fmt::format("leg {} lacks more members than its parity makes up for", leg));
+            return fail(
+                Code::precondition,
+                fmt::format("leg {} lacks more members than its parity can reconstruct", leg));
     }
     if (gaps.empty())
-        return fail(Code::precondition, "nothing is missing: all its members are there");
+        return fail(Code::precondition, "nothing is missing: all its members are available");
     return gaps;
 }
 
 void trust_parity(v1::Volume& volume) {
-    volume.mutable_handover()->set_trusts_parity(true);
+    volume.mutable_owner_change()->set_trusts_parity(true);
     for (v1::Leg& leg : *volume.mutable_legs())
         forget_bitmaps(leg);
 }
 
 std::string how_to_trust_parity(const v1::Volume& volume, const std::string& controller) {
     return fmt::format(
-        "with parity it starts without a member only by 'dnvmectl {} activate {} --controller {} "
+        "to start a parity volume without a member, run 'dnvmectl {} activate {} --controller {} "
         "--force-stale'",
         volume.leg_of().empty() ? "volume" : "leg", volume.name(), controller);
 }

@@ -5,16 +5,16 @@
 
 #include "dnvme/v1/records.pb.h"
 
-/// What a volume remembers of its earlier changes of owner, so that a failover can be explained
-/// after the failback: Volume.past_failovers. Every node reads each record, so it is little. Pure.
+/// The history of owner changes (Volume.past_failovers), which explains a failover even after the
+/// failback. It is kept short because every node reads every record. Pure.
 namespace dnvme::model {
 
 inline constexpr int kPastFailovers = 4;
-/// Of these together. The newest one is kept however many it has.
+/// Limit on the total number of receipts in the history. The newest entry is always kept.
 inline constexpr int kPastReceipts = 64;
 
-/// Copies the handover, if there is one, and forgets the oldest ones that are too many. Before the
-/// owner or the epoch change. @p node: name of that of the owner.
-void remember_handover(v1::Volume& volume, const std::string& node);
+/// Appends the current owner change, if any, to the history and drops the oldest entries beyond the
+/// limits. Call this before the owner or epoch changes. @p node is the name of the owner's node.
+void remember_owner_change(v1::Volume& volume, const std::string& node);
 
 }  // namespace dnvme::model

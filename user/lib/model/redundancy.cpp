@@ -15,7 +15,7 @@ struct Kind {
     v1::Redundancy redundancy;
     const char* name;
     std::uint32_t least;
-    std::uint32_t usual;
+    std::uint32_t default_value;
     std::uint32_t most;
     std::uint32_t parity;  ///< members that may be missing; of a mirror it depends on which
     std::uint32_t copies;  ///< of each block without parity; 0: as many as there are members
@@ -27,7 +27,7 @@ constexpr Kind kKinds[] = {
     {v1::REDUNDANCY_RAID5, "raid5", 3, 3, 16, 1, 1},
     {v1::REDUNDANCY_RAID6, "raid6", 4, 4, 16, 2, 1},
     {v1::REDUNDANCY_RAID10, "raid10", 4, 4, 16, 0, 2},
-    {v1::REDUNDANCY_SPREAD, "spread", 1, 1, 1, 0, 1},
+    {v1::REDUNDANCY_MULTI_ACTIVE, "multi-active", 1, 1, 1, 0, 1},
 };
 
 const Kind* find_kind(v1::Redundancy redundancy) {
@@ -41,8 +41,8 @@ tl::unexpected<Error> wrong_number(const Kind& kind, std::uint32_t members) {
                                   ? fmt::format("{}", kind.least)
                                   : fmt::format("{} to {}", kind.least, kind.most);
     return fail(Code::invalid,
-                fmt::format("{} members make no {} leg: expected {}{}", members, kind.name, range,
-                            kind.copies == 2 ? ", an even number" : ""));
+                fmt::format("{} members are not valid for a {} leg: expected {}{}", members,
+                            kind.name, range, kind.copies == 2 ? ", an even number" : ""));
 }
 
 std::uint32_t copies_of(const Kind& kind, std::uint32_t members) {
@@ -56,7 +56,7 @@ Result<Shape> make_shape(v1::Redundancy redundancy, std::uint32_t members) {
     if (kind == nullptr)
         return fail(Code::invalid, fmt::format("redundancy {} is unknown to this dnvmed",
                                                static_cast<int>(redundancy)));
-    const std::uint32_t number = members == 0 ? kind->usual : members;
+    const std::uint32_t number = members == 0 ? kind->default_value : members;
     if (number < kind->least || number > kind->most || number % copies_of(*kind, number) != 0)
         return wrong_number(*kind, number);
     return Shape{.redundancy = redundancy, .members = number};
@@ -77,7 +77,7 @@ std::uint32_t data_members(const Shape& shape) {
 }
 
 bool has_raid(v1::Redundancy redundancy) {
-    return redundancy != v1::REDUNDANCY_NONE && redundancy != v1::REDUNDANCY_SPREAD;
+    return redundancy != v1::REDUNDANCY_NONE && redundancy != v1::REDUNDANCY_MULTI_ACTIVE;
 }
 
 bool has_parity(v1::Redundancy redundancy) {

@@ -6,13 +6,13 @@
 
 #include "model/cluster.h"
 
-/// Logical block sizes of disks and volumes, in bytes. A volume keeps its own for life, since hosts
-/// have built on it, and its members can be on disks whose sectors are no larger. Pure.
+/// Logical block sizes of disks and volumes, in bytes. The block size of a volume never changes,
+/// because hosts depend on it. Its members can be on disks with the same or a smaller size. Pure.
 namespace dnvme::model {
 
 inline constexpr std::uint32_t kSmallSector = 512;
 inline constexpr std::uint32_t kLargeSector = 4096;
-/// What a disk with large sectors has for the rules of placement, beside the labels it was given.
+/// The implicit label that placement rules see on a disk with large sectors.
 inline constexpr const char* kSectorLabel = "sector";
 
 inline bool is_sector_size(std::uint64_t bytes) {
@@ -31,7 +31,7 @@ inline std::uint32_t sector_of(const v1::Volume& volume) {
     return volume.legs().empty() ? kSmallSector : sector_of(volume.legs(0));
 }
 
-/// With which a volume can be on any of its disks.
+/// Returns the sector size with which a volume can use every disk of the cluster.
 inline std::uint32_t largest_sector(const Cluster& cluster) {
     std::uint32_t largest = kSmallSector;
     for (const auto& [name, disk] : cluster.disks)

@@ -21,12 +21,13 @@ struct Fault {
     bool operator==(const Fault&) const = default;
 };
 
-/// One or more copies. @p metadata_block is given if they are that block of the pool metadata.
+/// Compares one or more copies. Set @p metadata_block to the block number if they are pool
+/// metadata.
 std::optional<Fault> compare_copies(const Blocks& copies,
                                     std::optional<std::uint64_t> metadata_block);
-/// All members of a raid5.
+/// Checks the parity of one block from each member of a raid5.
 std::optional<Fault> compare_raid5(const Blocks& blocks);
-/// All members of a raid6 in the layout raid6_zr, from stripe number @p stripe.
+/// Checks one block from each member of a raid6 with layout raid6_zr, in stripe number @p stripe.
 std::optional<Fault> compare_raid6(const Blocks& blocks, std::uint64_t stripe);
 
 }  // namespace dnvme::scrub

@@ -13,9 +13,9 @@ using Findings = google::protobuf::RepeatedPtrField<v1::ScrubFinding>;
 
 inline constexpr std::uint64_t kDefaultRate = 100ULL << 20;
 
-/// The rate limit in bytes per second and member.
+/// Returns the rate limit per member, in bytes per second.
 std::uint64_t rate_of(const v1::Scrub& scrub);
-/// The progress of the current pass, 0 to 100.
+/// Returns the progress of the current pass, 0-100.
 std::uint32_t percent_done(const v1::Volume& volume);
 
 /// Whether both have the same kind, leg and disks.
@@ -24,9 +24,9 @@ bool is_same_fault(const v1::ScrubFinding& a, const v1::ScrubFinding& b);
 bool blames(const v1::ScrubFinding& finding, const std::string& disk);
 /// Adds @p finding to @p findings, or its size to the entry for the same fault.
 void add_finding(Findings& findings, const v1::ScrubFinding& finding);
-/// The findings of earlier passes together with those of the current pass.
+/// Returns the findings of earlier passes together with those of the current pass.
 Findings known_findings(const v1::Scrub& scrub);
-/// Such as "4 MiB differ between disks d1, d2 (leg 0, first at disk offset 1048576, 1048576)".
+/// Formats a finding for the user, with its size, disks, leg and first offsets.
 std::string describe(const v1::ScrubFinding& finding, v1::Redundancy redundancy);
 
 /// Starts a pass at the beginning, after cancelling the current one, and advances the schedule.

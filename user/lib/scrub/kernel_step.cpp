@@ -15,9 +15,9 @@
 #include "model/redundancy.h"
 #include "scrub/step.h"
 #include "scrub/thin_metadata.h"
-#include "sys/dm_task.h"
-#include "sys/dm_text.h"
-#include "sys/orphans.h"
+#include "sys/dm/dm_task.h"
+#include "sys/dm/dm_text.h"
+#include "sys/os/stuck_threads.h"
 
 namespace dnvme::scrub {
 namespace {

@@ -23,7 +23,7 @@ class LegIo {
     virtual Status drain() = 0;
 };
 
-/// Where the owner reads a member.
+/// The device through which the owner reads a member.
 struct MemberDevice {
     std::string disk;        ///< the name of the member's disk
     std::string path;        ///< a block device
@@ -35,22 +35,23 @@ struct MemberDevice {
 struct Step {
     v1::Redundancy redundancy = v1::REDUNDANCY_NONE;
     v1::Leg leg;                        ///< the leg with index `pass.leg()`; all members in sync
-    std::vector<MemberDevice> members;  ///< in the order of the leg
+    std::vector<MemberDevice> members;  ///< in member order
     v1::ScrubPass pass;                 ///< the state before the step
-    std::uint64_t budget_bytes = 0;     ///< the step ends after reading so much from one member
+    std::uint64_t budget_bytes = 0;     ///< maximum amount to read from one member
 };
 
 struct Progress {
     v1::ScrubPass pass;            ///< the state after the step
-    std::uint64_t read_bytes = 0;  ///< the most that was read from one member
+    std::uint64_t read_bytes = 0;  ///< largest amount read from any one member
 };
 
-/// Errors: unavailable (a member does not answer, or the leg has changed), and those of
+/// Runs one step. Errors: unavailable (a member does not respond, or the leg has changed), those of
 /// LegIo::drain(). The step can be repeated after an error.
 Result<Progress> run_step(const Step& step, LegIo& io);
 
-/// run_step() on this machine, while the array is complete and idle. Starts a requested parity
-/// recomputation first. Can block for as long as a member hangs. Any thread but the state thread.
+/// Calls run_step() on this machine's devices while the array is complete and idle. First starts a
+/// requested parity recomputation. It can block for as long as a member hangs, so do not call it on
+/// the state thread.
 Result<Progress> run_kernel_step(const Step& step);
 
 /// For `dnvmed --sim`, whose disks hold no data: treats the leg as fully allocated and correct.

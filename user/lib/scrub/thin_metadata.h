@@ -11,7 +11,7 @@
 #include "base/result.h"
 
 /// Finds the allocated blocks of a running thin pool by reading its on-disk metadata. The result
-/// may be slightly out of date; Documentation/design/scrub.md explains why that is sufficient.
+/// may be slightly out of date; Documentation/internals/scrub.md explains why that is sufficient.
 namespace dnvme::scrub {
 
 /// The size of a metadata block of dm-thin, and the unit in which members are compared.
@@ -31,14 +31,15 @@ struct Allocations {
         std::uint64_t key = 0;    ///< block of the thin volume, or of the metadata device
         std::uint64_t block = 0;  ///< block of the data device, or of the metadata device
     };
-    std::vector<Entry> entries;         ///< by rising key
+    std::vector<Entry> entries;         ///< sorted by key
     std::optional<std::uint64_t> next;  ///< the key to continue with; not set at the end
     bool damaged = false;               ///< the keys before `next` could not be looked up
 };
 
-/// The metadata blocks in use, starting at block @p from. Errors: those of @p read.
+/// Returns the metadata blocks in use, starting at block @p from. Errors: those of @p read.
 Result<Allocations> used_metadata(const ReadMetadata& read, std::uint64_t from);
-/// The mapped blocks of the thin volume, starting at block @p from. Errors: those of @p read.
+/// Returns the mapped blocks of the thin volume, starting at block @p from. Errors: those of @p
+/// read.
 Result<Allocations> mapped_data(const ReadMetadata& read, std::uint64_t from);
 
 }  // namespace dnvme::scrub

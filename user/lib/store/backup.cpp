@@ -23,7 +23,7 @@ std::string sha256(std::string_view bytes) {
 }
 
 tl::unexpected<Error> damaged(const std::string& how) {
-    return fail(Code::invalid, fmt::format("the backup is damaged ({}): take another", how));
+    return fail(Code::invalid, fmt::format("the backup is damaged ({}): use another backup", how));
 }
 
 /// Magic and version come first: what is foreign or newer is not called damaged.
@@ -31,16 +31,16 @@ Result<v1::Backup> open_container(std::string_view bytes) {
     v1::Backup file;
     const bool parsed = file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
     if (file.magic() != kBackupMagic) {
-        return fail(Code::invalid, "this is not a file of 'dnvmectl cluster backup'");
+        return fail(Code::invalid, "this file was not written by 'dnvmectl cluster backup'");
     }
     if (file.format_version() > kFormatVersion) {
         return fail(Code::invalid,
-                    fmt::format("the backup has format {} and this dnvmed knows {}: it was written "
-                                "by a newer dnvmed, install that one",
+                    fmt::format("the backup has format {}, but this dnvmed supports {}: it was "
+                                "written by a newer dnvmed, install that version",
                                 file.format_version(), kFormatVersion));
     }
     if (!parsed || file.format_version() == 0) {
-        return damaged("it is not whole");
+        return damaged("it is incomplete");
     }
     if (sha256(file.contents()) != file.sha256()) {
         return damaged("its checksum is wrong");
@@ -56,7 +56,7 @@ Status check_records(const Backup& backup) {
             return fail(Code::invalid, record.error().message());
         }
         if (entry.key == kClusterKey && record->cluster().uuid() != backup.header.cluster_uuid()) {
-            return damaged("it is of two clusters");
+            return damaged("it contains records of two clusters");
         }
     }
     if (backup.records.empty() || backup.records.back().key != kClusterKey) {

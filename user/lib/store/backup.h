@@ -9,21 +9,22 @@
 #include "dnvme/v1/backup.pb.h"
 #include "store/store.h"
 
-/// All records of one moment in a file: see backup.proto. Pure.
+/// The backup file: a consistent snapshot of all records. See backup.proto. Pure.
 namespace dnvme::store {
 
 struct Backup {
     v1::BackupHeader header;
-    std::vector<Entry> records;  ///< keys and values; the cluster's at the end
+    std::vector<Entry> records;  ///< the cluster record is last
 };
 
-/// @p taken_at is what time it is: see BackupHeader. Errors: precondition (there is no cluster).
+/// Builds a backup from @p snapshot. @p taken_at is the current time; see BackupHeader. Errors:
+/// precondition (there is no cluster record).
 Result<Backup> take_backup(const Snapshot& snapshot, const std::string& taken_at);
 
 std::string encode(const Backup& backup);
 
-/// Errors: invalid (not a backup, damaged, of a newer format, of records that this build cannot
-/// read; says which).
+/// Parses a backup file. Errors: invalid (not a backup, damaged, a newer format, or records that
+/// this build cannot read; the message says which).
 Result<Backup> decode_backup(std::string_view bytes);
 
 }  // namespace dnvme::store

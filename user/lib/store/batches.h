@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "store/store.h"
 
-/// Many writes in as few transactions as a store takes.
+/// Splits many writes into as few transactions as the store's limits allow.
 namespace dnvme::store {
 
 struct Limits {
@@ -17,21 +17,22 @@ struct Limits {
     std::size_t bytes = 0;
 };
 
-/// etcd takes 128 operations in a transaction, and 1.5 MiB, unless it is told otherwise.
+/// By default, etcd accepts at most 128 operations and 1.5 MiB per transaction.
 inline constexpr Limits kEtcdLimits{.writes = 100, .bytes = 1U << 20U};
 inline constexpr Limits kNoLimits{.writes = std::numeric_limits<std::size_t>::max(),
                                   .bytes = std::numeric_limits<std::size_t>::max()};
 
-/// A write, and the revision that its key must have until then.
+/// A write, and the revision that its key must have beforehand.
 struct Step {
     Write write;
     std::int64_t mod_revision = 0;
 };
 
-/// Whether one transaction takes them all.
+/// Whether all steps fit in one transaction.
 bool fit_together(const std::vector<Step>& steps, Limits limits);
 
-/// How many of the first of @p items one transaction of etcd takes. @p record_in: that of an item.
+/// Returns how many leading @p items fit in one etcd transaction. @p record_in returns an item's
+/// record.
 template <class Items, class RecordIn>
 std::size_t count_fitting(const Items& items, const RecordIn& record_in) {
     std::size_t count = 0;
@@ -42,7 +43,7 @@ std::size_t count_fitting(const Items& items, const RecordIn& record_in) {
     return count;
 }
 
-/// In this order, up to the first transaction that fails. Errors: those of Store.
+/// Writes the steps in order and stops at the first failed transaction. Errors: those of Store.
 Status write_steps(Store& store, const std::vector<Step>& steps, Limits limits);
 
 }  // namespace dnvme::store

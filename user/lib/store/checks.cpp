@@ -22,25 +22,23 @@ Status check_ttl(std::chrono::seconds ttl) {
     if (ttl < std::chrono::seconds(1)) {
         return fail(
             Code::invalid,
-            fmt::format("a lease of {} s is too short: ask for one second or more", ttl.count()));
+            fmt::format("a lease of {} s is too short: the minimum is one second", ttl.count()));
     }
     return {};
 }
 
 tl::unexpected<Error> changed_meanwhile(const std::string& key) {
-    return fail(Code::conflict,
-                fmt::format("'{}' was changed by somebody else meanwhile: try again", key));
+    return fail(Code::conflict, fmt::format("'{}' was changed concurrently: try again", key));
 }
 
 tl::unexpected<Error> history_gone(std::int64_t first, std::int64_t asked_for) {
-    return fail(Code::compacted,
-                fmt::format("the history of the store before revision {} is gone, {} was asked "
-                            "for: list again",
-                            first, asked_for));
+    return fail(Code::compacted, fmt::format("the history of the store before revision {} was "
+                                             "compacted, but {} was requested: list again",
+                                             first, asked_for));
 }
 
 tl::unexpected<Error> no_lease(LeaseId lease) {
-    return fail(Code::not_found, fmt::format("lease {:x} has run out: ask for a new one", lease));
+    return fail(Code::not_found, fmt::format("lease {:x} has expired: request a new one", lease));
 }
 
 }  // namespace dnvme::store

@@ -9,22 +9,23 @@
 #include "base/result.h"
 #include "store/store.h"
 
-/// What every kind of store refuses, in the same words. Pure.
+/// Argument checks and error messages that all Store implementations share. Pure.
 namespace dnvme::store {
 
-/// A transaction that names a key twice would depend on the order of its writes. Errors: invalid.
+/// Rejects a transaction that writes a key twice, because the result would depend on the order of
+/// the writes. Errors: invalid.
 Status check_distinct(const std::vector<Write>& writes);
 
-/// Errors: invalid (shorter than a second).
+/// Errors: invalid (less than one second).
 Status check_ttl(std::chrono::seconds ttl);
 
-/// The error for a comparison that does not hold.
+/// Returns the error for a failed comparison.
 tl::unexpected<Error> changed_meanwhile(const std::string& key);
 
-/// The error for a watch that needs what was before @p first, the oldest revision that is known.
+/// Returns the error for a watch that starts before @p first, the oldest known revision.
 tl::unexpected<Error> history_gone(std::int64_t first, std::int64_t asked_for);
 
-/// The error for a lease that has run out.
+/// Returns the error for an expired lease.
 tl::unexpected<Error> no_lease(LeaseId lease);
 
 }  // namespace dnvme::store

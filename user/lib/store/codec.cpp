@@ -5,8 +5,8 @@
 
 #include "model/controllers.h"
 #include "model/growth.h"
-#include "model/handover.h"
 #include "model/moves.h"
+#include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "store/records.h"
@@ -29,13 +29,13 @@ constexpr std::uint32_t kFifthVersion = 5;
 constexpr std::uint32_t kSixthVersion = 6;
 /// Volumes whose legs have owners of their own, and these legs.
 constexpr std::uint32_t kSeventhVersion = 7;
-/// Volumes that several controllers serve, and each of their fronts.
+/// Volumes that several controllers serve, and each of their frontends.
 constexpr std::uint32_t kEighthVersion = 8;
 /// Thin volumes.
 constexpr std::uint32_t kNinthVersion = 9;
 /// Volumes whose legs say how long their lease is.
 constexpr std::uint32_t kTenthVersion = 10;
-/// Volumes that owners before the last one have yet to let go of.
+/// Volumes with pending releases from earlier owner changes.
 constexpr std::uint32_t kEleventhVersion = 11;
 /// Volumes whose owner has yet to build the gates with a lease.
 constexpr std::uint32_t kTwelfthVersion = 12;
@@ -45,7 +45,7 @@ constexpr std::uint32_t kThirteenthVersion = 13;
 constexpr std::uint32_t kFourteenthVersion = 14;
 /// Volumes whose pools have spare blocks.
 constexpr std::uint32_t kFifteenthVersion = 15;
-/// Fronts that retire.
+/// Frontends that retire.
 constexpr std::uint32_t kSixteenthVersion = 16;
 
 v1::Record empty_record(std::uint32_t version = kFirstVersion) {
@@ -84,13 +84,13 @@ std::uint32_t version_of(const v1::Volume& volume) {
     if (model::is_active_active(volume)) {
         return kEighthVersion;
     }
-    if (model::is_spread(volume) || !volume.leg_of().empty()) {
+    if (model::is_multi_active(volume) || !volume.leg_of().empty()) {
         return kSeventhVersion;
     }
     if (volume.has_growth()) {
         return kSixthVersion;
     }
-    if (model::are_apart(volume) || volume.has_handover() || !volume.boot().empty()) {
+    if (model::is_multi_node(volume) || volume.has_owner_change() || !volume.boot().empty()) {
         return kFifthVersion;
     }
     if (!volume.legs().empty() && !volume.legs(0).earlier().empty()) {
@@ -197,17 +197,17 @@ Result<v1::Record> decode(const Entry& entry) {
         return refuse_as_lost(entry, "the record is damaged");
     }
     if (record.schema_version() > kSchemaVersion) {
-        return refuse(entry,
-                      fmt::format("the record has schema {} and this dnvmed knows {}: it was "
-                                  "written by a newer dnvmed, install that one",
-                                  record.schema_version(), kSchemaVersion));
+        return refuse(entry, fmt::format("the record has schema {}, but this dnvmed supports {}: "
+                                         "it was written by a newer dnvmed, install that version",
+                                         record.schema_version(), kSchemaVersion));
     }
     const std::string expected = key_of(record);
     if (record.schema_version() == 0 || expected.empty()) {
         return refuse_as_lost(entry, "the record is empty");
     }
     if (expected != entry.key) {
-        return refuse_as_lost(entry, fmt::format("the record behind it belongs to '{}'", expected));
+        return refuse_as_lost(entry,
+                              fmt::format("the record under this key belongs to '{}'", expected));
     }
     return record;
 }

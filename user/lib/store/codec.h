@@ -7,7 +7,7 @@
 #include "dnvme/v1/records.pb.h"
 #include "store/store.h"
 
-/// Between a record and the bytes behind its key. Pure.
+/// Serializes records to store values and parses them. Pure.
 namespace dnvme::store {
 
 inline constexpr const char* kRoot = "/dnvme/";
@@ -23,7 +23,8 @@ std::string encode(const v1::Volume& volume);
 std::string encode(const v1::Host& host);
 std::string encode(const v1::Head& head);
 
-/// Errors: precondition (damaged, newer schema, a key that does not fit; names the key).
+/// Errors: precondition (the record is damaged, has a newer schema or does not match its key; names
+/// the key).
 Result<v1::Record> decode(const Entry& entry);
 
 }  // namespace dnvme::store

@@ -7,9 +7,9 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-/// How long a watch is believed that tells nothing: a store that was put back from a backup has
-/// forgotten the revision which it waits for.
-constexpr std::chrono::seconds kSilence{10};
+/// How long an idle watch is trusted. A store that was rolled back to a backup no longer has the
+/// revision that the watch waits for.
+constexpr std::chrono::seconds kWatchTimeout{10};
 
 std::chrono::milliseconds until(Clock::time_point deadline) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now());
@@ -25,7 +25,7 @@ bool is_deleted(const Changes& changes, const std::string& key) {
     return false;
 }
 
-/// True: the key was deleted, or may have been while nobody looked.
+/// Returns true if the key was deleted, or may have been deleted unobserved.
 Result<bool> wait_for_deletion(Watch& watch, const std::string& key, Clock::time_point deadline) {
     while (Clock::now() < deadline) {
         const auto changes = watch.next(until(deadline));
@@ -47,7 +47,7 @@ Result<bool> wait_for_deletion(Watch& watch, const std::string& key, Clock::time
 Result<bool> Election::campaign(std::chrono::milliseconds timeout) {
     const auto deadline = Clock::now() + timeout;
     while (true) {
-        if (!watch_ || Clock::now() >= seen_at_ + kSilence) {
+        if (!watch_ || Clock::now() >= seen_at_ + kWatchTimeout) {
             watch_.reset();
             std::int64_t revision = 0;
             auto elected = try_once(revision);
@@ -111,7 +111,7 @@ Result<std::optional<Entry>> Election::find(std::int64_t& revision) {
     return std::nullopt;
 }
 
-/// Tells at which revision it found that somebody else leads.
+/// Sets @p revision to the revision at which another leader was found.
 Result<bool> Election::try_once(std::int64_t& revision) {
     while (true) {
         const auto entry = find(revision);

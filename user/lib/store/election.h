@@ -13,29 +13,30 @@
 namespace dnvme::store {
 
 struct Leader {
-    std::string name;       ///< what it campaigned as
-    std::int64_t term = 0;  ///< revision of its election; grows with every election
+    std::string name;       ///< name that it campaigned with
+    std::int64_t term = 0;  ///< revision of its election; increases with every election
 };
 
-/// Elects one leader among those who campaign for the same key: who writes the key first, bound to
-/// a lease. It leads until it resigns or its lease runs out. A leader that does not know yet that
-/// it was replaced is harmless if its transactions contain proof(). Not thread-safe.
+/// Leader election on one key. The first candidate to write the key, bound to its lease, leads
+/// until it resigns or the lease expires. A replaced leader that has not noticed yet is harmless if
+/// its transactions include proof(). Not thread-safe.
 class Election {
   public:
-    /// @p lease is kept alive, and ended, by the caller. @p store outlives this.
+    /// The caller renews and revokes @p lease. @p store must outlive this object.
     Election(Store& store, std::string key, std::string name, LeaseId lease)
         : store_(store), key_(std::move(key)), name_(std::move(name)), lease_(lease) {}
 
-    /// Waits to be elected, for at most @p timeout; false: somebody else led when it was last seen,
-    /// and the next call goes on from there.
-    /// True at once for who leads already. Errors: not_found (the lease has run out), those of
-    /// Store; after any of them call it again: an election that was won unnoticed is found.
+    /// Waits at most @p timeout to be elected. Returns true immediately if already the leader.
+    /// Returns false if another candidate was leading when last seen; the next call resumes from
+    /// there. Errors: not_found (the lease has expired), those of Store. Call again after an error,
+    /// which also detects an election that was won unnoticed.
     Result<bool> campaign(std::chrono::milliseconds timeout);
-    /// Who leads, if anybody.
+    /// Returns the current leader, if any.
     Result<std::optional<Leader>> leader();
-    /// Gives up leading. Not to lead is success.
+    /// Gives up leadership. Succeeds if this candidate is not the leader.
     Status resign();
-    /// To be compared in every transaction of a leader; without meaning before it was elected.
+    /// Returns the comparison that every transaction of the leader must include. Valid only after
+    /// the election.
     [[nodiscard]] Compare proof() const { return {.key = key_, .mod_revision = term_}; }
 
   private:
@@ -47,8 +48,8 @@ class Election {
     const std::string name_;
     const LeaseId lease_;
     std::int64_t term_ = 0;
-    std::unique_ptr<Watch> watch_;                   ///< since it was seen that somebody else leads
-    std::chrono::steady_clock::time_point seen_at_;  ///< when that was
+    std::unique_ptr<Watch> watch_;                   ///< open since another leader was observed
+    std::chrono::steady_clock::time_point seen_at_;  ///< time of that observation
 };
 
 }  // namespace dnvme::store

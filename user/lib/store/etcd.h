@@ -11,34 +11,36 @@
 
 namespace dnvme::store {
 
-/// How to reach an etcd of version 3.4 or later. A value.
+/// Connection settings for etcd 3.4 or later. A value type.
 struct EtcdOptions {
-    /// Members of one etcd, each as "http://address:port" or "https://address:port"; IPv6 addresses
-    /// in brackets. The next one is taken when one does not answer.
+    /// The members of one etcd cluster, each as "http://address:port" or "https://address:port",
+    /// with IPv6 addresses in brackets. The client moves to the next one if a member does not
+    /// respond.
     std::vector<std::string> endpoints{};
-    /// Who we are among those that use this etcd: a node's name, for one process at a time.
+    /// The identity of this client: a node name. Only one process may use it at a time.
     std::string client{};
 
-    std::string ca_file{};    ///< PEM; empty: the certificates that the system trusts
-    std::string cert_file{};  ///< PEM; of the client, if etcd asks for one
-    std::string key_file{};   ///< PEM; of the client
-    std::string user{};       ///< empty: etcd has no users
+    std::string ca_file{};    ///< PEM; empty: use the system's trusted certificates
+    std::string cert_file{};  ///< PEM client certificate, if etcd requires one
+    std::string key_file{};   ///< PEM client key
+    std::string user{};       ///< empty: etcd authentication is disabled
     std::string password{};
 
-    /// For one answer of one member.
+    /// Timeout for one request to one member.
     std::chrono::milliseconds attempt_timeout{3000};
-    /// For a call with all its repetitions.
+    /// Timeout for a call, including all retries.
     std::chrono::milliseconds timeout{10000};
-    /// A watch whose member is silent for so long asks it whether it still lives (etcd refuses to
-    /// be asked more often than every 5 s), and goes elsewhere after half of it more.
+    /// A watch pings its member after this much idle time, and moves to another member if there is
+    /// no response within half of it again. etcd rejects pings more frequent than every 5 s.
     std::chrono::milliseconds keepalive{10000};
 };
 
-/// Error: invalid (it is none of EtcdOptions::endpoints, or would not use the certificates).
+/// Errors: invalid (@p url is not in the form of EtcdOptions::endpoints, or would not use the
+/// certificates).
 Status check_endpoint(const std::string& url, bool has_certificates);
 
-/// A store in etcd, under the keys as they are. Does not connect yet: every call does when it needs
-/// to. Errors: invalid (an endpoint, a file that cannot be read; says which).
+/// Opens a store in etcd, with keys stored unchanged. It connects lazily, when a call needs it.
+/// Errors: invalid (a bad endpoint or an unreadable file; the message says which).
 Result<std::unique_ptr<Store>> open_etcd(const EtcdOptions& options);
 
 }  // namespace dnvme::store

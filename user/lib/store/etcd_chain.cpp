@@ -36,9 +36,9 @@ Result<std::int64_t> EtcdChain::run(const etcdserverpb::TxnRequest& request) {
             return **turn;
         }
         if (is_over(deadline)) {
-            return fail(Code::unavailable,
-                        "etcd has not taken the transaction in time, nothing was changed: try "
-                        "again");
+            return fail(
+                Code::unavailable,
+                "etcd did not accept the transaction in time, and nothing was changed: try again");
         }
     }
 }
@@ -55,8 +55,8 @@ Status EtcdChain::learn() {
     const bool ours = mark.starts_with(instance_);
     if (claimed_ && revision != 0 && !ours) {
         return fail(Code::precondition,
-                    fmt::format("somebody else writes to the store as '{}': stop the other dnvmed "
-                                "of that name, or give this node another one, and start again",
+                    fmt::format("another daemon writes to the store as '{}': stop the other dnvmed "
+                                "of that name, or give this node another name, and restart",
                                 key_.substr(std::string(kEtcdClients).size())));
     }
     claimed_ = claimed_ || ours;
@@ -104,7 +104,8 @@ EtcdChain::Turn EtcdChain::conclude(const etcdserverpb::TxnRequest& request,
     return conflict_of(request, response);
 }
 
-/// Looks for the mark; where it is not, writes another one in its place, so that it never will be.
+/// Checks for the mark. If it is missing, writes another one, so that the transaction can never
+/// apply.
 EtcdChain::Turn EtcdChain::settle(const std::string& mark, Deadline deadline) {
     while (true) {
         std::string found;
@@ -151,10 +152,9 @@ EtcdChain::Turn EtcdChain::settle_full(const std::string& mark, const Error& err
 
 EtcdChain::Turn EtcdChain::give_up(const Error& error) {
     revision_.reset();
-    return fail(Code::unknown,
-                fmt::format("it is not known whether the store was changed, look before you try "
-                            "again: {}",
-                            error.message()));
+    return fail(Code::unknown, fmt::format("it is not known whether the store was changed; check "
+                                           "the state before you try again: {}",
+                                           error.message()));
 }
 
 void EtcdChain::write_mark(const std::string& mark, etcdserverpb::TxnRequest& request) {

@@ -12,30 +12,32 @@
 
 namespace dnvme::store {
 
-/// The writing transactions of one client, one after the other, of each of which it becomes known
-/// whether it was done.
+/// Serializes the write transactions of one client, so that the outcome of each can be determined.
+/// Thread-safe.
 ///
-/// When a connection breaks, an answer may be lost: the transaction was done, or not, or will be
-/// later, by a member that had been stopped. To send it again blindly could do it twice, and its
-/// own comparisons do not tell it from another client's that wrote the same. Therefore each one
-/// also writes a mark of its own into the client's key, and compares that key's revision with what
-/// the one before had left there. Then, at most one transaction can follow each:
+/// When a connection breaks, the response may be lost. The transaction may have been applied, or a
+/// stalled member may still apply it later. A blind retry could apply it twice, and its comparisons
+/// cannot distinguish it from an identical write by another client.
 ///
-///     the key holds our mark            it was done, at the key's revision
-///     the key can be written instead    it was not, and will never be: its comparison fails
+/// Each transaction therefore also writes a unique mark to the client's key, and compares the key's
+/// revision with the one that the previous transaction left. At most one transaction can follow
+/// each:
+/// - If the key holds the mark, the transaction was applied at the key's revision.
+/// - If the client can write the key instead, the transaction was not applied and never will be,
+///   because its comparison now fails.
 ///
-/// The key also shows a second process that calls itself by our name. Thread-safe.
+/// The key also reveals a second process that uses the same client name.
 class EtcdChain {
   public:
-    /// @p client names the key.
+    /// @p client is the client name, from which the key is derived.
     EtcdChain(EtcdClient& etcd, const std::string& client);
 
-    /// Does @p request (see to_txn()) or nothing; the revision. Errors: those of
-    /// Store::transact(); precondition (somebody else uses our name).
+    /// Applies @p request (see to_txn()) atomically and returns the revision. Errors: those of
+    /// Store::transact(); precondition (another process uses this client name).
     Result<std::int64_t> run(const etcdserverpb::TxnRequest& request);
 
   private:
-    /// No revision: nothing was done, and it is worth another turn.
+    /// The result of one attempt. nullopt: nothing was applied, and a retry makes sense.
     using Turn = Result<std::optional<std::int64_t>>;
 
     Status learn() DNVME_REQUIRES(mutex_);
@@ -53,12 +55,12 @@ class EtcdChain {
 
     EtcdClient& etcd_;
     const std::string key_;
-    const std::string instance_;  ///< of us in all marks: another process has another one
+    const std::string instance_;  ///< identifies this process in its marks
     Mutex mutex_;
-    /// Of our key, as our last transaction left it. None: to be learned.
+    /// Revision of the client's key after the last transaction. nullopt: it must be read first.
     std::optional<std::int64_t> revision_ DNVME_GUARDED_BY(mutex_);
     std::uint64_t sent_ DNVME_GUARDED_BY(mutex_) = 0;
-    bool claimed_ DNVME_GUARDED_BY(mutex_) = false;  ///< a mark of ours was seen there
+    bool claimed_ DNVME_GUARDED_BY(mutex_) = false;  ///< the key has held a mark of this process
 };
 
 }  // namespace dnvme::store

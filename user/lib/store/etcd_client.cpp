@@ -139,15 +139,15 @@ Attempt EtcdClient::judge(const grpc::Status& status, const Member& member) {
         case Verdict::expired:
             forget_token();
             return {.fate = Fate::again,
-                    .error = {Code::unavailable, "etcd does not accept its own token any more"}};
+                    .error = {Code::unavailable, "etcd no longer accepts its own token"}};
         case Verdict::unknown:
             break;
     }
     leave(member);
     return {.fate = Fate::unknown,
             .error = {Code::unavailable,
-                      fmt::format("no member of etcd answers, the last one asked was {}: {}: is "
-                                  "etcd running, and do most of its members reach each other?",
+                      fmt::format("no member of etcd answers, the last one tried was {}: {}: check "
+                                  "that etcd is running and has a quorum",
                                   member.url, status.error_message())}};
 }
 
@@ -190,8 +190,8 @@ void EtcdClient::forget_token() {
     token_.clear();
 }
 
-/// gRPC connects only while somebody waits for it: after a mere sleep, every call would fail as the
-/// one before had.
+/// gRPC connects only while a caller waits for the connection. After a plain sleep, the next call
+/// would fail like the previous one.
 void EtcdClient::pause(Deadline latest) {
     const Deadline end = std::min(latest, Clock::now() + kPause);
     grpc::Channel& channel = *current().channel;

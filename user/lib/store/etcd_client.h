@@ -23,29 +23,29 @@ namespace dnvme::store {
 
 using Deadline = std::chrono::steady_clock::time_point;
 
-/// gRPC counts by the system's clock.
+/// Converts a deadline to the system clock, which gRPC uses.
 inline std::chrono::system_clock::time_point for_grpc(Deadline deadline) {
     return std::chrono::system_clock::now() + (deadline - std::chrono::steady_clock::now());
 }
 
-/// What became of a request that was sent once.
+/// The outcome of a single attempt to send a request.
 enum class Fate {
     answered,
-    refused,  ///< by etcd: nothing was done
-    again,    ///< nothing was done, but would be if it were sent again
-    unknown,  ///< it may have been done, or may be done yet
+    refused,  ///< rejected by etcd; not applied
+    again,    ///< not applied, but a retry can succeed
+    unknown,  ///< may have been applied, or may still be applied
 };
 
 struct Attempt {
     Fate fate = Fate::answered;
-    Error error{Code::internal, ""};  ///< unless answered
+    Error error{Code::internal, ""};  ///< valid unless the fate is `answered`
 };
 
-/// The door to etcd: its members, one of which is talked to until it fails, and our token.
-/// Thread-safe.
+/// The connection to etcd. It holds the authentication token and uses one member until that member
+/// fails. Thread-safe.
 class EtcdClient {
   public:
-    /// Stubs of one member; only etcd_client.cpp and etcd_stream.cpp look inside.
+    /// The gRPC stubs of one member. Defined in etcd_member.h.
     struct Member;
 
     /// Errors: as open_etcd().
@@ -54,8 +54,8 @@ class EtcdClient {
     EtcdClient& operator=(const EtcdClient&) = delete;
     ~EtcdClient();
 
-    /// These change nothing, or nothing more when they are repeated, and so they are, at one member
-    /// after the other, until one answers. Errors: unavailable; what etcd refuses.
+    /// Idempotent requests. They are retried on one member after another until one responds.
+    /// Errors: unavailable, or the error from etcd.
     Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response);
     Status read(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
     Status compact(const etcdserverpb::CompactionRequest& request);
@@ -65,25 +65,27 @@ class EtcdClient {
                       etcdserverpb::LeaseKeepAliveResponse& response);
     Status revoke(const etcdserverpb::LeaseRevokeRequest& request);
 
-    /// Sends it once. Unless it was answered or refused, the next attempt goes to another member.
+    /// Sends a transaction once. Unless it was answered or refused, the next attempt uses another
+    /// member.
     Attempt try_txn(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response,
                     Deadline deadline);
 
     [[nodiscard]] const EtcdOptions& options() const { return options_; }
     [[nodiscard]] Deadline deadline() const;
 
-    /// For streams: the member to talk to now, and the same for what failed there.
+    /// For streams: current() returns the member to use, and judge() classifies a failure on it.
     [[nodiscard]] Member& current();
     Attempt judge(const grpc::Status& status, const Member& member);
-    /// Adds what every request carries. Errors: as judge() finds them.
+    /// Adds the metadata that every request needs. Errors: as classified by judge().
     Attempt prepare(grpc::ClientContext& context, Member& member, Deadline deadline);
 
-    /// How often a member did not answer: while that stays the same, so does the store behind them.
+    /// Number of times that a member failed to respond. While it is unchanged, the client is known
+    /// to be talking to the same store.
     [[nodiscard]] std::uint64_t losses() const { return losses_; }
 
-    /// The next request asks for a new one.
+    /// Makes the next request authenticate again.
     void forget_token();
-    /// A moment before the next attempt, @p latest at the most.
+    /// Sleeps briefly before the next attempt, at most until @p latest.
     void pause(Deadline latest);
 
   private:

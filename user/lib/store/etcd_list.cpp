@@ -13,7 +13,7 @@ namespace dnvme::store {
 
 namespace {
 
-/// etcd tells watchers of a transaction at about the same time as it answers it.
+/// etcd notifies watchers of a transaction at about the same time as it responds to it.
 constexpr std::chrono::milliseconds kUntilHeard{20};
 
 std::vector<Entry> entries_in(const etcdserverpb::RangeResponse& response) {
@@ -150,7 +150,7 @@ EtcdList::Shared EtcdList::recall() {
     return known_;
 }
 
-/// The newest one, whoever asked for it.
+/// Keeps the newest listing from any caller.
 void EtcdList::keep(const Shared& known) {
     MutexLock lock(mutex_);
     if (!known_ || known_->losses != known->losses || known_->raft_term != known->raft_term ||

@@ -64,7 +64,7 @@ grpc::ChannelArguments channel_arguments(const EtcdOptions& options) {
     grpc::ChannelArguments arguments;
     // A list of all records may be of any size.
     arguments.SetMaxReceiveMessageSize(-1);
-    // Nobody stands between us and etcd, whatever the environment says about proxies.
+    // Always connect directly, regardless of proxy settings in the environment.
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     // A member that comes back is noticed soon; another one serves meanwhile.
@@ -100,17 +100,16 @@ Status check_endpoint(const std::string& url, bool has_certificates) {
         return pass(target.error());
     }
     if (has_certificates && !url.starts_with(kTls)) {
-        return fail(Code::invalid,
-                    fmt::format("etcd endpoint '{}' would be spoken to in plain text, though there "
-                                "are certificates: write https://",
-                                url));
+        return fail(Code::invalid, fmt::format("etcd endpoint '{}' is unencrypted although "
+                                               "certificates are configured: use https://",
+                                               url));
     }
     return {};
 }
 
 Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const EtcdOptions& options) {
     if (options.endpoints.empty()) {
-        return fail(Code::invalid, "etcd needs one endpoint or more");
+        return fail(Code::invalid, "etcd needs at least one endpoint");
     }
     const auto tls = tls_credentials(options);
     if (!tls) {

@@ -9,7 +9,7 @@
 
 namespace dnvme::store {
 
-/// Includes all of gRPC: for the few files that call it.
+/// This header includes all of gRPC. Include it only in files that call gRPC.
 struct EtcdClient::Member {
     std::string url;
     std::size_t index = 0;
@@ -20,7 +20,7 @@ struct EtcdClient::Member {
     std::unique_ptr<etcdserverpb::Auth::Stub> auth;
 };
 
-/// The members of options.endpoints, not connected. Errors: as open_etcd().
+/// Creates the members for options.endpoints without connecting. Errors: as open_etcd().
 Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const EtcdOptions& options);
 
 }  // namespace dnvme::store

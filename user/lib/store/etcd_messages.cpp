@@ -110,7 +110,8 @@ tl::unexpected<Error> conflict_of(const etcdserverpb::TxnRequest& request,
             return changed_meanwhile(compare.key());
         }
     }
-    return fail(Code::internal, "etcd says that a comparison failed and that all of them hold");
+    return fail(Code::internal,
+                "etcd reports a failed transaction although all its comparisons hold");
 }
 
 std::int64_t revision_of(const etcdserverpb::RangeResponse& response) {

@@ -21,7 +21,7 @@ bool says(const grpc::Status& status, const char* words) {
 
 Error of_argument(const grpc::Status& status) {
     if (says(status, kNoUser)) {
-        return {Code::precondition, "etcd asks for a user: set store.user and store.password_file"};
+        return {Code::precondition, "etcd requires a user: set store.user and store.password_file"};
     }
     if (says(status, kWrongPassword)) {
         return {Code::precondition, "etcd does not know this user, or the password is wrong"};
@@ -32,14 +32,15 @@ Error of_argument(const grpc::Status& status) {
 Error of_state(const grpc::Status& status) {
     if (says(status, kNoAuth)) {
         return {Code::precondition,
-                "etcd has no users (authentication is off): switch it on, or remove store.user"};
+                "etcd has no users (authentication is off): enable authentication, or remove "
+                "store.user"};
     }
     return {Code::precondition, fmt::format("etcd refuses: {}", status.error_message())};
 }
 
 Error of_range(const grpc::Status& status) {
     if (says(status, kFuture)) {
-        return {Code::invalid, "this revision of the store is still to come"};
+        return {Code::invalid, "this revision of the store does not exist yet"};
     }
     return {Code::compacted, fmt::format("etcd: {}: list again", status.error_message())};
 }
@@ -77,12 +78,12 @@ Error to_error(const grpc::Status& status) {
             return {Code::not_found, fmt::format("etcd: {}", status.error_message())};
         case grpc::StatusCode::PERMISSION_DENIED:
             return {Code::precondition,
-                    "etcd does not let this user do that: grant it read and write access to the "
+                    "etcd denies permission to this user: grant it read and write access to the "
                     "keys that begin with /dnvme/"};
         case grpc::StatusCode::UNIMPLEMENTED:
-            return {Code::precondition,
-                    "the endpoint does not speak etcd's API: is it an etcd of version 3.4 or "
-                    "later?"};
+            return {
+                Code::precondition,
+                "the endpoint does not implement the etcd API: check that it is etcd 3.4 or later"};
         case grpc::StatusCode::RESOURCE_EXHAUSTED:
             if (says(status, kNoSpace)) {
                 return {Code::no_space,

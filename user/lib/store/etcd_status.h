@@ -9,17 +9,17 @@
 
 namespace dnvme::store {
 
-/// What an answer that is not OK says about the request.
+/// What a non-OK gRPC status implies about the request.
 enum class Verdict {
-    refused,  ///< nothing was done, and nothing will be: the error says why
-    expired,  ///< nothing was done: the token of the user is no longer good
-    unknown,  ///< it may have been done, or may be done yet; another member may know
+    refused,  ///< not applied and never will be; the error gives the reason
+    expired,  ///< not applied: the authentication token has expired
+    unknown,  ///< may have been applied, or may still be; another member may know
 };
 
-/// etcd's own errors by their code and, where one code means several things, by their words.
+/// Classifies a status by its code and, where a code is ambiguous, by etcd's message text.
 Verdict verdict_on(const grpc::Status& status);
 
-/// For refused ones, in our words; the others are unavailable.
+/// Translates a refused request into a store error. Any other status becomes unavailable.
 Error to_error(const grpc::Status& status);
 
 }  // namespace dnvme::store

@@ -60,7 +60,7 @@ Result<std::int64_t> EtcdStore::transact(const std::vector<Compare>& compares,
         return only_compare(compares);
     }
     auto revision = chain_.run(to_txn(compares, writes));
-    // What somebody else did keeps its words, as in every other store.
+    // A conflict keeps its message, as in every other store.
     if (!revision && revision.error().code() != Code::conflict) {
         return pass(revision.error(), "write the store");
     }
@@ -107,7 +107,7 @@ Result<LeaseId> EtcdStore::grant(std::chrono::seconds ttl) {
     etcdserverpb::LeaseGrantResponse response;
     // One whose answer was lost runs out by itself.
     if (auto granted = etcd_->grant(request, response); !granted) {
-        return pass(granted.error(), "ask the store for a lease");
+        return pass(granted.error(), "request a lease from the store");
     }
     return response.id();
 }
@@ -117,7 +117,7 @@ Status EtcdStore::keep_alive(LeaseId lease) {
     request.set_id(lease);
     etcdserverpb::LeaseKeepAliveResponse response;
     if (auto kept = etcd_->keep_alive(request, response); !kept) {
-        return pass(kept.error(), "keep a lease of the store");
+        return pass(kept.error(), "renew a lease of the store");
     }
     if (response.ttl_seconds() <= 0) {
         return no_lease(lease);
@@ -130,7 +130,7 @@ Status EtcdStore::revoke(LeaseId lease) {
     request.set_id(lease);
     const Status revoked = etcd_->revoke(request);
     if (!revoked && revoked.error().code() != Code::not_found) {
-        return pass(revoked.error(), "end a lease of the store");
+        return pass(revoked.error(), "revoke a lease of the store");
     }
     return {};
 }

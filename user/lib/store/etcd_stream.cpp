@@ -107,7 +107,8 @@ Error EtcdStream::lose() {
     wire_->calls->Finish(&status, &status);
     wire_->queue.Next(&tag, &ok);
     if (status.ok() || status.error_code() == grpc::StatusCode::CANCELLED) {
-        status = grpc::Status(grpc::StatusCode::UNAVAILABLE, "it is silent");
+        status =
+            grpc::Status(grpc::StatusCode::UNAVAILABLE, "etcd sent nothing on the stream in time");
     }
     const Attempt attempt = etcd_.judge(status, member_);
     wire_->refused = attempt.error;

@@ -9,26 +9,27 @@
 
 namespace dnvme::store {
 
-/// One watch stream to one member, for as long as it holds. For one thread at a time.
+/// One watch stream to one member, valid until it breaks. Not thread-safe.
 class EtcdStream {
   public:
-    /// Begins to connect.
+    /// Starts to connect.
     EtcdStream(EtcdClient& etcd, const etcdserverpb::WatchRequest& request);
     EtcdStream(const EtcdStream&) = delete;
     EtcdStream& operator=(const EtcdStream&) = delete;
     ~EtcdStream();
 
-    /// The next response; none until @p deadline. Errors: what ended the stream, which is of no
-    /// more use then.
+    /// Returns the next response, or nullopt if none arrives by @p deadline. An error means that
+    /// the stream has ended and cannot be used again.
     Result<std::optional<etcdserverpb::WatchResponse>> next(Deadline deadline);
-    /// Whether other requests have given its member up: they notice silence sooner.
+    /// Whether other requests have moved to another member. They detect an unresponsive member
+    /// sooner.
     [[nodiscard]] bool is_left_behind() const { return &member_ != &etcd_.current(); }
 
   private:
     struct Wire;
     enum class Step { start, write, read };
 
-    /// To be called with nothing outstanding.
+    /// Call only when no operation is outstanding.
     Error lose();
     void take_step();
 
@@ -37,8 +38,8 @@ class EtcdStream {
     EtcdClient::Member& member_;
     std::unique_ptr<Wire> wire_;
     Step step_ = Step::start;
-    bool heard_ = false;        ///< some response has come
-    Deadline connected_until_;  ///< when the first one must have
+    bool heard_ = false;        ///< at least one response has arrived
+    Deadline connected_until_;  ///< deadline for the first response
 };
 
 }  // namespace dnvme::store

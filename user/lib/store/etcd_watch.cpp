@@ -34,14 +34,14 @@ Result<Changes> EtcdWatch::next(std::chrono::milliseconds timeout) {
             return pass(heard.error());
         }
     } while (changes.events.empty() && Clock::now() < deadline);
-    if (changes.events.empty() && trouble_) {
-        return pass(*trouble_);
+    if (changes.events.empty() && fault_reason_) {
+        return pass(*fault_reason_);
     }
     changes.revision = delivered_;
     return changes;
 }
 
-/// Takes what comes until the deadline, or one trouble. Errors: those that end the watch.
+/// Reads until the deadline or the first fault. Errors: those that end the watch.
 Status EtcdWatch::read(Deadline deadline, Changes& changes) {
     if (compacted_) {
         return pass(*compacted_);
@@ -49,7 +49,7 @@ Status EtcdWatch::read(Deadline deadline, Changes& changes) {
     if (!stream_ || stream_->is_left_behind()) {
         request_.mutable_create_request()->set_start_revision(delivered_ + 1);
         stream_ = std::make_unique<EtcdStream>(etcd_, request_);
-        trouble_ = Error(Code::unavailable, "etcd has not answered yet");
+        fault_reason_ = Error(Code::unavailable, "etcd has not answered yet");
     }
     const auto response = stream_->next(deadline);
     if (!response) {
@@ -67,7 +67,7 @@ Status EtcdWatch::take(const etcdserverpb::WatchResponse& response, Changes& cha
     if (response.canceled()) {
         return cancel(response.cancel_reason());
     }
-    trouble_.reset();
+    fault_reason_.reset();
     canceled_ = false;
     if (response.created()) {
         return {};  // its revision says nothing: what happened before may still come
@@ -86,9 +86,9 @@ Status EtcdWatch::take(const etcdserverpb::WatchResponse& response, Changes& cha
 /// etcd (3.4) ends a watch whose token is too old in the same words as one that is not allowed.
 Status EtcdWatch::cancel(const std::string& reason) {
     stream_.reset();
-    trouble_ = Error(Code::unavailable, fmt::format("etcd ended the watch: {}", reason));
+    fault_reason_ = Error(Code::unavailable, fmt::format("etcd ended the watch: {}", reason));
     if (std::exchange(canceled_, true)) {
-        return fail(Code::precondition, trouble_->message());
+        return fail(Code::precondition, fault_reason_->message());
     }
     etcd_.forget_token();
     return {};
@@ -96,7 +96,7 @@ Status EtcdWatch::cancel(const std::string& reason) {
 
 Status EtcdWatch::fail_over(const Error& error, Deadline deadline) {
     stream_.reset();
-    trouble_ = error;
+    fault_reason_ = error;
     if (error.code() != Code::unavailable) {
         return pass(error);
     }

@@ -12,11 +12,11 @@
 
 namespace dnvme::store {
 
-/// A watch that goes on over one stream after the other, from what it delivered last. It rests on
-/// etcd sending whole revisions, which it does unless asked for fragments.
+/// A watch that reconnects and resumes after the last delivered revision. It relies on etcd sending
+/// whole revisions, which etcd does unless fragments are requested.
 class EtcdWatch : public Watch {
   public:
-    /// @p list, if not null, has the same prefix and hears of each change before it is delivered.
+    /// @p list, if not null, must have the same prefix. It receives each change before delivery.
     EtcdWatch(EtcdClient& etcd, const std::string& prefix, std::int64_t from, EtcdList* list);
     Result<Changes> next(std::chrono::milliseconds timeout) override;
 
@@ -31,9 +31,9 @@ class EtcdWatch : public Watch {
     etcdserverpb::WatchRequest request_;
     std::int64_t delivered_;
     std::unique_ptr<EtcdStream> stream_;
-    bool canceled_ = false;           ///< the stream before was, by etcd
-    std::optional<Error> trouble_;    ///< why there is no stream that works
-    std::optional<Error> compacted_;  ///< for ever
+    bool canceled_ = false;              ///< etcd cancelled the previous stream
+    std::optional<Error> fault_reason_;  ///< why there is no working stream
+    std::optional<Error> compacted_;     ///< permanent error
 };
 
 }  // namespace dnvme::store

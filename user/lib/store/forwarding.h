@@ -9,8 +9,8 @@
 
 namespace dnvme::store {
 
-/// Hands everything on to the store below, which outlives it; for those that change one thing.
-/// Thread-safe, as the store below.
+/// Base class for decorators. Forwards every call to another store, which must outlive it.
+/// Thread-safe, like that store.
 class ForwardingStore : public Store {
   public:
     explicit ForwardingStore(Store& below) : below_(below) {}

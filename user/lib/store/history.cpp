@@ -31,7 +31,7 @@ void History::add(std::int64_t revision, std::vector<Event> events) {
 Status History::forget_before(std::int64_t revision) {
     if (revision > last_ + 1) {
         return fail(Code::invalid,
-                    fmt::format("revision {} of the store is still to come", revision));
+                    fmt::format("revision {} of the store does not exist yet", revision));
     }
     while (!events_.empty() && events_.front().mod_revision < revision) {
         drop_oldest_revision();

@@ -10,21 +10,21 @@
 
 namespace dnvme::store {
 
-/// When the leases of an embedded store run out, by a clock that is only ever given: no thread and
-/// no timer. Not thread-safe.
+/// Tracks the lease expiry of an embedded store. The caller passes in the time; there is no thread
+/// or timer. Not thread-safe.
 class Leases {
   public:
     using Time = std::chrono::steady_clock::time_point;
 
     Leases();
     LeaseId grant(std::chrono::seconds ttl, Time now);
-    /// False: there is no such lease.
+    /// Renews a lease. Returns false if it does not exist.
     bool keep_alive(LeaseId lease, Time now);
     void end(LeaseId lease) { leases_.erase(lease); }
     [[nodiscard]] bool exists(LeaseId lease) const { return leases_.contains(lease); }
-    /// Those that should be ended.
+    /// Returns the expired leases, which the caller should end.
     [[nodiscard]] std::vector<LeaseId> run_out(Time now) const;
-    /// When the next one runs out; @p latest if none does before.
+    /// Returns the time of the next expiry, or @p latest if that is earlier.
     [[nodiscard]] Time next(Time latest) const;
 
   private:

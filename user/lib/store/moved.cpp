@@ -18,16 +18,17 @@ Status check_here(const Snapshot& snapshot) {
     if (moved == nullptr) {
         return {};
     }
-    return fail(Code::precondition,
-                fmt::format("the store has moved to {}: name that one in dnvmed.toml, and restart "
-                            "dnvmed",
-                            moved->value));
+    return fail(
+        Code::precondition,
+        fmt::format(
+            "the store has moved to {}: configure that store in dnvmed.toml, and restart dnvmed",
+            moved->value));
 }
 
-/// Daemons go on telling how they are, and nothing of that is copied.
+/// Daemons keep updating their statuses, which are not copied.
 std::vector<Compare> records_as_in(const Snapshot& snapshot) {
     std::vector<Compare> compares{
-        {.key = kPlacesKey, .mod_revision = revision_in(snapshot, kPlacesKey)}};
+        {.key = kAllocationKey, .mod_revision = revision_in(snapshot, kAllocationKey)}};
     for (const Entry& entry : snapshot.entries) {
         if (is_lasting_record(entry)) {
             compares.push_back({.key = entry.key, .mod_revision = entry.mod_revision});
@@ -77,7 +78,7 @@ Status mark_moved(Store& store, const Snapshot& copied, const std::string& where
     }
     const std::vector<Compare> compares = records_as_in(copied);
     if (records_as_in(*now).size() != compares.size()) {
-        return fail(Code::conflict, "the store was changed meanwhile: try again");
+        return fail(Code::conflict, "the store was changed concurrently: try again");
     }
     const auto written = store.transact(compares, {{.key = kMovedKey, .value = where}});
     return written ? Status() : pass(written.error());

@@ -7,15 +7,15 @@
 #include "base/result.h"
 #include "store/store.h"
 
-/// A store whose records have moved to another one must not be written any more.
+/// Prevents writes to a store whose records have been migrated to another store.
 namespace dnvme::store {
 
-/// Lists of all records (prefix kRoot) and every transaction fail once the store has moved; errors
-/// then: precondition (says where to), for a transaction conflict first.
+/// Wraps @p store so that listings of all records (prefix kRoot) and all transactions fail after a
+/// migration. Errors: precondition (names the new store); a transaction first fails with conflict.
 std::unique_ptr<Store> with_moved_check(std::unique_ptr<Store> store);
 
-/// Ends the store for good: it has moved to @p where. Errors: conflict (something was written since
-/// @p copied was listed: copy again), those of Store.
+/// Permanently marks the store as migrated to @p where. Errors: conflict (the store was written
+/// after @p copied was listed; copy again), those of Store.
 Status mark_moved(Store& store, const Snapshot& copied, const std::string& where);
 
 }  // namespace dnvme::store

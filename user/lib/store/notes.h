@@ -9,39 +9,38 @@
 #include "base/result.h"
 #include "store/store.h"
 
-/// What a store keeps about itself, beside the records: keys below "/dnvme/.", which load() skips
-/// and no backup has. Pure.
+/// Store metadata ("notes"): keys under "/dnvme/.". load() skips them and backups omit them. Pure.
 namespace dnvme::store {
 
-/// Added to the store's revision, so that a node which has seen more of an earlier store of this
-/// cluster can tell: etcd gives every store revisions from 1 on.
+/// An offset that is added to the store's revision. Each new etcd store starts at revision 1, and
+/// the offset keeps revisions comparable with those that a node has seen in an earlier store of the
+/// cluster.
 inline constexpr const char* kRevisionBaseKey = "/dnvme/.revision_base";
-/// Where the records have gone; this store takes no more writes.
+/// The store to which the records were migrated. If it is set, this store accepts no more writes.
 inline constexpr const char* kMovedKey = "/dnvme/.moved";
-/// Written with whatever gives a volume a part of a disk, a TCP port or a host, or takes a disk, a
-/// node or a host away: of two such changes that were worked out at the same time only one can be
-/// made.
-inline constexpr const char* kPlacesKey = "/dnvme/.places";
-/// Records are arriving from the store of the cluster named here, and are not all there yet.
+/// Serializes allocations. It is written by every change that gives a volume disk space, a TCP port
+/// or a host, or that removes a disk, node or host. Of two concurrent changes, only one can commit.
+inline constexpr const char* kAllocationKey = "/dnvme/.places";
+/// Set while an incomplete copy of the records is arriving. The value names the source cluster.
 inline constexpr const char* kIncomingKey = "/dnvme/.incoming";
 
 bool is_note(const std::string& key);
-/// Neither a note, nor what daemons say, nor anything that vanishes with a lease.
+/// Whether the entry is a record: not a note, not a daemon status and not bound to a lease.
 bool is_lasting_record(const Entry& entry);
 
-/// Null if it is not there.
+/// Returns null if the key does not exist.
 const Entry* find_entry(const Snapshot& snapshot, const std::string& key);
-/// As a Compare wants it: 0 if it is not there.
+/// Returns the key's revision for a Compare: 0 if the key does not exist.
 std::int64_t revision_in(const Snapshot& snapshot, const std::string& key);
 
-/// What kRevisionBaseKey says in a list of all records.
+/// The value of kRevisionBaseKey in a listing of all records.
 class RevisionBase {
   public:
     explicit RevisionBase(const Snapshot& snapshot);
 
     [[nodiscard]] std::int64_t base() const { return base_; }
-    /// When @p entry was written, counted as total_revision(). What a move or a restore has brought
-    /// is no newer than the store that it came from.
+    /// Returns the revision at which @p entry was written, on the scale of total_revision(). A
+    /// migrated or restored entry counts as no newer than its source store.
     [[nodiscard]] std::int64_t written(const Entry& entry) const {
         return base_ + (entry.mod_revision <= since_ ? 0 : entry.mod_revision);
     }
@@ -51,12 +50,11 @@ class RevisionBase {
     std::int64_t since_ = 0;
 };
 
-/// The store's revision, counted on over every move and restore.
+/// Returns the store's revision on a scale that keeps increasing across migrations and restores.
 std::int64_t total_revision(const Snapshot& snapshot);
 
-/// What a backup or a copy takes: what is_lasting_record(). The cluster's
-/// record comes last, so that a copy that was interrupted is refused by load(). Errors:
-/// precondition (there is no cluster's record).
+/// Returns the entries for a backup or copy; see is_lasting_record(). The cluster record is last,
+/// so that load() rejects an interrupted copy. Errors: precondition (there is no cluster record).
 Result<std::vector<Entry>> records_of(const Snapshot& snapshot);
 
 }  // namespace dnvme::store

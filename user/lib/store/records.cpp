@@ -9,7 +9,7 @@
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/growth.h"
-#include "model/spread.h"
+#include "model/multi_active.h"
 #include "store/codec.h"
 #include "store/notes.h"
 
@@ -112,8 +112,8 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
     Loaded loaded;
     loaded.revision = snapshot.revision;
     for (const Entry& entry : snapshot.entries) {
-        if (entry.key == kPlacesKey) {
-            loaded.places = entry.mod_revision;
+        if (entry.key == kAllocationKey) {
+            loaded.allocation_revision = entry.mod_revision;
         }
         if (is_note(entry.key)) {
             continue;
@@ -154,10 +154,9 @@ Result<Loaded> load(Store& store, std::int64_t revision) {
     }
     auto loaded = decode_all(*snapshot);
     if (loaded && !loaded->revisions.contains(kClusterKey)) {
-        return fail(
-            Code::precondition,
-            "store key '/dnvme/cluster' is missing while others are there: repeat the restore "
-            "or the move that was interrupted, or put back the last backup");
+        return fail(Code::precondition,
+                    "store key '/dnvme/cluster' is missing although other keys exist: repeat the "
+                    "interrupted restore or move, or restore the last backup");
     }
     return loaded;
 }
@@ -179,19 +178,19 @@ Change& Change::put(const v1::Node& node) {
 }
 
 Change& Change::put(const v1::Disk& disk) {
-    changes_places_ = changes_places_ || !loaded_.cluster.disks.contains(disk.name());
+    changes_allocation_ = changes_allocation_ || !loaded_.cluster.disks.contains(disk.name());
     write(key_of(disk), encode(disk));
     return *this;
 }
 
 Change& Change::put(const v1::Volume& volume) {
-    changes_places_ = changes_places_ || takes_more(loaded_.cluster, volume);
+    changes_allocation_ = changes_allocation_ || takes_more(loaded_.cluster, volume);
     write(key_of(volume), encode(volume));
     return *this;
 }
 
 Change& Change::put(const v1::Host& host) {
-    changes_places_ = changes_places_ || host.deleting();
+    changes_allocation_ = changes_allocation_ || host.deleting();
     write(key_of(host), encode(host));
     return *this;
 }
@@ -202,8 +201,8 @@ Change& Change::put(const v1::Head& head) {
 }
 
 Change& Change::erase(const std::string& key) {
-    changes_places_ =
-        changes_places_ || key.starts_with(kDiskPrefix) || key.starts_with(kNodePrefix);
+    changes_allocation_ =
+        changes_allocation_ || key.starts_with(kDiskPrefix) || key.starts_with(kNodePrefix);
     write(key, std::nullopt);
     return *this;
 }
@@ -214,9 +213,9 @@ Change& Change::require(Compare condition) {
 }
 
 Status Change::commit(Store& store) {
-    if (std::exchange(changes_places_, false)) {
-        compares_.push_back({.key = kPlacesKey, .mod_revision = loaded_.places});
-        writes_.push_back({.key = kPlacesKey, .value = ""});
+    if (std::exchange(changes_allocation_, false)) {
+        compares_.push_back({.key = kAllocationKey, .mod_revision = loaded_.allocation_revision});
+        writes_.push_back({.key = kAllocationKey, .value = ""});
     }
     const auto revision = store.transact(compares_, writes_);
     if (!revision) {

@@ -10,34 +10,34 @@
 #include "store/statuses.h"
 #include "store/store.h"
 
-/// Records as the store keeps them: protobuf behind keys "/dnvme/<kind>s/<name>" and
+/// Loads and writes records. They are protobuf messages under the keys "/dnvme/<kind>s/<name>" and
 /// "/dnvme/cluster".
 namespace dnvme::store {
 
-/// The newest version of records that this build reads and writes: see v1::Record.
+/// The highest schema version that this build reads and writes. See v1::Record.
 inline constexpr std::uint32_t kSchemaVersion = 16;
 
-/// All records, with the revisions that a compare-and-swap needs, and what the daemons say.
+/// All records, their revisions for compare-and-swap, and the node statuses.
 struct Loaded {
-    std::int64_t revision = 0;  ///< of the store
+    std::int64_t revision = 0;  ///< store revision
     model::Cluster cluster;
-    std::map<std::string, std::int64_t> revisions;  ///< key of a record -> mod_revision
-    std::int64_t places = 0;                        ///< mod_revision of kPlacesKey (notes.h)
+    std::map<std::string, std::int64_t> revisions;  ///< record key -> mod_revision
+    std::int64_t allocation_revision = 0;           ///< mod_revision of kAllocationKey (notes.h)
     Statuses statuses;
 };
 
-/// Reads every record; makes the cluster record if the store is new. Errors: precondition (a
-/// record of a newer schema, a damaged record, a key that does not fit its record: names the key).
-/// @p revision: as for Store::list_at_least().
+/// Reads all records, and creates the cluster record in a new store. @p revision is as for
+/// Store::list_at_least(). Errors: precondition (a record is damaged, has a newer schema or does
+/// not match its key; names the key).
 Result<Loaded> load(Store& store, std::int64_t revision = kNewest);
 
-/// The same of a list of all records, as they are. Pure.
+/// Like load(), but decodes a given listing of all records and creates nothing. Pure.
 Result<Loaded> decode_all(const Snapshot& snapshot);
-/// The keys of records that were written, or went, between two looks. Pure.
+/// Returns the keys of the records that were written or deleted between two loads. Pure.
 std::set<std::string> written_between(const Loaded& before, const Loaded& now);
-/// Names of the nodes whose daemons do not run. Pure.
+/// Returns the names of the nodes whose daemons are not running. Pure.
 std::set<std::string> offline_nodes(const model::Cluster& cluster, const Statuses& statuses);
-/// A record in its place in the model. Pure.
+/// Inserts a record into the matching map of @p cluster. Pure.
 void put(model::Cluster& cluster, v1::Record record);
 
 std::string key_of(const v1::Node& node);
@@ -46,9 +46,9 @@ std::string key_of(const v1::Volume& volume);
 std::string key_of(const v1::Host& host);
 std::string key_of(const v1::Head& head);
 
-/// Writes records over the revisions that @p loaded saw, all or none. Where somebody gets a part of
-/// a disk, a TCP port or a host, or one of these goes, nobody else may have done such a thing
-/// since.
+/// An atomic compare-and-swap of records against the revisions in a Loaded. A change that allocates
+/// or removes disk space, a TCP port or a host also conflicts with any other such change since
+/// then.
 class Change {
   public:
     explicit Change(const Loaded& loaded) : loaded_(loaded) {}
@@ -58,11 +58,11 @@ class Change {
     Change& put(const v1::Host& host);
     Change& put(const v1::Head& head);
     Change& erase(const std::string& key);
-    /// One more condition, of a key that is no record.
+    /// Adds a condition on a key that is not a record.
     Change& require(Compare condition);
-    /// Errors as Store::transact().
+    /// Errors: as Store::transact().
     Status commit(Store& store);
-    /// Of the store, by commit().
+    /// The store revision that commit() produced.
     [[nodiscard]] std::int64_t revision() const { return revision_; }
 
   private:
@@ -71,7 +71,7 @@ class Change {
     const Loaded& loaded_;
     std::vector<Compare> compares_;
     std::vector<Write> writes_;
-    bool changes_places_ = false;
+    bool changes_allocation_ = false;
     std::int64_t revision_ = 0;
 };
 

@@ -7,7 +7,7 @@
 
 #include "model/controllers.h"
 #include "model/find_uuid.h"
-#include "model/handover.h"
+#include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "store/codec.h"
 #include "store/notes.h"
@@ -44,7 +44,7 @@ std::int64_t newest_known(const Known& known, const Backup& backup) {
     if (known.seen.cluster_uuid == uuid) {
         newest = known.seen.revision;
     }
-    if (witness_of(known.now).cluster_uuid == uuid) {
+    if (rollback_guard_of(known.now).cluster_uuid == uuid) {
         newest = std::max(newest, total_revision(known.now));
     }
     return newest;
@@ -58,14 +58,14 @@ bool is_newest(const Known& known, const Backup& backup) {
 
 /// What is there stays, and would be believed from then on.
 Status check_not_put_back(const Known& known, Place place) {
-    const Witness now = witness_of(known.now);
+    const RollbackGuard now = rollback_guard_of(known.now);
     if (place != Place::live || now.cluster_uuid != known.seen.cluster_uuid ||
-        check_witness(known.seen, now)) {
+        check_rollback_guard(known.seen, now)) {
         return {};
     }
     return fail(Code::precondition,
-                "the store has records that are older than what this node has seen, and a restore "
-                "changes none that is there: restore into an empty store");
+                "the store has records that are older than this node has seen, and a restore does "
+                "not change existing records: restore into an empty store");
 }
 
 Status check_force(const Known& known, const Backup& backup, Place place, bool force) {
@@ -74,16 +74,15 @@ Status check_force(const Known& known, const Backup& backup, Place place, bool f
     }
     if (place == Place::live) {
         return fail(Code::precondition,
-                    "the store has records already: --force adds those that are missing, and "
-                    "changes none that is there");
+                    "the store already has records: --force adds the missing records, and does not "
+                    "change existing ones");
     }
     if (revision_of(backup) < newest_known(known, backup)) {
-        return fail(
-            Code::precondition,
-            fmt::format("the backup is of revision {} and this node has seen {}: look for a "
-                        "newer one; --force takes this one, which may have forgotten "
-                        "volumes, and which members are stale",
-                        revision_of(backup), newest_known(known, backup)));
+        return fail(Code::precondition,
+                    fmt::format("the backup has revision {}, but this node has seen {}: use a "
+                                "newer backup, or --force to accept this one, which may lack "
+                                "volumes and list stale members as in sync",
+                                revision_of(backup), newest_known(known, backup)));
     }
     return {};
 }
@@ -92,21 +91,21 @@ Status check_force(const Known& known, const Backup& backup, Place place, bool f
 /// unless it has them still, they are fenced off before they are used.
 constexpr const char* kUnknownBoot = "unknown";
 
-/// Above all that anybody was told; never unformatted.
-v1::Volume made_safe(v1::Volume volume, const Witness& seen) {
+/// Raises the epochs above all that were ever used, and leaves no leg unformatted.
+v1::Volume made_safe(v1::Volume volume, const RollbackGuard& seen) {
     const auto above = [&](const std::string& uuid, std::uint64_t epoch) {
-        const auto told = seen.epochs.find(uuid);
-        return model::next_epoch(
-            std::max(epoch, told == seen.epochs.end() ? seen.forgotten_epoch : told->second));
+        const auto reported = seen.epochs.find(uuid);
+        return model::next_epoch(std::max(
+            epoch, reported == seen.epochs.end() ? seen.forgotten_epoch : reported->second));
     };
     volume.set_epoch(above(volume.uuid(), volume.epoch()));
     for (v1::Leg& leg : *volume.mutable_legs()) {
         leg.set_epoch(above(leg.uuid(), leg.epoch()));
         leg.set_formatted(true);
-        model::forget_bitmaps(leg);  // whoever was in sync since may be another one
+        model::forget_bitmaps(leg);  // other members may have been in-sync since
     }
-    if (volume.has_handover()) {
-        volume.mutable_handover()->clear_trusts_parity();  // it may have served since
+    if (volume.has_owner_change()) {
+        volume.mutable_owner_change()->clear_trusts_parity();  // it may have served since
     }
     if (!volume.node().empty()) {
         model::record_boot(volume, kUnknownBoot);
@@ -174,11 +173,12 @@ Result<Restoration> fill(const Known& known, const Backup& backup,
             continue;
         }
         if (there != nullptr) {
-            return fail(Code::precondition,
-                        fmt::format("store key '{}' is there and not as in the backup: repeat the "
-                                    "restore that was interrupted with the same file, or begin "
-                                    "anew with an empty store",
-                                    record.key));
+            return fail(
+                Code::precondition,
+                fmt::format(
+                    "store key '{}' exists and differs from the backup: repeat the interrupted "
+                    "restore with the same file, or start again with an empty store",
+                    record.key));
         }
         add(record, restoration);
     }
@@ -222,11 +222,11 @@ Result<Restoration> merge(const Known& known, const std::vector<Entry>& records)
             keep(record, restoration);
             continue;
         }
-        // How many fronts a volume has that is there, the store knows better.
+        // How many frontends a volume has that is there, the store knows better.
         if (const v1::Volume* whole =
-                model::find_uuid(loaded->cluster.volumes, decoded->volume().front_of())) {
+                model::find_uuid(loaded->cluster.volumes, decoded->volume().frontend_of())) {
             restoration.actions.push_back(
-                fmt::format("leave out {}: 'dnvmectl volume set {} --controllers' adds one",
+                fmt::format("skip {}: add a controller with 'dnvmectl volume set {} --controllers'",
                             words_of(record.key), whole->name()));
             continue;
         }
@@ -237,10 +237,10 @@ Result<Restoration> merge(const Known& known, const std::vector<Entry>& records)
         add(record, restoration);
     }
     if (restoration.added != 0) {
-        // Nobody has been given since what it needs.
-        restoration.steps.insert(
-            restoration.steps.begin(),
-            {.write = {.key = kPlacesKey, .value = ""}, .mod_revision = loaded->places});
+        // Ensures that its resources have not been allocated in the meantime.
+        restoration.steps.insert(restoration.steps.begin(),
+                                 {.write = {.key = kAllocationKey, .value = ""},
+                                  .mod_revision = loaded->allocation_revision});
     }
     return restoration;
 }
@@ -268,7 +268,7 @@ Result<Restoration> plan_restore(const Known& known, const Backup& backup,
         case Place::live:
             return merge(known, records);
     }
-    return fail(Code::internal, "no such place");
+    return fail(Code::internal, "unknown kind of record");
 }
 
 }  // namespace dnvme::store

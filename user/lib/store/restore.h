@@ -8,44 +8,44 @@
 #include "base/result.h"
 #include "store/backup.h"
 #include "store/batches.h"
+#include "store/rollback_guard.h"
 #include "store/store.h"
-#include "store/witness.h"
 
-/// Putting back what a store has lost, and never anything that it still knows: a record that is
-/// there is newer than that of any backup, and stays. Pure.
+/// Plans the restore of records that a store has lost. An existing record is newer than any backup
+/// and is never replaced. Pure.
 namespace dnvme::store {
 
-/// What a restore does.
+/// The plan of a restore.
 struct Restoration {
-    std::vector<Step> steps;           ///< to write; what makes the store valid comes last
-    std::vector<std::string> actions;  ///< a sentence for each record
+    std::vector<Step> steps;           ///< the write that makes the store valid is last
+    std::vector<std::string> actions;  ///< one sentence per record
     std::size_t added = 0;
     std::size_t kept = 0;
 };
 
-/// What the node of the store knows about it.
+/// What the local node knows about the store.
 struct Known {
-    Snapshot now;  ///< of all records, unchecked
-    Witness seen;
+    Snapshot now;  ///< unchecked listing of all records
+    RollbackGuard seen;
 };
 
 struct RestoreOptions {
     bool force = false;
-    Limits limits = kEtcdLimits;  ///< of the store, with which the steps are written
+    Limits limits = kEtcdLimits;  ///< transaction limits of the target store
 };
 
-/// Into a store without records: all of the backup. Into one with records, with force: those that
-/// are missing. The steps are to be written with write_steps(): where they do not fit into one
-/// transaction a restore that is interrupted leaves a store that load() refuses, and repeating it
-/// goes on.
+/// Plans a restore. An empty store gets the whole backup. With force, a non-empty store gets the
+/// missing records. Write the steps with write_steps(). If they need several transactions, an
+/// interrupted restore leaves a store that load() rejects, and a repeated restore resumes.
 ///
-/// A backup that may not be the newest (this node has seen more, or knows nothing) has forgotten
-/// who owns what and what holds data. So what it brings back gets epochs above all that were seen
-/// (L3: an owner of before is fenced), and no leg in it is unformatted, which would wipe it.
+/// A backup may be out of date if this node has seen a later revision or has no rollback guard. Its
+/// owners and formatted flags are then unreliable. Restored records therefore get epochs above all
+/// that were seen, which fences previous owners (invariant 3). No restored leg is left unformatted,
+/// because that would wipe it.
 ///
-/// Errors: precondition (the store has records and force is not given; this node has seen newer
-/// records and it is not given; another cluster; a store that was put back; what is there stands in
-/// the way: says which).
+/// Errors: precondition (without force: the store has records, or this node has seen newer records;
+/// the backup is from another cluster; the store was rolled back; an existing record conflicts).
+/// The message says which.
 Result<Restoration> plan_restore(const Known& known, const Backup& backup,
                                  const RestoreOptions& options);
 

@@ -18,20 +18,20 @@ tl::unexpected<Error> in_the_way(std::string what) {
     return fail(Code::precondition, std::move(what));
 }
 
-/// Calls @p look with the map of the record's kind and the record.
-template <class Look>
-auto with_kind(const model::Cluster& cluster, const v1::Record& record, Look look) {
+/// Calls @p visit with the map of the record's kind and the record.
+template <class Visitor>
+auto with_kind(const model::Cluster& cluster, const v1::Record& record, Visitor visit) {
     switch (record.body_case()) {
         case v1::Record::kNode:
-            return look(cluster.nodes, record.node());
+            return visit(cluster.nodes, record.node());
         case v1::Record::kDisk:
-            return look(cluster.disks, record.disk());
+            return visit(cluster.disks, record.disk());
         case v1::Record::kVolume:
-            return look(cluster.volumes, record.volume());
+            return visit(cluster.volumes, record.volume());
         case v1::Record::kHost:
-            return look(cluster.hosts, record.host());
+            return visit(cluster.hosts, record.host());
         default:
-            return look(cluster.heads, record.head());
+            return visit(cluster.heads, record.head());
     }
 }
 
@@ -39,7 +39,8 @@ Status check_name_free(const model::Cluster& cluster, const v1::Record& record) 
     const bool taken = with_kind(cluster, record, [](const auto& things, const auto& thing) {
         return things.contains(thing.name());
     });
-    return taken ? in_the_way("another one has this name by now: delete or rename that one first")
+    return taken ? in_the_way(
+                       "its name is now in use: delete or rename the object with that name first")
                  : Status();
 }
 
@@ -65,9 +66,9 @@ void for_each_member(const v1::Volume& volume, Visit visit) {
     }
 }
 
-/// Several fronts stand on the same legs.
+/// Several frontends stand on the same legs.
 bool share_space(const v1::Volume& a, const v1::Volume& b) {
-    if (model::is_spread(a)) {
+    if (model::is_multi_active(a)) {
         return false;
     }
     bool shared = false;
@@ -86,23 +87,21 @@ bool share_ports(const v1::Volume& a, const v1::Volume& b) {
 
 /// Legs that are volumes have records of their own.
 Status check_disks(const model::Cluster& cluster, const v1::Volume& volume) {
-    if (model::is_spread(volume)) {
+    if (model::is_multi_active(volume)) {
         return {};
     }
     bool all = true;
     for_each_member(volume, [&](const v1::LogicalDisk& member) {
         all = all && model::find_uuid(cluster.disks, member.disk_uuid()) != nullptr;
     });
-    return all ? Status() : in_the_way("a disk of it was taken away from dnvme since");
+    return all ? Status() : in_the_way("one of its disks was removed from dnvme after the backup");
 }
 
 Status check_hosts(const model::Cluster& cluster, const v1::Volume& volume) {
     for (const std::string& host : volume.hosts()) {
         if (!cluster.hosts.contains(host)) {
             return in_the_way(
-                fmt::format("host '{}', which it is attached to, has another name "
-                            "by now",
-                            host));
+                fmt::format("host '{}', which it is attached to, now has another name", host));
         }
     }
     return {};
@@ -117,13 +116,11 @@ Status check_volume(const model::Cluster& cluster, const v1::Volume& volume) {
     }
     for (const auto& [name, other] : cluster.volumes) {
         if (share_space(volume, other)) {
-            return in_the_way(fmt::format("volume '{}' has its place on a disk by now", name));
+            return in_the_way(fmt::format("volume '{}' now uses its space on a disk", name));
         }
         if (share_ports(volume, other)) {
             return in_the_way(
-                fmt::format("volume '{}' has its TCP port by now: delete that one "
-                            "first",
-                            name));
+                fmt::format("volume '{}' now uses its TCP port: delete that volume first", name));
         }
     }
     return {};
@@ -132,7 +129,7 @@ Status check_volume(const model::Cluster& cluster, const v1::Volume& volume) {
 Status check_host(const model::Cluster& cluster, const v1::Host& host) {
     for (const auto& [name, other] : cluster.hosts) {
         if (other.nqn() == host.nqn()) {
-            return in_the_way(fmt::format("host '{}' has its NQN by now", name));
+            return in_the_way(fmt::format("host '{}' now has its NQN", name));
         }
     }
     return {};
@@ -142,19 +139,17 @@ Status check_host(const model::Cluster& cluster, const v1::Host& host) {
 
 Status check_cluster(const Known& known, const Backup& backup, bool live) {
     const std::string& uuid = backup.header.cluster_uuid();
-    const std::string stored = witness_of(known.now).cluster_uuid;
+    const std::string stored = rollback_guard_of(known.now).cluster_uuid;
     if (live && stored != uuid) {
-        return fail(
-            Code::precondition,
-            fmt::format("the backup is of cluster {}, and the store of cluster {}: name the "
-                        "right file",
-                        uuid, stored));
+        return fail(Code::precondition, fmt::format("the backup belongs to cluster {}, but the "
+                                                    "store to cluster {}: specify the correct file",
+                                                    uuid, stored));
     }
     // A daemon that starts on an empty store makes a cluster, which is worth nothing yet.
     if (known.seen.cluster_uuid != uuid && !known.seen.epochs.empty()) {
         return fail(Code::precondition,
-                    fmt::format("the backup is of cluster {}, and this node belongs to cluster {}, "
-                                "with volumes: name the right file",
+                    fmt::format("the backup belongs to cluster {}, but this node has volumes of "
+                                "cluster {}: specify the correct file",
                                 uuid, known.seen.cluster_uuid));
     }
     return {};

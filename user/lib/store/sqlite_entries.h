@@ -12,22 +12,22 @@
 
 namespace dnvme::store {
 
-/// Keys under revisions in an SQLite database that is ours already (see sqlite_file.h). Throws
-/// SQLite::Exception; what was begun is rolled back. Not thread-safe.
+/// Revisioned keys in an SQLite database that has passed the checks in sqlite_file.h. Methods throw
+/// SQLite::Exception and roll back partial changes. Not thread-safe.
 class SqliteEntries {
   public:
     explicit SqliteEntries(SQLite::Database database) : database_(std::move(database)) {}
 
     struct Written {
         std::int64_t revision = 0;
-        std::vector<Event> events;  ///< none: nothing changed, the revision neither
+        std::vector<Event> events;  ///< empty: nothing changed, including the revision
     };
 
     std::int64_t revision();
     Snapshot read(const std::string& prefix);
     /// Errors: conflict.
     Result<Written> write(const std::vector<Compare>& compares, const std::vector<Write>& writes);
-    /// Writes that delete the keys of a lease, or of all.
+    /// Returns the writes that delete the keys of @p lease, or of all leases if it is nullopt.
     std::vector<Write> end_of(std::optional<LeaseId> lease);
 
   private:

@@ -36,12 +36,13 @@ Status check_header(std::string_view header) {
     }
     if (header.size() < kHeaderBytes || !header.starts_with(kMagic)) {
         return fail(Code::precondition,
-                    "this is not a store of dnvme, or it is damaged: name another file, or move it "
-                    "away and put back the last backup");
+                    "this is not a dnvme store, or it is damaged: specify another file, or move it "
+                    "away and restore the last backup");
     }
     if (big_endian_32(header.substr(kApplicationIdAt)) != kApplicationId) {
-        return fail(Code::precondition,
-                    "this is the database of another application: name another file for the store");
+        return fail(
+            Code::precondition,
+            "this is the database of another application: specify another file for the store");
     }
     return {};
 }
@@ -66,7 +67,7 @@ void prepare_leases(SQLite::Database& database) {
         "lease INTEGER NOT NULL) WITHOUT ROWID");
 }
 
-/// Whoever held a lease on this store was in a process that has ended.
+/// All leases on this store belonged to a process that has ended.
 Status end_leases(SqliteEntries& entries) {
     const auto ended = entries.write({}, entries.end_of(std::nullopt));
     return ended ? Status() : pass(ended.error());
@@ -78,8 +79,8 @@ Status check_version(SQLite::Database& database) {
         return {};
     }
     return fail(Code::precondition,
-                fmt::format("the file has version {} and this dnvmed knows {}: it was written by a "
-                            "newer dnvmed, install that one",
+                fmt::format("the file has version {}, but this dnvmed supports {}: it was written "
+                            "by a newer dnvmed, install that version",
                             version, kFileVersion));
 }
 
@@ -88,9 +89,9 @@ Status check_whole(SQLite::Database& database) {
     if (verdict == "ok") {
         return {};
     }
-    return fail(Code::internal, fmt::format("the file is damaged ({}): move it away and put back "
-                                            "its last backup",
-                                            verdict));
+    return fail(
+        Code::internal,
+        fmt::format("the file is damaged ({}): move it away and restore its last backup", verdict));
 }
 
 }  // namespace
@@ -116,7 +117,7 @@ Status lock(SQLite::Database& database) try {
         throw;
     }
     return fail(Code::precondition,
-                "another daemon holds it: stop that dnvmed first, or name another file");
+                "another daemon holds it: stop that dnvmed first, or specify another file");
 }
 
 Status check_or_create(SQLite::Database& database) {

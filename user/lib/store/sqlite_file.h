@@ -7,17 +7,18 @@
 
 #include "base/result.h"
 
-/// Opening the store's file: whose it is, whether it is whole, that nobody else has it.
+/// Checks for opening the store's file: format, integrity and exclusive access.
 namespace dnvme::store {
 
-/// Looks at the file's first bytes without opening a database, so that a file that is not ours is
-/// left as it is. A file that does not exist or is empty is fine. Errors: precondition.
+/// Checks the file header without opening the database, so that a foreign file is not modified. A
+/// missing or empty file passes. Errors: precondition.
 Status check_is_ours(const std::string& path);
 
-/// Locks the database for this process as long as it is open. Errors: precondition (held).
+/// Locks the database for this process until it is closed. Errors: precondition (already locked).
 Status lock(SQLite::Database& database);
 
-/// Makes the tables in a new file. Errors: internal (damaged), precondition (newer version).
+/// Checks an existing file, or creates the tables in a new one. Errors: internal (damaged),
+/// precondition (newer version).
 Status check_or_create(SQLite::Database& database);
 
 }  // namespace dnvme::store

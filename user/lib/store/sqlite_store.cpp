@@ -40,13 +40,12 @@ Error sqlite_error(const SQLite::Exception& exception) {
     switch (exception.getErrorCode()) {
         case SQLITE_FULL:
             return {Code::no_space,
-                    "the file system of the store is full: make room and try again"};
+                    "the file system of the store is full: free some space and try again"};
         case SQLITE_CORRUPT:
         case SQLITE_NOTADB:
-            return {Code::internal,
-                    fmt::format("the file is damaged ({}): stop dnvmed, move the file away and put "
-                                "back its last backup",
-                                exception.what())};
+            return {Code::internal, fmt::format("the file is damaged ({}): stop dnvmed, move the "
+                                                "file away and restore its last backup",
+                                                exception.what())};
         default:
             return {Code::internal, exception.getErrorStr()};
     }
@@ -173,7 +172,7 @@ void SqliteStore::end_leases() {
     }
 }
 
-/// Keys first: if they cannot be deleted now, somebody will try again.
+/// Deletes the keys first. If that fails, the lease remains and a later call retries.
 void SqliteStore::end_lease(LeaseId lease) {
     if (write({}, entries_.end_of(lease))) {
         leases_.end(lease);

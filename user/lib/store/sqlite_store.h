@@ -17,14 +17,14 @@
 
 namespace dnvme::store {
 
-/// Written into every file of ours, so that file(1) and we know it: "dnvm".
+/// The SQLite application id "dnvm", by which dnvme and file(1) recognize the file.
 inline constexpr std::int64_t kApplicationId = 0x646e766d;
-/// Version of the tables in the file (the records in them have one of their own).
+/// Version of the table layout. Records have their own schema version.
 inline constexpr std::int64_t kFileVersion = 1;
 
-/// The store of one process: entries in a file, history and leases in memory. A lease that ran out
-/// is ended by whoever comes next, so that there is no thread; nobody sees its keys after it.
-/// Thread-safe.
+/// The embedded store of one process. Entries are in a file; history and leases are in memory.
+/// There is no background thread: each call first ends expired leases, so their keys are never
+/// visible. Thread-safe.
 class SqliteStore : public Store {
   public:
     explicit SqliteStore(SqliteEntries entries);
@@ -38,7 +38,7 @@ class SqliteStore : public Store {
     Status keep_alive(LeaseId lease) override;
     Status revoke(LeaseId lease) override;
 
-    /// What Watch::next() gives.
+    /// Implements Watch::next().
     Result<Changes> wait_for_changes(const std::string& prefix, std::int64_t from,
                                      std::chrono::steady_clock::time_point deadline);
 
@@ -56,7 +56,7 @@ class SqliteStore : public Store {
     Leases leases_ DNVME_GUARDED_BY(mutex_);
 };
 
-/// What an exception of SQLite means to us.
+/// Translates an SQLite exception into an Error.
 Error sqlite_error(const SQLite::Exception& exception);
 
 }  // namespace dnvme::store

@@ -27,7 +27,7 @@ v1::NodeStatus parse_status(const Entry& entry, const std::string& node) {
 }  // namespace
 
 bool is_record(const std::string& key) {
-    const auto prefixes = {kStatusPrefix, kAbsencePrefix, kRequestPrefix, kAnswerPrefix};
+    const auto prefixes = {kStatusPrefix, kOfflineMarkerPrefix, kRequestPrefix, kAnswerPrefix};
     return key != kLeaderKey && std::ranges::none_of(prefixes, [&](const char* prefix) {
                return is_below(key, prefix);
            });
@@ -37,8 +37,8 @@ std::string status_key(const std::string& node) {
     return kStatusPrefix + node;
 }
 
-std::string absence_key(const std::string& node) {
-    return kAbsencePrefix + node;
+std::string offline_marker_key(const std::string& node) {
+    return kOfflineMarkerPrefix + node;
 }
 
 void take(const Entry& entry, Statuses& statuses) {
@@ -47,8 +47,8 @@ void take(const Entry& entry, Statuses& statuses) {
     } else if (is_below(entry.key, kStatusPrefix)) {
         const std::string node = name_in(entry.key, kStatusPrefix);
         statuses.online[node] = parse_status(entry, node);
-    } else if (is_below(entry.key, kAbsencePrefix)) {
-        const std::string node = name_in(entry.key, kAbsencePrefix);
+    } else if (is_below(entry.key, kOfflineMarkerPrefix)) {
+        const std::string node = name_in(entry.key, kOfflineMarkerPrefix);
         statuses.absent[node].ParseFromString(entry.value);
         statuses.absent[node].set_node(node);
     }

@@ -11,32 +11,32 @@
 
 #include "base/result.h"
 
-/// The cluster's record: keys and values under revisions, as etcd has them. What the values mean
-/// is said by store/records.h; who leads is said by store/election.h, on top of this.
+/// The cluster store: a revisioned key-value interface modelled on etcd. store/records.h defines
+/// the values, and store/election.h builds leader election on top of it.
 namespace dnvme::store {
 
-/// Names a lease of one store; kNoLease: none.
+/// Identifies a lease within one store. kNoLease means no lease.
 using LeaseId = std::int64_t;
 inline constexpr LeaseId kNoLease = 0;
 
-/// Stands for the revision that a store has when it is asked.
+/// Selects the store's current revision at the time of the call.
 inline constexpr std::int64_t kNewest = std::numeric_limits<std::int64_t>::max();
 
 struct Entry {
     std::string key;
     std::string value;
-    std::int64_t mod_revision = 0;  ///< revision of the store at which it was last written
-    LeaseId lease = kNoLease;       ///< the key vanishes together with it
+    std::int64_t mod_revision = 0;  ///< store revision of the last write
+    LeaseId lease = kNoLease;       ///< the key is deleted when this lease ends
 };
 
-/// A condition of a transaction: the key was last written at this revision; 0: it does not exist.
+/// A transaction condition: the key was last written at this revision. 0: the key must not exist.
 struct Compare {
     std::string key;
     std::int64_t mod_revision = 0;
 };
 
-/// One write of a transaction; no value: the key is deleted. A key is bound to the lease of its
-/// last write, which is none if that write names none.
+/// One write of a transaction. A write without a value deletes the key. Each write replaces the
+/// key's lease binding.
 struct Write {
     std::string key;
     std::optional<std::string> value;
@@ -48,71 +48,77 @@ struct Snapshot {
     std::vector<Entry> entries;  ///< sorted by key
 };
 
-/// One key that was written or, if there is no value, deleted.
+/// A write to a key, or its deletion if there is no value.
 struct Event {
     std::string key;
     std::optional<std::string> value;
-    std::int64_t mod_revision = 0;  ///< of the write or the deletion
+    std::int64_t mod_revision = 0;  ///< revision of the write or deletion
 };
 
 struct Changes {
-    /// Everything up to here was delivered, in this answer or before: a new watch goes on at + 1.
+    /// All changes up to this revision have been delivered. A new watch resumes at revision + 1.
     std::int64_t revision = 0;
     std::vector<Event> events;  ///< whole revisions, oldest first
 };
 
-/// The changes below a prefix from some revision on: each once, none left out. Survives the loss of
-/// connections. For one thread at a time; it must not outlive its store.
+/// Delivers every change under a prefix exactly once, starting at a given revision. It survives
+/// lost connections. Not thread-safe. It must not outlive its store.
 class Watch {
   public:
     virtual ~Watch() = default;
-    /// Waits for changes, for at most @p timeout; no events: there were none until then.
-    /// Errors: compacted (the history that this watch needs is gone, now and for ever: list again
-    /// and watch from there), unavailable (not connected at the end of @p timeout; nothing is lost,
-    /// call again), precondition (not allowed), internal.
+    /// Waits at most @p timeout for changes. A result without events means that there were none.
+    /// Errors:
+    /// - compacted: the required history is permanently gone. List again and watch from there.
+    /// - unavailable: not connected when @p timeout ended. Nothing is lost; call again.
+    /// - precondition: permission denied.
+    /// - internal.
     virtual Result<Changes> next(std::chrono::milliseconds timeout) = 0;
 };
 
-/// Thread-safe. Every method may fail with unavailable: the store cannot be reached, and nothing
-/// was changed; call again.
+/// Thread-safe. Every method may fail with unavailable, which means that the store is unreachable
+/// and nothing was changed. The call can be retried.
 class Store {
   public:
     virtual ~Store() = default;
-    /// All entries whose key starts with @p prefix, at one revision that is at least as new as
-    /// everything acknowledged before the call.
+    /// Returns all entries whose key starts with @p prefix, at a single revision that includes all
+    /// writes acknowledged before the call.
     Result<Snapshot> list(const std::string& prefix) { return list_at_least(prefix, kNewest); }
-    /// The same at @p revision or later, for who has heard of that one. It need not be the newest:
-    /// what a watch of this object has delivered may be told without asking anybody.
+    /// Like list(), but at @p revision or later, for a caller that knows this revision exists. The
+    /// result need not be the newest; it may come from changes that a watch of this object has
+    /// delivered.
     virtual Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) = 0;
-    /// All writes or none; returns the new revision, durable on return. Without any effect (nothing
-    /// to write, deleting what is not there) the revision may stay. Errors: conflict (a comparison
-    /// did not hold: read again, try again), no_space, not_found (a lease), invalid (a key is
-    /// written twice, a record is too large), unknown (the connection was lost while it was under
-    /// way, and the store could not be asked since: it was done, or it may be done until the next
-    /// transaction of this object succeeds, and not after that; read again), internal.
+    /// Applies all writes atomically and durably, and returns the new revision. The revision may
+    /// stay the same if the writes have no effect. Errors:
+    /// - conflict: a comparison failed. Read again and retry.
+    /// - not_found: a lease does not exist.
+    /// - invalid: a key is written twice, or a record is too large.
+    /// - unknown: the connection was lost and the outcome could not be determined. The transaction
+    ///   may take effect until the next transaction of this object succeeds, but not later. Read
+    ///   again.
+    /// - no_space, internal.
     virtual Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                           const std::vector<Write>& writes) = 0;
-    /// Changes below @p prefix at @p from_revision or later; for what happens after a list(), give
-    /// its revision + 1. Never waits: all errors come from Watch::next().
+    /// Watches the changes under @p prefix at @p from_revision or later. To continue after a
+    /// list(), pass its revision + 1. Never blocks; Watch::next() reports all errors.
     virtual std::unique_ptr<Watch> watch(const std::string& prefix, std::int64_t from_revision) = 0;
-    /// Forgets the history before @p revision; watches that still need it fail with compacted.
-    /// What was forgotten already is success. Errors: invalid (the revision is still to come).
+    /// Discards the history before @p revision. Watches that still need it fail with compacted.
+    /// Succeeds if it is already discarded. Errors: invalid (the revision is in the future).
     virtual Status compact(std::int64_t revision) = 0;
 
-    /// A lease that runs out @p ttl (at least one second; the store may grant more) after the last
-    /// time it was granted or kept alive. Errors: invalid, no_space.
+    /// Creates a lease that expires @p ttl after it was last granted or renewed. @p ttl is at least
+    /// one second, and the store may grant more. Errors: invalid, no_space.
     virtual Result<LeaseId> grant(std::chrono::seconds ttl) = 0;
-    /// Starts the time of a lease anew. Errors: not_found (it has run out).
+    /// Renews a lease. Errors: not_found (the lease has expired).
     virtual Status keep_alive(LeaseId lease) = 0;
-    /// Ends a lease and deletes its keys, at one revision. What has run out already is success.
+    /// Ends a lease and deletes its keys in one revision. Succeeds if the lease has already
+    /// expired.
     virtual Status revoke(LeaseId lease) = 0;
 };
 
-/// The embedded store of a single node: an SQLite file in WAL mode, synchronous=FULL.
-/// @p path ":memory:" is for --sim and tests. Created if it does not exist. Its history starts when
-/// it is opened, and its leases end when it is closed: only the process that has it open has any.
-/// Errors: precondition (foreign file, newer schema, held by another daemon; the message says
-/// which and what to do), internal (damaged).
+/// Opens or creates the embedded store of a single node: an SQLite file in WAL mode with
+/// synchronous=FULL. The @p path ":memory:" is for --sim and tests. History and leases exist only
+/// while this process has the store open. Errors: precondition (a foreign file, a newer schema, or
+/// locked by another daemon; the message says which and what to do), internal (damaged).
 Result<std::unique_ptr<Store>> open_sqlite(const std::string& path);
 
 }  // namespace dnvme::store

@@ -80,8 +80,8 @@ Status check_free(const Both& both) {
         return {};
     }
     return fail(Code::precondition,
-                "the store to copy to has other records already: name an empty one, or, if nobody "
-                "uses it, delete all its keys that begin with /dnvme/");
+                "the destination store already has other records: specify an empty store or, if "
+                "this one is unused, delete all its keys that begin with /dnvme/");
 }
 
 /// Everything but the cluster's record; what an earlier attempt has left is overwritten or goes.
@@ -111,8 +111,8 @@ Status verify(const Both& both, Store& to) {
     }
     if (!arrived(both.records, both.records.size() - 1, *now)) {
         return fail(Code::conflict,
-                    "what arrived is not what was sent: somebody else writes to the store to copy "
-                    "to; end that, and try again");
+                    "the copy differs from the source because another client writes to the "
+                    "destination store: stop that client, and try again");
     }
     return {};
 }

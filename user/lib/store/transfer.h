@@ -9,15 +9,16 @@
 
 namespace dnvme::store {
 
-/// Copies all records from one store to another that has none: from a node's file to etcd, or back.
-/// What arrived is compared with what was sent, record by record, before the copy is made valid by
-/// the cluster's record, which comes last: load() refuses a copy that was interrupted, and copying
-/// again goes on with it. A copy that is there already and the same is success. Keys bound to
-/// leases stay behind. Returns what was copied. Errors: precondition (there are other records
-/// already, or nothing to copy), conflict (somebody writes to the copy), those of Store.
+/// Copies all records to an empty store, such as from a node's file to etcd or back, and returns
+/// them. Keys that are bound to leases are not copied.
+///
+/// The copy is verified record by record before the cluster record, written last, makes it valid.
+/// load() rejects an interrupted copy, and a repeated call resumes it. An identical existing copy
+/// counts as success. Errors: precondition (the target has other records, or there is nothing to
+/// copy), conflict (the target is written concurrently), those of Store.
 Result<Snapshot> copy_records(Store& from, Store& to, Limits limits);
 
-/// What copy_records() would find in its way. Returns the number of records that it would copy.
+/// Runs the checks of copy_records() without writing. Returns the number of records to copy.
 Result<std::size_t> check_copy(Store& from, Store& to);
 
 }  // namespace dnvme::store

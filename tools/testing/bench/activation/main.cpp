@@ -9,7 +9,7 @@
 #include <iostream>
 
 #include "office.h"
-#include "sys/number.h"
+#include "sys/os/number.h"
 
 int main(int argc, char** argv) {
     using namespace dnvme;

@@ -7,7 +7,7 @@
 #include <linux/nvme-mpath-ext.h>
 #include <poll.h>
 
-#include "sys/refused.h"
+#include "sys/os/kernel_error.h"
 
 namespace dnvme::bench {
 namespace {
@@ -40,7 +40,7 @@ Status Office::serve() {
     }
 }
 
-/// Milliseconds; -1 if no change is under way.
+/// Milliseconds; -1 if no change is in progress.
 int Office::until_next() const {
     int least = -1;
     for (const auto& [nsid, change] : changes_) {

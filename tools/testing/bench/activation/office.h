@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <map>
 
-#include "sys/command_device.h"
+#include "sys/nvmet/command_device.h"
 #include "targets.h"
 
 namespace dnvme::bench {
@@ -36,7 +36,7 @@ class Office {
     sys::CommandDevice device_;
     const std::chrono::milliseconds busy_;
     Targets targets_;
-    std::map<std::uint32_t, Change> changes_;  ///< under way, by NSID
+    std::map<std::uint32_t, Change> changes_;  ///< in progress, by NSID
 };
 
 }  // namespace dnvme::bench

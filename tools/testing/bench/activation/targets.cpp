@@ -8,8 +8,8 @@
 #include <libdevmapper.h>
 #include <linux/dm-dnvme.h>
 
-#include "sys/dm_task.h"
-#include "sys/dm_text.h"
+#include "sys/dm/dm_task.h"
+#include "sys/dm/dm_text.h"
 
 namespace dnvme::bench {
 namespace {
@@ -57,18 +57,18 @@ Status Targets::move(std::uint32_t nsid, char side) {
     }
     const std::uint64_t epoch = before->epoch + 1;
     const Place lost(other(side), nsid);
-    if (Status shut = set_access(nsid, lost.first, "inaccessible"); !shut) {
-        return shut;
+    if (Status fenced = set_access(nsid, lost.first, "inaccessible"); !fenced) {
+        return fenced;
     }
-    const auto receipt =
-        tell(lost, fmt::format("{} {}", DNVME_MSG_FENCE, epoch)).and_then(sys::parse_fence_receipt);
+    const auto receipt = report(lost, fmt::format("{} {}", DNVME_MSG_FENCE, epoch))
+                             .and_then(sys::parse_fence_receipt);
     if (!receipt) {
         return pass(receipt.error());
     }
     if (!receipt->drained) {
         return fail(Code::conflict, fmt::format("gate {}{} did not drain", lost.first, nsid));
     }
-    if (auto failed = tell(lost, DNVME_MSG_FAIL_HELD); !failed) {
+    if (auto failed = report(lost, DNVME_MSG_FAIL_HELD); !failed) {
         return pass(failed.error());
     }
     if (Status opened = open({side, nsid}, epoch); !opened) {
@@ -81,14 +81,14 @@ Status Targets::move(std::uint32_t nsid, char side) {
 /// It refuses as long as it holds anything.
 Status Targets::open(const Place& gate, std::uint64_t epoch) {
     while (true) {
-        const auto opened = tell(gate, fmt::format("{} {}", DNVME_MSG_OPEN, epoch));
+        const auto opened = report(gate, fmt::format("{} {}", DNVME_MSG_OPEN, epoch));
         if (opened) {
             return {};
         }
         if (opened.error().sys_errno() != EBUSY) {
             return pass(opened.error());
         }
-        if (auto failed = tell(gate, DNVME_MSG_FAIL_HELD); !failed) {
+        if (auto failed = report(gate, DNVME_MSG_FAIL_HELD); !failed) {
             return pass(failed.error());
         }
     }
@@ -98,7 +98,7 @@ Status Targets::set_access(std::uint32_t nsid, char side, const std::string& sta
     return config_fs_.write(access_path(nsid, side), state);
 }
 
-Result<std::string> Targets::tell(const Place& gate, const std::string& message) {
+Result<std::string> Targets::report(const Place& gate, const std::string& message) {
     sys::DmTask task(DM_DEVICE_TARGET_MSG, fmt::format("{}{}", gate.first, gate.second));
     if (Status sent = task.message(0, message).run(); !sent) {
         return pass(sent.error());

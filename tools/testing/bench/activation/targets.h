@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "sys/config_fs.h"
+#include "sys/os/config_fs.h"
 
 namespace dnvme::bench {
 
@@ -30,7 +30,7 @@ class Targets {
   private:
     using Place = std::pair<char, std::uint32_t>;
 
-    Result<std::string> tell(const Place& gate, const std::string& message);
+    Result<std::string> report(const Place& gate, const std::string& message);
     Status open(const Place& gate, std::uint64_t epoch);
 
     std::map<std::uint32_t, Owner> owners_;

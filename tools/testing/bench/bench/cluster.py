@@ -178,11 +178,11 @@ class Cluster:
         fences, times = [], []
         for _ in range(rounds):
             asked.ctl("volume failover wide")
-            receipts = asked.record("wide")["handover"]["receipts"]
+            receipts = asked.record("wide")["owner_change"]["receipts"]
             fences.append(max(int(receipt["fence_us"]) for receipt in receipts) / 1e6)
             moments = [step["at_unix_ms"] / 1000 - ahead[re.findall(r"store\d", step["step"])[0]]
                        for step in asked.ctl_json("failover show wide")["steps"]
-                       if re.search("let go|receipt", step["step"])]
+                       if re.search("released the legs|receipt", step["step"])]
             times.append(max(moments) - min(moments))
         asked.ctl("volume delete wide --yes")
         return fences, times
@@ -227,7 +227,7 @@ class Cluster:
 
     def _openings(self) -> list[float]:
         """When store2 has made each mirror optimized, by its clock; 0: not yet."""
-        return [int(view.get("opening", {}).get("optimized_unix_ms", 0)) / 1000
+        return [int(view.get("resumption", {}).get("optimized_unix_ms", 0)) / 1000
                 for view in self.nodes[1].ctl_json("volume list")["volumes"]
                 if view["volume"]["name"].startswith("mirror")]
 

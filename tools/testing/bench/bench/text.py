@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tables on the terminal and in Markdown, and what all reports begin with. Pure but for facts()."""
+"""Tables on the terminal and in Markdown, and the report files of the benchmarks."""
 
 from __future__ import annotations
 
@@ -42,7 +42,9 @@ def facts(kernels: list[str]) -> str:
         *where])
 
 
-def report(title: str, kernels: list[str], *parts: str) -> str:
-    """A whole file for Documentation/evidence."""
-    head = "<!-- SPDX-License-Identifier: Apache-2.0 -->"
-    return "\n\n".join([f"{head}\n# {title}", facts(kernels), *parts]) + "\n"
+def write_report(name: str, title: str, kernels: list[str], *parts: str) -> None:
+    """Writes build/bench/NAME.md. Documentation/internals/benchmarks.md summarizes these files."""
+    path = SOURCE / f"build/bench/{name}.md"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("\n\n".join([f"# {title}", facts(kernels), *parts]) + "\n", encoding="utf-8")
+    print(f"\nWrote {path}")

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "sys/dm_client.h"
+#include "sys/dm/dm_client.h"
 
 namespace dnvme::bench {
 

@@ -20,9 +20,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kUnderWay = 1000;  // writes
+constexpr int kInProgress = 1000;  // writes
 constexpr std::size_t kDevicesPerJob = 128;
-constexpr auto kPatience = 3600s;  // an idle guest whose clock counts instructions skips time
+constexpr auto kTimeout = 3600s;  // an idle guest whose clock counts instructions skips time
 constexpr auto kPoll = 5ms;
 
 long writes_of(const std::string& leg) {
@@ -86,7 +86,7 @@ Result<Load> Load::start(const std::vector<std::string>& paths, const std::strin
         become(fio_command(paths));
     }
     Load load(pid, leg);
-    if (Status writes = load.await(kUnderWay); !writes) {
+    if (Status writes = load.await(kInProgress); !writes) {
         return pass(writes.error());
     }
     return load;
@@ -94,7 +94,7 @@ Result<Load> Load::start(const std::vector<std::string>& paths, const std::strin
 
 Status Load::await(long writes) const {
     const long before = writes_of(leg_);
-    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    const auto deadline = std::chrono::steady_clock::now() + kTimeout;
     while (writes_of(leg_) < before + writes) {
         if (!alive() || std::chrono::steady_clock::now() > deadline) {
             return fail(Code::internal, "fio does not write: is it installed?");
@@ -121,7 +121,7 @@ void Load::stand_still() const {
 
 Status Load::go_on() const {
     ::kill(pid_, SIGCONT);
-    return await(kUnderWay);
+    return await(kInProgress);
 }
 
 bool Load::alive() const {

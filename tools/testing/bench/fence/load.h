@@ -15,7 +15,7 @@ namespace dnvme::bench {
 class Load {
   public:
     /// Returns when so many writes have reached the disk @p leg (its name in /sys/block) that the
-    /// load is under way.
+    /// load is in progress.
     static Result<Load> start(const std::vector<std::string>& paths, const std::string& leg);
     Load(Load&& other) noexcept;
     Load& operator=(Load&&) = delete;

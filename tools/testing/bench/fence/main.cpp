@@ -13,7 +13,7 @@
 #include <span>
 
 #include "rounds.h"
-#include "sys/number.h"
+#include "sys/os/number.h"
 
 namespace dnvme::bench {
 namespace {

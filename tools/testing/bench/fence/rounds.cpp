@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "sys/dm_task.h"
+#include "sys/dm/dm_task.h"
 
 namespace dnvme::bench {
 namespace {
@@ -21,7 +21,7 @@ constexpr auto kPause = 20ms;  // before an open is tried again
 
 /// What the load had in flight fails, and nothing follows while it stands still. What was failed
 /// may still be on its way up when the load is stopped, so an open may have to be tried again.
-Status reopen(const Devices& gates, const Load& load, std::uint64_t epoch) {
+Status reinstate(const Devices& gates, const Load& load, std::uint64_t epoch) {
     sys::DmClient client;
     load.stand_still();
     for (const std::string& uuid : gates.uuids()) {
@@ -117,7 +117,7 @@ Result<Round> fence_round(const Devices& gates, const Load& load, std::uint64_t 
         }
         round.in_flight += result->in_flight;
     }
-    if (Status open = reopen(gates, load, epoch + 1); !open) {
+    if (Status open = reinstate(gates, load, epoch + 1); !open) {
         return pass(open.error());
     }
     return round;

@@ -25,7 +25,7 @@ from keeper import PORT, PORTS  # noqa: E402
 
 SILENCE = SELFTESTS / "silence"
 CONFIG = Path("/sys/kernel/config/nvme_mpath_ext")
-PATIENCE_S = 600
+WAIT_LIMIT_S = 600
 # Between two writes of a head: the loss comes at any moment between them.
 PAUSE_S = 0.05
 # The kernel has noted the times: a look at all heads is not to be a load of its own.
@@ -65,7 +65,7 @@ class Head:
 
 
 def await_all(heads: list[Head], condition: Callable[[Head], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + WAIT_LIMIT_S
     while not all(condition(head) for head in heads):
         if time.monotonic() > deadline:
             sys.exit("a head is not what it should be")

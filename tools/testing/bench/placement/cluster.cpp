@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "plan/placement/place.h"
+#include "placement/place.h"
 
 namespace dnvme::bench {
 namespace {

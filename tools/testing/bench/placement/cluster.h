@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "plan/placement/inventory.h"
+#include "placement/inventory.h"
 
 namespace dnvme::bench {
 

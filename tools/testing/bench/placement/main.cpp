@@ -4,7 +4,7 @@
 #include <benchmark/benchmark.h>
 
 #include "cluster.h"
-#include "plan/placement/place.h"
+#include "placement/place.h"
 
 namespace dnvme::bench {
 namespace {

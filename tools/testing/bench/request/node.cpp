@@ -85,7 +85,7 @@ void Node::run(Result<daemon::Intent> (*verb)(const daemon::Context&, const Requ
     auto pending = demand(operations_.begin(
         [&](const daemon::Context& context) { return verb(context, request); }, false, nobody));
     if (pending) {
-        demand(operations_.look(*pending, true, nobody).value());
+        demand(operations_.poll(*pending, true, nobody).value());
     }
 }
 

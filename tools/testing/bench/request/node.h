@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "agent.h"
+#include "agent/agent.h"
 #include "operations/runner.h"
 #include "store/store.h"
 #include "timed_simulator.h"

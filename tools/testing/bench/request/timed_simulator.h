@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sys/sim.h"
+#include "sim/sim.h"
 
 namespace dnvme::bench {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sys/doors.h"
+#include "sys/backend/backend.h"
 
 namespace dnvme::test {
 

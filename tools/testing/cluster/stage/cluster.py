@@ -26,7 +26,7 @@ retry_s = {retry_s}
 replace_after_s = {replace_after_s}
 [failover]
 automatic = {automatic}
-roll_call_ms = {roll_call_ms}
+liveness_probe_ms = {liveness_probe_ms}
 failback_s = {failback_s}
 offline_s = {offline_s}
 """
@@ -41,10 +41,10 @@ true
 
 
 class Timeouts(NamedTuple):
-    """Of a daemon. The lease is its default; a guest may be too slow for the usual roll call."""
+    """The configuration of a daemon. A guest may be too slow for the default liveness probe."""
 
     lease_s: int = 5
-    roll_call_ms: int = 5000
+    liveness_probe_ms: int = 5000
     failback_s: int = 0
     offline_s: int = 0
     retry_s: int = 600
@@ -185,7 +185,7 @@ class ClusterCase(SharedCase):
                 if sync in ("", member["sync"])]
 
     def jobs(self, asked: int = 0) -> list[dict[str, Any]]:
-        """What is under way in the cluster, as that node tells."""
+        """What is in progress in the cluster, as that node tells."""
         return list(self.nodes[asked].ctl_json("job list")["jobs"])
 
     def objects(self, node: StorageNode) -> str:

@@ -15,7 +15,7 @@ from stage.conditions import wait_until
 
 # An emulated guest stands still now and then: nobody shall be taken for dead for that.
 PROGRAM = "/usr/bin/etcd"
-PATIENCE = ["--heartbeat-interval=500", "--election-timeout=5000"]
+LONG_TIMEOUTS = ["--heartbeat-interval=500", "--election-timeout=5000"]
 
 
 def endpoint(address: str, port: int) -> str:
@@ -29,7 +29,7 @@ class Etcd:
 
     def __init__(self, machines: list[Machine], patient: bool = True) -> None:
         self.machines = machines
-        self.patience = PATIENCE if patient else []
+        self.timeouts = LONG_TIMEOUTS if patient else []
         self.members: list[Command] = []
         self.parted: set[Machine] = set()
         for number in range(len(machines)):
@@ -119,7 +119,7 @@ class Etcd:
             PROGRAM, f"--name=m{number}", f"--data-dir=/var/lib/dnvme/etcd-m{number}",
             f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
             f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
-            f"--initial-cluster={peers}", *self.patience, *options])
+            f"--initial-cluster={peers}", *self.timeouts, *options])
         # As a service manager does: 3.4 falls over a reader when it loses its leader.
         return self.machines[number].start(f"until {member}; do sleep 1; done")
 

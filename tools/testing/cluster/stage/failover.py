@@ -63,7 +63,7 @@ class FailoverCase(unittest.TestCase):
         wait_until("the load waits", lambda: int(self.host.of("queued")) >= self.writers)
 
     def return_of_the_dead(self) -> None:
-        """a stops with writes under way, and goes on after all have moved to b: what it had been
+        """a stops with writes in flight, and goes on after all have moved to b: what it had been
         given comes late. Nothing is written meanwhile that would cover it."""
         self.a.machine.pause()
         self.moves_to("b")

@@ -9,7 +9,7 @@ import unittest
 from rig import Rig
 from stage import SOURCE
 
-# Another place for each run, where several are under way.
+# Another place for each run, where several are in progress.
 RESULTS = SOURCE / os.environ.get("DNVME_TEST_RESULTS", "build/results/cluster")
 # Of each guest; and so the I/O queues of each connection.
 CPUS = int(os.environ.get("DNVME_TEST_CPUS", "1"))

@@ -87,7 +87,7 @@ class Host:
             f"rm -f {STOP}; until [ -e {STOP} ]; do {job} || exit; {afterwards}; done")
 
     def stop_fio(self) -> None:
-        """Let the job that is under way be the last one."""
+        """Let the job that is in progress be the last one."""
         self.machine.run(["touch", STOP])
 
 

@@ -40,7 +40,7 @@ class Load:
 
     def __init__(self, host: Host, device: str, size: int = 1 << 20, depth: int = 4,
                  flushes: bool = True, rate: int = RATE, fresh: int = 0) -> None:
-        """`depth` writes and as many reads are under way. Without flushes nothing asks the volume
+        """`depth` writes and as many reads are in flight. Without flushes nothing asks the volume
         to put anything on its disks. `fresh`: it is scattered over so many bytes that were never
         written instead, so that most writes need a new mapping of the pool."""
         self.host = host
@@ -76,7 +76,7 @@ class Load:
             time.sleep(pause)
 
     def stop(self) -> None:
-        """Send nothing more; what is under way may take as long as it likes."""
+        """Send nothing more; what is in progress may take as long as it likes."""
         self.command.kill("TERM")
 
     def end(self) -> None:

@@ -25,7 +25,7 @@ NVMET = "/sys/kernel/config/nvmet"
 UNREACHABLE = 3
 GOES_ON = 4
 # Guests are slow.
-PATIENCE_S = "600"
+WAIT_LIMIT_S = "600"
 # Speeds of a resync in KiB a second: one that gets nowhere, and md's usual limit.
 CRAWL, HURRY = 1, 200000
 
@@ -100,7 +100,7 @@ class StorageNode:
         wait_until(f"dnvmed waits in {function}", lambda: self.machine.run(
             STAYS_IN.format(function=function), check=False).ok)
 
-    def end_daemon_with_orphans(self, signal: str) -> Command:
+    def end_daemon_with_stuck_threads(self, signal: str) -> Command:
         """End dnvmed but for threads that no signal reaches; returns it."""
         assert self.daemon
         self.daemon.kill(signal)
@@ -137,7 +137,7 @@ class StorageNode:
 
     def ctl(self, arguments: str, check: bool = True) -> Result:
         """Run dnvmectl; with check, a status other than 0 raises."""
-        command = [f"{BIN}/dnvmectl", "--timeout", PATIENCE_S, *shlex.split(arguments)]
+        command = [f"{BIN}/dnvmectl", "--timeout", WAIT_LIMIT_S, *shlex.split(arguments)]
         return self.machine.run(command, check=check)
 
     def ctl_json(self, arguments: str) -> Any:

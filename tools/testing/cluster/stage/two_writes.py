@@ -39,7 +39,7 @@ def hang(machine: Machine, serial: str, cause: str = "true") -> Command:
 
 
 class TwoWrites:
-    """Under way from the start, with the first one in the disk."""
+    """In flight from the start, with the first one in the disk."""
 
     def __init__(self, client: Machine, device: str, store: Machine, serial: str) -> None:
         """`device` of the client, whose last block nobody else uses: a word of the shell, expanded
@@ -61,7 +61,7 @@ class TwoWrites:
         """As far as the client knows."""
         return self.writes.ended()
 
-    def let_go(self) -> None:
+    def releases(self) -> None:
         """Have the disk do what it holds, and wait until nobody has anything more to do."""
         self.store.release_write(self.serial)
         ran = self.writes.wait(timeout=600)

@@ -35,7 +35,8 @@ void on_switch(int /*number*/) {
 
 enum class Kind { write, read, flush };
 
-/// One I/O that may be under way. A copy that was sent on the path of before keeps its own memory.
+/// One I/O that may be in progress. A copy that was sent on the path of before keeps its own
+/// memory.
 struct Slot {
     unsigned worker = 0;
     bool writes = false;
@@ -139,7 +140,7 @@ Status Load::open() {
         standby_ = std::move(*standby);
     }
     const unsigned workers = options_.writers + options_.readers;
-    // Twice: copies on the path of before may still be under way.
+    // Twice: copies on the path of before may still be in progress.
     if (const int error = io_uring_queue_init(2 * workers * options_.depth, &ring_, 0); error < 0) {
         return fail_errno(-error, "set up io_uring");
     }
@@ -163,7 +164,7 @@ bool Load::is_over() const {
            (options_.operations > 0 && !waits_for_switch() && counted_ >= options_.operations);
 }
 
-// With a rate, all workers start at once and then pause: there are moments with much under way.
+// With a rate, all workers start at once and then pause: there are moments with much in progress.
 bool Load::may_start() {
     if (options_.rate == 0 || fills()) {
         return true;
@@ -374,7 +375,7 @@ void Load::show_progress() {
     const std::int64_t time = now(CLOCK_MONOTONIC);
     if (!options_.quiet && time - shown_ > 1'000'000'000) {
         shown_ = time;
-        fmt::print(stderr, "\r{} writes, {} reads, {} failed, {} under way ", counts_.writes,
+        fmt::print(stderr, "\r{} writes, {} reads, {} failed, {} in flight ", counts_.writes,
                    counts_.reads, counts_.failed, busy_);
     }
 }

@@ -25,7 +25,7 @@ struct LoadOptions {
     std::uint64_t seconds = 0;     ///< 0: no limit
     std::uint64_t operations = 0;  ///< 0: no limit; with a standby counted after the switch
     bool fill = true;
-    /// No I/O to a block while a write to it is under way, and no write while a read is.
+    /// No I/O to a block while a write to it is in flight, and no write while a read is.
     bool apart = false;
     bool quiet = false;
 };
@@ -39,7 +39,7 @@ struct LoadCounts {
     std::uint64_t repeated = 0;  ///< sent again on the standby path
 };
 
-/// Runs until a limit, SIGINT or SIGTERM, and then waits for what is under way. SIGUSR1: as a
+/// Runs until a limit, SIGINT or SIGTERM, and then waits for what is in progress. SIGUSR1: as a
 /// multipath host that lost a path, sends all that has no answer again to the standby, and the rest
 /// only there. Errors: internal, invalid.
 Result<LoadCounts> run_load(const LoadOptions& options);

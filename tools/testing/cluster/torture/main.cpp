@@ -55,7 +55,7 @@ void add_run(CLI::App& app, LoadOptions& options) {
     run.add_option("--readers", options.readers, "Readers")
         ->check(CLI::Range(0, 256))
         ->capture_default_str();
-    run.add_option("--depth", options.depth, "I/Os under way for each of them")
+    run.add_option("--depth", options.depth, "I/Os in flight for each of them")
         ->check(CLI::Range(1, 32))
         ->capture_default_str();
     run.add_option("--flush", options.flush_percent, "Percent of a writer's I/O that are flushes")

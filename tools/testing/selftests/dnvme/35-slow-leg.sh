@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# A fence of a gate whose leg answers late: with patience it waits for the last
+# A fence of a gate whose leg answers late: with a long timeout it waits for the last
 # bio and then none can follow, without it says so and the receipt comes later.
 # dm-delay has taken the bios, and lets them go when it is suspended.
 
@@ -27,7 +27,7 @@ letters() {
 	for block in $BLOCKS; do printf '%s' "$(read_letter /dev/nullb0 "$block")"; done
 }
 
-let_go() {
+release_leg() {
 	dmsetup suspend --noflush slow && dmsetup resume slow
 }
 
@@ -41,19 +41,19 @@ gate hasty /dev/mapper/slow drain_ms 50
 check "$COUNT writes are on their way" writes_in_flight patient a
 msg patient fence 2 >"$TMP/fence" &
 FENCE=$!
-check "a fence with patience" wait_for is state patient F
+check "a fence with a long timeout" wait_for is state patient F
 same "none has arrived" "0000" "$(letters)"
-check "the leg lets them go" let_go
+check "the leg lets them go" release_leg
 wait "$FENCE"
 like "it answers" "^2 drained $COUNT 0 " "$(cat "$TMP/fence")"
 same "all have arrived" "aaaa" "$(letters)"
 check "they end well" writes_end_well
 
 check "$COUNT writes are on their way" writes_in_flight hasty b
-like "a fence without patience" "^2 undrained $COUNT 0 " "$(msg hasty fence 2)"
+like "a fence with a short timeout" "^2 undrained $COUNT 0 " "$(msg hasty fence 2)"
 same "they have not arrived" "aaaa" "$(letters)"
 refused "an open has to wait" msg hasty open 3
-check "the leg lets them go" let_go
+check "the leg lets them go" release_leg
 check "the receipt turns to drained" wait_for is receipt hasty drained
 same "all have arrived" "bbbb" "$(letters)"
 check "they end well" writes_end_well
@@ -63,7 +63,7 @@ check "$COUNT writes are on their way" writes_in_flight hasty c
 check "hold" msg hasty hold
 msg hasty drain 600000 >"$TMP/drain" &
 DRAIN=$!
-check "the leg lets them go" let_go
+check "the leg lets them go" release_leg
 wait "$DRAIN"
 like "drain answers" "^3 drained [0-$COUNT] 0 " "$(cat "$TMP/drain")"
 same "all have arrived" "cccc" "$(letters)"

@@ -7,7 +7,7 @@
 # shellcheck source=tools/testing/selftests/negative.sh
 . "$SELF/../negative.sh"
 
-export DNVME_PATIENCE=30 MAY_SKIP=1
+export DNVME_WAIT_LIMIT=30 MAY_SKIP=1
 
 begin_negative
 must_fail dm-dnvme drain "$SELF/40-torture.sh" "with a fence, every block is right" "# lost\|# resurrected\|# stale"

@@ -7,7 +7,7 @@
 # shellcheck source=tools/testing/selftests/negative.sh
 . "$SELF/../negative.sh"
 
-export DNVME_PATIENCE=10 DNVME_ROUNDS=30 DNVME_DEEP_ROUNDS=0 DNVME_SEED=1 DNVME_PHASES=30
+export DNVME_WAIT_LIMIT=10 DNVME_ROUNDS=30 DNVME_DEEP_ROUNDS=0 DNVME_SEED=1 DNVME_PHASES=30
 
 # without PROTECTION TEST CHECK
 without() {

@@ -17,7 +17,7 @@ import time
 from dmctl import Device
 from observer import ARRIVED, RETURNED, Observer
 
-PATIENCE = 2 * int(os.environ["DNVME_PATIENCE"])
+WAIT_LIMIT = 2 * int(os.environ["DNVME_WAIT_LIMIT"])
 
 
 def wrong_in(record: str, epoch: int) -> str:
@@ -69,7 +69,7 @@ class Rounds:
         self.held += int(self.gate.status()[4])
 
     def _await_load(self) -> None:
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + WAIT_LIMIT
         while int(self.gate.status()[3]) < self.depth:
             if time.monotonic() > deadline:
                 sys.exit(f"the load does not bring {self.depth} bios through the open gate")

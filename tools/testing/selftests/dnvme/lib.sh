@@ -11,7 +11,7 @@ set -u
 SELF=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 export SELF DM_DISABLE_UDEV=1
 # Seconds to wait for a condition before it counts as failed.
-export DNVME_PATIENCE=${DNVME_PATIENCE:-300}
+export DNVME_WAIT_LIMIT=${DNVME_WAIT_LIMIT:-300}
 MODULE=${MODULE:-dm-dnvme}
 TMP=
 DEVICES=()
@@ -95,7 +95,7 @@ same() {
 }
 
 # Where its process can be interrupted, one of what a suspend has pushed back may come last: see the
-# limits in design/write-ordering.rst.
+# limits in Documentation/internals/write-ordering.rst.
 suspend_keeps_order() {
 	[ "$(nproc)" = 1 ] && [[ ! "$(uname -v) " =~ " PREEMPT " ]]
 }
@@ -115,9 +115,9 @@ like() {
 	result $? "$1" || printf '# expected: %s\n# but got:  %s\n' "$2" "$3"
 }
 
-# wait_for COMMAND...: until it succeeds, or the patience is at its end.
+# wait_for COMMAND...: until it succeeds, or the wait limit has passed.
 wait_for() {
-	local deadline=$((SECONDS + DNVME_PATIENCE))
+	local deadline=$((SECONDS + DNVME_WAIT_LIMIT))
 	until "$@"; do
 		[ "$SECONDS" -lt "$deadline" ] || { echo "# waited in vain for: $*"; return 1; }
 		sleep 0.02

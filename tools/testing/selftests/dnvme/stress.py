@@ -22,7 +22,7 @@ from stress_io import Workers, read_device
 BLOCKS = 64
 DEPTH = 4
 SCOPES_IN_PHASE = 4
-PATIENCE = 60
+WAIT_LIMIT = 60
 REFUSALS: dict[str, set[int]] = {
     "open": {errno.EBUSY},
     "hold": {errno.EBUSY},
@@ -223,7 +223,7 @@ class Stress:
         self._resume()
         for number in range(len(self.legs)):
             self._send(f"leg {number} release")
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + WAIT_LIMIT
         while self.gate.status()[1] != "L":
             self._send("drain 100")
             self._try_open()
@@ -249,7 +249,7 @@ def main() -> None:
     while done < phases and not model.wrong:
         workers.go()
         stress.phase()
-        workers.pause(PATIENCE)
+        workers.pause(WAIT_LIMIT)
         stress.compare()
         done += 1
     print(f"{done} phases, {model.windows} drained fences: {model.seen}")

@@ -41,10 +41,10 @@ class Workers:
     def go(self) -> None:
         self.may_run.set()
 
-    def pause(self, patience: float) -> None:
+    def pause(self, wait_limit: float) -> None:
         """Returns when no I/O is on its way any more."""
         self.may_run.clear()
-        deadline = time.monotonic() + patience
+        deadline = time.monotonic() + wait_limit
         for _ in range(THREADS):
             if not self.busy.acquire(timeout=max(0.0, deadline - time.monotonic())):
                 sys.exit("an I/O does not come back")

@@ -39,7 +39,8 @@ TEST_P(ParseSize, GivesBytes) {
 INSTANTIATE_TEST_SUITE_P(
     Samples, ParseSize,
     testing::Values(Sample{"0", 0}, Sample{"4096", 4096}, Sample{"4096B", 4096},
-                    Sample{"10G", 10 * kGiB}, Sample{"10GiB", 10 * kGiB},
+                    Sample{"10G", 10 * kGiB}, Sample{"10Gi", 10 * kGiB},
+                    Sample{"1.5Ti", kTiB + kTiB / 2}, Sample{"10GiB", 10 * kGiB},
                     Sample{"10 GiB", 10 * kGiB}, Sample{"10g", 10 * kGiB},
                     Sample{"1.5T", kTiB + kTiB / 2}, Sample{"0.5k", 512}, Sample{"1.1K", 1126},
                     Sample{"20T", 20 * kTiB}, Sample{"1P", kTiB* kKiB},
@@ -58,7 +59,8 @@ TEST_P(ParseSizeRefuses, WhatIsNoSizeAndSaysWhatIs) {
 
 INSTANTIATE_TEST_SUITE_P(Samples, ParseSizeRefuses,
                          testing::Values("", "G", "-1", "+1", " 1", "1 ", "1  G", "10GB", "1.G",
-                                         ".5G", "1.5.5G", "1X", "0x10", "1e3", "10GiBs", "ten"));
+                                         ".5G", "1.5.5G", "1X", "0x10", "1e3", "10GiBs", "10i",
+                                         "10Gii", "ten"));
 
 TEST(ParseSize, RefusesWhatDoesNotFit) {
     for (const char* text : {"16E", "18446744073709551616", "99999999999999999999999"}) {

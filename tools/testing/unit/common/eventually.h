@@ -10,11 +10,11 @@ namespace dnvme {
 /// Between two looks at what a test waits for.
 inline constexpr std::chrono::milliseconds kTestPoll{20};
 /// Generous also for an emulated guest.
-inline constexpr std::chrono::seconds kTestPatience{300};
+inline constexpr std::chrono::seconds kTestTimeout{300};
 
 /// Waits for it. False: it did not come true.
 inline bool eventually(const std::function<bool()>& condition,
-                       std::chrono::seconds within = kTestPatience) {
+                       std::chrono::seconds within = kTestTimeout) {
     const auto end = std::chrono::steady_clock::now() + within;
     while (!condition()) {
         if (std::chrono::steady_clock::now() > end)

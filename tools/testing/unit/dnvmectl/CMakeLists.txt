@@ -1,10 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-dnvme_add_test(dnvmectl_test
-    SOURCES client_test.cpp fake_daemon.cpp format_json_test.cpp format_table_test.cpp
-            host_connect_test.cpp json_test.cpp
-            progress_test.cpp session_test.cpp table_test.cpp text_test.cpp usage_test.cpp
-            words_test.cpp
-    DEPS dnvmectl_core)
+dnvme_add_test(dnvmectl_test DEPS dnvme_ctl)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -19,6 +14,8 @@ if(TARGET dnvmed)
     endforeach()
     add_test(NAME dnvmectl_guide COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${bin})
 endif()
-add_test(NAME dnvmectl_man COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man_test.py ${bin}/dnvmectl)
+add_test(NAME dnvmectl_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/help_test.py ${bin}/dnvmectl)
+add_test(NAME dnvmectl_reference
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${bin}/dnvmectl)
 add_test(NAME dnvmectl_completion
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.py ${bin}/dnvmectl)

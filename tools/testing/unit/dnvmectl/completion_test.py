@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The completion for bash offers the very nouns, verbs and options that --help lists."""
+"""The bash completion offers exactly the nouns, verbs and options that --help lists."""
 
 import os
 import shlex
@@ -15,7 +15,7 @@ from helptext import read_help, read_verbs
 COMPLETION = Path(__file__).resolve().parents[4] / "dist/completions/dnvmectl.bash"
 PROGRAM = sys.argv.pop(1)
 
-# What bash does when TAB is pressed behind the last word.
+# Simulates pressing TAB after the last word.
 PRESS_TAB = """
 source "$1"; shift
 COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)) COMPREPLY=()
@@ -24,7 +24,7 @@ _dnvmectl dnvmectl "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
 printf '%s\\n' "${COMPREPLY[@]}"
 """
 
-# Stands in for dnvmectl, whose names come from a daemon: prints how it was called.
+# A fake dnvmectl that lists two object names and logs its arguments.
 FAKE = """#!/bin/bash
 [ "$1" = -q ] && echo "$2-1" && echo "$2-2" && echo "$*" >>"$FAKE_LOG"
 """
@@ -42,7 +42,7 @@ class Completion(unittest.TestCase):
         fake.chmod(0o755)
 
     def complete(self, line: str) -> set[str]:
-        """What is offered when TAB is pressed at the end of the line."""
+        """Returns the completions at the end of the line."""
         words = shlex.split(line) + ([""] if line.endswith(" ") else [])
         environment = {"PATH": f"{self.directory}:{os.environ['PATH']}", "LC_ALL": "C.UTF-8",
                        "FAKE_LOG": str(self.directory / "log")}

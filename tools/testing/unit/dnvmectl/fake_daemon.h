@@ -8,8 +8,8 @@
 
 namespace dnvme::ctl {
 
-/// A daemon that answers every request with what a test wants, on a socket in a directory of its
-/// own. Fields may be set while nobody asks.
+/// A scripted daemon on a socket in a temporary directory. Set its fields only while no request is
+/// in progress.
 class FakeDaemon final : public v1::Dnvme::Service {
   public:
     FakeDaemon();
@@ -17,13 +17,13 @@ class FakeDaemon final : public v1::Dnvme::Service {
 
     [[nodiscard]] const std::string& socket() const { return socket_; }
 
-    /// What every request ends with.
+    /// The status of every request.
     grpc::Status status;
     /// Do not answer until the client has given up.
     bool hang = false;
     v1::HostList hosts;
     v1::VolumeView volume;
-    /// What the last change was asked for.
+    /// The request of the last change.
     v1::AttachRequest attach_request;
     v1::DeleteRequest delete_request;
     v1::ActivateVolumeRequest activate_request;
@@ -50,7 +50,7 @@ class FakeDaemon final : public v1::Dnvme::Service {
     std::unique_ptr<grpc::Server> server_;
 };
 
-/// What a run of dnvmectl came to.
+/// The result of running dnvmectl.
 struct Ran {
     int exit_code;
     std::string out;

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compares what dnvmectl says with a golden file, a script as replay.py describes it.
+"""Compares the output of dnvmectl with a golden file in the format of replay.py.
 
-UPDATE_GOLDEN=1 in the environment writes what the commands say now into the file.
+Set UPDATE_GOLDEN=1 in the environment to write the actual output to the file.
 """
 
 import argparse
@@ -27,7 +27,7 @@ def main() -> int:
         return 0
     sys.stdout.writelines(difflib.unified_diff(
         expected.splitlines(keepends=True), actual.splitlines(keepends=True),
-        f"{arguments.golden} (expected)", "what the commands say now"))
+        f"{arguments.golden} (expected)", "actual output"))
     return 0 if expected == actual else 1
 
 

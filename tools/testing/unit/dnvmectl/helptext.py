@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads the commands and options of dnvmectl from what its --help prints."""
+"""Reads the commands and options of dnvmectl from its --help output."""
 
 import re
 import subprocess
@@ -11,7 +11,7 @@ COMMAND = re.compile(r"^  ([a-z][a-z, -]*?)(?:  |$)")
 
 @dataclass
 class Command:
-    """What the help of one command lists; names come with their aliases, the proper one first."""
+    """The options and subcommands of a command. Each subcommand is its name, then its aliases."""
 
     options: set[str] = field(default_factory=set)
     commands: list[list[str]] = field(default_factory=list)
@@ -39,14 +39,14 @@ def read_help(program: str, *words: str) -> Command:
     return Command(options, names(COMMAND, section(text, "Subcommands")))
 
 
-def read_verbs(program: str) -> dict[str, Command]:
-    """Every verb by its full name, such as "volume create"; aliases have entries of their own."""
+def read_verbs(program: str, aliases: bool = True) -> dict[str, Command]:
+    """Every verb by its full name, such as "volume create", optionally also under its aliases."""
     verbs = {}
     for noun, *_ in read_help(program).commands:
         inner = read_help(program, noun).commands
         if not inner:
             verbs[noun] = read_help(program, noun)
-        for aliases in inner:
-            for verb in aliases:
+        for group in inner:
+            for verb in group if aliases else group[:1]:
                 verbs[f"{noun} {verb}"] = read_help(program, noun, verb)
     return verbs

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Replays scripts of commands against a `dnvmed --sim` of their own.
+"""Replays scripts of commands against a private `dnvmed --sim`.
 
-A script is commands and expectation in one: a line "$ dnvmectl ..." is run by a shell, and below it
-stand its standard output ("> "), its standard error ("! ") and, if it is not 0, its exit code
-("= 2"). Everything else is a comment. What differs from run to run (UUIDs, serial numbers made of
-them, times, revisions, the directory, the version) is replaced.
+A script contains commands and their expected output. A shell runs each line "$ dnvmectl ...". The
+following lines are its standard output ("> "), standard error ("! ") and non-zero exit code
+("= 2"). All other lines are comments. Values that vary between runs are normalised: UUIDs, serial
+numbers, times, revisions, the directory and the version.
 """
 
 import re
@@ -31,8 +31,8 @@ EXPECTATION = ("> ", ">", "! ", "!", "= ")
 
 
 class Normaliser:
-    """Replaces what differs between runs. The first UUID becomes ...01, the second ...02; as long
-    as they were, so that columns stay aligned."""
+    """Replaces values that vary between runs. The first UUID becomes ...01, the second ...02.
+    UUIDs keep their length, so that columns stay aligned."""
 
     def __init__(self, directory: str) -> None:
         self.directory = directory
@@ -61,13 +61,13 @@ def wait_until_up(daemon: subprocess.Popen[bytes], path: Path, log: Path) -> Non
     deadline = time.monotonic() + START_TIMEOUT_S
     while not listens(path):
         if daemon.poll() is not None or time.monotonic() > deadline:
-            raise RuntimeError(f"dnvmed does not listen on {path}; it said:\n{log.read_text()}")
+            raise RuntimeError(f"dnvmed does not listen on {path}; its log:\n{log.read_text()}")
         time.sleep(0.02)
 
 
 @contextmanager
 def simulated_daemon(binary: Path, directory: Path) -> Iterator[None]:
-    """A daemon on directory/socket; it must end cleanly when told to."""
+    """Runs a daemon on directory/socket, and checks that it exits cleanly on SIGTERM."""
     path, log = directory / "socket", directory / "log"
     with open(log, "wb") as output:
         command = [str(binary), "--sim", "--socket", str(path), "--node", "n1"]
@@ -89,7 +89,7 @@ def marked(mark: str, text: str) -> list[str]:
 
 def run_command(command: str, environment: dict[str, str],
                 normalise: Callable[[str], str]) -> list[str]:
-    """Runs one command line; returns what a script has to say below it."""
+    """Runs one command line; returns its result as script lines."""
     done = subprocess.run(["/bin/bash", "-c", command], env=environment, text=True,
                           capture_output=True, stdin=subprocess.DEVNULL, cwd=environment["DIR"],
                           timeout=COMMAND_TIMEOUT_S, check=False)
@@ -98,7 +98,7 @@ def run_command(command: str, environment: dict[str, str],
 
 
 def replay(script: str, environment: dict[str, str], normalise: Callable[[str], str]) -> str:
-    """The script as it would be if all that its commands say now were right."""
+    """Returns the script with the actual output in place of the expected output."""
     lines = []
     for line in script.splitlines():
         if line.startswith("$ "):

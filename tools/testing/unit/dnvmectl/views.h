@@ -2,9 +2,9 @@
 #pragma once
 
 #include "dnvme/v1/api.pb.h"
-#include "dnvmectl/words.h"
+#include "dnvmectl/output/words.h"
 
-/// Objects as a daemon would send them.
+/// Sample API objects.
 namespace dnvme::ctl {
 
 inline v1::VolumeView make_volume_view() {

@@ -47,15 +47,15 @@ TEST(Controllers, ChangeOfOwnerRaisesTheEpoch) {
 
 TEST(Controllers, VolumeRemembersWhereItBelongs) {
     v1::Volume volume = volume_with(2);
-    take_elsewhere(volume, 1);
-    take_elsewhere(volume, 2);
-    EXPECT_TRUE(volume.has_home());
-    EXPECT_EQ(volume.home(), 0U);
-    take_elsewhere(volume, 0);
-    EXPECT_FALSE(volume.has_home()) << "it is there";
-    take_elsewhere(volume, 1);
+    move_owner(volume, 1);
+    move_owner(volume, 2);
+    EXPECT_TRUE(volume.has_preferred_owner());
+    EXPECT_EQ(volume.preferred_owner(), 0U);
+    move_owner(volume, 0);
+    EXPECT_FALSE(volume.has_preferred_owner()) << "it is there";
+    move_owner(volume, 1);
     change_owner(volume, 2);
-    EXPECT_FALSE(volume.has_home()) << "it was told to be elsewhere";
+    EXPECT_FALSE(volume.has_preferred_owner()) << "it was told to be elsewhere";
 }
 
 TEST(Controllers, NoEpochIsOneThatAnAnswerCannotTell) {
@@ -78,13 +78,13 @@ TEST(Controllers, ShareNoIdentifiers) {
     EXPECT_LE(free - 1, ControllerIds{}.last);
 }
 
-TEST(Controllers, SixteenFrontsShareNoIdentifiers) {
-    v1::Volume front = volume_with(0);
-    front.set_mode(v1::MODE_ACTIVE_ACTIVE);
+TEST(Controllers, SixteenFrontendsShareNoIdentifiers) {
+    v1::Volume frontend = volume_with(0);
+    frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
     std::uint32_t free = 1;
     for (std::uint32_t number = 0; number < 16; number++) {
-        front.set_front(number);
-        const ControllerIds ids = controller_ids(front, 0);
+        frontend.set_frontend_number(number);
+        const ControllerIds ids = controller_ids(frontend, 0);
         EXPECT_GE(ids.first, free);
         EXPECT_GT(ids.last, ids.first);
         free = ids.last + 1U;

@@ -146,7 +146,7 @@ TEST(Growth, NeverSmaller) {
     const v1::Volume volume = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_NONE, 1});
     const auto same = layout_grown(volume, 10 * kGiB - 1);
     ASSERT_FALSE(same);
-    EXPECT_EQ(same.error().message(), "it has 10 GiB already");
+    EXPECT_EQ(same.error().message(), "its size is already 10 GiB");
     const auto less = layout_grown(volume, 9 * kGiB);
     ASSERT_FALSE(less);
     EXPECT_EQ(less.error().code(), Code::invalid);
@@ -176,7 +176,7 @@ TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
     const auto more = layout_grown(volume, 8192 * kGiB);
     ASSERT_FALSE(more);
     EXPECT_THAT(more.error().message(),
-                HasSubstr("the write-intent bitmap of its legs is for 8 TiB each at most"));
+                HasSubstr("the write-intent bitmap of its legs covers at most 8 TiB per leg"));
 }
 
 TEST(Growth, SpareBlocksHaveToFitIntoTheBitmapToo) {
@@ -193,7 +193,7 @@ TEST(Growth, AThinVolumeGetsNoSizeThatItCouldNotFill) {
         resize(volume, layout_grown(volume, volume.size_bytes() + kGiB).value());
     const auto often = layout_grown(volume, volume.size_bytes() + kGiB);
     ASSERT_FALSE(often);
-    EXPECT_THAT(often.error().message(), HasSubstr("it could not be filled"));
+    EXPECT_THAT(often.error().message(), HasSubstr("too often to allocate its full size"));
     while (const auto more = layout_filled(volume)) {
         resize(volume, *more);
         leg.set_pool_data_bytes(more->leg.pool_data);

@@ -14,13 +14,13 @@ using testing::HasSubstr;
 
 const std::string kUuid = "0b5bf8a4-6a2c-4a45-9d1e-8d3ae02a4c11";
 
-constexpr DmKind kAllKinds[] = {DmKind::ld,   DmKind::gate,  DmKind::rmeta, DmKind::rdata,
-                                DmKind::raid, DmKind::tmeta, DmKind::tdata, DmKind::pool,
-                                DmKind::thin, DmKind::front};
+constexpr DmKind kAllKinds[] = {DmKind::ld,   DmKind::gate,    DmKind::rmeta, DmKind::rdata,
+                                DmKind::raid, DmKind::tmeta,   DmKind::tdata, DmKind::pool,
+                                DmKind::thin, DmKind::frontend};
 
 TEST(DmNames, SayWhatTheDeviceIsFor) {
     EXPECT_EQ(dm_uuid(DmKind::ld, kUuid), "DNVME-ld-" + kUuid);
-    EXPECT_EQ(dm_name(DmKind::front, kUuid), "dnvme-front-" + kUuid);
+    EXPECT_EQ(dm_name(DmKind::frontend, kUuid), "dnvme-frontend-" + kUuid);
 }
 
 TEST(DmNames, LeadBackToKindAndUuid) {

@@ -44,7 +44,7 @@ TEST(OldCopies, TheNewestIsTaken) {
     EXPECT_EQ(taken->at(0).member.sync_since_unix_s(), 20);
     EXPECT_EQ(in_sync(volume), "-A--");
     EXPECT_EQ(volume.legs(0).members(2).sync_since_unix_s(), kNow);
-    EXPECT_EQ(volume.legs(0).members(2).trouble(), LogicalDisk::ABSENT);
+    EXPECT_EQ(volume.legs(0).members(2).fault_reason(), LogicalDisk::ABSENT);
 }
 
 TEST(OldCopies, OfAPairOnlyWhereBothHalvesAreLost) {

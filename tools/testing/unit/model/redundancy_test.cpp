@@ -23,12 +23,16 @@ TEST(Redundancy, HasUsualNumbersOfMembers) {
 }
 
 TEST(Redundancy, RefusesNumbersThatMakeNoLeg) {
-    EXPECT_EQ(why_not(v1::REDUNDANCY_NONE, 2), "2 members make no none leg: expected 1");
-    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID1, 5), "5 members make no raid1 leg: expected 2 to 4");
-    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID5, 2), "2 members make no raid5 leg: expected 3 to 16");
-    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID6, 3), "3 members make no raid6 leg: expected 4 to 16");
+    EXPECT_EQ(why_not(v1::REDUNDANCY_NONE, 2),
+              "2 members are not valid for a none leg: expected 1");
+    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID1, 5),
+              "5 members are not valid for a raid1 leg: expected 2 to 4");
+    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID5, 2),
+              "2 members are not valid for a raid5 leg: expected 3 to 16");
+    EXPECT_EQ(why_not(v1::REDUNDANCY_RAID6, 3),
+              "3 members are not valid for a raid6 leg: expected 4 to 16");
     EXPECT_EQ(why_not(v1::REDUNDANCY_RAID10, 5),
-              "5 members make no raid10 leg: expected 4 to 16, an even number");
+              "5 members are not valid for a raid10 leg: expected 4 to 16, an even number");
     EXPECT_THAT(why_not(static_cast<v1::Redundancy>(9), 0), HasSubstr("redundancy 9 is unknown"));
     EXPECT_EQ(why_not(v1::REDUNDANCY_RAID6, 16), "taken");
 }

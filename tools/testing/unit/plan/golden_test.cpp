@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "sample.h"
+#include "fixtures/sample.h"
 
 namespace dnvme::plan {
 namespace {

@@ -36,7 +36,7 @@ Snapshot sample() {
     return {.revision = 7,
             .entries = {{.key = std::string(kRoot) + "leader", .value = "n1", .lease = 3},
                         {.key = kRevisionBaseKey, .value = "100"},
-                        {.key = absence_key("n2"), .value = "has no lease"},
+                        {.key = offline_marker_key("n2"), .value = "has no lease"},
                         cluster_entry(),
                         host_entry("h1"),
                         host_entry("h2")}};
@@ -78,7 +78,7 @@ TEST(Backup, EveryTruncationIsRefused) {
         EXPECT_FALSE(decode_backup(whole.substr(0, size))) << size;
     }
     expect_refused(whole.substr(0, whole.size() - 1), "damaged");
-    expect_refused("", "not a file of 'dnvmectl cluster backup'");
+    expect_refused("", "not written by 'dnvmectl cluster backup'");
 }
 
 TEST(Backup, EveryFlippedBitIsRefused) {
@@ -91,14 +91,14 @@ TEST(Backup, EveryFlippedBitIsRefused) {
 }
 
 TEST(Backup, ForeignFileIsRefused) {
-    expect_refused("SQLite format 3", "not a file of 'dnvmectl cluster backup'");
+    expect_refused("SQLite format 3", "not written by 'dnvmectl cluster backup'");
 }
 
 TEST(Backup, NewerFormatIsRefused) {
     v1::Backup container;
     ASSERT_TRUE(container.ParseFromString(file()));
     container.set_format_version(2);
-    expect_refused(container.SerializeAsString(), "install that one");
+    expect_refused(container.SerializeAsString(), "install that version");
 }
 
 TEST(Backup, NewerRecordIsRefused) {

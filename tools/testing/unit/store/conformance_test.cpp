@@ -84,10 +84,10 @@ class StoreConformance : public testing::TestWithParam<Kind> {
             GTEST_SKIP() << GetParam().missing;
         }
         opener_ = GetParam().prepare(directory_);
-        reopen();
+        reinstate();
     }
 
-    void reopen() {
+    void reinstate() {
         store_.reset();
         auto opened = opener_();
         ASSERT_TRUE(opened) << opened.error().message();
@@ -431,7 +431,7 @@ class DurableStoreConformance : public StoreConformance {};
 
 TEST_P(DurableStoreConformance, WhatWasWrittenIsThereAfterReopening) {
     const auto made = put("a", "1");
-    reopen();
+    reinstate();
     EXPECT_THAT(contents(), ElementsAre("a=1" + at(made)));
     EXPECT_EQ(put("b", "2"), made + 1);
 }

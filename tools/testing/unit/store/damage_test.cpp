@@ -51,7 +51,7 @@ class DamagedStore : public testing::Test {
 
 TEST_F(DamagedStore, TextIsNoStore) {
     write_file(path_, "key = value\n");
-    expect_refused(Code::precondition, "this is not a store of dnvme");
+    expect_refused(Code::precondition, "this is not a dnvme store");
 }
 
 TEST_F(DamagedStore, RandomBytesAreNoStore) {
@@ -61,17 +61,17 @@ TEST_F(DamagedStore, RandomBytesAreNoStore) {
         byte = static_cast<char>(random());
     }
     write_file(path_, bytes);
-    expect_refused(Code::precondition, "put back the last backup");
+    expect_refused(Code::precondition, "restore the last backup");
 }
 
 TEST_F(DamagedStore, DatabaseOfAnotherApplicationIsRefused) {
     make_foreign("PRAGMA application_id = 1196444487");
-    expect_refused(Code::precondition, "the database of another application: name another file");
+    expect_refused(Code::precondition, "the database of another application: specify another file");
 }
 
 TEST_F(DamagedStore, DatabaseOfNobodyInParticularIsRefused) {
     make_foreign("PRAGMA user_version = 1");
-    expect_refused(Code::precondition, "the database of another application: name another file");
+    expect_refused(Code::precondition, "the database of another application: specify another file");
 }
 
 TEST_F(DamagedStore, NewerFileIsRefused) {
@@ -84,8 +84,8 @@ TEST_F(DamagedStore, NewerFileIsRefused) {
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code(), Code::precondition);
     EXPECT_THAT(opened.error().message(),
-                HasSubstr("the file has version 2 and this dnvmed knows 1"));
-    EXPECT_THAT(opened.error().message(), HasSubstr("newer dnvmed, install that one"));
+                HasSubstr("the file has version 2, but this dnvmed supports 1"));
+    EXPECT_THAT(opened.error().message(), HasSubstr("newer dnvmed, install that version"));
 }
 
 TEST_F(DamagedStore, TruncatedFileIsRefused) {
@@ -107,7 +107,7 @@ TEST_F(DamagedStore, OverwrittenPagesAreRefused) {
     std::string bytes = read_file(path_);
     bytes.replace(8192, 16384, std::string(16384, '\xa5'));
     write_file(path_, bytes);
-    expect_refused(Code::internal, "put back its last backup");
+    expect_refused(Code::internal, "restore its last backup");
 }
 
 TEST_F(DamagedStore, SecondDaemonIsRefused) {

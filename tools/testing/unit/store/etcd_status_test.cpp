@@ -53,10 +53,10 @@ TEST(EtcdStatus, RefusalsSayWhatToDo) {
     expect(StatusCode::OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted",
            Code::compacted, "list again");
     expect(StatusCode::OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision",
-           Code::invalid, "still to come");
+           Code::invalid, "does not exist yet");
     expect(StatusCode::NOT_FOUND, "etcdserver: requested lease not found", Code::not_found,
            "lease not found");
-    expect(StatusCode::UNIMPLEMENTED, "unknown service", Code::precondition, "etcd of version 3.4");
+    expect(StatusCode::UNIMPLEMENTED, "unknown service", Code::precondition, "etcd 3.4");
 }
 
 }  // namespace

@@ -137,7 +137,7 @@ TEST_F(Etcd, SecondProcessOfTheSameNameIsNoticed) {
     const auto written = first->transact({}, {{.key = "a", .value = "5"}});
     ASSERT_FALSE(written);
     EXPECT_EQ(written.error().code(), Code::precondition);
-    EXPECT_THAT(written.error().message(), HasSubstr("somebody else writes to the store as 'n1'"));
+    EXPECT_THAT(written.error().message(), HasSubstr("another daemon writes to the store as 'n1'"));
     EXPECT_EQ(value_of(*first, "a"), "4");
 }
 
@@ -167,7 +167,7 @@ TEST_F(Etcd, UserAndPasswordAreAskedFor) {
     const auto nobody = open(options)->list("");
     ASSERT_FALSE(nobody);
     EXPECT_EQ(nobody.error().code(), Code::precondition);
-    EXPECT_THAT(nobody.error().message(), HasSubstr("asks for a user"));
+    EXPECT_THAT(nobody.error().message(), HasSubstr("requires a user"));
     options.user = "root";
     options.password = "wrong";
     EXPECT_THAT(open(options)->list("").error().message(), HasSubstr("password is wrong"));
@@ -479,7 +479,7 @@ TEST_F(Etcd, OutcomeThatCannotBeKnownIsCalledSo) {
     const auto written = store->transact({}, {{.key = "a", .value = "2"}});
     ASSERT_FALSE(written);
     EXPECT_EQ(written.error().code(), Code::unknown);
-    EXPECT_THAT(written.error().message(), HasSubstr("look before you try again"));
+    EXPECT_THAT(written.error().message(), HasSubstr("check the state before you try again"));
     EXPECT_EQ(store->transact({}, {{.key = "a", .value = "3"}}).error().code(), Code::unavailable);
     servers.start(0);
     put(*patient, "c", "1");

@@ -16,8 +16,8 @@ using testing::HasSubstr;
 
 class Moved : public testing::Test {
   protected:
-    void SetUp() override { reopen(); }
-    void reopen() {
+    void SetUp() override { reinstate(); }
+    void reinstate() {
         store_.reset();
         store_ = with_moved_check(std::move(open_sqlite(directory_ / "store.db").value()));
     }
@@ -34,7 +34,7 @@ TEST_F(Moved, NothingIsWrittenAfterwards) {
     const Status late = Change(loaded).put(host).commit(*store_);
     ASSERT_FALSE(late) << "it was begun before";
     EXPECT_EQ(late.error().code(), Code::conflict);
-    reopen();
+    reinstate();
     const auto again = load(*store_);
     ASSERT_FALSE(again);
     EXPECT_EQ(again.error().code(), Code::precondition);

@@ -99,7 +99,7 @@ TEST_F(Records, NewerSchemaIsRefused) {
     record.set_schema_version(kSchemaVersion + 1);
     *record.mutable_volume() = volume("v1");
     write_raw("/dnvme/volumes/v1", record.SerializeAsString());
-    expect_refused("/dnvme/volumes/v1", "the record has schema 17 and this dnvmed knows 16");
+    expect_refused("/dnvme/volumes/v1", "the record has schema 17, but this dnvmed supports 16");
 }
 
 std::uint32_t version_of(const std::string& bytes) {
@@ -108,13 +108,13 @@ std::uint32_t version_of(const std::string& bytes) {
     return record.schema_version();
 }
 
-TEST_F(Records, FrontThatRetiresIsNotForOlderLeaders) {
-    v1::Volume front = volume("v1");
-    front.set_retires(true);
-    EXPECT_EQ(version_of(encode(front)), 16U);
+TEST_F(Records, FrontendThatRetiresIsNotForOlderLeaders) {
+    v1::Volume frontend = volume("v1");
+    frontend.set_retires(true);
+    EXPECT_EQ(version_of(encode(frontend)), 16U);
 }
 
-/// An older daemon would serve it through the wrong front; one without standbys it reads.
+/// An older daemon would serve it through the wrong frontend; one without standbys it reads.
 TEST_F(Records, OnlyVolumesWithStandbysNeedTheNewSchema) {
     v1::Volume with = volume("v1");
     EXPECT_EQ(version_of(encode(with)), 1U);
@@ -167,7 +167,7 @@ TEST_F(Records, RecordOfTheWrongKindIsRefused) {
 TEST_F(Records, MissingClusterRecordIsRefused) {
     ASSERT_TRUE(
         store_->transact({}, {{.key = "/dnvme/volumes/v1", .value = encode(volume("v1"))}}));
-    expect_refused("/dnvme/cluster", "is missing while others are there");
+    expect_refused("/dnvme/cluster", "is missing although other keys exist");
 }
 
 }  // namespace

@@ -11,8 +11,8 @@
 #include "etcd_server.h"
 #include "files.h"
 #include "store/codec.h"
+#include "store/guarded_store.h"
 #include "store/records.h"
-#include "store/witnessed_store.h"
 
 namespace dnvme::store {
 namespace {
@@ -70,7 +70,7 @@ class RestoreTest : public testing::Test {
     }
 
     void open(std::unique_ptr<Store> store) {
-        store_ = std::make_unique<WitnessedStore>(std::move(store), *directory_ / "seen");
+        store_ = std::make_unique<GuardedStore>(std::move(store), *directory_ / "seen");
     }
 
     /// The store is lost, and what the node has seen of it is not.
@@ -101,12 +101,12 @@ class RestoreTest : public testing::Test {
     }
 
     Result<Restoration> plan(const Backup& backup, bool force = false, Limits limits = kNoLimits) {
-        return plan_restore({.now = *store_->look(), .seen = *store_->seen()}, backup,
+        return plan_restore({.now = *store_->poll(), .seen = *store_->seen()}, backup,
                             {.force = force, .limits = limits});
     }
 
     void expect_refused(const Backup& backup, bool force, const std::string& words) {
-        const auto before = store_->look();
+        const auto before = store_->poll();
         const auto planned = plan(backup, force);
         ASSERT_FALSE(planned);
         EXPECT_EQ(planned.error().code(), Code::precondition);
@@ -125,7 +125,7 @@ class RestoreTest : public testing::Test {
     model::Cluster cluster() { return load(*store_).value().cluster; }
 
     std::unique_ptr<TempDir> directory_;
-    std::unique_ptr<WitnessedStore> store_;
+    std::unique_ptr<GuardedStore> store_;
 };
 
 TEST_F(RestoreTest, NewestBackupComesBackByteByByte) {
@@ -146,29 +146,29 @@ TEST_F(RestoreTest, RevisionsGoOnSoThatOtherNodesTakeTheStoreToo) {
     for (std::uint64_t epoch = 5; epoch < 20; ++epoch) {
         put(volume("v1", epoch));
     }
-    const Witness other_node = *store_->seen();
+    const RollbackGuard other_node = *store_->seen();
     const Backup backup = take();
     lose_store();
     restore(backup);
-    EXPECT_TRUE(check_witness(other_node, witness_of(*store_->look())));
+    EXPECT_TRUE(check_rollback_guard(other_node, rollback_guard_of(*store_->poll())));
 }
 
 // L4: the other one knows of a member that went stale.
 TEST_F(RestoreTest, NodeThatHasSeenMoreRefusesWhatCameBackForGood) {
     const Backup backup = take();
-    const Witness behind = *store_->seen();
+    const RollbackGuard behind = *store_->seen();
     put(volume("v1", 4));
-    const Witness other_node = *store_->seen();
-    ASSERT_TRUE(WitnessFile(*directory_ / "seen").write(behind));
+    const RollbackGuard other_node = *store_->seen();
+    ASSERT_TRUE(RollbackGuardFile(*directory_ / "seen").write(behind));
     lose_store();
     restore(backup);
     put(host("h2", "nqn.2"));
-    EXPECT_FALSE(check_witness(other_node, witness_of(*store_->look())));
+    EXPECT_FALSE(check_rollback_guard(other_node, rollback_guard_of(*store_->poll())));
 }
 
 // Its records would stay, and be believed.
 TEST_F(RestoreTest, StoreThatWasPutBackIsRefusedEvenWithForce) {
-    const Snapshot old = *store_->look();
+    const Snapshot old = *store_->poll();
     put(volume("v1", 9));
     const auto planned =
         plan_restore({.now = old, .seen = *store_->seen()}, take(), {.force = true});
@@ -177,26 +177,26 @@ TEST_F(RestoreTest, StoreThatWasPutBackIsRefusedEvenWithForce) {
 }
 
 TEST_F(RestoreTest, StoreWithRecordsIsRefused) {
-    expect_refused(take(), false, "--force adds those that are missing");
+    expect_refused(take(), false, "--force adds the missing");
 }
 
 TEST_F(RestoreTest, OlderBackupIsRefused) {
     const Backup backup = take();
     put(volume("v1", 9));
     lose_store();
-    expect_refused(backup, false, "look for a newer one");
+    expect_refused(backup, false, "use a newer backup");
 }
 
 // L3: whoever owned it in between is fenced by the epoch that comes next.
 TEST_F(RestoreTest, OlderBackupNeverBringsBackAnEpoch) {
     const Backup backup = take();
     put(volume("v1", 9));
-    const Witness other_node = *store_->seen();
+    const RollbackGuard other_node = *store_->seen();
     lose_store();
     restore(backup, true);
     EXPECT_EQ(cluster().volumes.at("v1").epoch(), 10U);
     EXPECT_EQ(cluster().volumes.at("v1").legs(0).epoch(), 10U);
-    EXPECT_TRUE(check_witness(other_node, witness_of(*store_->look())));
+    EXPECT_TRUE(check_rollback_guard(other_node, rollback_guard_of(*store_->poll())));
 }
 
 /// A node that was away when it was deleted would refuse the store.
@@ -275,14 +275,14 @@ TEST_F(RestoreTest, WhatIsThereStaysAndWhatIsMissingComesBack) {
     EXPECT_THAT(again->actions, Contains("keep volume v2"));
 }
 
-TEST_F(RestoreTest, FrontThatWasGivenUpSinceStaysAway) {
-    v1::Volume front = volume("v1/front1", 1, 1);
-    front.set_front_of(volume("v1", 4).uuid());
-    put(front);
+TEST_F(RestoreTest, FrontendThatWasGivenUpSinceStaysAway) {
+    v1::Volume frontend = volume("v1/frontend1", 1, 1);
+    frontend.set_frontend_of(volume("v1", 4).uuid());
+    put(frontend);
     const Backup backup = take();
-    erase(key_of(front));
+    erase(key_of(frontend));
     EXPECT_EQ(plan(backup, true)->added, 0U);
-    EXPECT_THAT(plan(backup, true)->actions, Contains(HasSubstr("leave out volume v1/front1")));
+    EXPECT_THAT(plan(backup, true)->actions, Contains(HasSubstr("skip volume v1/frontend1")));
     erase(key_of(volume("v1", 4)));
     EXPECT_EQ(plan(backup, true)->added, 2U) << "it comes back with its volume";
 }
@@ -302,35 +302,35 @@ TEST_F(RestoreTest, WhatIsSomebodyElsesByNowIsRefused) {
     v1::Volume other = volume("v1", 1);
     other.set_uuid("another");
     put(other);
-    expect_refused(backup, true, "another one has this name by now");
+    expect_refused(backup, true, "its name is now in use");
     other.set_name("v7");
     put(other);
     erase(key_of(volume("v1", 4)));
-    expect_refused(backup, true, "volume 'v7' has its place on a disk by now");
+    expect_refused(backup, true, "volume 'v7' now uses its space on a disk");
     other.mutable_legs(0)->mutable_members(0)->set_offset_bytes(1U << 20U);
     put(other);
-    expect_refused(backup, true, "volume 'v7' has its TCP port by now");
+    expect_refused(backup, true, "volume 'v7' now uses its TCP port");
     other.set_port_offset(1);
     other.mutable_legs(0)->mutable_members(0)->set_port_offset(0);
     put(other);
-    expect_refused(backup, true, "volume 'v7' has its TCP port by now");
+    expect_refused(backup, true, "volume 'v7' now uses its TCP port");
     other.mutable_legs(0)->mutable_members(0)->clear_port_offset();
     put(other);
     EXPECT_EQ(plan(backup, true)->added, 1U);
     erase(key_of(disk()));
     put(host("h2", "nqn.1"));
     erase(key_of(host("h1", "")));
-    expect_refused(backup, true, "host 'h2' has its NQN by now");
+    expect_refused(backup, true, "host 'h2' now has its NQN");
 }
 
 TEST_F(RestoreTest, AnotherClusterIsRefused) {
     const Backup backup = take();
     open_new();
     put(disk());
-    expect_refused(backup, true, "and the store of cluster");
+    expect_refused(backup, true, "but the store to cluster");
     put(volume("v1", 1));
     lose_store();
-    expect_refused(backup, true, "and this node belongs to cluster");
+    expect_refused(backup, true, "but this node has volumes of cluster");
 }
 
 // Every prefix of the transactions leaves a store that is refused, and repeating it completes it.

@@ -68,7 +68,7 @@ TEST_F(Transfer, EveryRecordArrives) {
     expect_copy(**to);
     EXPECT_EQ((*to)->list(kRoot)->revision, revision) << "it is there already";
     add_host(**to, "another");
-    expect_refused(*from_, **to, "has other records already");
+    expect_refused(*from_, **to, "already has other records");
 }
 
 /// Fails every transaction after the first @p left ones.
@@ -96,7 +96,8 @@ TEST_F(Transfer, InterruptedCopyGoesOnWithWhatIsThereByThen) {
         if (done > 0) {
             const auto half = load(**to);
             ASSERT_FALSE(half) << done;
-            EXPECT_THAT(half.error().message(), HasSubstr("repeat the restore or the move"));
+            EXPECT_THAT(half.error().message(),
+                        HasSubstr("repeat the interrupted restore or move"));
         }
         v1::Host late;
         late.set_name("h0");
@@ -139,7 +140,7 @@ TEST_F(Transfer, CopyThatIsNotTheSameIsNotValid) {
     LossyStore lossy(**to);
     const auto copied = copy_records(*from_, lossy, kEtcdLimits);
     ASSERT_FALSE(copied);
-    EXPECT_THAT(copied.error().message(), HasSubstr("what arrived is not what was sent"));
+    EXPECT_THAT(copied.error().message(), HasSubstr("the copy differs from the source"));
     EXPECT_FALSE(load(**to));
 }
 

@@ -37,11 +37,11 @@ TEST(Checker, permits_either_order_of_concurrent_writes) {
     expect_permitted({wrote(1, 1, 9), wrote(2, 2, 8), holds(2)});
 }
 
-TEST(Checker, permits_a_read_of_a_write_under_way) {
+TEST(Checker, permits_a_read_of_a_write_in_flight) {
     expect_permitted({wrote(1, 1, 2), wrote(2, 3, 10), saw(1, 4, 5), saw(2, 6, 7)});
 }
 
-TEST(Checker, refuses_a_write_that_goes_away_while_it_is_under_way) {
+TEST(Checker, refuses_a_write_that_goes_away_while_it_is_in_flight) {
     expect_wrong(Wrong::resurrected, {wrote(1, 1, 2), wrote(2, 3, 10), saw(2, 4, 5), saw(1, 6, 7)});
 }
 

@@ -32,7 +32,7 @@ class Register {
         return put(wrote(value, begin(), known ? end() : never));
     }
     Operation read() { return put(value ? saw(value, begin(), end()) : saw_zeros(begin(), end())); }
-    /// Nothing is under way any more.
+    /// Nothing is in progress any more.
     void settle() { time += 2 * reach_ + step; }
 
   private:

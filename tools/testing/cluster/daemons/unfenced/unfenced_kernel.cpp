@@ -79,7 +79,7 @@ Status UnfencedKernel::run(const plan::Action& action) {
     return std::visit(Runner{*this}, action);
 }
 
-/// The agent asks for either fronts or gates.
+/// The agent asks for either frontends or gates.
 std::vector<sys::FenceResult> UnfencedKernel::fence_all(const std::vector<plan::Fence>& fences) {
     std::vector<sys::FenceResult> receipts;
     for (const plan::Fence& fence : fences) {

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume that had to leave its node goes back there by itself, where that is wanted."""
+
+from __future__ import annotations
+
+import pytest
+
+from cases.failover.test_owner_change import MultiNode
+from stage.cluster import Timeouts
+
+
+@pytest.mark.soak
+class FailbackTest(MultiNode):
+    """With `failover.failback_s`, which is off otherwise."""
+
+    timeouts = Timeouts(failback_s=5)
+
+    def test_volume_goes_home_when_that_is_well(self) -> None:
+        """The failover can still be explained then, also by the node that was lost."""
+        first, second = self.nodes
+        load, nqn = self.loaded_mirror()
+        first.machine.power_cut()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        first.boot()
+        self.wait_served_by(0)
+        self.assert_served_by(0)
+        load.wait_writes()
+        self.assertIn("the preferred owner, has been healthy",
+                      second.ctl("failover show v1").stdout)
+        self.assertRegex(second.ctl("events").stdout,
+                         "(?s)is served under epoch 2, .*no receipt of disk disk1; receipt of disk "
+                         "disk2.*the preferred owner")
+        self.assertEqual([(one["epoch"], one["from_node"], one["node"])
+                          for one in first.ctl_json("failover list")["failovers"]],
+                         [(2, "store1", "store2"), (3, "store2", "store1")])
+        self.assertRegex(first.ctl("failover show v1 --epoch 2").stdout,
+                         "(?s)node store1 was offline.*receipt from disk disk2.*"
+                         "store2 started serving")
+        self.assertIn("see 'dnvmectl failover list v1'",
+                      first.ctl("failover show v1 --epoch 9", check=False).stderr)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Something is lost, and then something else, before the first is back."""
+
+from __future__ import annotations
+
+import pytest
+
+from cases.faults.test_faults import FaultsBelowHead
+from cases.faults.test_faults_of_disks import FaultsOfDisks
+from cases.multi_active.test_frontends import ANSWER_AGAIN, LOSE_ANSWERS, REMOVE_HEAD
+from cases.fencing.test_unfenced import ANSWERS
+from stage import wait_until
+from stage.cluster import ClusterCase
+from stage.host import argument_of
+from stage.load import Load
+
+
+@pytest.mark.soak
+class TwoLossesTest(ClusterCase):
+    """Each of three nodes has a copy and a controller."""
+
+    storage_nodes = 3
+    etcd_with_host = True
+    keep_state = True
+
+    def test_third_node_takes_over(self) -> None:
+        """The first one only stands still, with writes in flight, and goes on in the end."""
+        first, second, third = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1:3 --node store1 "
+                  "--standby-nodes store2,store3")
+        lines = first.ctl("volume attach v1 host1").stdout.splitlines()
+        device = self.host.connect(lines[0])
+        self.host.machine.run(" && ".join(lines[1:]))
+        load = Load(self.host, device)
+        first.machine.pause()
+        self.wait_for(1, "degraded")
+        self.assertEqual(self.in_sync(), 2, "whoever gives a receipt keeps its copy")
+        load.wait_writes()
+        second.machine.power_cut()
+        self.wait_for(2, "degraded")
+        load.wait_writes()
+        first.machine.resume()
+        second.boot()
+        self.wait_for(2, "ok")
+        third.ctl("volume activate v1 --controller 0")
+        load.wait_writes()
+        load.assert_verified()
+        self.host.disconnect(argument_of(lines[0], "-n"))
+        third.ctl("volume detach v1 host1")
+        third.ctl("volume delete v1 --yes")
+        wait_until("nothing is left", lambda: not any(map(self.leftovers, self.nodes)))
+
+    def wait_for(self, owner: int, health: str) -> None:
+        def is_so() -> bool:
+            view = self.nodes[2].ctl_json("volume show v1")
+            return (view["volume"].get("owner", 0), view["health"]) == (owner, health)
+
+        wait_until(f"controller {owner} serves, {health}", is_so)
+
+    def in_sync(self) -> int:
+        (leg,) = self.nodes[2].record("v1")["legs"]
+        return sum(member["sync"] == "in-sync" for member in leg["members"])
+
+
+@pytest.mark.soak
+class StandbyWithoutItsDiskTest(FaultsOfDisks, FaultsBelowHead):
+    """A head loses the owner, and asks a standby that waits for the disk of its member."""
+
+    policy = "active-standby"
+
+    def test_it_takes_over_when_that_member_is_stale(self) -> None:
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 64M --redundancy raid1 --node store1 --standbys 1")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        first.machine.run(LOSE_ANSWERS.format(answers=ANSWERS.format(to=self.host.machine.address)))
+        with self.states_if_it_fails(), self.has_a_disk_pulled_out(second):
+            self.wait_served_by(1, "degraded")
+            load.wait_writes()
+        first.machine.run(ANSWER_AGAIN)
+        wait_until("all is well again", self.is_well)
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)

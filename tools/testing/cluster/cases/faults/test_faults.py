@@ -1,0 +1,376 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Faults of every kind, one upon the other, under a load that finds every write that was lost and
+every one that came late."""
+
+from __future__ import annotations
+
+import os
+import random
+import time
+from contextlib import AbstractContextManager, contextmanager
+from typing import Callable, Iterator
+
+import pytest
+
+from cases.multi_active.test_frontends import HEAD, REMOVE_HEAD, AskedFrontends
+from cases.failover.test_owner_change import MultiNode
+from stage import StorageNode, wait_until
+from stage.cluster import Timeouts
+from stage.load import RATE, Load
+from stage.node import BIN
+
+COUNT = int(os.environ.get("DNVME_TEST_FAULTS", "4"))
+SEED = int(os.environ.get("DNVME_TEST_SEED", "1"))
+BEYOND_KEEP_ALIVE_S = 12
+# How much later a daemon can wake than its machine: a kernel connects again every two seconds.
+WAKES_S = 6
+# How much later than one the next may come. After the longest somebody else has the volume.
+APART_S = (0, 0, 1, 4, 15)
+# So many come while those before are not got over; then all has to be well again.
+OF_ONE_BURST = 8
+# How many one load sees: its history has to fit into the host's memory.
+OF_ONE_LOAD = 40
+# A member that failed twice in a row rests for ten minutes.
+WELL_S = 1200
+
+BAD = "delay 200ms 50ms loss 30%"
+# What this node sends to the other is lost, and what it is sent arrives.
+MUTE = """nft -f - <<END
+table inet mute {{
+    chain output {{ type filter hook output priority -300; ip daddr {peer} drop; }}
+}}
+END"""
+
+# No packet of NVMe/TCP goes either way; those to and from the store do.
+NO_STORAGE = """nft -f - <<END
+table inet storage {
+    chain lose { tcp dport 4420-5443 drop; tcp sport 4420-5443 drop; }
+    chain input { type filter hook input priority 0; jump lose; }
+    chain output { type filter hook output priority 0; jump lose; }
+}
+END"""
+
+# As behind a switch whose MTU is too small: connections are made and kept alive, and no block gets
+# through from that peer. Without GRO, which makes large packets of small ones.
+SMALL_PACKETS = """ip link set eth0 gro_max_size 0 && nft -f - <<END
+table inet mtu {{
+    chain input {{ type filter hook input priority 0; ip saddr {peer} meta length gt 1400 drop; }}
+}}
+END"""
+
+NO_STORE = """nft -f - <<END
+table inet store {
+    chain output { type filter hook output priority 0; tcp dport 2379 drop; }
+}
+END"""
+
+Fault = Callable[[StorageNode], AbstractContextManager[None]]
+
+
+@contextmanager
+def asked(node: StorageNode, request: str) -> Iterator[None]:
+    """Somebody wants something of it, which may be refused."""
+    command = node.machine.start(f"{BIN}/dnvmectl --timeout 60 {request}")
+    yield
+    command.wait()
+
+
+class InProgress:
+    """A fault that has begun."""
+
+    def __init__(self, fault: AbstractContextManager[None], seconds: float) -> None:
+        self.fault = fault
+        fault.__enter__()
+        self.until = time.monotonic() + seconds
+
+    def is_over(self) -> bool:
+        return time.monotonic() >= self.until
+
+    def end(self) -> None:
+        """Not before its time."""
+        time.sleep(max(0.0, self.until - time.monotonic()))
+        self.fault.__exit__(None, None, None)
+
+
+class Faults(MultiNode):
+    """The store is with the host."""
+
+    # What somebody moves from one node to the other: a volume, or a leg of one.
+    moved = "v1"
+    # How long faults last at least, in seconds: shorter and longer than leases and time-outs.
+    durations: tuple[float, ...] = (0.2, 1, 3, 8, 20)
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.chance = random.Random(SEED)
+
+    def endure(self, *devices: str) -> None:
+        """So many faults as were asked for, under a load on each of these devices of the host."""
+        for load in self.loads(OF_ONE_LOAD, *devices):
+            load.assert_verified()
+
+    def loads(self, faults: int, *devices: str) -> Iterator[Load]:
+        """Each has seen so many faults, or the last of them."""
+        for done in range(0, COUNT, faults):
+            loads = [Load(self.host, device, rate=RATE // len(devices)) for device in devices]
+            last = min(done + faults, COUNT)
+            for number in range(done, last, OF_ONE_BURST):
+                with self.states_if_it_fails():
+                    self.hurt(range(number + 1, min(number + OF_ONE_BURST, last) + 1))
+                    for load in loads:
+                        load.wait_writes()
+            yield from loads
+
+    def hurt(self, numbers: range) -> None:
+        """A fault for each number, at most one at a time for a victim; then all is well again."""
+        chance = self.chance
+        began = time.monotonic()
+        in_progress: dict[str, InProgress] = {}
+        for number in numbers:
+            for free in [victim for victim, fault in in_progress.items() if fault.is_over()]:
+                in_progress.pop(free).end()
+            node, fault = chance.choice(self.nodes), chance.choice(self.faults())
+            victim, seconds = self.victim(node, fault), chance.choice(self.durations)
+            if victim in in_progress:
+                in_progress.pop(victim).end()
+            print(f"\n    {number}: {victim} {fault.__name__.replace('_', ' ')} for {seconds} s",
+                  end="", flush=True)
+            in_progress[victim] = InProgress(fault(node), seconds)
+            time.sleep(chance.choice(APART_S))
+        for fault_in_progress in in_progress.values():
+            fault_in_progress.end()
+        wait_until("all is well again", self.is_well, WELL_S)
+        print(f", well after {time.monotonic() - began:.0f} s", end="", flush=True)
+
+    def victim(self, node: StorageNode, _fault: Fault) -> str:
+        """The name of whom a fault hits that was drawn for this node."""
+        return node.machine.name
+
+    def is_well(self) -> bool:
+        return (all(self.presence(node.machine.name) == "online" for node in self.nodes)
+                and self.are_volumes_well())
+
+    def are_volumes_well(self) -> bool:
+        return self.nodes[1].health("v1") == "ok"
+
+    def next_to(self, node: StorageNode) -> StorageNode:
+        """The other one; of three, the one after it."""
+        return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+
+    def disk_of(self, node: StorageNode) -> str:
+        """Its first one."""
+        return f"disk{self.nodes.index(node) + 1}"
+
+    # --- what can happen to a node ---
+
+    def faults(self) -> list[Fault]:
+        return [self.stands_still, self.wakes_without_its_daemon, self.loses_power,
+                self.is_cut_off, self.loses_the_other_node, self.loses_the_host,
+                self.is_not_heard_by_the_other, self.has_a_bad_network, self.has_a_dead_daemon,
+                self.has_a_daemon_that_hangs, self.gets_the_volume, self.loses_time]
+
+    @contextmanager
+    def stands_still(self, node: StorageNode) -> Iterator[None]:
+        node.machine.pause()
+        yield
+        node.machine.resume()
+
+    @contextmanager
+    def loses_time(self, node: StorageNode) -> Iterator[None]:
+        """It stands still, and its clock jumps afterwards."""
+        node.machine.freeze()
+        yield
+        node.machine.thaw()
+
+    @contextmanager
+    def wakes_without_its_daemon(self, node: StorageNode) -> Iterator[None]:
+        """What its kernel still has goes its way, until the daemon hears what has happened."""
+        assert node.daemon
+        node.daemon.kill("STOP")
+        with self.stands_still(node):
+            yield
+        time.sleep(WAKES_S)
+        node.daemon.kill("CONT")
+
+    @contextmanager
+    def loses_power(self, node: StorageNode) -> Iterator[None]:
+        node.machine.power_cut()
+        yield
+        node.boot()
+
+    @contextmanager
+    def is_cut_off(self, node: StorageNode) -> Iterator[None]:
+        node.machine.set_link(False)
+        yield
+        node.machine.set_link(True)
+
+    @contextmanager
+    def loses_the_other_node(self, node: StorageNode) -> Iterator[None]:
+        node.machine.cut_off_from([self.next_to(node).machine])
+        yield
+        node.machine.cut_off_from([])
+
+    @contextmanager
+    def is_isolated(self, node: StorageNode) -> Iterator[None]:
+        """From all other nodes."""
+        node.machine.cut_off_from([other.machine for other in self.nodes if other is not node])
+        yield
+        node.machine.cut_off_from([])
+
+    @contextmanager
+    def loses_the_host(self, node: StorageNode) -> Iterator[None]:
+        """And the store."""
+        node.machine.cut_off_from([self.host.machine])
+        yield
+        node.machine.cut_off_from([])
+
+    @contextmanager
+    def is_not_heard_by_the_other(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(MUTE.format(peer=self.next_to(node).machine.address))
+        yield
+        node.machine.run("nft delete table inet mute")
+
+    @contextmanager
+    def has_a_bad_network(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(f"tc qdisc add dev eth0 root netem {BAD}")
+        yield
+        node.machine.run("tc qdisc delete dev eth0 root")
+
+    @contextmanager
+    def has_a_dead_daemon(self, node: StorageNode) -> Iterator[None]:
+        node.stop_daemon("KILL")
+        yield
+        node.start_daemon()
+
+    @contextmanager
+    def has_a_daemon_that_hangs(self, node: StorageNode) -> Iterator[None]:
+        assert node.daemon
+        node.daemon.kill("STOP")
+        yield
+        node.daemon.kill("CONT")
+
+    @contextmanager
+    def has_a_disk_that_hangs(self, node: StorageNode) -> Iterator[None]:
+        """None of the usual ones."""
+        node.machine.hold_next_write(self.disk_of(node))
+        yield
+        node.machine.release_write(self.disk_of(node))
+
+    @contextmanager
+    def loses_the_storage_network(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(NO_STORAGE)
+        yield
+        node.machine.run("nft delete table inet storage")
+
+    @contextmanager
+    def gets_no_large_packets(self, node: StorageNode) -> Iterator[None]:
+        """From the other node."""
+        node.machine.run(SMALL_PACKETS.format(peer=self.next_to(node).machine.address))
+        yield
+        node.machine.run("nft delete table inet mtu && ip link set eth0 gro_max_size 65536")
+
+    @contextmanager
+    def gets_no_blocks(self, node: StorageNode) -> Iterator[None]:
+        """The same, and the other node tries no smaller ones."""
+        other = self.next_to(node)
+        other.machine.run("sysctl -w net.ipv4.tcp_mtu_probing=0")
+        with self.gets_no_large_packets(node):
+            yield
+        other.apply_sysctls()
+
+    @contextmanager
+    def loses_the_store(self, node: StorageNode) -> Iterator[None]:
+        node.machine.run(NO_STORE)
+        yield
+        node.machine.run("nft delete table inet store")
+
+    @contextmanager
+    def has_a_disk_that_stalls(self, node: StorageNode) -> Iterator[None]:
+        node.machine.stall_disk(self.disk_of(node))
+        yield
+        node.machine.stall_disk(self.disk_of(node), stalls=False)
+
+    def gets_the_volume(self, node: StorageNode) -> AbstractContextManager[None]:
+        return asked(node, f"volume activate {self.moved} --controller {self.nodes.index(node)}")
+
+
+class FaultsTest(Faults):
+    """A mirror over both nodes, which either can own."""
+
+    def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
+        device, nqn = self.connected_mirror()
+        self.endure(device)
+        self.delete_leaves_nothing(nqn)
+
+
+class OneOfEachTest(Faults):
+    """Those for which `make check-full` has no case of their own. They are not left to chance."""
+
+    def test_owner_has_one_after_the_other(self) -> None:
+        first = self.nodes[0]
+        load, nqn = self.loaded_mirror()
+        with self.states_if_it_fails():
+            with self.has_a_daemon_that_hangs(first):
+                wait_until("it is offline", lambda: self.presence("store1") == "offline")
+                load.wait_writes(share=2)
+            with self.loses_time(first):
+                self.wait_served_by(1, "degraded")
+                load.wait_writes()
+            wait_until("all is well again", self.is_well)
+            with self.gets_no_large_packets(first):
+                load.wait_writes()
+            for fault in (self.is_not_heard_by_the_other, self.has_a_bad_network):
+                InProgress(fault(self.nodes[1]), BEYOND_KEEP_ALIVE_S).end()
+                load.wait_writes()
+            wait_until("all is well again", self.is_well, WELL_S)
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+
+@pytest.mark.soak
+class FaultsInHasteTest(FaultsTest):
+    """With the shortest lease and the default liveness probe, which take a slow guest for dead."""
+
+    timeouts = Timeouts(lease_s=2, liveness_probe_ms=500)
+
+
+@pytest.mark.soak
+class FaultsWithoutFencingTest(Faults):
+    """The same faults, but whoever had a member can go on writing to it."""
+
+    program = "dnvmed-unfenced"
+
+    def test_old_writes_land(self) -> None:
+        device, _ = self.connected_mirror()
+        self.assertTrue(any(load.has_lost_writes() for load in self.loads(OF_ONE_BURST, device)),
+                        f"{COUNT} faults have done no harm")
+
+
+# A path whose device went away is off until somebody takes it again.
+TAKE_PATHS = f"""
+for path in {HEAD}/paths/*; do
+    [ $(cat $path/state) != off ] || echo 1 > $path/enable
+done
+"""
+
+
+class FaultsBelowHead(Faults, AskedFrontends):
+    """The host has one, which is given its paths again when they are back."""
+
+    def is_well(self) -> bool:
+        self.host.machine.run(TAKE_PATHS, check=False)
+        return super().is_well() and self.are_paths_well()
+
+
+@pytest.mark.soak
+class FaultsOfFrontendsTest(FaultsBelowHead):
+    """Both nodes serve the volume, and each owns a leg."""
+
+    moved = "v1/0"
+
+    def test_nothing_is_lost_and_nothing_comes_late(self) -> None:
+        self.create()
+        device, nqn = self.make_head()
+        self.endure(device)
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)

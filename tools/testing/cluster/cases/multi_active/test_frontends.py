@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume that two nodes serve to a host at the same time."""
+
+from __future__ import annotations
+
+import pytest
+
+from cases.failover.test_owner_change import MultiNode
+from stage import wait_until
+from stage.host import argument_of
+from stage.load import Load
+
+HEAD = "/sys/kernel/config/nvme_mpath_ext/h"
+# The host's own signs of life: guests are slow.
+LONG_TIMEOUTS = "-k 120 -c 1 -l 3600"
+SILENCE_MS = 15000
+# In the head's directory, through the $controller.
+ADD_PATH = """
+path=paths/$(basename $controller)
+mkdir $path
+cat uuid > $path/uuid; echo /dev/$(basename $controller)n1 > $path/device
+echo 1 > $path/enable
+"""
+MAKE_HEAD = f"""
+set -e
+modprobe nvme-mpath-ext
+mkdir {HEAD} && cd {HEAD}
+echo {{uuid}} > uuid; echo nvme > activation; echo {{policy}} > policy
+echo {SILENCE_MS} > heartbeat_timeout_ms
+for controller in /sys/class/nvme/nvme*; do
+    [ "$(cat $controller/subsysnqn)" = {{nqn}} ] || continue
+    {ADD_PATH}
+done
+echo 1 > enable
+"""
+# Of the frontend that hosts use and its leg on the other node: the TCP port there, and how many
+# writes are on their way.
+TO_ELSEWHERE = """
+for name in $(grep -l ^dnvme-frontend /sys/block/dm-*/dm/name); do
+    for leg in ${name%/dm/name}/slaves/dm-*; do
+        ls $leg/slaves | grep -q ^nvme || continue
+        controller=$(grep -l $(cat $leg/slaves/*/device/subsysnqn) /sys/class/nvme/*/subsysnqn)
+        sed 's/.*trsvcid=//; s/,.*//' ${controller%/subsysnqn}/address
+        awk '{ print $2 }' $leg/inflight
+    done
+done
+"""
+LOSE_ANSWERS = """nft -f - <<'end'
+table inet answers {{
+    chain lose {{ type filter hook output priority 0; {answers} drop; }}
+}}
+end"""
+ANSWER_AGAIN = "nft delete table inet answers"
+REMOVE_HEAD = f"echo 0 > {HEAD}/enable; rmdir {HEAD}/paths/* {HEAD}"
+
+
+class Frontends(MultiNode):
+    """Controller 0 of v1 is on store1 and controller 1 on store2; each owns a leg, too."""
+
+    further_disks = []
+
+    def create(self, options: str = "") -> None:
+        self.nodes[0].ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
+                          f"--standbys 1 --mode active-active --node store1 {options}")
+        wait_until("the volume serves", lambda: self.nodes[1].health("v1") == "ok")
+
+    def connect_through_both(self, retries: str, more: str = "") -> str:
+        """Returns the subsystem's NQN."""
+        lines = self.nodes[0].ctl(f"volume attach v1 host1 --retries {retries}").stdout.splitlines()
+        self.assertEqual(len(lines), 2)
+        for line in lines:
+            self.host.machine.run(f"{line} {more}")
+        (nqn,) = {argument_of(line, "-n") for line in lines}
+        return nqn
+
+    def serving(self) -> list[str]:
+        """Names of the nodes that serve hosts."""
+        controllers = self.nodes[0].ctl_json("volume show v1")["controllers"]
+        return [one["node"] for one in controllers if one["role"] == "active"]
+
+    def wait_serving(self, *nodes: str) -> None:
+        wait_until(f"{nodes} serve", lambda: self.serving() == list(nodes))
+
+
+class AskedFrontends(Frontends):
+    """With a host that asks before it sends a write again."""
+
+    host_arguments = ["nvme_core.multipath=N"]
+    policy = "round-robin"
+
+    def make_head(self) -> tuple[str, str]:
+        """Over both controllers: its device and the subsystem's NQN."""
+        nqn = self.connect_through_both("ask", LONG_TIMEOUTS)
+        uuid = self.nodes[0].record("v1")["uuid"]
+        wait_until("both namespaces are there", lambda: len(self.host.machine.run(
+            "ls /dev/nvme*n1 2>/dev/null; true").stdout.split()) == 2)
+        self.host.machine.run(MAKE_HEAD.format(uuid=uuid, nqn=nqn, policy=self.policy))
+        wait_until("both paths are well", self.are_paths_well)
+        return "/dev/" + self.host.machine.run(f"cat {HEAD}/disk").stdout.strip(), nqn
+
+    def are_paths_well(self) -> bool:
+        states = self.host.machine.run(f"cat {HEAD}/paths/*/state").stdout.split()
+        return sorted(states) == ["active", "active" if self.policy == "round-robin" else "ready"]
+
+
+class FrontendsTest(AskedFrontends):
+    """One of them stands still."""
+
+    def test_frozen_controller_returns(self) -> None:
+        """It stands still with writes in flight, which the host sends again, and overwrites.
+
+        Some have reached the other node and got no answer: its kernel sends them again, too.
+        """
+        first, second = self.nodes
+        self.create()
+        unsaid = first.ctl("volume attach v1 host1", check=False)
+        self.assertIn("--retries ask", unsaid.stderr)
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        port, _ = second.machine.run(TO_ELSEWHERE).stdout.split()
+        first.machine.run(LOSE_ANSWERS.format(answers=f"tcp sport {port}"))
+        wait_until("a write waits for an answer",
+                   lambda: second.machine.run(TO_ELSEWHERE).stdout.split()[1] != "0")
+        second.machine.pause()
+        self.wait_serving("store1")
+        # What is late would land on newer blocks.
+        load.wait_writes(share=2)
+        first.machine.run(ANSWER_AGAIN)
+        second.machine.resume()
+        self.wait_serving("store1", "store2")
+        wait_until("both paths are active again", self.are_paths_well)
+        load.wait_writes()
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
+
+
+@pytest.mark.soak
+class FurtherFrontendTest(AskedFrontends):
+    """store3 has nothing of the volume at first."""
+
+    storage_nodes = 3
+
+    def test_controller_comes_and_goes_under_load(self) -> None:
+        first, _, third = self.nodes
+        first.ctl("node maintenance store3 on")
+        self.create()
+        first.ctl("node maintenance store3 off")
+        device, nqn = self.make_head()
+        load = Load(self.host, device)
+        first.ctl("volume set v1 --controllers 3")
+        self.wait_serving("store1", "store2", "store3")
+        self.connect_to(2, nqn, LONG_TIMEOUTS)
+        name = self.host.controller_to(third.machine).rsplit("/", 1)[-1]
+        wait_until("its namespace is there", lambda: self.host.machine.run(
+            f"ls /dev/{name}n1", check=False).ok)
+        self.host.machine.run(f"set -e; cd {HEAD}; controller={name}{ADD_PATH}")
+        wait_until("the host writes through it",
+                   lambda: self.host.writes_done(f"/dev/{name}n1") > 0)
+        wait_until("all nodes tell of the host, and it goes",
+                   lambda: first.ctl("volume set v1 --controllers 2", check=False).ok)
+        self.wait_empty(third)
+        load.wait_writes(share=2)
+        self.wait_serving("store1", "store2")
+        load.assert_verified()
+        self.host.machine.run(REMOVE_HEAD)
+        self.delete_leaves_nothing(nqn)
+
+
+@pytest.mark.soak
+class StockFrontendsTest(Frontends):
+    """With a stock host, which sends a write again at once."""
+
+    def test_controller_loses_its_power(self) -> None:
+        _, second = self.nodes
+        self.create()
+        nqn = self.connect_through_both("at-once")
+        wait_until("a namespace", lambda: bool(self.host.device(nqn)))
+        self.host.machine.run("echo round-robin | tee /sys/class/nvme-subsystem/*/iopolicy")
+        device = self.host.device(nqn)
+        load = Load(self.host, device)
+        second.ctl("volume resize v1 --size 128M")
+        wait_until("the host sees the new size", lambda: self.host.machine.run(
+            ["blockdev", "--getsize64", device]).stdout.strip() == str(128 << 20))
+        second.machine.power_cut()
+        self.wait_serving("store1")
+        load.wait_writes()
+        second.boot()
+        self.wait_serving("store1", "store2")
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Disks with a cache that is lost with the power, and a host that never asks for a flush."""
+
+from __future__ import annotations
+
+import pytest
+
+from cases.failover.test_owner_change import MultiNode
+from stage import StorageNode
+from stage.load import Load
+from stage.raid import wait_unmarked
+
+# At most. md flushes its members whenever it writes their superblocks, as after 200 ms without a
+# write, and a power cut that comes right then finds nothing to lose.
+POWER_CUTS = 6
+# 4096 blocks of the pool: far more than the load gets to.
+SIZE = 256 << 20
+# What dnvmed would put back at once if it ran. From the bottom: each device looks whether those
+# below it have a cache when it gets its table.
+DO_NOT_WRITE_THROUGH = """
+set -e
+for kind in {kinds}; do
+    for device in $(dmsetup ls | grep -oE "^dnvme-$kind-[^[:space:]]*"); do
+        dmsetup suspend $device
+        dmsetup table $device |
+            sed 's/ 4 \\(write_through .*\\) unmap_zeroes/ 3 \\1/
+                    s/ 3 write_through / 2 /; s/ 4 write_through / 3 /;
+                    s/ 2 hold_on_error write_through/ 1 hold_on_error/' |
+            dmsetup reload $device
+        dmsetup resume $device
+    done
+done
+! dmsetup table | grep -E "^dnvme-($(tr ' ' '|' <<<'{kinds}'))-.*write_through"
+"""
+
+
+class Caches(MultiNode):
+    """A mirror over both nodes, on blocks that nobody has written before; store1 owns it."""
+
+    further_disks = []
+    volatile = True
+
+    def fresh_load(self) -> tuple[Load, str]:
+        """On a new volume; and its NQN. A copy of all of it would hide what the bitmap misses."""
+        device, nqn = self.connected_mirror(size=SIZE)
+        wait_unmarked(self.nodes[0])
+        return Load(self.host, device, flushes=False, fresh=SIZE), nqn
+
+    def assert_loses_writes(self, kinds: str) -> None:
+        """Both nodes lose their power at once, while such devices do not write through."""
+        self.assertTrue(any(self.loses_writes(kinds) for _ in range(POWER_CUTS)),
+                        f"{POWER_CUTS} power cuts have done no harm")
+
+    def loses_writes(self, kinds: str) -> bool:
+        """Of a load on a new volume, by one power cut."""
+        load, nqn = self.fresh_load()
+        for node in self.nodes:
+            node.stop_daemon("KILL")
+        for node in self.nodes:
+            node.machine.run(DO_NOT_WRITE_THROUGH.format(kinds=kinds))
+        load.wait_writes()
+        for node in self.nodes:
+            node.machine.power_cut()
+        load.stop()
+        self.boot(*self.nodes)
+        self.wait_served_by(0)
+        lost = load.has_lost_writes()
+        self.delete_leaves_nothing(nqn)
+        return lost
+
+    @staticmethod
+    def boot(*nodes: StorageNode) -> None:
+        for node in nodes:
+            node.machine.power_on()
+        for node in nodes:
+            node.machine.wait_ready()
+            node.start_daemon()
+
+
+class CachesTest(Caches):
+    """With and without writing through."""
+
+    def test_what_was_acknowledged_stays(self) -> None:
+        """The owner's node loses its power, and then the one that has taken over."""
+        first, second = self.nodes
+        load, nqn = self.fresh_load()
+        first.machine.power_cut()
+        self.wait_served_by(1, "degraded")
+        load.wait_writes()
+        second.machine.power_cut()
+        self.boot(first, second)
+        self.wait_served_by(1)
+        load.wait_writes()
+        load.assert_verified()
+        self.delete_leaves_nothing(nqn)
+
+    def test_acknowledged_zeroes_stay(self) -> None:
+        """Both nodes lose their power right after the host has zeroed whole and partial blocks."""
+        device, nqn = self.connected_mirror()
+        run = self.host.machine.run
+        run(f"head -c 8M /dev/urandom >/run/data && dd if=/run/data of={device} oflag=direct bs=1M")
+        run("fallocate --punch-hole -o 512 -l 6M /run/data")
+        run(f"blkdiscard -f -z -o 512 -l 6M {device}")
+        for node in self.nodes:
+            node.machine.power_cut()
+        self.boot(*self.nodes)
+        self.wait_served_by(0)
+        run(f"dd if={device} bs=1M count=8 iflag=direct | cmp - /run/data")
+        self.delete_leaves_nothing(nqn)
+
+    def test_without_write_through_some_is_lost(self) -> None:
+        self.assert_loses_writes("gate rmeta rdata raid tmeta tdata pool thin leg frontend")
+
+
+@pytest.mark.soak
+class MappingsTest(Caches):
+    """All data gets to the disks, but the pool is not told to record where."""
+
+    def test_without_write_through_at_the_frontend_some_is_lost(self) -> None:
+        self.assert_loses_writes("frontend")

@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a member has missed is still known when its owner has lost its power since.
+
+There is no load: whatever wrote to the same region again would have marked it anew.
+"""
+
+from __future__ import annotations
+
+import struct
+
+import pytest
+
+from cases.failover.test_owner_change import MultiNode
+from stage import StorageNode, wait_until
+from stage.growth import fio_on_the_end
+from stage.node import CRAWL, HURRY
+from stage.raid import MEMBER, RAID_METADATA, REGION, SECTOR, wait_unmarked
+
+CREATE = ("volume create v1 --size 64M --standbys 0 --node store1 --place 0.0=disk1 "
+          "--place 0.1=disk2")
+WRITE = ("yes {word} | dd of=/dev/mapper/$(dmsetup ls | grep -o '^dnvme-frontend-[^[:space:]]*') "
+         "bs=4k count=1 iflag=fullblock oflag=direct")
+# Those of the two words that are on the node's member.
+WORDS = (f"dd if={MEMBER} bs=1M count=16 "
+         "iflag=direct | grep -axE '(old|new)-{mark}' | sort -u")
+METADATA = "/dev/mapper/dnvme-rmeta-{member}"
+PAGE = 4096
+# In dm-raid's superblock; and in the bitmap, which is in the page behind it.
+ARRAY_EVENTS_AT = 16
+EVENTS_AT = PAGE + 24
+CLEARED_AT = PAGE + 32
+# Of a member.
+REGIONS = 16
+STOCK = """
+set -e
+disk=/dev/$(basename $(dirname $(grep -lx disk1 /sys/block/*/serial)))
+modprobe dm-raid
+dmsetup create s-meta --table "0 {meta} linear $disk {start}"
+dmsetup create s-data --table "0 {data} linear $disk $(({start} + {meta}))"
+dmsetup create s-raid --table \\
+    "0 {data} raid raid1 3 0 region_size 8192 2 /dev/mapper/s-meta /dev/mapper/s-data - -"
+dmsetup remove s-raid s-meta s-data
+"""
+
+
+def number_at(head: bytes, at: int) -> int:
+    """Of 64 bits."""
+    return int(struct.unpack_from("<Q", head, at)[0])
+
+
+class Missed(MultiNode):
+    """store1 owns a mirror with one member on store2. One block is "old", and then "new"."""
+
+    more_options = "--redundancy raid1"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.owner, self.other = self.nodes
+        self.owner.ctl(f"{CREATE} {self.more_options}")
+        # The disks have what earlier volumes left.
+        self.mark = self.owner.record("v1")["uuid"]
+        (self.near, _), (self.far, _), *_ = self.members()
+        self.owner.machine.run(self.write("old"))
+        wait_unmarked(self.owner)
+
+    def delete(self) -> None:
+        self.owner.ctl("volume delete v1 --yes")
+        self.wait_empty(*self.nodes)
+
+    def write(self, word: str) -> str:
+        return WRITE.format(word=f"{word}-{self.mark}")
+
+    def words(self, node: StorageNode) -> list[str]:
+        lines = node.machine.run(WORDS.format(mark=self.mark)).stdout.split()
+        return [line.partition("-")[0] for line in lines]
+
+    def head(self) -> bytes:
+        return bytes.fromhex(self.owner.machine.run(
+            f"dd if={METADATA.format(member=self.near)} bs={PAGE} count=2 iflag=direct | "
+            "od -An -v -tx1").stdout)
+
+
+class MissedTest(Missed):
+    """With two copies."""
+
+    def test_write_that_was_acknowledged_without_it(self) -> None:
+        self.miss_a_write()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+
+    @pytest.mark.soak
+    def test_it_gets_no_more_than_it_has_missed(self) -> None:
+        self.write_without_it()
+        self.owner.machine.power_cut()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+        self.assertLess(self.other.bytes_written("disk2"), REGIONS * REGION // 2)
+
+    @pytest.mark.soak
+    def test_dm_raid_by_itself_forgets_that(self) -> None:
+        """The negative run: the array is assembled once as by anybody, before dnvmed is there."""
+        near, _ = self.owner.record("v1")["legs"][0]["members"]
+        self.miss_a_write()
+        self.owner.machine.boot()
+        start, size = (int(near[key]) // SECTOR for key in ("offset_bytes", "size_bytes"))
+        meta = RAID_METADATA // SECTOR
+        self.owner.machine.run(STOCK.format(start=start, meta=meta, data=size - meta))
+        self.owner.start_daemon()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["old"]])
+
+    @pytest.mark.soak
+    def test_write_that_was_in_flight_when_both_failed(self) -> None:
+        """Nobody was told that it is done, but reads must not find now one and now the other.
+
+        Under steady writes the last mark was cleared under the present superblock; here the bitmap
+        is made to say so."""
+        self.owner.stop_daemon("KILL")
+        self.owner.machine.run(f"dmsetup message dnvme-rdata-{self.far} 0 hold")
+        self.owner.machine.start(self.write("new"))
+        wait_until("one member has it", lambda: self.words(self.owner) == ["new"])
+        self.assertEqual(self.words(self.other), ["old"])
+        self.set_beside_events(CLEARED_AT, 0)
+        self.owner.machine.power_cut()
+        self.other.machine.power_cut()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+
+    def write_without_it(self) -> None:
+        """Until the array has its next table, and nothing else is left of the member."""
+        self.other.machine.power_cut()
+        self.owner.machine.run(self.write("new"))
+        wait_until("its gates are gone",
+                   lambda: self.far not in self.owner.machine.run("dmsetup ls").stdout)
+
+    def miss_a_write(self) -> None:
+        """Then the power goes, with a bitmap that is older than the superblock. The array of the
+        table before leaves it so for a moment; here that is done by hand, once md is at rest."""
+        self.write_without_it()
+        head = self.head()
+        self.assertGreaterEqual(number_at(head, EVENTS_AT), number_at(head, ARRAY_EVENTS_AT))
+        self.owner.stop_daemon("KILL")
+        self.owner.machine.run("dmsetup suspend $(dmsetup ls --target raid | cut -f 1)")
+        self.set_beside_events(EVENTS_AT, -1)
+        self.owner.machine.power_cut()
+
+    def words_after_its_return(self) -> list[list[str]]:
+        """On each member, after the owner has started alone."""
+        wait_until("it serves", lambda: self.owner.health("v1") == "degraded")
+        self.other.boot()
+        wait_until("it is whole", lambda: self.owner.health("v1") == "ok")
+        found = [self.words(node) for node in self.nodes]
+        self.delete()
+        return found
+
+    def set_beside_events(self, at: int, more: int) -> None:
+        """A number of the bitmap becomes the events of the superblock, and so many more."""
+        head = bytearray(self.head())
+        struct.pack_into("<Q", head, at, number_at(head, ARRAY_EVENTS_AT) + more)
+        self.owner.machine.run(f"dd of={METADATA.format(member=self.near)} bs={PAGE} seek=1 "
+                               "iflag=fullblock oflag=direct", stdin=bytes(head[PAGE:]))
+
+
+@pytest.mark.soak
+class ThirdCopyTest(Missed):
+    """Another one is rebuilt as a whole while it is away, for which dm-raid erases the bitmap."""
+
+    further_disks = ["b", "c"]
+    more_options = "--redundancy raid1:3 --place 0.2=disk1b"
+
+    def test_write_that_was_acknowledged_without_it(self) -> None:
+        self.rig.partition(self.owner.machine, self.other.machine)
+        self.owner.machine.run(self.write("new"))
+        self.owner.ctl("disk replace disk1b disk1c")
+        wait_until("that one is in sync", lambda: [
+            disk for _, disk in self.members(sync="in-sync")] == ["disk1", "disk1c"])
+        self.rig.heal()
+        wait_until("it is whole", lambda: self.owner.health("v1") == "ok")
+        found = self.words(self.other)
+        self.delete()
+        self.assertEqual(found, ["new"])
+
+
+@pytest.mark.soak
+class LostAgainTest(MultiNode):
+    """A member of a raid10 is lost once more while it gets what it has missed."""
+
+    further_disks = ["b", "c"]
+
+    def test_it_gets_all_of_that_in_the_end(self) -> None:
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 128M --standbys 0 --redundancy raid10 --node store1 "
+                  "--place 0.0=disk1 --place 0.1=disk2 --place 0.2=disk1b --place 0.3=disk1c")
+        device, nqn = self.attached("v1", controllers=1)
+        self.rig.partition(first.machine, second.machine)
+        fio_on_the_end(self.host, device, 96, do_verify=0)
+        first.limit_resync(CRAWL)
+        self.rig.heal()
+        wait_until("it is being copied to",
+                   lambda: " recover " in first.machine.run("dmsetup status --target raid").stdout)
+        self.rig.partition(first.machine, second.machine)
+        first.limit_resync(HURRY)
+        wait_until("it is given up", lambda: bool(self.members(sync="stale")))
+        self.rig.heal()
+        wait_until("it is whole", lambda: first.health("v1") == "ok")
+        first.ctl("disk replace disk1 disk2b")
+        wait_until("it is whole again", lambda: first.health("v1") == "ok")
+        fio_on_the_end(self.host, device, 96, verify_only=1)
+        self.delete_leaves_nothing(nqn)

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+// A host connects once to each attached volume, and one failure does not block other connections.
+#include "dnvmectl/commands/host/host_connect.h"
+
+#include <map>
+#include <set>
+#include <sstream>
+
+#include <gmock/gmock.h>
+#include <libnvme.h>
+
+#include "fake_daemon.h"
+#include "views.h"
+
+namespace dnvme::ctl {
+namespace {
+
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::SizeIs;
+
+const ConnectArguments all_volumes{.volumes = {}, .all = true};
+
+/// A fake of the kernel's NVMe host.
+class FakeInitiator : public Initiator {
+  public:
+    Result<std::string> host_nqn() override { return nqn; }
+    Result<std::vector<Connection>> connections() override { return present; }
+    Status connect(const Connection& connection) override {
+        if (broken.contains(connection.address)) {
+            return fail(Code::internal, "no route to " + connection.address);
+        }
+        if (twins.contains(connection.address) &&
+            std::ranges::count(present, twins.at(connection.address), &Connection::address) != 0) {
+            return fail(Code::internal, "duplicate cntlid");
+        }
+        present.push_back(connection);
+        return {};
+    }
+    Status disconnect(const Connection& connection) override {
+        std::erase_if(present, [&](const Connection& c) { return same_endpoint(c, connection); });
+        has_lost_device |= present.empty();
+        return {};
+    }
+
+    std::string nqn = "nqn.h1";
+    std::vector<Connection> present;
+    std::set<std::string> broken;
+    std::map<std::string, std::string>
+        twins;  ///< the previous address of a controller, by its current one
+    bool has_lost_device = false;
+};
+
+class HostConnectTest : public testing::Test {
+  protected:
+    HostConnectTest() {
+        daemon.volume = make_volume_view();
+        *daemon.hosts.add_hosts() = make_host_view();
+        daemon.hosts.mutable_hosts(0)->add_volumes("v1");
+        options.socket = daemon.socket();
+    }
+
+    template <class Verb>
+    Status run(Verb verb, const ConnectArguments& arguments) {
+        out.str("");
+        std::istringstream in;
+        std::ostringstream err;
+        const Streams streams{.in = in, .out = out, .err = err};
+        auto client = Client::connect(options.socket, options.timeout);
+        EXPECT_TRUE(client);
+        const auto formatter = make_formatter(options, streams);
+        Session session{options, streams, *client, *formatter};
+        return verb(session, initiator, arguments);
+    }
+
+    void expect_refused(const ConnectArguments& arguments, Code code, const std::string& words) {
+        const Status done = run(connect_host, arguments);
+        ASSERT_FALSE(done);
+        EXPECT_EQ(done.error().code(), code);
+        EXPECT_THAT(done.error().message(), HasSubstr(words));
+        EXPECT_THAT(initiator.present, IsEmpty());
+    }
+
+    FakeDaemon daemon;
+    GlobalOptions options;
+    FakeInitiator initiator;
+    std::ostringstream out;
+};
+
+TEST_F(HostConnectTest, EveryPortalIsConnectedOnce) {
+    ASSERT_TRUE(run(connect_host, {.volumes = {"v1"}}));
+    EXPECT_EQ(out.str(),
+              "192.0.2.1:4420, controller 0 of volume v1: connected\n"
+              "[2001:db8::1]:4420, controller 0 of volume v1: connected\n");
+    ASSERT_THAT(initiator.present, SizeIs(2));
+    EXPECT_EQ(initiator.present[0].subsystem_nqn, "nqn.v1");
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(out.str(), HasSubstr("volume v1: already connected\n"));
+    EXPECT_THAT(initiator.present, SizeIs(2));
+}
+
+TEST_F(HostConnectTest, AnotherSpellingOfAnAddressIsTheSamePath) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    initiator.present.at(1).address = "2001:DB8:0::0001";
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    ASSERT_THAT(initiator.present, SizeIs(2));
+    EXPECT_EQ(initiator.present[1].address, "2001:DB8:0::0001");
+}
+
+TEST_F(HostConnectTest, OneThatFailsHoldsUpNoOther) {
+    initiator.broken = {"192.0.2.1"};
+    const Status done = run(connect_host, all_volumes);
+    ASSERT_FALSE(done);
+    EXPECT_EQ(done.error().message(), "no route to 192.0.2.1");
+    EXPECT_THAT(initiator.present, SizeIs(1));
+    EXPECT_EQ(out.str(), "[2001:db8::1]:4420, controller 0 of volume v1: connected\n");
+}
+
+TEST_F(HostConnectTest, DisconnectsWhatItConnected) {
+    initiator.present.push_back(
+        {.volume = "", .address = "192.0.2.1", .port = 4420, .subsystem_nqn = "nqn.x"});
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    ASSERT_TRUE(run(disconnect_host, {.volumes = {"v1"}}));
+    EXPECT_THAT(out.str(), HasSubstr("volume v1: disconnected\n"));
+    ASSERT_THAT(initiator.present, SizeIs(1)) << "somebody else's";
+    ASSERT_TRUE(run(disconnect_host, {.volumes = {"v1"}}));
+    EXPECT_THAT(out.str(), HasSubstr("volume v1: not connected\n"));
+}
+
+TEST_F(HostConnectTest, WhereAControllerWasBeforeIsGivenUp) {
+    const Connection old{
+        .volume = "", .address = "192.0.2.9", .port = 4420, .subsystem_nqn = "nqn.v1"};
+    initiator.present = {old, old};
+    initiator.present[1].address = "192.0.2.8";
+    initiator.present[1].live = false;
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(out.str(), HasSubstr("192.0.2.8:4420, controller 0 of volume v1: disconnected: the "
+                                     "controller was moved or removed\n"));
+    ASSERT_THAT(initiator.present, SizeIs(3));
+    EXPECT_EQ(initiator.present[0].address, "192.0.2.9") << "it works, whatever it is";
+}
+
+Connection dead(const std::string& address, std::uint32_t port) {
+    return {
+        .volume = "", .address = address, .port = port, .subsystem_nqn = "nqn.v1", .live = false};
+}
+
+/// Removing the last connection would remove the device and fail queued I/O.
+TEST_F(HostConnectTest, TheVolumeIsNeverWithoutAConnection) {
+    initiator.present = {dead("192.0.2.8", 4420), dead("192.0.2.9", 4429)};
+    initiator.twins = {{"192.0.2.1", "192.0.2.8"}, {"2001:db8::1", "192.0.2.9"}};
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(initiator.present,
+                testing::AllOf(SizeIs(2), testing::Each(testing::Field(&Connection::live, true))));
+    EXPECT_FALSE(initiator.has_lost_device);
+}
+
+TEST_F(HostConnectTest, TheLastConnectionIsKeptIfNoOtherCanBeMade) {
+    initiator.present = {dead("192.0.2.8", 4420)};
+    initiator.broken = {"192.0.2.1", "2001:db8::1"};
+    ASSERT_FALSE(run(connect_host, all_volumes));
+    EXPECT_THAT(out.str(), HasSubstr("192.0.2.8:4420, controller 0 of volume v1: kept"));
+    EXPECT_FALSE(initiator.has_lost_device);
+}
+
+TEST_F(HostConnectTest, DisconnectLeavesNoWayToTheVolume) {
+    initiator.present = {
+        {.volume = "", .address = "192.0.2.9", .port = 4429, .subsystem_nqn = "nqn.v1"}};
+    ASSERT_TRUE(run(disconnect_host, {.volumes = {"v1"}}));
+    EXPECT_THAT(initiator.present, IsEmpty());
+}
+
+TEST_F(HostConnectTest, WhatWasDetachedMeanwhileIsDisconnected) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    const auto connected = initiator.present;
+    daemon.hosts.mutable_hosts(0)->clear_volumes();
+    for (const ConnectArguments& arguments : {all_volumes, ConnectArguments{.volumes = {"v1"}}}) {
+        initiator.present = connected;
+        ASSERT_TRUE(run(disconnect_host, arguments));
+        EXPECT_THAT(initiator.present, IsEmpty());
+    }
+    const Status gone = run(disconnect_host, {.volumes = {"v2"}});
+    ASSERT_FALSE(gone);
+    EXPECT_THAT(gone.error().message(), HasSubstr("'nvme disconnect -n NQN'"));
+}
+
+/// It may have been deleted while it was connected.
+TEST_F(HostConnectTest, AHostThatNobodyKnowsEndsWhatItHasOrIsToldSo) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    daemon.hosts.clear_hosts();
+    ASSERT_TRUE(run(disconnect_host, all_volumes));
+    EXPECT_THAT(initiator.present, IsEmpty());
+    const Status again = run(disconnect_host, all_volumes);
+    ASSERT_FALSE(again);
+    EXPECT_EQ(again.error().code(), Code::not_found);
+}
+
+TEST(Libnvme, ItsOwnErrorsAreSaidInWords) {
+    EXPECT_THAT(libnvme_error(ENVME_CONNECT_OPEN, "connect").value().message(),
+                HasSubstr("run as root, after 'modprobe nvme-tcp'"));
+    EXPECT_THAT(libnvme_error(ENVME_CONNECT_WRITE, "connect").value().message(),
+                HasSubstr("failed to write to nvme-fabrics device"));
+}
+
+TEST_F(HostConnectTest, DryRunConnectsNothing) {
+    ASSERT_TRUE(run(connect_host, {.volumes = {}, .all = true, .dry_run = true}));
+    EXPECT_THAT(out.str(), HasSubstr("connect to 192.0.2.1:4420, controller 0 of volume v1\n"));
+    EXPECT_THAT(out.str(), HasSubstr("2 actions; nothing was changed\n"));
+    EXPECT_THAT(initiator.present, IsEmpty());
+}
+
+TEST_F(HostConnectTest, JsonSaysWhatBecameOfEach) {
+    options.output = OutputFormat::json;
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(out.str(), HasSubstr("\"state\": \"connected\""));
+    EXPECT_THAT(out.str(), HasSubstr("\"port\": 4420"));
+}
+
+TEST_F(HostConnectTest, WhoIsNotAttachedIsRefused) {
+    expect_refused({.volumes = {"v2"}}, Code::precondition, "'dnvmectl volume attach v2 h1'");
+    initiator.nqn = "nqn.h2";
+    expect_refused(all_volumes, Code::not_found, "no host has the NQN of this machine, nqn.h2");
+}
+
+}  // namespace
+}  // namespace dnvme::ctl

@@ -1,0 +1,51 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""The help of every command fits a terminal and has examples that dnvmectl accepts."""
+
+import re
+import shlex
+import subprocess
+import sys
+import unittest
+
+from helptext import help_of, read_help, read_verbs, section
+
+PROGRAM = sys.argv.pop(1)
+EXIT_UNREACHABLE = 3
+
+COMMANDS = {"", *(names[0] for names in read_help(PROGRAM).commands),
+            *read_verbs(PROGRAM, aliases=False)}
+HELP = {command: help_of(PROGRAM, *command.split()) for command in sorted(COMMANDS)}
+
+
+class Help(unittest.TestCase):
+    def test_every_command_has_an_example(self) -> None:
+        self.assertGreater(len(HELP), 50)
+        for command, text in HELP.items():
+            examples = section(text, "Examples?")
+            self.assertTrue(any(line.startswith(f"  dnvmectl {command}") for line in examples),
+                            f"'dnvmectl {command} --help' has no example")
+
+    def test_every_example_is_valid(self) -> None:
+        """A valid command line gets as far as connecting to the daemon."""
+        for example in section_lines("Examples?"):
+            words = shlex.split(re.split(r" [|>]", re.sub(r"\$\(.*\)", "value", example))[0])
+            done = subprocess.run([PROGRAM, "--socket", "/nonexistent", *words[1:]],
+                                  stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                                  check=False)
+            self.assertEqual(done.returncode, EXIT_UNREACHABLE, f"{example}: {done.stderr}")
+
+    def test_every_line_fits_80_columns(self) -> None:
+        for text in HELP.values():
+            self.assertEqual([line for line in text.splitlines() if len(line) > 80], [])
+
+    def test_every_exit_code_is_listed(self) -> None:
+        self.assertEqual([line.split()[0] for line in section_lines("Exit codes")], list("0123456"))
+
+
+def section_lines(title: str) -> list[str]:
+    return [line for text in HELP.values() for line in section(text, title)]
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "health/node_status.h"
+
+#include <gmock/gmock.h>
+
+#include "fixtures/mirror.h"
+#include "model/names.h"
+
+namespace dnvme::daemon {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+/// n2 has a standby, which two ports of the node lead to, and a port of somebody else.
+struct NodeStatusTest : Mirror {
+    NodeStatusTest() {
+        seen.node = "n2";
+        volume().add_hosts("h1");
+        for (const std::uint16_t service : {4420, 4421, 4422}) {
+            plan::NvmetPort& port = seen.kernel.ports[service];
+            port.service = service;
+            port.subsystems = {service == 4422 ? "other" : model::subsystem_nqn("uuid-v")};
+        }
+        seen.kernel.peers.emplace();
+    }
+    v1::NodeStatus status() {
+        seen.cluster = cluster;
+        return make_status(seen, {}, 0);
+    }
+
+    Observation seen;
+};
+
+TEST_F(NodeStatusTest, TellsWhoIsConnectedToItsControllers) {
+    seen.kernel.peers = {
+        {{"", 4420}, {{"b", {}}}}, {{"", 4421}, {{"a", {}}, {"b", {}}}}, {{"", 4422}, {{"c", {}}}}};
+    v1::Volume& second = cluster.volumes["v2"] = volume();
+    second.set_uuid("uuid-v2");
+    const v1::NodeStatus reported = status();
+    ASSERT_EQ(reported.connected_size(), 2);
+    EXPECT_THAT(reported.connected(0).addresses(), IsEmpty()) << "nobody is, which is known, too";
+    EXPECT_THAT(reported.connected(0).volumes(), ElementsAre("uuid-v2"));
+    EXPECT_THAT(reported.connected(1).addresses(), ElementsAre("a", "b"));
+    EXPECT_THAT(reported.connected(1).volumes(), ElementsAre("uuid-v"));
+}
+
+TEST_F(NodeStatusTest, VolumesWithTheSameHostsAreToldTogether) {
+    cluster.volumes["v2"] = volume();
+    const v1::NodeStatus reported = status();
+    ASSERT_EQ(reported.connected_size(), 1);
+    EXPECT_THAT(reported.connected(0).volumes(), ElementsAre("uuid-v", "uuid-v"));
+}
+
+TEST_F(NodeStatusTest, FurtherFrontendHasTheHostsOfTheFirst) {
+    v1::Volume& frontend = cluster.volumes["v/frontend1"] = volume();
+    frontend.set_uuid("uuid-frontend");
+    frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
+    frontend.set_frontend_of(volume().uuid());
+    frontend.clear_hosts();
+    EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-v", "uuid-frontend"));
+}
+
+/// No gate holds for it: the leg has yet to start.
+TEST_F(NodeStatusTest, MemberThatANewOwnerSparesIsUnreached) {
+    volume().set_owner(1);
+    member(0).set_uuid("uuid-far");
+    EXPECT_THAT(status().volumes(0).unreached(), IsEmpty());
+    seen.spared = {"uuid-far"};
+    EXPECT_THAT(status().volumes(0).unreached(), ElementsAre("uuid-far"));
+}
+
+TEST_F(NodeStatusTest, SaysNothingOfHostsThatItCannotSee) {
+    seen.kernel.peers.reset();
+    EXPECT_THAT(status().connected(), IsEmpty());
+    seen.kernel.peers.emplace();
+    seen.node = "n4";
+    EXPECT_THAT(status().connected(), IsEmpty()) << "it has no controller";
+    seen.node = "n2";
+    volume().clear_hosts();
+    EXPECT_THAT(status().connected(), IsEmpty());
+    volume().add_hosts("h1");
+    volume().clear_standbys();
+    EXPECT_THAT(status().connected(), IsEmpty()) << "there is nobody to compare with";
+}
+
+}  // namespace
+}  // namespace dnvme::daemon

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+// Something happens while something else is in progress. For more of these see ../lives.
+#include <algorithm>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
+
+#include "fixtures/kernel_rules.h"
+#include "fixtures/multi_active_world.h"
+#include "fixtures/multi_node_world.h"
+#include "fixtures/sample.h"
+#include "model/controllers.h"
+#include "model/growth.h"
+#include "model/moves.h"
+#include "model/owner_change.h"
+#include "model/topology.h"
+#include "plan/layers/stack.h"
+#include "scheduler/new_member.h"
+
+namespace dnvme::plan {
+namespace {
+
+using model::DmKind;
+using testing::AllOf;
+using testing::Contains;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+/// Up to the first step that begins so, and without it.
+std::vector<std::string> steps_before(std::vector<std::string> steps, const std::string& words) {
+    const auto found =
+        std::ranges::find_if(steps, [&](const auto& step) { return step.starts_with(words); });
+    EXPECT_NE(found, steps.end()) << words;
+    steps.erase(found, steps.end());
+    return steps;
+}
+
+std::vector<std::string> steps_before(const World& world, const std::string& node,
+                                      const std::string& words) {
+    return steps_before(sentences(world.plan(node)), words);
+}
+
+/// The daemon dies before it takes that step.
+void run_until(World& world, const std::string& node, const std::string& words) {
+    world.run(node, steps_before(world, node, words).size());
+}
+
+DmDevice& device_of(World& world, const std::string& node, DmKind kind, const std::string& uuid) {
+    return world.kernels.at(node).dm.at(model::dm_uuid(kind, uuid));
+}
+
+/// The lease would run out, and what it holds then would keep the frontend from draining.
+TEST(WhileTheOwnerLetsGo, AMemberIsReplaced) {
+    MultiNode world;
+    model::change_owner(world.volume(), 2);
+    const MemberNumber second{.leg = 0, .member = 1};
+    replace_member(world.volume(), second,
+                   place_member(world.store, world.volume(), second, {}, 0).value());
+    EXPECT_THAT(steps_before(world, "n1", "fence"),
+                Contains(AllOf(StartsWith("reload dm device dnvme-leg-"), HasSubstr("probe 1"))));
+}
+
+/// The one waits for the member, and the other for the one.
+TEST(WhileTheOwnerLetsGo, TheNextOneRestartsWithTheLastCopy) {
+    MultiNode world;
+    world.member(0).set_sync(v1::LogicalDisk::STALE);
+    world.settle();
+    model::change_owner(world.volume(), 1);
+    world.lose_power("n2");
+    world.run("n2");
+    EXPECT_TRUE(
+        world.probe("n1").connections.at(model::logical_disk_nqn(world.member(1).uuid())).live);
+}
+
+/// The other member would get what the bitmap of this one does not tell of, and both are in-sync.
+TEST(WhileTheOwnerLetsGo, AMemberIsLostBelowWhatIsLeftOfTheLeg) {
+    MultiNode world;
+    model::change_owner(world.volume(), 2);
+    run_until(world, "n1", "remove dm device dnvme-pool-");
+    const DmDevice& lost = device_of(world, "n1", DmKind::rdata, world.member(1).uuid());
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    EXPECT_THAT(steps_before(world, "n1", "fail all I/O to member gate " + lost.name),
+                Contains(HasSubstr("dnvme-rdata-" + world.member(0).uuid())));
+    world.settle();
+    EXPECT_TRUE(world.has_legs("n4", 2));
+}
+
+/// Its frontend would never drain: what it holds is for a connection to where the leg was.
+TEST(WhileTheOwnerLetsGo, ALegThatIsAVolumeGoesToAnotherNode) {
+    MultiActiveWorld world;
+    model::change_owner(world.leg(1), 1);
+    world.run("n2");
+    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    model::change_owner(world.top(), 1);
+    EXPECT_THAT(
+        steps_before(world, "n1", "fail all I/O to member gate dnvme-rdata-" + world.member(1)),
+        AllOf(Not(Contains(StartsWith("fence dm device dnvme-frontend-"))),
+              Contains(StartsWith("unlink"))));
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"),
+                Contains(StartsWith("fail all I/O to member gate dnvme-rdata-" + world.member(0))))
+        << "it may hold by then, and the daemon would wait for that";
+    world.settle();
+    world.expect_one_client();
+    EXPECT_EQ(world.address("n2", 1), "192.0.2.3");
+}
+
+/// Hosts would get errors from then on.
+TEST(WhileTheOwnerLetsGo, ItFailsItsGatesAndIsToStay) {
+    MultiNode world(v1::REDUNDANCY_NONE);
+    const std::string leg = world.volume().legs(0).uuid();
+    device_of(world, "n1", DmKind::rdata, world.member(0).uuid()).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", DmKind::leg, leg).leg = DNVME_STATE_EXPIRED;
+    model::change_owner(world.volume(), 2);
+    run_until(world, "n1", "remove dm device dnvme-leg-");
+    ASSERT_EQ(device_of(world, "n1", DmKind::leg, leg).leg, DNVME_STATE_DEAD);
+    model::change_owner(world.volume(), 0);
+    EXPECT_THAT(world.decide("n1").release, Contains(world.member(0).uuid()));
+    EXPECT_THAT(steps_before(world, "n1", "link"),
+                Contains(StartsWith("reload dm device dnvme-leg-")));
+}
+
+/// It could be the owner again, with a pool that remembers what was true long ago.
+TEST(WhileTheOwnerLetsGo, ItsDiskIsMissing) {
+    MultiNode world;
+    model::change_owner(world.volume(), 2);
+    model::force_owner_change(world.volume());
+    const KernelState kernel = world.probe("n1");
+    const Desired desired = build_desired(world.store, {}, {.node = "n1"}, {}, kernel);
+    StrictMachine machine(world.store, kernel, "n1");
+    for (const Action& action : make_plan(world.store, desired, kernel))
+        ASSERT_EQ(machine.run(action), "") << describe(action);
+    EXPECT_FALSE(model::must_release(machine.cluster().volumes.at("v0"), "n1"));
+}
+
+/// n4 makes the array, and its gates do not hold yet.
+struct WhileAnArrayIsMade : testing::Test {
+    WhileAnArrayIsMade() {
+        model::change_owner(world.volume(), 2);
+        for (const char* node : {"n1", "n1", "n1", "n2", "n2", "n4"})
+            world.run(node);
+    }
+    MultiNode world;
+};
+
+/// L2: a write would be acknowledged without a member that the store has as in-sync.
+TEST_F(WhileAnArrayIsMade, ItFailsOneMemberAndTheOtherGoesAway) {
+    run_until(world, "n4", "reload dm device dnvme-frontend-");
+    device_of(world, "n4", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    world.lose_power("n2");
+    ASSERT_TRUE(world.decide("n4").records.empty());
+    world.run("n4");
+    EXPECT_FALSE(world.has_legs("n4", 2));
+    EXPECT_EQ(world.down("n4"),
+              "waits for enough members to run without disk d0 on node n1, which has failed");
+
+    world.run("n2");
+    world.store = with_records(world.store, world.decide("n4").records, 0);
+    EXPECT_EQ(world.member(0).sync(), v1::LogicalDisk::STALE);
+    world.run("n4");
+    EXPECT_TRUE(world.has_legs("n4", 2));
+}
+
+/// It may fail a member after the next daemon has looked.
+TEST_F(WhileAnArrayIsMade, TheDaemonDies) {
+    run_until(world, "n4", "create dm device dnvme-leg-");
+    EXPECT_THAT(steps_before(world, "n4", "reload dm device dnvme-frontend-"),
+                Contains(StartsWith("make the members of dm device dnvme-raid-")));
+}
+
+/// The mirror has failed the member that was given up, in the place where the leg has the other.
+TEST(WhileAMoveEnds, TheDaemonDies) {
+    MultiNode world(v1::REDUNDANCY_NONE);
+    const MemberNumber only{.leg = 0, .member = 0};
+    replace_member(world.volume(), only,
+                   place_member(world.store, world.volume(), only, {}, 0).value());
+    ASSERT_TRUE(model::settle(world.store, world.volume(), "n1"));
+    world.settle();
+    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::REBUILDING);
+    world.settle();
+    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::IN_SYNC);
+    model::end_move(*world.volume().mutable_legs(0));
+    run_until(world, "n1", "remove dm device dnvme-raid-");
+    device_of(world, "n1", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    EXPECT_EQ(world.down("n1"), "");
+}
+
+/// A plan that shrinks anything is refused as a whole, and the volume would wait for n1.
+TEST(WhileItGrows, ANodeThatHasGrownItsMemberBecomesTheOwner) {
+    MultiNode world;
+    model::change_owner(world.volume(), 1);
+    for (const char* node : {"n1", "n1", "n1"})
+        world.run(node);
+    model::begin_growth(world.volume());
+    grow(world.store, "v0", model::kGiB);
+    world.kernels["n2"].dm.at(model::dm_uuid(DmKind::ld, world.member(1).uuid())).table =
+        ld_device(world.member(1)).table;
+    for (int i = 0; i < 4; i++)
+        world.run("n2");
+    EXPECT_TRUE(world.has_legs("n2", 1));
+}
+
+/// The other node has not grown it yet: a larger table would not load, and nothing be sent again.
+TEST(WhileItGrows, AMemberAnswersWithAnError) {
+    MultiNode world;
+    model::begin_growth(world.volume());
+    grow(world.store, "v0", model::kGiB);
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    EXPECT_THAT(sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"),
+                                    world.decide("n1"))),
+                AllOf(Contains(HasSubstr("resubmit")), Not(Contains(StartsWith("reload")))));
+}
+
+/// The leg goes only after the volume, whose export would wait for as long as the member is away.
+TEST(WhileALegThatIsAVolumeHolds, TheVolumeOnItIsDeleted) {
+    MultiActiveWorld world;
+    const std::string member = world.leg(0).legs(0).members(0).uuid();
+    device_of(world, "n1", DmKind::rdata, member).leg = DNVME_STATE_HELD;
+    const auto is_failed = StartsWith("fail all I/O to member gate dnvme-rdata-" + member);
+    world.top().clear_hosts();
+    EXPECT_THAT(sentences(world.plan("n1")), Not(Contains(is_failed)));
+    world.top().set_deleting(true);
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"), Contains(is_failed));
+}
+
+/// The lease goes, and the export with it. Its end would wait for a lease that has run out.
+TEST(WhileTheLastStandbyGoes, AMemberIsFailed) {
+    MultiNode world;
+    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    world.member(1).set_sync(v1::LogicalDisk::STALE);
+    world.volume().clear_standbys();
+    EXPECT_THAT(steps_before(world, "n1", "remove namespace"),
+                Contains(AllOf(StartsWith("reload dm device dnvme-leg-"), HasSubstr("probe 1"))));
+}
+
+/// The frontend over both legs goes with the one. The end of its export would wait for the other.
+TEST(WhileTheLastStandbyGoes, AnotherLegOfItsVolumeHolds) {
+    MultiActiveWorld world;
+    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    world.leg(0).clear_standbys();
+    const MemberDecisions decisions = world.decide("n1");
+    ASSERT_THAT(decisions.release, Contains(world.member(1)));
+    const auto steps =
+        sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"), decisions));
+    EXPECT_THAT(
+        steps_before(steps, "remove namespace"),
+        AllOf(Contains(StartsWith("fail all I/O to member gate dnvme-rdata-" + world.member(1))),
+              Not(Contains(HasSubstr("resubmit")))));
+}
+
+/// A standby that is taken away takes the record of the owner change with it, under the same epoch.
+/// One that was made anew of nothing would say that the owner has yet to let go.
+TEST(WhileAStepIsOnItsWayToTheStore, TheOwnerChangeGoes) {
+    v1::Volume volume;
+    model::record_served(volume, 1);
+    model::record_receipt(volume, "some member");
+    EXPECT_TRUE(model::is_release_settled(volume));
+}
+
+}  // namespace
+}  // namespace dnvme::plan

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+// Volumes that are resized.
+#include "model/growth.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "fixtures/sample.h"
+#include "fixtures/world.h"
+#include "model/controllers.h"
+#include "model/names.h"
+#include "model/owner_change.h"
+#include "model/topology.h"
+#include "scheduler/cluster_inventory.h"
+#include "scheduler/grow_legs.h"
+#include "scheduler/place_legs.h"
+
+namespace dnvme::plan {
+namespace {
+
+using model::DmKind;
+using model::kGiB;
+using testing::Each;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Pair;
+using testing::StartsWith;
+
+/// Volume v0, which is there as it was before it was resized.
+struct Resized {
+    explicit Resized(v1::Redundancy redundancy, int legs = 1, bool standby = false) {
+        v1::Volume& volume = add_volume(cluster, "v0", legs, redundancy);
+        attach(volume, "h0");
+        if (standby)
+            add_standby(volume);
+        format_all(cluster);
+        before = built(cluster);
+        grow(cluster, "v0", kGiB);
+    }
+    std::vector<std::string> plan() { return plan_for(cluster, before); }
+
+    model::Cluster cluster = sample_cluster();
+    KernelState before;
+};
+
+std::vector<DmTarget> table(const KernelState& kernel, DmKind kind, const std::string& uuid) {
+    return kernel.dm.at(model::dm_uuid(kind, uuid)).table;
+}
+
+TEST(Growth, GoesFromTheBottomUp) {
+    EXPECT_THAT(
+        Resized(v1::REDUNDANCY_RAID1).plan(),
+        ElementsAre(
+            StartsWith("reload dm device dnvme-ld-"), StartsWith("reload dm device dnvme-gate-"),
+            StartsWith("reload dm device dnvme-ld-"), StartsWith("reload dm device dnvme-gate-"),
+            StartsWith("reload dm device dnvme-rdata-"),
+            StartsWith("reload dm device dnvme-rdata-"), StartsWith("reload dm device dnvme-raid-"),
+            StartsWith("reload dm device dnvme-tmeta-"),
+            StartsWith("reload dm device dnvme-tdata-"), StartsWith("reload dm device dnvme-pool-"),
+            StartsWith("reload dm device dnvme-thin-"),
+            StartsWith("reload dm device dnvme-frontend-"),
+            StartsWith("announce that namespace 1 of nvmet subsystem ")));
+}
+
+TEST(Growth, HostsHearOfItWhenAllLegsHaveGrown) {
+    Resized volume(v1::REDUNDANCY_NONE, 2);
+    const auto plan = volume.plan();
+    ASSERT_EQ(plan.size(), 14U);
+    EXPECT_THAT(plan[12], StartsWith("reload dm device dnvme-frontend-"));
+    EXPECT_THAT(plan[13], testing::EndsWith(" has 21 GiB"));
+}
+
+/// Nobody is cut off: the frontend has the same legs under the same epoch.
+TEST(Growth, OfAVolumeWithStandbysIsNoChangeOfItsOwner) {
+    const auto plan = Resized(v1::REDUNDANCY_NONE, 1, true).plan();
+    EXPECT_THAT(plan, Each(testing::Not(HasSubstr("fence"))));
+    EXPECT_THAT(plan, Each(testing::Not(HasSubstr("unlink"))));
+    EXPECT_THAT(plan.at(plan.size() - 2), StartsWith("announce")) << "the standby's, too";
+}
+
+/// What was on the device before stays where it is.
+TEST(Growth, PutsMetadataAndDataBehindWhatWasThere) {
+    Resized volume(v1::REDUNDANCY_RAID1);
+    const v1::Leg leg = volume.cluster.volumes.at("v0").legs(0);
+    const KernelState after = built(volume.cluster);
+    const auto old_meta = table(volume.before, DmKind::tmeta, leg.uuid());
+    const auto old_data = table(volume.before, DmKind::tdata, leg.uuid());
+    const auto meta = table(after, DmKind::tmeta, leg.uuid());
+    const auto data = table(after, DmKind::tdata, leg.uuid());
+    ASSERT_EQ(meta.size(), 2U);
+    ASSERT_EQ(data.size(), 2U);
+    EXPECT_EQ(meta[0], old_meta[0]);
+    EXPECT_EQ(data[0], old_data[0]);
+    const std::uint64_t end = old_meta[0].length_sectors + old_data[0].length_sectors;
+    const std::string raid = "{dm:" + model::dm_uuid(DmKind::raid, leg.uuid()) + "} ";
+    EXPECT_EQ(meta[1].params, raid + std::to_string(end));
+    EXPECT_EQ(data[1].params, raid + std::to_string(end + meta[1].length_sectors));
+    EXPECT_EQ(data[1].length_sectors, kGiB / model::kSector);
+}
+
+TEST(Growth, TakesFurtherSlicesWhereAnotherVolumeIsInTheWay) {
+    model::Cluster cluster = sample_cluster();
+    add_volume(cluster, "v0", 1, v1::REDUNDANCY_NONE);
+    for (const char* other : {"v1", "v2", "v3", "v4"})
+        add_volume(cluster, other, 1, v1::REDUNDANCY_NONE);
+    const v1::LogicalDisk old = cluster.volumes.at("v0").legs(0).members(0);
+    grow(cluster, "v0", kGiB);
+    const v1::LogicalDisk member = cluster.volumes.at("v0").legs(0).members(0);
+    ASSERT_EQ(member.further_slices_size(), 1);
+    const auto ld = table(built(cluster), DmKind::ld, member.uuid());
+    ASSERT_EQ(ld.size(), 2U);
+    EXPECT_EQ(ld[0].length_sectors, old.size_bytes() / model::kSector);
+    EXPECT_EQ(ld[1].start_sectors, ld[0].length_sectors);
+    // The next piece is behind that.
+    grow(cluster, "v0", kGiB);
+    EXPECT_EQ(table(built(cluster), DmKind::ld, member.uuid()).size(), 2U);
+    std::uint64_t used = 0;
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const model::Piece& piece : model::slices_of(volume.legs(0).members(0)))
+            used += volume.legs(0).members(0).disk_uuid() == member.disk_uuid() ? piece.size : 0;
+    }
+    for (const auto& [name, disk] : cluster.disks) {
+        if (disk.uuid() == member.disk_uuid()) {
+            EXPECT_EQ(free_bytes(cluster, disk), 1024 * kGiB - model::kMiB - used);
+        }
+    }
+}
+
+TEST(Growth, SaysWhichDiskLacksHowMuch) {
+    model::Cluster cluster = sample_cluster();
+    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
+    cluster.disks.at("d1").set_size_bytes(20 * kGiB);
+    const auto layout = model::layout_grown(volume, 100 * kGiB);
+    ASSERT_TRUE(layout);
+    const auto grown = grow_legs(cluster, volume, *layout);
+    ASSERT_FALSE(grown);
+    EXPECT_EQ(grown.error().code(), Code::no_space);
+    EXPECT_THAT(
+        grown.error().message(),
+        StartsWith("member 0.1 needs 90.1 GiB more contiguous space on disk d1 of node n1, but "
+                   "the largest free extent has 10 GiB"));
+}
+
+TEST(Growth, PlansThatShrinkAreRefused) {
+    Resized volume(v1::REDUNDANCY_NONE);
+    const KernelState after = built(volume.cluster);
+    for (const auto& [uuid, device] : volume.before.dm) {
+        const Status checked = check_plan({ReloadDm{.device = device}}, after);
+        ASSERT_FALSE(checked) << uuid;
+        EXPECT_THAT(checked.error().message(), HasSubstr("it would shrink from "));
+    }
+}
+
+/// A mirror with a member on n1 and one on n2, served by n1, which was resized.
+struct Remote : World {
+    Remote() : World(nodes_with_disks(2)) {
+        v1::Volume& added = add_volume(store, "v0", 1, v1::REDUNDANCY_RAID1);
+        EXPECT_TRUE(model::settle(store, added, "n1"));
+        attach(added, "h0");
+        settle();
+        uuid = store.volumes.at("v0").uuid();
+        grow(store, "v0", kGiB);
+    }
+    std::uint64_t frontend_bytes() {
+        return table(kernels.at("n1"), DmKind::frontend, uuid).at(0).length_sectors *
+               model::kSector;
+    }
+
+    std::string uuid;
+};
+
+TEST(Growth, WaitsForMembersOnOtherNodesAndServesMeanwhile) {
+    Remote world;
+    EXPECT_THAT(world.plan("n1"), IsEmpty());
+    const Desired desired = world.desire("n1");
+    EXPECT_THAT(desired.down, IsEmpty());
+    EXPECT_THAT(desired.growing,
+                ElementsAre(Pair(world.uuid,
+                                 "waits until its members have grown: disk d1 on node "
+                                 "n2")));
+    EXPECT_THAT(sentences(world.plan("n2")),
+                ElementsAre(StartsWith("reload dm device dnvme-ld-"),
+                            StartsWith("reload dm device dnvme-gate-"), StartsWith("announce")));
+    // Not before the last step of the other node, which tells its size.
+    world.run("n2", 2);
+    EXPECT_THAT(world.plan("n1"), IsEmpty());
+    world.run("n2");
+    EXPECT_THAT(world.desire("n1").growing, IsEmpty());
+    world.settle();
+    EXPECT_EQ(world.frontend_bytes(), 11 * kGiB);
+}
+
+/// It was resized twice, and the other node has only done the first.
+TEST(Growth, GoesAsFarAsTheMembersOnOtherNodes) {
+    Remote world;
+    world.run("n2");
+    grow(world.store, "v0", kGiB);
+    world.run("n1");
+    EXPECT_EQ(world.frontend_bytes(), 11 * kGiB);
+    EXPECT_EQ(world.desire("n1").growing.size(), 1U);
+    world.settle();
+    EXPECT_EQ(world.frontend_bytes(), 12 * kGiB);
+}
+
+/// Its kernel is empty after a reboot, and the other node has not done its part.
+TEST(Growth, IsNoObstacleToARebootOfTheVolumesNode) {
+    Remote world;
+    world.kernels.at("n1") = {};
+    world.run("n1");
+    world.run("n1");
+    EXPECT_EQ(world.frontend_bytes(), 10 * kGiB);
+    world.settle();
+    EXPECT_EQ(world.frontend_bytes(), 11 * kGiB);
+}
+
+/// A mirror over n1 and n2, owned by n1, with standbys on n2 and n3, which was resized.
+struct OnThreeNodes : World {
+    OnThreeNodes() : World(nodes_with_disks(3)) {
+        v1::Volume& added = add_volume(store, "v0", 1, v1::REDUNDANCY_RAID1);
+        for (const char* node : {"n2", "n3"})
+            add_standby(added, node);
+        EXPECT_TRUE(model::settle(store, added, "n1"));
+        attach(added, "h0");
+        settle();
+        model::begin_growth(volume());
+        grow(store, "v0", kGiB);
+    }
+    v1::Volume& volume() { return store.volumes.at("v0"); }
+    /// What hosts see of each controller when they look.
+    std::vector<std::uint64_t> shown() {
+        std::vector<std::uint64_t> bytes;
+        for (const char* node : {"n1", "n2", "n3"})
+            bytes.push_back(kernels[node].dm.at(exported(node).device_uuid).sectors() * 512);
+        return bytes;
+    }
+    /// What they were told.
+    std::vector<std::uint64_t> reported() {
+        return {exported("n1").size_bytes, exported("n2").size_bytes, exported("n3").size_bytes};
+    }
+    const NvmetNamespace& exported(const std::string& node) {
+        return kernels[node].subsystems.at(model::subsystem_nqn(volume().uuid())).namespaces.at(1);
+    }
+    bool has_hosts_rescan(const std::string& node) {
+        return std::ranges::any_of(plan(node), [](const Action& action) {
+            const auto* announced = std::get_if<AnnounceSize>(&action);
+            return announced != nullptr && announced->rescan;
+        });
+    }
+    std::string growing(const std::string& node) {
+        const Desired desired = desire(node);
+        const auto why = desired.growing.find(volume().uuid());
+        return why == desired.growing.end() ? "" : why->second;
+    }
+};
+
+/// A host that heard of it from a standby would not use the owner before that has grown.
+TEST(Growth, TheOwnerShowsItWhenAStandbyDoesAndIsTheFirstToTell) {
+    OnThreeNodes world;
+    const std::uint64_t before = 10 * kGiB;
+    const std::uint64_t after = 11 * kGiB;
+    EXPECT_THAT(world.plan("n3"), IsEmpty()) << "the legs are first";
+    world.run("n2");
+    world.run("n1");
+    EXPECT_THAT(world.shown(), Each(before));
+    EXPECT_EQ(world.growing("n1"), "waits until its controllers have grown: node n2, node n3");
+    world.run("n2");
+    EXPECT_THAT(world.shown(), ElementsAre(before, after, before));
+    EXPECT_THAT(world.reported(), Each(before));
+    world.run("n1");
+    EXPECT_THAT(world.shown(), ElementsAre(after, after, before));
+    EXPECT_THAT(world.reported(), ElementsAre(after, before, before));
+    EXPECT_EQ(world.growing("n1"), "waits until its controllers have grown: node n3");
+    EXPECT_TRUE(world.volume().has_growth());
+    world.run("n3");
+    EXPECT_THAT(world.shown(), Each(after));
+    EXPECT_FALSE(world.volume().has_growth());
+    for (const char* node : {"n1", "n2", "n3"}) {
+        EXPECT_TRUE(world.has_hosts_rescan(node)) << node;
+        world.run(node);
+        EXPECT_THAT(world.plan(node), IsEmpty()) << node;
+    }
+    EXPECT_THAT(world.reported(), Each(after));
+    EXPECT_EQ(world.growing("n1"), "");
+}
+
+/// A standby that has grown, which nobody was told yet, must not shrink as the owner. The resize is
+/// done when the node that was lost shows it, too.
+TEST(Growth, GoesOnWithAnotherOwner) {
+    OnThreeNodes world;
+    world.run("n2");
+    world.run("n1");
+    world.run("n2", world.plan("n2").size() - 1);
+    ASSERT_EQ(world.shown().at(1), 11 * kGiB);
+    model::change_owner(world.volume(), 1);
+    model::force_owner_change(world.volume());
+    world.volume().mutable_legs(0)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
+    for (int i = 0; i < 4; i++) {
+        for (const char* node : {"n2", "n3"})
+            world.run(node);
+    }
+    EXPECT_THAT(world.shown(), ElementsAre(10 * kGiB, 11 * kGiB, 11 * kGiB));
+    EXPECT_EQ(world.growing("n2"), "waits until its controllers have grown: node n1");
+    EXPECT_TRUE(world.volume().has_growth());
+    world.settle();
+    EXPECT_THAT(world.shown(), Each(11 * kGiB));
+    EXPECT_FALSE(world.volume().has_growth());
+}
+
+/// Hosts have used the new part, and no other controller has it.
+TEST(Growth, OfAStandbyThatTookOverOutlastsItsReboot) {
+    OnThreeNodes world;
+    for (const char* node : {"n2", "n1", "n2"})
+        world.run(node);
+    model::change_owner(world.volume(), 1);
+    EXPECT_EQ(model::resizes_to_show(world.volume(), 1), 1);
+}
+
+/// One of them may be gone for good.
+TEST(Growth, OfPoolsIsNothingThatControllersHaveToShow) {
+    OnThreeNodes world;
+    world.settle();
+    const auto grown = grow_pools(world.store, world.volume(), true);
+    ASSERT_TRUE(grown) << grown.error().message();
+    EXPECT_FALSE(grown->has_growth());
+}
+
+}  // namespace
+}  // namespace dnvme::plan

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster.h"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <spdlog/spdlog.h>
+
+#include "data_path.h"
+#include "ha/failover.h"
+#include "health/node_status.h"
+#include "leader/coordinator.h"
+#include "rebalance/drain.h"
+#include "requests.h"
+#include "store/codec.h"
+
+namespace dnvme::lives {
+namespace {
+
+constexpr int kNodes = 4;
+constexpr int kDisksEach = 2;
+
+void must(const Status& done) {
+    if (!done)
+        throw std::logic_error(done.error().message());
+}
+
+class Nobody final : public daemon::EventSink {
+  public:
+    void push(v1::Event /*event*/) override {}
+};
+
+}  // namespace
+
+Node::Node(std::string name, Machine& machine, store::Store& store, daemon::Clock clock)
+    : ForwardingStore(store), name(std::move(name)), machine(machine), clock_(std::move(clock)) {
+    machine.before_step = [this] { return step(); };
+    machine.answer = [this](const auto& command) { return answer(command); };
+    start();
+}
+
+void Node::start() {
+    if (agent_ != nullptr)
+        return;
+    store::Store& line = *this;
+    agent_ = std::make_unique<daemon::Agent>(
+        line, machine,
+        plan::Settings{.node = name, .boot = fmt::format("{}/{}", name, machine.boot_id())},
+        clock_);
+    operations_ = std::make_unique<daemon::Operations>(line, machine, *agent_, name);
+    status = {};
+}
+
+void Node::kill() {
+    pending_.clear();
+    operations_.reset();
+    agent_.reset();
+}
+
+void Node::lose_power() {
+    kill();
+    machine.lose_power();
+}
+
+Status Node::step() {
+    if (steps_to_live && (*steps_to_live)-- <= 0)
+        return fail(Code::internal, "the daemon is dead");
+    if (between_steps)
+        between_steps();
+    return {};
+}
+
+/// As daemon::Activations, but that its agent runs when its turn has come.
+std::optional<plan::ActivationAnswer> Node::answer(const plan::ActivationCommand& command) {
+    if (!is_free() || is_paused)
+        return std::nullopt;
+    const store::Loaded loaded = store::load(*this).value();
+    plan::Readiness readiness{.down = {}, .failed = {}, .busy = {}, .node = name};
+    readiness.kernel = &agent_->kernel();
+    for (const auto& [node, said] : loaded.statuses.online)
+        readiness.online.insert(node);
+    const plan::Verdict verdict = plan::decide(command, loaded.cluster, readiness);
+    for (const v1::Volume& leg : verdict.changes) {
+        spdlog::info("* {} takes {}: {}", name, leg.name(), leg.owner_change().reason());
+        (void)store::Change(loaded).put(leg).commit(*this);
+    }
+    return verdict.answer;
+}
+
+Result<std::int64_t> Node::transact(const std::vector<store::Compare>& compares,
+                                    const std::vector<store::Write>& writes) {
+    if (const Status alive = step(); !alive)
+        return pass(alive.error());
+    if (!reaches_store)
+        return fail(Code::unavailable, "the store is out of reach");
+    return ForwardingStore::transact(compares, writes);
+}
+
+void Node::work(const std::function<void()>& what) {
+    is_busy = true;
+    what();
+    is_busy = false;
+    if (std::exchange(steps_to_live, std::nullopt).value_or(0) < 0) {
+        spdlog::info("* the daemon of {} has died", name);
+        return kill();
+    }
+    const daemon::Observation seen = agent_->observe_outcome().value();
+    status = daemon::make_status(seen, status, 0);
+    agent_->note_reported(seen);
+}
+
+daemon::Outcome Node::reconcile() {
+    daemon::Outcome outcome;
+    work([&] { outcome = agent_->reconcile(); });
+    return outcome;
+}
+
+Status Node::ask(const daemon::Planner& planner) {
+    Status begun;
+    work([&] {
+        Nobody nobody;
+        auto pending = operations_->begin(planner, false, nobody);
+        if (!pending)
+            begun = pass(pending.error());
+        else if (*pending)
+            pending_.push_back(std::move(**pending));
+    });
+    return begun;
+}
+
+void Node::look_at_requests(bool late) {
+    if (pending_.empty())
+        return;
+    work([&] {
+        Nobody nobody;
+        std::erase_if(pending_, [&](daemon::Pending& pending) {
+            return operations_->poll(pending, late, nobody).has_value();
+        });
+    });
+}
+
+Cluster::Cluster(Protections protections, bool takes_heads)
+    : store_(store::open_sqlite(":memory:").value()) {
+    network.takes_heads = takes_heads;
+    network.protections = protections;
+    for (int number = 1; number <= kNodes; number++)
+        add_node(number);
+    must(nodes.begin()->second.ask(create_host()));
+}
+
+void Cluster::add_node(int number) {
+    const std::string name = fmt::format("n{}", number);
+    const std::string address = fmt::format("192.0.2.{}", number);
+    Machine& machine = *(network.machines[address] = std::make_unique<Machine>(network));
+    Node& node =
+        nodes.try_emplace(name, name, machine, *store_, [this] { return now_; }).first->second;
+    must(node.ask(create_node(name, address)));
+    for (int disk = 0; disk < kDisksEach; disk++)
+        must(node.ask(
+            create_disk(fmt::format("{}d{}", name, disk), fmt::format("/dev/sim{}", disk))));
+}
+
+model::Cluster Cluster::records() const {
+    return store::load(*store_).value().cluster;
+}
+
+/// A machine is silent when it is cut off, or has no connections.
+void Cluster::tell_statuses() {
+    std::vector<std::string> silent;
+    for (const auto& [name, node] : nodes) {
+        if (!node.is_online() &&
+            (node.machine.is_cut_off || node.machine.kernel.connections.empty()))
+            silent.push_back(name);
+    }
+    std::vector<store::Write> writes;
+    for (auto& [name, node] : nodes) {
+        node.status.set_schema_version(store::kStatusVersion);
+        node.status.set_node(name);
+        node.status.mutable_silent()->Assign(silent.begin(), silent.end());
+        writes.push_back({.key = store::status_key(name), .value = std::nullopt});
+        if (node.is_online())
+            writes.back().value = node.status.SerializeAsString();
+    }
+    store_->transact({}, writes).value();
+}
+
+void Cluster::record(const store::Loaded& loaded, const std::vector<v1::Volume>& volumes) {
+    store::Change change(loaded);
+    for (const v1::Volume& volume : volumes)
+        change.put(volume);
+    must(change.commit(*store_));
+}
+
+/// In the order of daemon::Coordinator.
+bool Cluster::lead() {
+    tell_statuses();
+    std::set<std::string> names;
+    for (const auto& [name, node] : nodes)
+        names.insert(name);
+    const auto absences =
+        daemon::write_offline_markers(names, store::load(*store_).value().statuses, 0);
+    if (!absences.empty())
+        store_->transact({}, absences).value();
+    const store::Loaded loaded = store::load(*store_).value();
+    std::vector<v1::Volume> volumes;
+    const auto takeovers = network.protections.takeovers
+                               ? daemon::takeovers(loaded.cluster, loaded.statuses)
+                               : std::vector<daemon::Takeover>();
+    for (const daemon::Takeover& takeover : takeovers) {
+        spdlog::info("* leader: {} is lost, {} has {}", takeover.lost, takeover.owner,
+                     takeover.volume.name());
+        volumes.push_back(takeover.volume);
+    }
+    if (const auto retired = daemon::retired_frontends(loaded.cluster);
+        volumes.empty() && !retired.empty()) {
+        spdlog::info("* leader: {} is gone", retired.front().name());
+        must(store::Change(loaded).erase(store::key_of(retired.front())).commit(*store_));
+        return true;
+    }
+    if (volumes.empty()) {
+        for (const daemon::Step& step : daemon::next_steps(loaded.cluster, loaded.statuses)) {
+            spdlog::info("* leader: {}", fmt::join(step.words, "; "));
+            volumes.push_back(step.volume);
+        }
+    }
+    if (volumes.empty())
+        volumes = frontends_.reinstated(loaded.cluster, loaded.statuses, now_);
+    if (!volumes.empty())
+        record(loaded, volumes);
+    return !volumes.empty();
+}
+
+std::set<std::string> Cluster::write(Node& node) {
+    const plan::KernelState& kernel = node.machine.kernel;
+    std::set<std::string> acknowledged;
+    if (node.is_paused)
+        return acknowledged;
+    for (const auto& [id, port] : kernel.ports) {
+        for (const std::string& nqn : port.subsystems) {
+            const plan::NvmetSubsystem& subsystem = kernel.subsystems.at(nqn);
+            if (port.inaccessible || !subsystem.allowed_hosts.contains(kHostNqn))
+                continue;
+            for (const auto& [nsid, exported] : subsystem.namespaces) {
+                if (DataPath(network).write(node.machine, exported.device_uuid))
+                    acknowledged.insert(exported.uuid);
+            }
+        }
+    }
+    DataPath(network).probe_members(node.machine);
+    return acknowledged;
+}
+
+/// The pause of members with errors is by the calendar, which is the real one: so they are dated
+/// back.
+void Cluster::let_time_pass() {
+    now_ += std::chrono::hours(1);
+    const store::Loaded loaded = store::load(*store_).value();
+    for (auto [name, volume] : loaded.cluster.volumes) {
+        bool has_changed = false;
+        for (v1::Leg& leg : *volume.mutable_legs()) {
+            for (v1::LogicalDisk& member : *leg.mutable_members()) {
+                if (member.fault_reason() != v1::LogicalDisk::ERRORS ||
+                    member.sync_since_unix_s() == 0)
+                    continue;
+                member.set_sync_since_unix_s(0);
+                has_changed = true;
+            }
+        }
+        if (has_changed)
+            record(loaded, {volume});
+    }
+}
+
+}  // namespace dnvme::lives

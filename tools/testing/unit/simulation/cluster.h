@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ha/frontend_choice.h"
+#include "machine.h"
+#include "operations/runner.h"
+#include "store/forwarding.h"
+
+namespace dnvme::lives {
+
+/// A machine with the agent and the operations of its daemon.
+class Node final : private store::ForwardingStore {
+  public:
+    Node(std::string name, Machine& machine, store::Store& store, daemon::Clock clock);
+
+    /// A new daemon, if there is none.
+    void start();
+    /// Its daemon is gone, and with it the requests that it has waited with.
+    void kill();
+    void lose_power();
+    /// Whether there is a daemon that reaches the store.
+    [[nodiscard]] bool is_online() const { return agent_ != nullptr && reaches_store; }
+    /// Whether it can be made to do something now.
+    [[nodiscard]] bool is_free() const { return is_online() && !is_busy; }
+
+    /// These three need is_free(). The daemon dies in them after steps_to_live, if that is set.
+    daemon::Outcome reconcile();
+    Status ask(const daemon::Planner& planner);
+    /// At requests that wait for other nodes. @p late: for the last time.
+    void look_at_requests(bool late);
+    /// What its daemon would show. Needs is_free(), too.
+    daemon::Observation observe() { return agent_->observe().value(); }
+
+    const std::string name;
+    Machine& machine;
+    bool reaches_store = true;
+    bool is_paused = false;  ///< no I/O begins there
+    bool is_busy = false;    ///< its daemon is between two steps
+    std::optional<int> steps_to_live;
+    std::function<void()> between_steps;
+    v1::NodeStatus status;  ///< what its daemon has said last
+
+  private:
+    Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
+                                  const std::vector<store::Write>& writes) override;
+    Status step();
+    std::optional<plan::ActivationAnswer> answer(const plan::ActivationCommand& command);
+    void work(const std::function<void()>& what);
+
+    const daemon::Clock clock_;
+    std::unique_ptr<daemon::Agent> agent_;
+    std::unique_ptr<daemon::Operations> operations_;
+    std::vector<daemon::Pending> pending_;
+};
+
+/// Four nodes with two disks each, a host, and their store; all in one thread, so that whatever
+/// happens can happen again. Agents, operations and what the leader decides are those of dnvmed.
+class Cluster {
+  public:
+    Cluster(Protections protections, bool takes_heads);
+
+    store::Store& store() { return *store_; }
+    [[nodiscard]] model::Cluster records() const;
+    /// The store hears who is online, and what they say.
+    void tell_statuses();
+    /// One decision of the leader, if there is any to make. Returns whether there was.
+    bool lead();
+    /// Through every frontend that hosts reach on @p node. Returns the uuids of the namespaces that
+    /// have acknowledged it.
+    std::set<std::string> write(Node& node);
+    /// More than any daemon waits for anything.
+    void let_time_pass();
+
+    Network network;
+    std::map<std::string, Node> nodes;  ///< by name
+
+  private:
+    void add_node(int number);
+    void record(const store::Loaded& loaded, const std::vector<v1::Volume>& volumes);
+
+    std::unique_ptr<store::Store> store_;
+    std::chrono::steady_clock::time_point now_;
+    daemon::FrontendChoice frontends_;
+};
+
+}  // namespace dnvme::lives

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "data_path.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <linux/dm-dnvme.h>
+#include <linux/nvme-mpath-ext.h>
+
+#include "base/words.h"
+#include "model/names.h"
+#include "model/redundancy.h"
+#include "plan/state/references.h"
+#include "sys/dm/dm_refs.h"
+
+namespace dnvme::lives {
+namespace {
+
+using model::DmKind;
+
+std::string id_of(const plan::DmDevice& device) {
+    return model::parse_dm_uuid(device.uuid)->uuid;
+}
+
+v1::Redundancy redundancy_of(const plan::DmDevice& array) {
+    const std::string& params = array.table[0].params;
+    if (params.starts_with("raid1 "))
+        return v1::REDUNDANCY_RAID1;
+    if (params.starts_with("raid10 "))
+        return v1::REDUNDANCY_RAID10;
+    return params.starts_with("raid5") ? v1::REDUNDANCY_RAID5 : v1::REDUNDANCY_RAID6;
+}
+
+bool has_option(const plan::DmDevice& gate, const std::string& option) {
+    const std::vector<std::string> words = split_words(gate.table[0].params);
+    return std::ranges::find(words, option) != words.end();
+}
+
+}  // namespace
+
+DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
+    plan::DmDevice& device = machine.kernel.dm.at(uuid);
+    if (device.leg == DNVME_STATE_DEAD)
+        return Fate::fails;
+    switch (model::parse_dm_uuid(uuid)->kind) {
+        case DmKind::frontend:
+            return machine.is_fenced(uuid) || plan::dm_devices_below(device).empty()
+                       ? Fate::waits
+                       : send_below(machine, device);
+        case DmKind::gate:
+            return machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos
+                       ? Fate::fails
+                       : send_below(machine, device);
+        case DmKind::ld:
+            return to_disk(machine, device);
+        case DmKind::rmeta:
+        case DmKind::rdata:
+            return through_member_gate(machine, device);
+        case DmKind::raid:
+            return through_array(machine, device);
+        case DmKind::thin:
+            return through_thin(machine, device);
+        case DmKind::leg:
+            return through_lease(machine, device);
+        default:
+            return send_below(machine, device);
+    }
+}
+
+DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& device) {
+    Fate fate = Fate::done;
+    for (const std::string& below : plan::dm_devices_below(device))
+        fate = std::max(fate, send(machine, below));
+    for (const std::string& member : plan::logical_disks_below(device))
+        fate = std::max(fate, to_remote(machine, member));
+    for (const std::string& member : plan::heads_below(device))
+        fate = std::max(fate, through_head(machine, member));
+    return fate;
+}
+
+DataPath::Fate DataPath::to_disk(Machine& machine, const plan::DmDevice& slice) {
+    if (machine.drives.size_of(sys::references_in(slice.table[0].params).at(0)) == 0)
+        return Fate::fails;
+    took_.insert(id_of(slice));
+    return Fate::done;
+}
+
+DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) {
+    const auto connection = machine.kernel.connections.find(model::logical_disk_nqn(member));
+    if (connection == machine.kernel.connections.end())
+        return Fate::fails;
+    const auto [other, exported] = machine.other_end(connection->second);
+    if (other == nullptr)
+        return Fate::fails;
+    if (is_of_host_)
+        other->late_writes.try_emplace(connection->first, sent_);
+    return enter(*other, exported->device_uuid);
+}
+
+bool DataPath::is_acknowledged(Machine& machine, const plan::Connection& path,
+                               Machine::Choice& choice) {
+    Machine* other = machine.other_end(path).first;
+    const auto answer = other == nullptr ? std::nullopt
+                                         : other->answer({.action = NVME_MPATH_EXT_ACTIVATE,
+                                                          .flags = 0,
+                                                          .epoch = choice.epoch,
+                                                          .nsid = model::exported_nsid,
+                                                          .subsystem_nqn = path.nqn,
+                                                          .host_nqn = path.host_nqn});
+    if (answer)
+        choice.epoch = std::max(choice.epoch, answer->epoch);
+    return answer && answer->status == 0;
+}
+
+/// Its active path first, then all are asked, whatever their priorities. It fails what none takes.
+DataPath::Fate DataPath::through_head(Machine& machine, const std::string& member) {
+    const std::string name = model::leg_head_dir(member);
+    Machine::Choice& choice = machine.choices[name];
+    for (const bool asks : {false, true}) {
+        for (const auto& [node, path] : machine.kernel.heads.at(name).paths) {
+            const plan::Connection* way = sys::SimHeads(machine.kernel).connection_at(path.device);
+            if (!path.enabled || way == nullptr ||
+                !(asks ? is_acknowledged(machine, *way, choice) : path.device == choice.active))
+                continue;
+            choice.active = path.device;
+            if (const Fate fate = to_remote(machine, *model::uuid_in_nqn(way->nqn));
+                fate != Fate::fails)
+                return fate;
+        }
+        choice.active.clear();
+    }
+    return Fate::fails;
+}
+
+DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
+    const Fate fate = send(machine, exported);
+    if (fate == Fate::waits && !machine.is_fenced(exported))
+        machine.waited_for.insert(exported);
+    else if (fate == Fate::done)
+        machine.waited_for.erase(exported);
+    return fate;
+}
+
+DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
+    if (gate.leg == DNVME_STATE_HELD)
+        return Fate::waits;
+    const Sender sender{.epoch = std::stoull(gate.table[0].params), .boots = machine.boots};
+    const Write above = std::exchange(sent_, {id_of(gate), sender});
+    const Fate fate = send_below(machine, gate);
+    if (fate == Fate::done && is_of_host_)
+        network_.ledger.land(sent_.member, sent_.sender);
+    sent_ = above;
+    if (fate != Fate::fails || !network_.protections.holds ||
+        !has_option(gate, DNVME_OPT_HOLD_ON_ERROR))
+        return fate;
+    gate.leg = DNVME_STATE_HELD;
+    return Fate::waits;
+}
+
+/// It fails whoever answers with an error, but never more than it can do without.
+DataPath::Fate DataPath::through_array(Machine& machine, plan::DmDevice& array) {
+    const std::vector<std::string> members = members_of(array);
+    std::string letters = array.raid->letters;
+    std::vector<bool> sound;
+    bool waits = false;
+    for (std::size_t i = 0; i < members.size(); i++) {
+        Fate fate = Fate::done;
+        for (const DmKind kind : {DmKind::rmeta, DmKind::rdata}) {
+            const std::string gate = model::dm_uuid(kind, members[i]);
+            if (letters[i] != kFailed && !members[i].empty() && machine.kernel.dm.contains(gate))
+                fate = std::max(fate, send(machine, gate));
+        }
+        waits |= fate == Fate::waits;
+        if (fate == Fate::fails) {
+            letters[i] = kFailed;
+            took_.erase(members[i]);
+        }
+        if (letters[i] == kRebuilds)
+            rebuilt_.insert(members[i]);
+        sound.push_back(letters[i] == kInSync);
+    }
+    const bool survives = model::survives(redundancy_of(array), sound);
+    if (survives)
+        array.raid = {.letters = letters, .idle = letters.find(kRebuilds) == std::string::npos};
+    if (waits)
+        return Fate::waits;
+    return survives ? Fate::done : Fate::fails;
+}
+
+DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& thin) {
+    took_.clear();
+    rebuilt_.clear();
+    const Fate fate = send_below(machine, thin);
+    if (!is_of_host_)
+        return fate;
+    const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, id_of(thin)));
+    may_fail_ |= fate == Fate::fails &&
+                 model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
+    Ledger::Members read = took_;
+    std::erase_if(read, [&](const std::string& member) { return rebuilt_.contains(member); });
+    network_.ledger.read(id_of(thin), read);
+    if (fate == Fate::done)
+        done_[id_of(thin)] = took_;
+    return fate;
+}
+
+bool DataPath::are_probes_answered(Machine& machine, const plan::DmDevice& gate) {
+    bool all = true;
+    for (const std::string& below : plan::dm_devices_below(gate)) {
+        if (model::is_kind(below, {DmKind::rdata}))
+            all &= DataPath(network_).touch(machine, below);
+    }
+    return all || !network_.protections.leases;
+}
+
+/// It runs out as soon as a member does not answer.
+DataPath::Fate DataPath::through_lease(Machine& machine, plan::DmDevice& gate) {
+    gate.leg = are_probes_answered(machine, gate) ? DNVME_STATE_LIVE : DNVME_STATE_EXPIRED;
+    return gate.leg == DNVME_STATE_LIVE ? send(machine, model::dm_uuid(DmKind::thin, id_of(gate)))
+                                        : Fate::waits;
+}
+
+/// Each waits until it would do harm. One to a leg that is a volume may be stopped further down.
+void DataPath::land_late_writes(Machine& machine) {
+    for (const auto& [nqn, write] : machine.late_writes) {
+        const auto subsystem = machine.kernel.subsystems.find(nqn);
+        if (subsystem == machine.kernel.subsystems.end() ||
+            !network_.ledger.is_past(write.member, write.sender))
+            continue;
+        for (const auto& [nsid, exported] : subsystem->second.namespaces) {
+            if (DataPath(network_).touch(machine, exported.device_uuid))
+                network_.ledger.land(write.member, write.sender);
+        }
+    }
+}
+
+/// Each leg acknowledges its part.
+bool DataPath::write(Machine& machine, const std::string& frontend) {
+    is_of_host_ = true;
+    const Fate fate = enter(machine, frontend);
+    for (const auto& [leg, members] : done_)
+        network_.ledger.acknowledge(leg, members);
+    for (const auto& [address, other] : network_.machines)
+        land_late_writes(*other);
+    if (fate == Fate::fails && !may_fail_)
+        network_.ledger.note("L7: a host gets an error from " + frontend);
+    return fate == Fate::done;
+}
+
+bool DataPath::touch(Machine& machine, const std::string& uuid) {
+    return send(machine, uuid) == Fate::done;
+}
+
+void DataPath::format(Machine& machine, const std::string& pool) {
+    send(machine, pool);
+    network_.ledger.format(model::parse_dm_uuid(pool)->uuid, took_);
+}
+
+void DataPath::probe_members(Machine& machine) {
+    for (const auto& [uuid, device] : machine.kernel.dm) {
+        if (model::is_kind(uuid, {DmKind::leg}) && device.leg != DNVME_STATE_DEAD)
+            are_probes_answered(machine, device);
+    }
+}
+
+void DataPath::renew_leases(Machine& machine) {
+    for (auto& [uuid, device] : machine.kernel.dm) {
+        if (device.leg == DNVME_STATE_EXPIRED && are_probes_answered(machine, device))
+            device.leg = DNVME_STATE_LIVE;
+    }
+}
+
+void DataPath::finish_rebuilds(Machine& machine) {
+    for (auto& [uuid, device] : machine.kernel.dm) {
+        if (!device.raid || device.raid->idle || !touch(machine, uuid))
+            continue;
+        const std::vector<std::string> members = members_of(device);
+        std::string& letters = device.raid->letters;
+        const std::string& source = members.at(letters.find(kInSync));
+        for (std::size_t i = 0; i < members.size(); i++) {
+            if (letters[i] != kRebuilds)
+                continue;
+            network_.ledger.copy(source, members[i]);
+            letters[i] = kInSync;
+        }
+        device.raid->idle = true;
+    }
+}
+
+}  // namespace dnvme::lives

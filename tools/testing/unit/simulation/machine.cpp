@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "machine.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+#include "data_path.h"
+#include "model/names.h"
+#include "plan/state/references.h"
+#include "sim/sim_rules.h"
+#include "sys/dm/dm_refs.h"
+#include "sys/os/kernel_error.h"
+
+namespace dnvme::lives {
+namespace {
+
+using model::DmKind;
+
+/// The device whose I/O a step waits for; empty if there is none.
+std::string drained_by(const plan::Action& action) {
+    if (const auto* reload = std::get_if<plan::ReloadDm>(&action))
+        return reload->device.uuid;
+    const auto* remove = std::get_if<plan::RemoveDm>(&action);
+    return remove != nullptr ? remove->uuid : "";
+}
+
+/// The devices that a step reads or writes, and fails without.
+std::set<std::string> used_by(const plan::Action& action) {
+    const auto* create = std::get_if<plan::CreateDm>(&action);
+    if (create != nullptr &&
+        model::is_kind(create->device.uuid, {DmKind::raid, DmKind::pool, DmKind::thin}))
+        return plan::dm_devices_below(create->device);
+    if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
+        return {wipe->uuid};
+    if (const auto* resync = std::get_if<plan::ResyncDirty>(&action))
+        return {resync->rmeta_uuid};
+    return {};
+}
+
+}  // namespace
+
+/// By their data devices: an array may have none for metadata.
+std::vector<std::string> members_of(const plan::DmDevice& array) {
+    const std::vector<std::string> words = split_words(array.table.at(0).params);
+    std::vector<std::string> members;
+    for (std::size_t i = std::stoul(words.at(1)) + 4; i < words.size(); i += 2) {
+        const auto gates = sys::uuids_in(words[i], "dm");
+        members.push_back(gates.empty() ? "" : model::parse_dm_uuid(*gates.begin())->uuid);
+    }
+    return members;
+}
+
+const plan::NvmetSubsystem* Machine::subsystem_behind(const plan::Connection& connection) const {
+    const Machine& other = *network_.machines.at(connection.address);
+    const auto subsystem = other.kernel.subsystems.find(connection.nqn);
+    const auto listens = [&](const auto& entry) {
+        return entry.second.service == connection.service &&
+               entry.second.subsystems.contains(connection.nqn);
+    };
+    if (is_cut_off || other.is_cut_off || std::ranges::none_of(other.kernel.ports, listens))
+        return nullptr;
+    if (network_.protections.fences &&
+        !subsystem->second.allowed_hosts.contains(connection.host_nqn))
+        return nullptr;
+    return &subsystem->second;
+}
+
+std::pair<Machine*, const plan::NvmetNamespace*> Machine::other_end(
+    const plan::Connection& connection) const {
+    const plan::NvmetSubsystem* subsystem = subsystem_behind(connection);
+    if (subsystem == nullptr || subsystem->namespaces.empty())
+        return {};
+    return {network_.machines.at(connection.address).get(), &subsystem->namespaces.begin()->second};
+}
+
+/// One that is broken keeps its device.
+void Machine::look_at_connections() {
+    for (auto& [nqn, connection] : kernel.connections) {
+        connection.live = false;
+        (void)connect(connection);
+    }
+    for (auto& [name, head] : kernel.heads) {
+        for (auto& [node, path] : head.paths)
+            path.enabled = path.enabled && heads_.connection_at(path.device) != nullptr;
+        head.size_bytes = heads_.size_of(name);
+    }
+    std::erase_if(choices,
+                  [this](const auto& entry) { return !kernel.heads.contains(entry.first); });
+}
+
+Result<plan::KernelState> Machine::probe(const std::vector<sys::BlockDevice>& /*labelled*/) {
+    kernel.takes_heads = network_.takes_heads;
+    look_at_connections();
+    DataPath(network_).renew_leases(*this);
+    return kernel;
+}
+
+bool Machine::reaches_any(const std::vector<v1::Portal>& portals) {
+    return !is_cut_off && std::ranges::any_of(portals, [this](const v1::Portal& portal) {
+        const auto other = network_.machines.find(portal.address());
+        return other != network_.machines.end() && !other->second->is_cut_off;
+    });
+}
+
+void Machine::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
+    auto holders = plan::count_holders(kernel);
+    for (const std::string& uuid : uuids) {
+        if (state.dm.contains(uuid))
+            state.dm.at(uuid).opens = static_cast<std::int32_t>(holders[uuid]);
+    }
+}
+
+void Machine::ask_members(plan::KernelState& state) {
+    for (auto& [uuid, device] : state.dm) {
+        if (const auto there = kernel.dm.find(uuid); there != kernel.dm.end()) {
+            device.leg = there->second.leg;
+            device.raid = there->second.raid;
+            device.is_low = there->second.is_low;
+        }
+    }
+}
+
+bool Machine::holds_below(const std::string& uuid, bool in_other_volumes) const {
+    return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
+        if (!in_other_volumes && model::is_kind(below, {DmKind::frontend}))
+            return false;
+        const char state = kernel.dm.at(below).leg;
+        return state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED ||
+               holds_below(below, in_other_volumes);
+    });
+}
+
+Status Machine::connect(const plan::Connection& connection) {
+    const plan::NvmetSubsystem* subsystem = subsystem_behind(connection);
+    if (subsystem == nullptr)
+        return sys::refused(ECONNREFUSED, "connection to " + connection.nqn);
+    const auto& exported = subsystem->namespaces;
+    remotes_.offer(model::uuid_in_nqn(connection.nqn).value(),
+                   exported.empty() ? 0 : exported.begin()->second.size_bytes);
+    return {};
+}
+
+/// The daemon does not begin it while a gate below holds I/O of a host. In the volume itself its
+/// plan has to see to that: nobody decides about the members of what goes.
+Status Machine::end_export(const plan::RemoveNamespace& action) {
+    const std::string& uuid = action.device_uuid;
+    if (!waited_for.contains(uuid))
+        return {};
+    DataPath(network_).renew_leases(*this);
+    if (holds_below(uuid, false))
+        network_.ledger.note("an export cannot end for I/O that its volume holds, below " + uuid);
+    if (holds_below(uuid))
+        return fail(Code::unavailable, "it waits for I/O that a gate holds");
+    waited_for.erase(uuid);
+    return {};
+}
+
+/// Arrays and pools write their superblocks when they stop.
+Status Machine::do_io(const plan::Action& action) {
+    if (const auto* end = std::get_if<plan::RemoveNamespace>(&action))
+        return end_export(*end);
+    DataPath path(network_);
+    for (const std::string& uuid : used_by(action)) {
+        if (!path.touch(*this, uuid))
+            return sys::refused(EIO, uuid);
+    }
+    if (const std::string uuid = drained_by(action); !uuid.empty()) {
+        if (model::is_kind(uuid, {DmKind::raid, DmKind::pool}))
+            path.touch(*this, uuid);
+        path.renew_leases(*this);
+        if (holds_below(uuid))
+            return fail(Code::conflict, "it waits for I/O that a gate holds");
+    }
+    const auto* check = std::get_if<plan::HoldErrors>(&action);
+    const auto raid = check != nullptr ? kernel.dm.at(check->uuid).raid : std::nullopt;
+    return raid && raid->letters.find(kFailed) != std::string::npos ? sys::refused(EIO, check->uuid)
+                                                                    : Status();
+}
+
+Status Machine::run(const plan::Action& action) {
+    const std::map<std::string, std::int32_t> no_foreign_opens;
+    const auto* made = std::get_if<plan::Connect>(&action);
+    const Status possible =
+        before_step()
+            .and_then([&] { return made != nullptr ? connect(made->connection) : Status(); })
+            .and_then([&] {
+                return sys::check_action(
+                    {kernel, no_foreign_opens, drives, network_.thins, heads_, remotes_}, action);
+            })
+            .and_then([&] { return do_io(action); });
+    if (!possible)
+        return pass(possible.error(), plan::describe(action));
+    apply(action);
+    return {};
+}
+
+void Machine::apply(const plan::Action& action) {
+    const auto* create = std::get_if<plan::CreateDm>(&action);
+    const auto* reload = std::get_if<plan::ReloadDm>(&action);
+    if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
+        network_.ledger.wipe(model::parse_dm_uuid(wipe->uuid)->uuid);
+    if (const auto* thin = std::get_if<plan::CreateThin>(&action)) {
+        network_.thins[sys::pool_metadata(kernel, thin->pool_uuid)].insert(thin->thin_id);
+        DataPath(network_).format(*this, thin->pool_uuid);
+    }
+    if (const auto* cut = std::get_if<plan::UnlinkSubsystem>(&action);
+        cut != nullptr && network_.protections.fences)
+        late_writes.erase(cut->nqn);
+    gates_.forget(drained_by(action));
+    if (create != nullptr && model::is_kind(create->device.uuid, {DmKind::raid}))
+        load_array(create->device, nullptr);
+    else if (reload != nullptr && model::is_kind(reload->device.uuid, {DmKind::raid}))
+        load_array(reload->device, reload);
+    else
+        plan::apply_to(kernel, action);
+    look_at_connections();
+}
+
+/// Whom it had before it takes for what it did then.
+void Machine::load_array(const plan::DmDevice& array, const plan::ReloadDm* reload) {
+    const std::vector<std::string> members = members_of(array);
+    const plan::DmDevice before = reload != nullptr ? kernel.dm.at(array.uuid) : array;
+    const std::vector<std::string> had = members_of(before);
+    std::string letters(members.size(), kInSync);
+    for (std::size_t i = 0; i < members.size(); i++) {
+        const bool returns = reload != nullptr && reload->returning.contains(static_cast<int>(i));
+        if (returns)
+            network_.ledger.take_back(members[i]);
+        if (members[i].empty())
+            letters[i] = '-';
+        else if (returns ||
+                 array.table[0].params.find(fmt::format(" rebuild {} ", i)) != std::string::npos)
+            letters[i] = kRebuilds;
+        else if (reload != nullptr && had[i] == members[i])
+            letters[i] = before.raid->letters[i];
+    }
+    plan::apply_to(kernel, plan::CreateDm{array});
+    kernel.dm.at(array.uuid).raid = {.letters = letters,
+                                     .idle = letters.find(kRebuilds) == std::string::npos};
+}
+
+std::vector<sys::FenceResult> Machine::fence_all(const std::vector<plan::Fence>& fences) {
+    std::vector<sys::FenceResult> results;
+    for (const plan::Fence& fence : fences) {
+        const Status alive = before_step();
+        DataPath(network_).renew_leases(*this);
+        gates_.leave_in_flight(fence.uuid,
+                               kernel.dm.contains(fence.uuid) && holds_below(fence.uuid) ? 1 : 0);
+        results.push_back(alive ? sys::fence_all(gates_, {fence})[0] : pass(alive.error()));
+        if (results.back())
+            waited_for.erase(fence.uuid);
+    }
+    return results;
+}
+
+bool Machine::is_fenced(const std::string& uuid) {
+    return gates_.status(uuid).value().state == DNVME_STATE_FENCED;
+}
+
+void Machine::lose_power() {
+    boots++;
+    kernel = {};
+    choices.clear();
+    waited_for.clear();
+    late_writes.clear();
+    gates_.forget_all();
+}
+
+void Machine::fill_pools() {
+    for (auto& [uuid, device] : kernel.dm) {
+        if (model::is_kind(uuid, {DmKind::pool}))
+            device.is_low = split_words(device.table[0].params).at(3) != "0";
+    }
+}
+
+}  // namespace dnvme::lives

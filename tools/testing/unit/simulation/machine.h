@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "ledger.h"
+#include "plan/policy/activation.h"
+#include "sim/sim.h"
+
+namespace dnvme::lives {
+
+class Machine;
+
+/// What can be switched off, to see that a life would notice.
+struct Protections {
+    bool fences = true;     ///< else whoever was let in once stays so, with its late writes
+    bool boot_ids = true;   ///< else a kernel passes for the one before it
+    bool holds = true;      ///< else gates pass errors on
+    bool leases = true;     ///< else none ever runs out
+    bool takeovers = true;  ///< else the leader replaces no owner
+};
+
+/// The machines, and what they have in common.
+struct Network {
+    std::map<std::string, std::unique_ptr<Machine>> machines;  ///< by address
+    sys::Simulator::Thins thins;
+    Ledger ledger;
+    Protections protections;
+    bool takes_heads = false;  ///< as plan::KernelState::takes_heads
+};
+
+/// Of a host, as it leaves the gate of a member.
+struct Write {
+    std::string member;
+    Sender sender;
+};
+
+/// What dm-raid says of a member.
+inline constexpr char kInSync = 'A';
+inline constexpr char kRebuilds = 'a';
+inline constexpr char kFailed = 'D';
+
+/// Uuids of the members of an array by position; "" for one that it does without.
+std::vector<std::string> members_of(const plan::DmDevice& array);
+
+/// A kernel in memory with the rules of sys::Simulator, and with I/O going on (data_path.h): a step
+/// that would wait for what a gate holds fails, as it does when the daemon has left it alone.
+class Machine final : public sys::Kernel {
+  public:
+    explicit Machine(Network& network) : network_(network) {}
+
+    sys::Disks& disks() override { return drives; }
+    sys::Heads& heads() override { return heads_; }
+    Result<plan::KernelState> probe(const std::vector<sys::BlockDevice>& labelled) override;
+    void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
+    void ask_members(plan::KernelState& state) override;
+    Result<plan::KernelState> probe_exports() override { return kernel; }
+    Result<plan::KernelState> probe_connections() override { return probe({}); }
+    bool reaches_any(const std::vector<v1::Portal>& portals) override;
+    Status run(const plan::Action& action) override;
+    std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
+    std::uint64_t ios_done(const std::string& /*dm_uuid*/) override { return 0; }
+    Result<sys::CommandDevice> open_commands() override { return fail(Code::unavailable, "none"); }
+
+    void lose_power();
+    [[nodiscard]] int boot_id() const { return network_.protections.boot_ids ? boots : 0; }
+    /// Of all thin pools that are to grow no more is free than their low-water mark.
+    void fill_pools();
+    [[nodiscard]] bool is_fenced(const std::string& uuid);
+    /// What @p connection of this machine leads to, and on which machine; null if it is not let in.
+    [[nodiscard]] std::pair<Machine*, const plan::NvmetNamespace*> other_end(
+        const plan::Connection& connection) const;
+
+    plan::KernelState kernel;  ///< with the states of gates and arrays
+    sys::SimDisks drives{kernel};
+    std::set<std::string> waited_for;  ///< exported devices with I/O of a host below
+    /// By NQN: a copy of the first write that came to an export. It may land at any time until the
+    /// connections there are cut, whatever has become of its sender.
+    std::map<std::string, Write> late_writes;
+    int boots = 0;
+    bool is_cut_off = false;  ///< from all other machines
+    /// Before each step; if it fails, the step is not taken.
+    std::function<Status()> before_step;
+    /// What its daemon says to a head; nothing if it is not at hand.
+    std::function<std::optional<plan::ActivationAnswer>(const plan::ActivationCommand&)> answer;
+    /// What a head over a leg remembers.
+    struct Choice {
+        std::string active;  ///< device of the path; empty: none
+        std::uint64_t epoch = 0;
+    };
+    std::map<std::string, Choice> choices;  ///< by directory
+
+  private:
+    void look_at_connections();
+    /// Null if it is not reached, or does not let this one in.
+    [[nodiscard]] const plan::NvmetSubsystem* subsystem_behind(
+        const plan::Connection& connection) const;
+    Status connect(const plan::Connection& connection);
+    Status do_io(const plan::Action& action);
+    Status end_export(const plan::RemoveNamespace& action);
+    [[nodiscard]] bool holds_below(const std::string& uuid, bool in_other_volumes = true) const;
+    void apply(const plan::Action& action);
+    void load_array(const plan::DmDevice& array, const plan::ReloadDm* reload);
+
+    Network& network_;
+    sys::SimGates gates_{kernel};
+    sys::SimHeads heads_{kernel};
+    sys::SimRemotes remotes_{kernel};
+};
+
+}  // namespace dnvme::lives

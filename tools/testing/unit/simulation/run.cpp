@@ -1,0 +1,435 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "run.h"
+
+#include <sstream>
+
+#include <fmt/format.h>
+#include <spdlog/sinks/ostream_sink.h>
+#include <spdlog/spdlog.h>
+
+#include "chance.h"
+#include "cluster.h"
+#include "data_path.h"
+#include "health/node_status.h"
+#include "model/frontends.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
+#include "requests.h"
+
+namespace dnvme::lives {
+namespace {
+
+constexpr int kEvents = 150;
+constexpr int kMostRounds = 60;
+/// In which nothing is done, before that is believed: some things wait for two looks.
+constexpr int kQuietRounds = 3;
+
+/// Whether a controller that may own it is elsewhere.
+bool has_successor(const model::Topology& topology, const v1::Volume& volume,
+                   const std::string& lost) {
+    for (std::uint32_t number = 0; model::has_controller(volume, number); number++) {
+        const std::string node = topology.node_of(volume, number);
+        if (node != lost && !topology.is_evacuating(node) && !model::lacks_lease(volume))
+            return true;
+    }
+    return false;
+}
+
+/// With parity only all are.
+bool are_members_enough(const model::Topology& topology, const v1::Volume& volume,
+                        const v1::Leg& leg, const std::string& lost) {
+    std::vector<bool> left;
+    for (const v1::LogicalDisk& member : leg.members())
+        left.push_back(member.sync() == v1::LogicalDisk::IN_SYNC &&
+                       topology.node_of(member) != lost);
+    if (model::has_parity(volume.redundancy()) || !leg.formatted())
+        return std::ranges::count(left, false) == 0;
+    return model::has_raid(volume.redundancy()) ? model::survives(volume.redundancy(), left)
+                                                : left[0];
+}
+
+bool can_run_without(const model::Topology& topology, const v1::Volume& volume,
+                     const std::string& lost) {
+    const bool has_owner =
+        model::is_active_active(volume)
+            ? topology.node_of(volume) != lost && !topology.is_evacuating(topology.node_of(volume))
+            : topology.node_of(volume) != lost || has_successor(topology, volume, lost);
+    return has_owner && std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
+               const v1::Volume* below = topology.leg(leg.members(0));
+               return below != nullptr ? can_run_without(topology, *below, lost)
+                                       : are_members_enough(topology, volume, leg, lost);
+           });
+}
+
+/// Whether hosts are promised this volume without node @p lost.
+bool outlives(const model::Cluster& cluster, const v1::Volume& volume, const std::string& lost) {
+    return volume.leg_of().empty() && !volume.deleting() &&
+           !model::first_frontend(cluster, volume).hosts().empty() &&
+           can_run_without(model::Topology(cluster), volume, lost);
+}
+
+class Life {
+  public:
+    Life(Protections protections, unsigned seed)
+        : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
+          changes_controllers_(seed % 2 == 0),
+          changes_rates_(seed % 4 == 2) {}
+
+    Verdict live();
+
+  private:
+    using Event = void (Life::*)(Node& node);
+
+    void draw_events();
+    void happen();
+    void reconcile(Node& node);
+    void die(Node& node);
+    void ask(Node& node);
+    void look_at_requests(Node& node);
+    void write(Node& /*node*/);
+    void lead(Node& /*node*/) { cluster_.lead(); }
+    void rebuild(Node& node) { DataPath(cluster_.network).finish_rebuilds(node.machine); }
+    void fill(Node& node) { node.machine.fill_pools(); }
+    void let_time_pass(Node& /*node*/);
+    void lose_power(Node& node);
+    void cut_off(Node& node);
+    void cut_storage_links(Node& node);
+    void pause(Node& node);
+    void unplug(Node& node);
+    void mend(Node& node);
+    void mend_all(Node& /*node*/);
+    void settle_once(Node& /*node*/) { run_all(); }
+
+    void request(Node& node, const daemon::Planner& planner);
+    void request(const daemon::Planner& planner);
+    bool run_all();
+    void run_a_while();
+    bool run_long();
+    void settle();
+    void do_without(Node& lost);
+    void start_from_parity(const v1::Volume& volume, Node& owner);
+    void recover();
+    void expect_well(const v1::Volume& volume);
+    void delete_all();
+    Ledger& ledger() { return cluster_.network.ledger; }
+    bool goes_on() { return ledger().violations().empty(); }
+
+    Cluster cluster_;
+    const bool changes_controllers_;
+    const bool changes_rates_;
+    std::vector<Event> events_;
+    bool is_interrupted_ = false;  ///< something happens between two steps of a daemon
+    std::size_t writes_ = 0;
+};
+
+/// A life has much of some things and none of others: with all faults in all lives hardly any
+/// request would be granted.
+void Life::draw_events() {
+    const auto often = [&](std::size_t times, Event event) {
+        events_.insert(events_.end(), times, event);
+    };
+    often(30, &Life::reconcile);
+    often(10, &Life::write);
+    often(8, &Life::lead);
+    often(4 + below(16), &Life::ask);
+    often(1 + below(6), &Life::rebuild);
+    often(1 + below(6), &Life::let_time_pass);
+    often(2 + below(12), &Life::mend);
+    for (const Event event :
+         {&Life::die, &Life::look_at_requests, &Life::mend_all, &Life::settle_once})
+        often(below(6), event);
+    for (const Event event : {&Life::lose_power, &Life::cut_off, &Life::cut_storage_links,
+                              &Life::pause, &Life::unplug, &Life::fill})
+        often(one_in(3) ? 0 : below(4), event);
+}
+
+/// Owners get more of it than others.
+void Life::happen() {
+    const model::Cluster records = cluster_.records();
+    ledger().check(records);
+    const std::string node = records.volumes.empty() || one_in(2)
+                                 ? one_of(records.nodes).first
+                                 : model::Topology(records).node_of(one_of(records.volumes).second);
+    (this->*one_of(events_))(cluster_.nodes.at(node));
+}
+
+void Life::write(Node& /*node*/) {
+    for (auto& [name, node] : cluster_.nodes) {
+        const std::size_t acknowledged = cluster_.write(node).size();
+        if (acknowledged > 0)
+            spdlog::info("* {} acknowledges a write", name);
+        writes_ += acknowledged;
+    }
+}
+
+void Life::reconcile(Node& node) {
+    if (!node.is_free())
+        return;
+    spdlog::info("* {} runs", node.name);
+    node.reconcile();
+    spdlog::info("* {} has run", node.name);
+}
+
+void Life::die(Node& node) {
+    if (!node.is_free())
+        return;
+    node.steps_to_live = below(15);
+    reconcile(node);
+}
+
+void Life::request(Node& node, const daemon::Planner& planner) {
+    cluster_.tell_statuses();
+    const Status begun = node.ask(planner);
+    spdlog::info("* {} answers: {}", node.name, begun ? "begun" : begun.error().message());
+}
+
+void Life::ask(Node& node) {
+    if (node.is_free() && changes_rates_ && one_in(3))
+        request(node, set_rebuild_rate("v1"));
+    if (node.is_free())
+        request(node, any_request(cluster_.records(), changes_controllers_));
+}
+
+void Life::look_at_requests(Node& node) {
+    cluster_.tell_statuses();
+    if (node.is_free())
+        node.look_at_requests(one_in(3));
+}
+
+void Life::let_time_pass(Node& /*node*/) {
+    spdlog::info("* time passes");
+    cluster_.let_time_pass();
+}
+
+void Life::lose_power(Node& node) {
+    if (node.is_busy)
+        return;
+    spdlog::info("* {} loses its power", node.name);
+    node.lose_power();
+}
+
+void Life::cut_off(Node& node) {
+    spdlog::info("* {} is cut off", node.name);
+    node.machine.is_cut_off = true;
+    node.reaches_store = false;
+}
+
+void Life::cut_storage_links(Node& node) {
+    spdlog::info("* {} reaches only the store", node.name);
+    node.machine.is_cut_off = true;
+}
+
+/// When it goes on it has noticed nothing, and its hosts are faster than its daemon.
+void Life::pause(Node& node) {
+    if (node.is_busy)
+        return;
+    spdlog::info("* {} is paused", node.name);
+    node.machine.is_cut_off = node.is_paused = true;
+    node.reaches_store = false;
+    run_a_while();
+    mend(node);
+    write(node);
+}
+
+void Life::unplug(Node& node) {
+    const std::string path = fmt::format("/dev/sim{}", below(2));
+    spdlog::info("* {} loses {}", node.name, path);
+    node.machine.drives.unplug(path);
+}
+
+void Life::mend(Node& node) {
+    spdlog::info("* {} is well", node.name);
+    node.machine.is_cut_off = node.is_paused = false;
+    node.reaches_store = true;
+    for (const char* path : {"/dev/sim0", "/dev/sim1"})
+        node.machine.drives.plug(path);
+    node.start();
+}
+
+void Life::mend_all(Node& /*node*/) {
+    for (auto& [name, node] : cluster_.nodes)
+        mend(node);
+    run_a_while();
+}
+
+/// Returns whether anything was done.
+bool Life::run_all() {
+    bool any = cluster_.lead();
+    for (auto& [name, node] : cluster_.nodes) {
+        writes_ += cluster_.write(node).size();
+        rebuild(node);
+        if (!node.is_free())
+            continue;
+        spdlog::info("* {} runs", name);
+        any |= node.reconcile().done > 0;
+    }
+    ledger().check(cluster_.records());
+    return any;
+}
+
+void Life::run_a_while() {
+    for (std::uint32_t rounds = below(8); rounds > 0 && goes_on(); rounds--) {
+        cluster_.let_time_pass();
+        run_all();
+    }
+}
+
+/// Returns whether they have come to an end.
+bool Life::run_long() {
+    int quiet = 0;
+    for (int round = 0; round < kMostRounds && quiet < kQuietRounds && goes_on(); round++) {
+        cluster_.let_time_pass();
+        quiet = run_all() ? 0 : quiet + 1;
+    }
+    return quiet == kQuietRounds;
+}
+
+void Life::settle() {
+    if (!run_long())
+        ledger().note("the daemons never come to an end");
+}
+
+/// While all is well.
+void Life::request(const daemon::Planner& planner) {
+    request(one_of(cluster_.nodes).second, planner);
+    settle();
+}
+
+/// Whatever was in progress, the others have to serve what they can.
+void Life::do_without(Node& lost) {
+    spdlog::info("* no more faults, but that {} is lost", lost.name);
+    for (auto& [name, node] : cluster_.nodes) {
+        node.between_steps = nullptr;
+        mend(node);
+    }
+    if (one_in(2))
+        lose_power(lost);
+    else
+        cut_off(lost);
+    run_long();
+    std::set<std::string> served;
+    for (auto& [name, node] : cluster_.nodes)
+        served.merge(cluster_.write(node));
+    const model::Cluster records = cluster_.records();
+    for (const auto& [name, volume] : records.volumes) {
+        if (outlives(records, volume, lost.name) && !served.contains(model::namespace_of(volume)))
+            ledger().note(fmt::format("without {} nobody serves {}", lost.name, name));
+    }
+}
+
+/// As people are told to: where a part of it is built, its node has to be rebooted first.
+void Life::start_from_parity(const v1::Volume& volume, Node& owner) {
+    const v1::VolumeStatus* reported = daemon::find_volume(owner.status, volume.uuid());
+    if (reported == nullptr || reported->waits().empty())
+        return;
+    if (reported->built()) {
+        lose_power(owner);
+        mend(owner);
+        settle();
+    }
+    request(trust_parity(cluster_.records().volumes.at(volume.name())));
+}
+
+void Life::recover() {
+    spdlog::info("* no more faults");
+    for (auto& [name, node] : cluster_.nodes)
+        mend(node);
+    settle();
+    const model::Cluster records = cluster_.records();
+    for (const auto& [name, volume] : records.volumes) {
+        if (model::has_parity(volume.redundancy()) && !model::is_in_sync(volume))
+            start_from_parity(volume, cluster_.nodes.at(model::Topology(records).node_of(volume)));
+    }
+    for (const auto& [name, volume] : records.volumes) {
+        if (!model::is_part(volume) && volume.hosts().empty())
+            request(attach(name));
+    }
+    for (const auto& [name, volume] : cluster_.records().volumes)
+        expect_well(volume);
+}
+
+void Life::expect_well(const v1::Volume& volume) {
+    const auto expect = [&](bool holds, const std::string& otherwise) {
+        if (holds || !goes_on())
+            return;
+        spdlog::info("* its record: {}", volume.ShortDebugString());
+        ledger().note(fmt::format("in the end {} {}", volume.name(), otherwise));
+    };
+    const model::Cluster records = cluster_.records();
+    Node& owner = cluster_.nodes.at(model::Topology(records).node_of(volume));
+    const bool is_fenced_frontend =
+        volume.fenced() && model::Topology(records).is_evacuating(owner.name);
+    expect(!volume.deleting(), "is not gone");
+    expect(is_fenced_frontend || !volume.leg_of().empty() ||
+               cluster_.write(owner).contains(model::namespace_of(volume)),
+           "does not serve");
+    expect(model::is_in_sync(volume), "is not in sync");
+    expect(model::is_over(volume), "still changes its owner");
+    expect(is_fenced_frontend || !volume.has_growth(), "still grows");
+    for (const auto& [name, node] : cluster_.nodes) {
+        for (const v1::Failure& failure : node.status.failures())
+            expect(false, fmt::format("fails on {}: {}", name, failure.message()));
+    }
+}
+
+void Life::delete_all() {
+    for (const auto& [name, volume] : cluster_.records().volumes) {
+        if (model::is_part(volume))
+            continue;
+        request(one_of(cluster_.nodes).second, detach(name));
+        request(delete_volume(name));
+    }
+    for (const auto& [name, node] : cluster_.nodes) {
+        const plan::KernelState& left = node.machine.kernel;
+        if (!left.dm.empty() || !left.subsystems.empty() || !left.ports.empty() ||
+            !left.connections.empty() || !left.heads.empty() || !cluster_.records().volumes.empty())
+            return ledger().note("something is left on " + name + ", or in the store");
+    }
+}
+
+Verdict Life::live() {
+    draw_events();
+    request(create_volume("v1"));
+    request(attach("v1"));
+    if (writes_ == 0)
+        ledger().note("the first volume takes no write while all is well");
+    for (auto& [name, node] : cluster_.nodes) {
+        node.between_steps = [this, name = name] {
+            if (is_interrupted_ || !one_in(20))
+                return;
+            is_interrupted_ = true;
+            happen();
+            is_interrupted_ = false;
+            spdlog::info("* {} goes on", name);
+        };
+    }
+    writes_ = 0;
+    for (int i = 0; i < kEvents && goes_on(); i++)
+        happen();
+    const std::size_t writes = writes_;
+    if (goes_on())
+        do_without(one_of(cluster_.nodes).second);
+    if (goes_on())
+        recover();
+    if (goes_on())
+        delete_all();
+    return {.violations = ledger().violations(), .story = "", .writes = writes};
+}
+
+}  // namespace
+
+Verdict live(unsigned seed, Protections protections) {
+    std::ostringstream story;
+    const auto before = spdlog::default_logger();
+    spdlog::set_default_logger(std::make_shared<spdlog::logger>(
+        "story", std::make_shared<spdlog::sinks::ostream_sink_st>(story)));
+    spdlog::set_pattern("%L %v");
+    begin_with(seed);
+    Verdict verdict = Life(protections, seed).live();
+    spdlog::set_default_logger(before);
+    verdict.story = story.str();
+    return verdict;
+}
+
+}  // namespace dnvme::lives

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/commands/commands.h"
+
+#include <charconv>
+
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <fmt/format.h>
+
+#include "base/version.h"
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/cli/help.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+constexpr auto kProgramHelp =
+    R"(Global options may appear before or after the command.
+Run 'dnvmectl COMMAND --help' for the details of a command.
+
+A change is persistent once dnvmectl exits with 0. A failed change has no
+effect, unless the message says that dnvmed is retrying or that the result is
+unknown. Interrupting dnvmectl does not stop a change that has started. Commands
+that ask for confirmation need --yes if standard input is not a terminal.
+
+Sizes take the units K, M, G, T, P and E, which are powers of 1024: 10G, 10Gi
+and 10GiB are equal. Fractions such as 1.5T are allowed. Names have 1 to 63
+characters from a-z, 0-9, "-", "_" and ".", and start with a letter or a digit.
+
+Tables may change between versions. Scripts should use JSON output, which has
+the field names of the API and sizes in bytes.
+
+Examples:
+  dnvmectl node create n1 --portal 192.0.2.10
+  dnvmectl disk create /dev/disk/by-id/nvme-A --name d1
+  dnvmectl disk create /dev/disk/by-id/nvme-B --name d2
+  dnvmectl volume create v1 --size 100Gi
+  dnvmectl host create h1 --nqn $(ssh h1 cat /etc/nvme/hostnqn)
+  dnvmectl volume attach v1 h1
+
+Exit codes:
+  0  Success
+  1  Invalid request; retrying cannot help
+  2  The operation failed
+  3  The daemon is unreachable
+  4  Conflict with another change, or timeout; try again
+  5  'status --check' found a warning
+  6  'status --check' found an error, or a scrub with --wait found problems
+
+Environment:
+  DNVME_SOCKET  Default for --socket
+  NO_COLOR      Disables colours if it is set and not empty)";
+
+constexpr unsigned max_timeout_seconds = 86400;
+
+Result<OutputFormat> parse_format(const std::string& text) {
+    if (text == "table") {
+        return OutputFormat::table;
+    }
+    if (text == "json") {
+        return OutputFormat::json;
+    }
+    return fail(Code::invalid, fmt::format("'{}' is not a valid format: use table or json", text));
+}
+
+Result<std::optional<std::chrono::seconds>> parse_timeout(const std::string& text) {
+    const auto seconds = parse_number(text);
+    if (!seconds || *seconds == 0 || *seconds > max_timeout_seconds) {
+        return fail(Code::invalid, fmt::format("'{}' is not a valid timeout: use 1 to {} seconds",
+                                               text, max_timeout_seconds));
+    }
+    return std::chrono::seconds(*seconds);
+}
+
+void add_output_options(CLI::App& app, GlobalOptions& options) {
+    add_parsed(app, "-o,--output", options.output, "Output format: table or json (default: table)",
+               parse_format)
+        ->type_name("FORMAT");
+    app.add_flag("--no-headers", options.no_headers, "Omit the header line of tables");
+    app.add_flag("-q,--quiet", options.quiet, "Print only names in lists, and no success messages");
+    app.add_flag("-v,--verbose", options.verbose, "Print each step of a change on standard error");
+}
+
+void add_daemon_options(CLI::App& app, GlobalOptions& options) {
+    app.add_option("--socket", options.socket,
+                   fmt::format("Socket of dnvmed (default: {})", default_socket))
+        ->type_name("PATH")
+        ->envname("DNVME_SOCKET");
+    add_parsed(
+        app, "--timeout", options.timeout,
+        fmt::format("Time to wait for dnvmed, 1-86400 (default: {} for queries, {} for changes)",
+                    kAskTimeout.count(), kChangeTimeout.count()),
+        parse_timeout)
+        ->type_name("SECONDS");
+}
+
+void add_noun(CLI::App& app, const std::string& name, const std::string& description,
+              const std::string& example) {
+    app.add_subcommand(name, description)
+        ->require_subcommand(1)
+        ->footer(fmt::format("Example:\n  dnvmectl {} {}", name, example));
+}
+
+void add_verbs(CLI::App& app, CommandLine& line) {
+    add_node_create(*app.get_subcommand("node"), line);
+    add_disk_create(*app.get_subcommand("disk"), line);
+    add_volume_create(*app.get_subcommand("volume"), line);
+    add_host_create(*app.get_subcommand("host"), line);
+    add_list(app, line);
+    add_show(app, line);
+    add_node_set(*app.get_subcommand("node"), line);
+    add_node_maintenance(*app.get_subcommand("node"), line);
+    add_node_drain(*app.get_subcommand("node"), line);
+    add_node_rebalance(*app.get_subcommand("node"), line);
+    add_disk_set(*app.get_subcommand("disk"), line);
+    add_disk_replace(*app.get_subcommand("disk"), line);
+    add_volume_attach(*app.get_subcommand("volume"), line);
+    add_volume_detach(*app.get_subcommand("volume"), line);
+    add_volume_activate(*app.get_subcommand("volume"), line);
+    add_host_connect(*app.get_subcommand("host"), line);
+    add_volume_set(*app.get_subcommand("volume"), line);
+    add_volume_rename(*app.get_subcommand("volume"), line);
+    add_volume_resize(*app.get_subcommand("volume"), line);
+    add_volume_scrub(*app.get_subcommand("volume"), line);
+    add_volume_repair(*app.get_subcommand("volume"), line);
+    add_head_set(*app.get_subcommand("head"), line);
+    add_delete(app, line);
+    add_head_create(*app.get_subcommand("head"), line);
+    add_path_create(*app.get_subcommand("path"), line);
+    add_path_list(*app.get_subcommand("path"), line);
+    add_path_show(*app.get_subcommand("path"), line);
+    add_path_set(*app.get_subcommand("path"), line);
+    add_path_activate(*app.get_subcommand("path"), line);
+    add_path_delete(*app.get_subcommand("path"), line);
+    add_leg_activate(*app.get_subcommand("leg"), line);
+    add_failover_list(*app.get_subcommand("failover"), line);
+    add_failover_show(*app.get_subcommand("failover"), line);
+    add_job_list(*app.get_subcommand("job"), line);
+    add_cluster_show(*app.get_subcommand("cluster"), line);
+    add_cluster_backup(*app.get_subcommand("cluster"), line);
+    add_cluster_restore(*app.get_subcommand("cluster"), line);
+    add_cluster_migrate_store(*app.get_subcommand("cluster"), line);
+    add_status(app, line);
+    add_events(app, line);
+    add_metrics(app, line);
+    add_info(app, line);
+}
+
+}  // namespace
+
+void build(CLI::App& app, CommandLine& line) {
+    app.formatter(make_help_formatter());
+    app.require_subcommand(1);
+    app.fallthrough();  // inherited: global options may follow the verb
+    add_noun(app, "node", "Servers that run dnvmed", "list");
+    add_noun(app, "disk", "Physical disks that store volume data", "list");
+    add_noun(app, "volume", "Block devices exported to hosts over NVMe-oF",
+             "create v1 --size 100Gi");
+    add_noun(app, "host", "NVMe-oF initiators that use volumes", "connect --all");
+    add_noun(app, "head", "Multipath block devices (nvme-mpath-ext)", "list");
+    add_noun(app, "path", "Paths of heads", "list m1");
+    add_noun(app, "leg", "Legs of multi-active volumes", "activate v1/0");
+    add_noun(app, "failover", "History of failovers and switchovers", "show v1");
+    add_noun(app, "job", "Long-running background operations", "list");
+    add_noun(app, "cluster", "The cluster's store: backup, restore and migration",
+             "backup dnvme.backup");
+    add_verbs(app, line);
+    // Set these after adding the subcommands, which would otherwise inherit them.
+    app.footer(kProgramHelp);
+    app.set_version_flag("--version", fmt::format("dnvmectl {}", version()),
+                         "Print the version and exit");
+    add_output_options(app, line.options);
+    add_daemon_options(app, line.options);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/host/host_connect.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+using Run = Status (*)(Session&, Initiator&, const ConnectArguments&);
+
+void add(CLI::App& host, CommandLine& line, const char* name, const char* description,
+         const char* help, Run run) {
+    const auto arguments = std::make_shared<ConnectArguments>();
+    CLI::App* verb = add_verb(host, line, name, description, [arguments, run](Session& session) {
+        return run(session, *open_initiator(), *arguments);
+    });
+    verb->footer(help);
+    CLI::Option* volumes =
+        verb->add_option("VOLUME", arguments->volumes, "Names of volumes")->type_name("");
+    CLI::Option* all = verb->add_flag("--all", arguments->all, "Select all volumes of this host");
+    all->excludes(volumes);
+    verb->parse_complete_callback([volumes, all] {
+        if (volumes->count() + all->count() == 0) {
+            throw CLI::ValidationError(
+                "no volume specified: name one or more volumes, or use --all");
+        }
+    });
+    add_dry_run(*verb, arguments->dry_run);
+}
+
+constexpr auto kHostConnectHelp =
+    R"(Run this command as root on the host, with the nvme-tcp module loaded. The host
+is identified by /etc/nvme/hostnqn. On a host without dnvmed, forward a node's
+socket with ssh and use --socket.
+
+The command connects to every portal of every controller and keeps live
+connections. It removes dead connections to controllers that were moved or
+removed, except for a volume's last connection.
+
+The kernel detects an unresponsive target after 5 seconds and reconnects every 2
+seconds without limit. I/O waits until the volume is available.
+
+Example:
+  dnvmectl host connect --all)";
+
+constexpr auto kHostDisconnectHelp =
+    R"(Unmount the volumes first: the command does not check whether they are in use.
+For a volume that has been deleted, use 'nvme disconnect' instead.
+
+Example:
+  dnvmectl host disconnect v1)";
+
+}  // namespace
+
+void add_host_connect(CLI::App& host, CommandLine& line) {
+    add(host, line, "connect", "Connect this machine to volumes", kHostConnectHelp, connect_host);
+    add(host, line, "disconnect", "Disconnect this machine from volumes", kHostDisconnectHelp,
+        disconnect_host);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct HostCreateOptions {
+    std::string name;
+    std::string nqn;
+    bool dry_run = false;
+};
+
+Status create(Session& session, const HostCreateOptions& arguments) {
+    v1::CreateHostRequest request;
+    request.set_name(arguments.name);
+    request.set_nqn(arguments.nqn);
+    request.set_dry_run(arguments.dry_run);
+    return run_create(session, &Client::Stub::CreateHost, request, &v1::Event::host);
+}
+
+constexpr auto kHostCreateHelp =
+    R"(Example:
+  dnvmectl host create h1 --nqn $(ssh h1 cat /etc/nvme/hostnqn))";
+
+}  // namespace
+
+void add_host_create(CLI::App& host, CommandLine& line) {
+    const auto arguments = std::make_shared<HostCreateOptions>();
+    CLI::App* verb =
+        add_verb(host, line, "create", "Register a host by its NQN",
+                 [arguments](Session& session) { return create(session, *arguments); });
+    verb->footer(kHostCreateHelp);
+    add_name(*verb, arguments->name, "Name of the host");
+    verb->add_option("--nqn", arguments->nqn, "NQN of the host, from its /etc/nvme/hostnqn")
+        ->type_name("NQN")
+        ->required();
+    add_dry_run(*verb, arguments->dry_run);
+}
+
+}  // namespace dnvme::ctl

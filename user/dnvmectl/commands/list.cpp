@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/cli/nouns.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct ListOptions {
+    std::vector<std::string> names;
+    std::map<std::string, std::string> labels;
+};
+
+template <class Noun>
+Status list(Session& session, const ListOptions& arguments) {
+    v1::ListRequest request;
+    request.mutable_names()->Assign(arguments.names.begin(), arguments.names.end());
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
+    const auto answer = session.client.ask(Noun::list_rpc, request);
+    if (!answer) {
+        return tl::unexpected(answer.error());
+    }
+    session.formatter.list(*answer);
+    return {};
+}
+
+template <class Noun>
+void add_list_of(CLI::App& app, CommandLine& line, const char* help) {
+    const auto arguments = std::make_shared<ListOptions>();
+    CLI::App* verb =
+        add_verb(*app.get_subcommand(Noun::word), line, "list", fmt::format("List {}s", Noun::word),
+                 [arguments](Session& session) { return list<Noun>(session, *arguments); });
+    verb->footer(help);
+    verb->add_option("NAME", arguments->names, "Names to list (default: all)")->type_name("");
+    if (Noun::has_labels) {
+        add_labels(*verb, arguments->labels)
+            ->description("List only objects with this label; repeatable");
+    }
+}
+
+constexpr auto kNodeListHelp =
+    R"(A node is online while its daemon is registered in the store. An offline node
+may still be serving I/O. A line that starts with "!" describes a problem.
+
+Example:
+  dnvmectl node list --label site=a)";
+
+constexpr auto kDiskListHelp =
+    R"(A line that starts with "!" describes a problem.
+
+Example:
+  dnvmectl disk list)";
+
+constexpr auto kVolumeListHelp =
+    R"(A line that starts with "!" describes a problem. The health is one of:
+
+  ok        served with full redundancy
+  degraded  served with reduced redundancy
+  down      not served
+  unknown   a node of the volume is offline or has not reported its state
+  deleting  being deleted
+
+Examples:
+  dnvmectl volume list
+  dnvmectl -o json volume list --label app=db)";
+
+constexpr auto kHostListHelp =
+    R"(Example:
+  dnvmectl host list)";
+
+constexpr auto kHeadListHelp =
+    R"(Example:
+  dnvmectl head list)";
+
+}  // namespace
+
+void add_list(CLI::App& app, CommandLine& line) {
+    add_list_of<NodeNoun>(app, line, kNodeListHelp);
+    add_list_of<DiskNoun>(app, line, kDiskListHelp);
+    add_list_of<VolumeNoun>(app, line, kVolumeListHelp);
+    add_list_of<HostNoun>(app, line, kHostListHelp);
+    add_list_of<HeadNoun>(app, line, kHeadListHelp);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct SetLabelsOptions {
+    std::string name;
+    std::map<std::string, std::string> labels;
+    std::vector<std::string> remove;
+    bool dry_run = false;
+};
+
+Status set_disk_labels(Session& session, const SetLabelsOptions& arguments) {
+    v1::SetLabelsRequest request;
+    request.set_name(arguments.name);
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
+    request.mutable_remove()->Assign(arguments.remove.begin(), arguments.remove.end());
+    request.set_dry_run(arguments.dry_run);
+    return run_and_show(session, &Client::Stub::SetDisk, request,
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.changed(outcome.object.disk());
+                            return {};
+                        });
+}
+
+constexpr auto kDiskSetHelp =
+    R"(Labels affect only future placement. Existing members do not move.
+
+Example:
+  dnvmectl disk set d1 --label media=tlc --remove-label spare)";
+
+}  // namespace
+
+void add_disk_set(CLI::App& disk, CommandLine& line) {
+    const auto arguments = std::make_shared<SetLabelsOptions>();
+    CLI::App* verb =
+        add_verb(disk, line, "set", "Change the labels of a disk",
+                 [arguments](Session& session) { return set_disk_labels(session, *arguments); });
+    verb->footer(kDiskSetHelp);
+    add_name(*verb, arguments->name, "Name of the disk");
+    CLI::Option* set = add_labels(*verb, arguments->labels);
+    CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
+    require_any(*verb, {set, remove});
+    add_dry_run(*verb, arguments->dry_run);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/output/text.h"
+#include "dnvmectl/output/words.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+/// Fetches the host's record, which contains the NQN for the connect commands.
+Result<v1::HostView> find_host(Session& session, const std::string& name) {
+    v1::ListRequest request;
+    request.add_names(name);
+    auto hosts = session.client.ask(&Client::Stub::ListHosts, request);
+    if (!hosts) {
+        return pass(std::move(hosts.error()),
+                    "the volume was attached, but reading the host's record failed");
+    }
+    if (hosts->hosts().empty()) {
+        return fail(
+            Code::not_found,
+            fmt::format("the volume was attached, but host '{}' has since been deleted", name));
+    }
+    return hosts->hosts(0);
+}
+
+Status show_attached(Session& session, const Outcome& outcome, const std::string& name) {
+    // Notes go to standard error, because standard output may be piped to the host's shell.
+    for (const std::string& note : outcome.plan.notes()) {
+        if (!session.options.quiet) {
+            session.streams.err << printable(note) << '\n';
+        }
+    }
+    const auto host = find_host(session, name);
+    if (!host) {
+        return tl::unexpected(host.error());
+    }
+    session.formatter.attached({.volume = outcome.object.volume(), .host = *host});
+    return {};
+}
+
+Status attach(Session& session, const v1::AttachRequest& request) {
+    return run_and_show(session, &Client::Stub::AttachVolume, request, [&](const Outcome& outcome) {
+        return show_attached(session, outcome, request.host());
+    });
+}
+
+constexpr auto kVolumeAttachHelp =
+    R"(The command prints the 'nvme connect' commands that the host must run, one for
+each portal of each controller.
+
+For an active-active volume, state how the host retries a write on another
+controller. With "ask", the host first sends Set Namespace Active, as a head
+with activation nvme does, and the first copy of the write is fenced. With
+"at-once", the host retries immediately, as stock NVMe multipath does. The first
+copy can then overwrite newer data until its controller is fenced.
+
+Examples:
+  dnvmectl volume attach v1 h1
+  dnvmectl volume attach v1 h1 | ssh root@h1 sh -e)";
+
+}  // namespace
+
+void add_volume_attach(CLI::App& volume, CommandLine& line) {
+    const auto request = std::make_shared<v1::AttachRequest>();
+    CLI::App* verb = add_verb(volume, line, "attach", "Grant a host access to a volume",
+                              [request](Session& session) { return attach(session, *request); });
+    verb->footer(kVolumeAttachHelp);
+    add_attachment(*verb, *request);
+    add_taken(
+        *verb, "--retries", parse_retries,
+        [request](v1::Retries retries) { request->set_retries(retries); },
+        "How the host retries writes: ask or at-once; required for active-active volumes")
+        ->type_name("WORD");
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+Status detach(Session& session, const v1::AttachRequest& request) {
+    return run_and_show(session, &Client::Stub::DetachVolume, request,
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.detached(outcome.object.volume(), request.host());
+                            return {};
+                        });
+}
+
+constexpr auto kVolumeDetachHelp =
+    R"(Disconnect the host first. With --force, a connected host loses the block
+device; if one of its paths is down, it queues I/O until that path is
+disconnected. Other hosts keep their connections.
+
+Example:
+  dnvmectl volume detach v1 h1)";
+
+}  // namespace
+
+void add_volume_detach(CLI::App& volume, CommandLine& line) {
+    const auto request = std::make_shared<v1::AttachRequest>();
+    CLI::App* verb = add_verb(volume, line, "detach", "Revoke a host's access to a volume",
+                              [request](Session& session) { return detach(session, *request); });
+    verb->footer(kVolumeDetachHelp);
+    add_attachment(*verb, *request);
+    verb->add_flag_callback(
+        "--force", [request] { request->set_force(true); },
+        "Detach a connected host; its I/O fails");
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "base/size.h"
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct NewSize {
+    bool is_more = false;
+    std::uint64_t bytes = 0;
+};
+
+/// Parses an absolute size ("20G") or an increment ("+10G").
+Result<NewSize> parse_new_size(const std::string& text) {
+    const bool is_more = text.starts_with('+');
+    const auto bytes = parse_size(is_more ? text.substr(1) : text);
+    if (!bytes) {
+        return tl::unexpected(bytes.error());
+    }
+    if (*bytes == 0) {
+        return fail(
+            Code::invalid,
+            fmt::format("'{}' is zero: use a size such as 20G, or an increment such as +10G",
+                        text));
+    }
+    return NewSize{.is_more = is_more, .bytes = *bytes};
+}
+
+Status resize(Session& session, const v1::ResizeVolumeRequest& request) {
+    return run_and_show(session, &Client::Stub::ResizeVolume, request,
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.resized(outcome.object.volume());
+                            return {};
+                        });
+}
+
+constexpr auto kVolumeResizeHelp =
+    R"(All members must be in sync and all nodes of the volume online. Each member
+grows on its current disk. A volume cannot shrink, and a resize cannot be
+cancelled.
+
+Hosts see the new size without reconnecting. Grow the file system separately,
+for example with resize2fs.
+
+Examples:
+  dnvmectl volume resize v1 --size 200Gi
+  dnvmectl volume resize v1 --size +10G)";
+
+}  // namespace
+
+void add_volume_resize(CLI::App& volume, CommandLine& line) {
+    const auto request = std::make_shared<v1::ResizeVolumeRequest>();
+    CLI::App* verb = add_verb(volume, line, "resize", "Grow a volume online",
+                              [request](Session& session) { return resize(session, *request); });
+    verb->footer(kVolumeResizeHelp);
+    add_name(*verb, *request->mutable_name(), "Name of the volume");
+    const auto take = [request](const NewSize& size) {
+        size.is_more ? request->set_add_bytes(size.bytes) : request->set_size_bytes(size.bytes);
+    };
+    add_taken<std::string>(*verb, "--size", parse_new_size, take,
+                           "New size, such as 20G, or an increment, such as +10G; rounded up")
+        ->type_name("SIZE")
+        ->required();
+    add_dry_run(*verb, *request);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct VolumeSetOptions {
+    std::string name;
+    std::optional<std::string> preferred_site;  ///< empty: remove it
+    std::optional<std::uint32_t> standbys;
+    std::vector<std::string> standby_nodes;
+    std::optional<std::uint32_t> controllers;
+    std::uint64_t rebuild_bytes_per_s = 0;  ///< 0: not given
+    bool no_rebuild_rate = false;
+    std::map<std::string, std::string> labels;
+    std::vector<std::string> remove;
+    bool dry_run = false;
+};
+
+v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
+    v1::SetVolumeRequest request;
+    request.set_name(arguments.name);
+    if (arguments.preferred_site) {
+        request.set_preferred_site(*arguments.preferred_site);
+    }
+    if (arguments.standbys) {
+        request.set_standbys(*arguments.standbys);
+    }
+    if (arguments.controllers) {
+        request.set_controllers(*arguments.controllers);
+    }
+    if (arguments.rebuild_bytes_per_s != 0 || arguments.no_rebuild_rate) {
+        request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
+    }
+    request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
+                                            arguments.standby_nodes.end());
+    request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
+    request.mutable_remove()->Assign(arguments.remove.begin(), arguments.remove.end());
+    request.set_dry_run(arguments.dry_run);
+    return request;
+}
+
+Status set(Session& session, const v1::SetVolumeRequest& request) {
+    return run_and_show(session, &Client::Stub::SetVolume, request,
+                        [&](const Outcome& outcome) -> Status {
+                            session.formatter.changed(outcome.object.volume());
+                            return {};
+                        });
+}
+
+CLI::Option* add_standbys(CLI::App& verb, VolumeSetOptions& arguments) {
+    CLI::Option* standbys = add_taken(
+                                verb, "--standbys", parse_standbys,
+                                [&arguments](std::uint32_t count) { arguments.standbys = count; },
+                                "Number of standby controllers, 0-4")
+                                ->type_name("N");
+    add_standby_nodes(verb, arguments.standby_nodes,
+                      "Nodes for the added standbys (default: automatic)")
+        ->needs(standbys);
+    return standbys;
+}
+
+Result<std::uint32_t> parse_controllers(const std::string& text) {
+    return parse_number_as(text, "number of controllers", "2 to 16");
+}
+
+CLI::Option* add_controllers(CLI::App& verb, VolumeSetOptions& arguments) {
+    return add_taken(
+               verb, "--controllers", parse_controllers,
+               [&arguments](std::uint32_t count) { arguments.controllers = count; },
+               "Number of nodes that export a multi-active volume: 2-5, or 2-16 if it is "
+               "active-active")
+        ->type_name("N");
+}
+
+constexpr auto kVolumeSetHelp =
+    R"(Settings that you do not specify stay unchanged. The highest-numbered
+controllers are removed first, and the owner cannot be removed. Run 'dnvmectl
+host connect' on the hosts after changing controllers.
+
+Adding the first standby or removing the last one disconnects hosts once; their
+I/O waits until they reconnect. For a multi-active volume, --standbys applies to
+each leg, and the last standbys can be removed only while no host is attached.
+
+A preferred site must already contain a controller of the volume. The volume
+moves there after a minute.
+
+Changing the rebuild rate pauses I/O briefly. It turns the rest of a partial
+resynchronisation into a full one, and restarts the copy of a leg without
+redundancy.
+
+Examples:
+  dnvmectl volume set v1 --standbys 2
+  dnvmectl volume set v1 --preferred-site a --rebuild-rate 50M)";
+
+}  // namespace
+
+void add_volume_set(CLI::App& volume, CommandLine& line) {
+    const auto arguments = std::make_shared<VolumeSetOptions>();
+    CLI::App* verb =
+        add_verb(volume, line, "set", "Change controllers, labels, site or rebuild rate",
+                 [arguments](Session& session) { return set(session, make_request(*arguments)); });
+    verb->footer(kVolumeSetHelp);
+    add_name(*verb, arguments->name, "Name of the volume");
+    CLI::Option* standbys = add_standbys(*verb, *arguments);
+    CLI::Option* controllers = add_controllers(*verb, *arguments)->excludes(standbys);
+    CLI::Option* labels = add_labels(*verb, arguments->labels)
+                              ->description("Set a label, such as app=db; repeatable");
+    CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
+    CLI::Option* site = verb->add_option("--preferred-site", arguments->preferred_site,
+                                         "Prefer an owner on a node labelled site=SITE")
+                            ->type_name("SITE");
+    CLI::Option* none = verb->add_flag_callback(
+        "--no-preferred-site", [arguments] { arguments->preferred_site = ""; },
+        "Remove the preferred site");
+    none->excludes(site);
+    CLI::Option* rate = add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
+    CLI::Option* no_rate = verb->add_flag("--no-rebuild-rate", arguments->no_rebuild_rate,
+                                          "Remove the volume's rebuild limit");
+    no_rate->excludes(rate);
+    require_any(*verb, {standbys, controllers, labels, remove, site, none, rate, no_rate});
+    add_dry_run(*verb, arguments->dry_run);
+}
+
+}  // namespace dnvme::ctl

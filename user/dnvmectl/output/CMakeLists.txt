@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: Apache-2.0
+# Formats results as tables, JSON and metrics, and shows progress.
+find_package(CLI11 REQUIRED)
+find_package(nlohmann_json REQUIRED)
+pkg_check_modules(smartcols REQUIRED IMPORTED_TARGET smartcols)
+dnvme_add_pch(dnvmectl_pch DEPS dnvme_base dnvme_proto CLI11::CLI11
+    HEADERS <map> <memory> <string> <vector> <fmt/format.h> <fmt/ranges.h> <CLI/App.hpp>
+            <dnvme/v1/api.grpc.pb.h>)
+dnvme_add_component(ctl_output PCH dnvmectl_pch
+    USES client
+    LIBRARIES CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::smartcols)

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/output/connections.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+
+#include "dnvmectl/output/words.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+/// Compares IPv6 addresses by value, because the kernel does not normalise their text.
+bool same_address(const std::string& a, const std::string& b) {
+    in6_addr first{};
+    in6_addr second{};
+    return a == b ||
+           (inet_pton(AF_INET6, a.c_str(), &first) == 1 &&
+            inet_pton(AF_INET6, b.c_str(), &second) == 1 && IN6_ARE_ADDR_EQUAL(&first, &second));
+}
+
+Result<v1::HostView> host_of(const std::string& nqn, const v1::HostList& hosts) {
+    for (const v1::HostView& view : hosts.hosts()) {
+        if (view.host().nqn() == nqn) {
+            return view;
+        }
+    }
+    return fail(Code::not_found,
+                fmt::format("no host has the NQN of this machine, {}: register it with 'dnvmectl "
+                            "host create'",
+                            nqn));
+}
+
+Status check_attached(const v1::HostView& host, const std::vector<std::string>& names) {
+    for (const std::string& name : names) {
+        if (std::ranges::find(host.volumes(), name) == host.volumes().end()) {
+            return fail(
+                Code::precondition,
+                fmt::format(
+                    "volume '{}' is not attached to this host: run 'dnvmectl volume attach {} {}'",
+                    name, name, host.host().name()));
+        }
+    }
+    return {};
+}
+
+void add_connections(const v1::VolumeView& view, std::vector<Connection>& connections) {
+    for (const v1::ControllerView& controller : view.controllers()) {
+        for (const v1::Portal& portal : controller.portals()) {
+            connections.push_back({.volume = view.volume().name(),
+                                   .controller = controller.number(),
+                                   .address = portal.address(),
+                                   .port = portal.port(),
+                                   .subsystem_nqn = controller.subsystem_nqn()});
+        }
+    }
+}
+
+std::vector<Connection> connections_to(const v1::VolumeList& volumes,
+                                       const std::vector<std::string>& names) {
+    std::vector<Connection> connections;
+    for (const v1::VolumeView& view : volumes.volumes()) {
+        if (std::ranges::find(names, view.volume().name()) != names.end()) {
+            add_connections(view, connections);
+        }
+    }
+    return connections;
+}
+
+}  // namespace
+
+bool same_endpoint(const Connection& a, const Connection& b) {
+    return same_address(a.address, b.address) && a.port == b.port &&
+           a.subsystem_nqn == b.subsystem_nqn;
+}
+
+bool contains_endpoint(const std::vector<Connection>& connections, const Connection& wanted) {
+    return std::ranges::any_of(connections,
+                               [&](const Connection& c) { return same_endpoint(c, wanted); });
+}
+
+std::vector<Connection> obsolete_connections(const std::vector<Connection>& present,
+                                             const std::vector<Connection>& wanted) {
+    std::vector<Connection> others;
+    for (const Connection& old : present) {
+        // A controller keeps its port when it moves, so prefer a match with the same port.
+        const auto same = std::ranges::max_element(wanted, {}, [&](const Connection& way) {
+            return std::pair(way.subsystem_nqn == old.subsystem_nqn, way.port == old.port);
+        });
+        if (same != wanted.end() && same->subsystem_nqn == old.subsystem_nqn &&
+            !contains_endpoint(wanted, old)) {
+            others.push_back(old);
+            others.back().volume = same->volume;
+            others.back().controller = same->controller;
+        }
+    }
+    return others;
+}
+
+std::string to_string(const Connection& connection) {
+    v1::Portal portal;
+    portal.set_address(connection.address);
+    portal.set_port(connection.port);
+    return fmt::format("{}, controller {} of volume {}", to_string(portal), connection.controller,
+                       connection.volume);
+}
+
+Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
+                                               const v1::HostList& hosts,
+                                               const v1::VolumeList& volumes,
+                                               const std::vector<std::string>& names) {
+    const auto host = host_of(host_nqn, hosts);
+    if (!host) {
+        return pass(host.error());
+    }
+    if (auto attached = check_attached(*host, names); !attached) {
+        return pass(attached.error());
+    }
+    const std::vector<std::string> attached(host->volumes().begin(), host->volumes().end());
+    return connections_to(volumes, names.empty() ? attached : names);
+}
+
+Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
+                                                   const v1::HostList& hosts,
+                                                   const v1::VolumeList& volumes,
+                                                   const std::vector<std::string>& names,
+                                                   const std::vector<Connection>& present) {
+    for (const std::string& name : names) {
+        if (std::ranges::none_of(volumes.volumes(),
+                                 [&](const auto& view) { return view.volume().name() == name; })) {
+            return fail(Code::not_found,
+                        fmt::format("volume '{}' does not exist: if it was deleted, find its NQN "
+                                    "with 'nvme list-subsys' and run 'nvme disconnect -n NQN'",
+                                    name));
+        }
+    }
+    if (!names.empty()) {
+        return connections_to(volumes, names);
+    }
+    const auto host = host_of(host_nqn, hosts);
+    std::vector<std::string> all;
+    if (host) {
+        all.assign(host->volumes().begin(), host->volumes().end());
+    }
+    for (const v1::VolumeView& view : volumes.volumes()) {
+        const auto leads_there = [&](const v1::ControllerView& controller) {
+            return std::ranges::count(present, controller.subsystem_nqn(),
+                                      &Connection::subsystem_nqn) != 0;
+        };
+        if (std::ranges::any_of(view.controllers(), leads_there)) {
+            all.push_back(view.volume().name());
+        }
+    }
+    if (!host && all.empty()) {
+        return pass(host.error());
+    }
+    return connections_to(volumes, all);
+}
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "dnvme/v1/api.pb.h"
+
+namespace dnvme::ctl {
+
+/// Reconnect every two seconds and never give up, so that I/O waits until the volume is available
+/// again (invariant 7).
+inline constexpr int kReconnectSeconds = 2;
+inline constexpr int kLossSeconds = -1;
+
+/// An NVMe/TCP connection from a host to a controller of a volume.
+struct Connection {
+    std::string volume;
+    std::uint32_t controller = 0;
+    std::string address;
+    std::uint32_t port = 0;
+    std::string subsystem_nqn;
+    bool live = true;  ///< false while an existing connection is reconnecting
+};
+
+/// A connection and the result of an operation on it, such as "connected" or "not connected".
+struct ConnectionState {
+    Connection connection;
+    std::string state;
+};
+
+/// Whether both lead to the same controller over the same portal.
+bool same_endpoint(const Connection& a, const Connection& b);
+bool contains_endpoint(const std::vector<Connection>& connections, const Connection& wanted);
+
+/// Returns the connections in @p present that lead to a wanted subsystem but match no entry of @p
+/// wanted. Their controllers were moved or removed.
+std::vector<Connection> obsolete_connections(const std::vector<Connection>& present,
+                                             const std::vector<Connection>& wanted);
+
+/// "192.0.2.1:4420, controller 0 of volume v1".
+std::string to_string(const Connection& connection);
+
+/// Returns a connection for every portal of every controller of the volumes in @p names. An empty
+/// list selects all volumes attached to the host. Errors: not_found (no host has the NQN),
+/// precondition (a volume is not attached to the host).
+Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
+                                               const v1::HostList& hosts,
+                                               const v1::VolumeList& volumes,
+                                               const std::vector<std::string>& names);
+/// Like connections_of(), but also covers detached volumes that still have a connection in @p
+/// present. Errors: not_found (a volume does not exist, or the host is unknown and has no
+/// connection to any volume).
+Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
+                                                   const v1::HostList& hosts,
+                                                   const v1::VolumeList& volumes,
+                                                   const std::vector<std::string>& names,
+                                                   const std::vector<Connection>& present);
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <google/protobuf/message.h>
+#include <nlohmann/json.hpp>
+
+namespace dnvme::ctl {
+
+/// Converts a message to JSON, with the field names and order of the .proto file. Unlike protobuf's
+/// printer, it emits 64-bit integers as numbers and enums as the words used in tables. Unset fields
+/// that track presence (messages, oneof members, optional fields) are omitted.
+nlohmann::ordered_json to_json(const google::protobuf::Message& message);
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "client/client.h"
+
+namespace dnvme::ctl {
+
+using api::Client;
+using api::default_socket;
+using api::kAskTimeout;
+using api::kChangeTimeout;
+
+enum class OutputFormat { table, json };
+
+/// The global options.
+struct GlobalOptions {
+    std::string socket = default_socket;
+    OutputFormat output = OutputFormat::table;
+    bool no_headers = false;
+    bool quiet = false;
+    bool verbose = false;
+    /// How long to wait for the daemon; unset: kAskTimeout or kChangeTimeout.
+    std::optional<std::chrono::seconds> timeout = std::nullopt;
+};
+
+}  // namespace dnvme::ctl

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "dnvme/v1/api.pb.h"
+
+/// Conversions between API values and their text on the command line.
+namespace dnvme::ctl {
+
+/// "HEALTH_OK" of enum Health is "ok", "IN_SYNC" is "in-sync", unspecified is "unknown".
+std::string word(const google::protobuf::EnumValueDescriptor& value);
+std::string word(v1::Health health);
+/// Returns for example "raid5:3", or "none" or "raid1" if the member count is implied.
+std::string redundancy_word(const v1::Volume& volume);
+/// For a multi-active volume, returns the redundancy of its legs.
+std::string redundancy_word(const v1::VolumeView& view);
+std::string word(v1::Problem::Severity severity);
+std::string word(v1::Role role);
+std::string word(v1::Registration registration);
+std::string word(v1::LogicalDisk::Sync sync);
+std::string word(v1::Job::Kind kind);
+
+/// A requested redundancy, such as "raid5" or "raid5:4".
+struct RedundancySpec {
+    v1::Redundancy kind = v1::REDUNDANCY_UNSPECIFIED;
+    std::uint32_t members = 0;  ///< 0: the default for this kind
+};
+/// Errors: invalid (the message lists the choices).
+Result<RedundancySpec> parse_redundancy(const std::string& text);
+
+std::string word(v1::Activation activation);
+std::string word(v1::Policy policy);
+/// Errors: invalid (the message lists the choices).
+Result<v1::Activation> parse_activation(const std::string& text);
+Result<v1::Policy> parse_policy(const std::string& text);
+Result<v1::Mode> parse_mode(const std::string& text);
+Result<v1::Retries> parse_retries(const std::string& text);
+
+/// Parses "ADDR[:PORT]" or "[IPV6]:PORT". The default port is 4420. The daemon validates the
+/// address. Errors: invalid.
+Result<v1::Portal> parse_portal(const std::string& text);
+Result<std::vector<v1::Portal>> parse_portals(const std::vector<std::string>& texts);
+std::string to_string(const v1::Portal& portal);
+
+/// Parses "KEY=VALUE" labels. Errors: invalid (bad syntax or duplicate key).
+Result<std::map<std::string, std::string>> parse_labels(const std::vector<std::string>& texts);
+
+/// Returns the nvme-cli command that connects a host to @p subsystem_nqn through @p portal.
+std::string connect_command(const v1::Portal& portal, const std::string& subsystem_nqn,
+                            const std::string& host_nqn);
+
+/// Parses an unsigned decimal number.
+std::optional<std::uint32_t> parse_number(const std::string& text);
+
+}  // namespace dnvme::ctl

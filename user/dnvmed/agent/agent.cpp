@@ -1,0 +1,513 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/agent.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include "agent/agent_round.h"
+#include "agent/identity_check.h"
+#include "base/unix_time.h"
+#include "model/find_uuid.h"
+#include "model/names.h"
+#include "plan/state/portals.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+/// Poll intervals: while a decision about a member is pending, and while a member is missing.
+/// Kernel events wake the daemon earlier.
+constexpr std::chrono::milliseconds kPollSoon{2000};
+constexpr std::chrono::milliseconds kPollLater{60000};
+/// No event reports the end of an action that was left running, and a stuck thread does not resume
+/// its device.
+constexpr std::chrono::milliseconds kPollBusyPorts{10000};
+
+/// The state of a run is reused for this long. Changes without an event are unlikely in that time.
+constexpr std::chrono::seconds kStillTrue{1};
+
+/// The limit of consecutive runs. A connect, a step of an owner change or resize, or the growth of
+/// a full pool lets the next run make progress. One volume never needs more runs than this. Several
+/// volumes may; they continue after the queued requests.
+constexpr int kRuns = 8;
+
+plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) {
+    std::vector<v1::Path> paths;
+    for (const auto& [name, head] : cluster.heads) {
+        paths.insert(paths.end(), head.paths().begin(), head.paths().end());
+    }
+    auto devices = kernel.find(paths);
+    plan::PathDevices found;
+    auto next = devices.begin();
+    for (const auto& [name, head] : cluster.heads) {
+        for (const v1::Path& path : head.paths()) {
+            found[{head.uuid(), path.name()}] = std::move(*next++);
+        }
+    }
+    return found;
+}
+
+/// Whether a path was lost since @p before. Its device may have returned under the same name.
+bool has_lost_a_path(const plan::KernelState& before, sys::Heads& kernel) {
+    if (before.heads.empty()) {
+        return false;
+    }
+    auto now = kernel.status().value_or(std::map<std::string, sys::HeadStatus>());
+    for (const auto& [directory, head] : before.heads) {
+        for (const auto& [name, path] : head.paths) {
+            const std::string& state = now[directory].paths[name].state;
+            if (path.enabled && (state.empty() || state == "off" || state == "gone")) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/// Whether a head failed because its module is missing or does not support this kernel. The next
+/// run then works without heads.
+bool has_failed_a_head(const Outcome& outcome) {
+    return std::ranges::any_of(outcome.failed, [](const auto& entry) {
+        const std::string& owner = entry.first;
+        return owner == model::head_module ||
+               model::member_of_head(owner.substr(0, owner.find('/')));
+    });
+}
+
+Error busy_port_error(const std::string& node, const std::string& why) {
+    return {Code::precondition,
+            fmt::format("{}: stop that software, or run 'dnvmectl node set {} --move-busy-ports'",
+                        why, node),
+            EADDRINUSE};
+}
+
+/// A live connection to the former portal of a node is replaced when that node has closed it. No
+/// event reports this.
+bool has_outdated_connection(const plan::KernelState& desired, const plan::KernelState& actual) {
+    return std::ranges::any_of(desired.connections, [&](const auto& wanted) {
+        const auto there = actual.connections.find(wanted.first);
+        return there != actual.connections.end() && there->second != wanted.second;
+    });
+}
+
+void warn_ambiguous(const FoundDisks& found) {
+    for (const auto& [uuid, where] : found.ambiguous) {
+        spdlog::warn("disk label {} was found on {}: none of them is used", uuid, where);
+    }
+}
+
+}  // namespace
+
+Status Outcome::of(const std::vector<std::string>& owners) const {
+    if (broken) {
+        return pass(*broken);
+    }
+    for (const auto& owner : owners) {
+        if (const auto why = failed.find(owner); why != failed.end()) {
+            return pass(why->second);
+        }
+    }
+    return {};
+}
+
+Status Agent::run_steps(std::initializer_list<Step> steps, Round& round) {
+    for (const Step& step : steps) {
+        if (auto ran = (this->*step.run)(round); !ran) {
+            return pass(ran.error(), step.name);
+        }
+    }
+    return {};
+}
+
+Status Agent::work_out(Round& round) {
+    return run_steps({{"probe the kernel", &Agent::probe},
+                      {"no changes are made", &Agent::check_identity},
+                      {"evaluate member states", &Agent::decide},
+                      {"desire", &Agent::desire},
+                      {"plan", &Agent::make_plan},
+                      {"check the plan", &Agent::check}},
+                     round);
+}
+
+Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
+    auto round = std::make_shared<Round>();
+    round->progress = &progress;
+    round->recent = recent;
+    Status ran = run_steps({{"load the store", &Agent::load}}, *round);
+    if (ran && is_rehearsed(*round)) {
+        dry_run_->progress = &progress;
+        dry_run_->records = std::move(round->records);
+        round = std::move(dry_run_);
+    } else if (ran) {
+        ran = work_out(*round);
+    }
+    dry_run_.reset();
+    if (ran) {
+        ran = run_steps({{"apply the plan", &Agent::apply}, {"record", &Agent::record}}, *round);
+    }
+    if (!ran) {
+        spdlog::error("{}", ran.error().message());
+        round->outcome.broken = ran.error();
+    }
+    keep(*round);
+    return std::move(round->outcome);
+}
+
+/// Whether the plan of the last dry run is still valid, because only its request wrote to the
+/// store.
+bool Agent::is_rehearsed(const Round& round) const {
+    if (!round.recent.simulated_run || dry_run_ == nullptr) {
+        return false;
+    }
+    return std::ranges::all_of(
+        store::written_between(dry_run_->records, round.records), [&](const std::string& key) {
+            const auto now = round.records.revisions.find(key);
+            return now != round.records.revisions.end() && now->second == round.recent.written;
+        });
+}
+
+Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
+    if (recent.written) {
+        own_writes_.insert(*recent.written);
+    }
+    last_ = run_pipeline(progress, recent);
+    for (int run = 1; run < kRuns && last_.goes_on && !last_.has_served; ++run) {
+        const Outcome before = last_;  // the next run reads last_
+        last_ = run_pipeline(progress, {.follows = true});
+        last_.done += before.done;
+        last_.relevance = std::max(last_.relevance, before.relevance);
+    }
+    if (last_.goes_on) {
+        const auto soon = last_.has_served ? std::chrono::milliseconds(0) : kPollSoon;
+        last_.again = std::min(last_.again.value_or(soon), soon);
+    }
+    if (listener_) {
+        listener_(last_);
+    }
+    return last_;
+}
+
+Result<DryRun> Agent::simulate(store::Loaded records) {
+    // `node create` in the wrong store would make the devices look like leftovers.
+    if (last_.is_misidentified) {
+        return pass(*last_.broken);
+    }
+    dry_run_ = std::make_shared<Round>();
+    dry_run_->records = std::move(records);
+    if (auto ran = work_out(*dry_run_); !ran) {
+        dry_run_.reset();
+        return pass(ran.error());
+    }
+    DryRun simulated{.plan = {}, .outcome = dry_run_->outcome};
+    std::ranges::transform(dry_run_->plan, std::back_inserter(simulated.plan), plan::describe);
+    return simulated;
+}
+
+Result<Observation> Agent::observe(const Recent& recent) {
+    Round round{.recent = recent};
+    if (auto loaded = run_steps({{"load the store", &Agent::load}}, round); !loaded) {
+        return pass(loaded.error());
+    }
+    return observe_round(round);
+}
+
+Result<Observation> Agent::observe_outcome(const Recent& recent) {
+    if (last_.broken || clock_() - seen_at_ > kStillTrue) {
+        return observe(recent);
+    }
+    Round round{.recent = recent};
+    if (auto loaded = run_steps({{"load the store", &Agent::load}}, round); !loaded) {
+        return pass(loaded.error());
+    }
+    round.disks = seen_.disks;
+    round.paths = seen_.paths;
+    round.actual = seen_.kernel;
+    kernel_.ask_members(round.actual);
+    isolation_.poll(round.records, round.actual);
+    note_busy_ports(round.cluster, round.actual);
+    round.outcome = last_;
+    return show(round);
+}
+
+Result<Observation> Agent::observe_with(store::Loaded records) {
+    Round round;
+    round.records = std::move(records);
+    return observe_round(round);
+}
+
+Result<Observation> Agent::observe_round(Round& round) {
+    round.decisions.leased = last_.leased;
+    if (auto ran =
+            run_steps({{"probe the kernel", &Agent::probe}, {"desire", &Agent::desire}}, round);
+        !ran) {
+        return pass(ran.error());
+    }
+    return show(round);
+}
+
+Result<Observation> Agent::show(Round& round) {
+    auto heads = kernel_.heads().status();
+    if (!heads) {
+        return pass(heads.error(), "read the state of the heads");
+    }
+    return Observation{.node = settings_.node,
+                       .cluster = std::move(round.cluster),
+                       .statuses = std::move(round.records.statuses),
+                       .disks = std::move(round.disks),
+                       .kernel = std::move(round.actual),
+                       .paths = std::move(round.paths),
+                       .heads = std::move(*heads),
+                       .down = std::move(round.outcome.down),
+                       .growing = std::move(round.outcome.growing),
+                       .resumptions = resumptions_.all(),
+                       .lapsed = members_.lapsed(),
+                       .spared = members_.spared(),
+                       .last = last_};
+}
+
+Status Agent::load(Round& round) {
+    const std::int64_t written = own_writes_.empty() ? 0 : *own_writes_.rbegin();
+    const store::Loaded* recent = round.recent.records;
+    const std::int64_t known = std::max(records_.revision, written);
+    auto loaded = recent != nullptr && recent->revision >= known
+                      ? Result<store::Loaded>(*recent)
+                      : store::load(store_, round.recent.follows ? known : store::kNewest);
+    if (!loaded) {
+        return pass(loaded.error());
+    }
+    round.records = std::move(*loaded);
+    failover_clock_.observe(round.records.cluster, unix_now_ms());
+    return {};
+}
+
+/// Saves the state for the next run to compare with. A broken run is not saved, because its records
+/// were not applied.
+void Agent::keep(Round& round) {
+    if (round.outcome.broken) {
+        return;
+    }
+    round.outcome.revision = round.records.revision;
+    round.outcome.relevance =
+        daemon::relevance_of(settings_.node, records_, round.records, own_writes_);
+    resumptions_.keep(round.cluster);
+    // The plan does not know which devices the new connections got, so probe them. Other
+    // connections keep their old state, so that changes to them are still detected.
+    const auto now = round.connecting.empty()
+                         ? plan::KernelState()
+                         : kernel_.probe_connections().value_or(plan::KernelState());
+    for (const std::size_t number : round.done) {
+        plan::apply_to(round.actual, round.plan[number]);
+        const auto* connect = std::get_if<plan::Connect>(&round.plan[number]);
+        if (connect != nullptr && now.connections.contains(connect->connection.nqn)) {
+            round.actual.connections[connect->connection.nqn] =
+                now.connections.at(connect->connection.nqn);
+        }
+    }
+    seen_ = {.disks = std::move(round.disks),
+             .paths = std::move(round.paths),
+             .kernel = std::move(round.actual)};
+    seen_at_ = clock_();
+    records_ = std::move(round.records);
+    std::erase_if(own_writes_, [&](auto revision) { return revision <= records_.revision; });
+}
+
+bool Agent::knows(std::int64_t revision) const {
+    return revision <= records_.revision || own_writes_.contains(revision);
+}
+
+bool Agent::sees_members_change() {
+    const plan::MemberSigns before = plan::member_signs(seen_.kernel);
+    kernel_.ask_members(seen_.kernel);
+    members_.note_leases(seen_.kernel);
+    return plan::member_signs(seen_.kernel) != before;
+}
+
+bool Agent::sees_devices_change() {
+    const auto labelled = kernel_.disks().labelled();
+    const auto actual = kernel_.probe_connections();
+    const auto has_same_device = [](const auto& before, const auto& now) {
+        return before.first == now.first && before.second.live == now.second.live &&
+               before.second.device == now.second.device &&
+               before.second.size_bytes == now.second.size_bytes;
+    };
+    return !labelled || !actual || sort_found(*labelled, records_.cluster) != seen_.disks ||
+           find_paths(records_.cluster, kernel_.heads()) != seen_.paths ||
+           !std::ranges::equal(seen_.kernel.connections, actual->connections, has_same_device) ||
+           has_lost_a_path(seen_.kernel, kernel_.heads());
+}
+
+bool Agent::has_portals() const {
+    const auto self = records_.cluster.nodes.find(settings_.node);
+    return self != records_.cluster.nodes.end() && self->second.portals_size() > 1;
+}
+
+bool Agent::sees_hosts_move() {
+    const auto exports = kernel_.probe_exports();
+    return exports &&
+           (plan::has_better_portal(*exports) || exports->addresses != seen_.kernel.addresses);
+}
+
+Status Agent::probe(Round& round) {
+    auto labelled = kernel_.disks().labelled();
+    if (!labelled) {
+        return pass(labelled.error());
+    }
+    round.disks = sort_found(*labelled, round.cluster);
+    round.paths = find_paths(round.cluster, kernel_.heads());
+    // With the disks of other clusters, so that check_identity() sees slices of them.
+    std::vector<sys::BlockDevice> named = round.disks.usable;
+    std::ranges::copy_if(round.disks.foreign, std::back_inserter(named), [&](const auto& disk) {
+        return model::find_uuid(round.cluster.disks, disk.label_uuid) == nullptr;
+    });
+    auto actual = kernel_.probe(named);
+    if (!actual) {
+        return pass(actual.error());
+    }
+    round.actual = std::move(*actual);
+    round.actual.takes_heads &= !has_failed_a_head(last_);
+    members_.note_leases(round.actual);
+    isolation_.poll(round.records, round.actual);
+    note_busy_ports(round.cluster, round.actual);
+    return {};
+}
+
+void Agent::note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const {
+    if (const auto self = cluster.nodes.find(settings_.node); self != cluster.nodes.end()) {
+        cluster.busy_port_offsets[settings_.node] =
+            plan::busy_port_offsets(self->second, settings_.port_id, kernel);
+    }
+}
+
+bool Agent::has_drifted(const Observation& seen) const {
+    const auto name = [](const auto& entry) -> const std::string& { return entry.first; };
+    return seen.kernel.ports != seen_.kernel.ports ||
+           seen.kernel.subsystems != seen_.kernel.subsystems ||
+           !std::ranges::equal(seen.kernel.dm, seen_.kernel.dm, {}, name, name);
+}
+
+Status Agent::check_identity(Round& round) {
+    std::string why =
+        identity_mismatch(round.cluster, settings_.node, round.disks, round.actual, was_member_);
+    round.outcome.is_misidentified = !why.empty();
+    if (!why.empty()) {
+        return fail(Code::precondition, std::move(why));
+    }
+    was_member_ = was_member_ || round.cluster.nodes.contains(settings_.node);
+    return {};
+}
+
+Status Agent::decide(Round& round) {
+    const std::set<std::string> disks = round.disks.uuids();
+    const plan::Reach reach(round.cluster, disks, settings_.node, round.actual,
+                            store::offline_nodes(round.records.cluster, round.records.statuses));
+    round.decided_at = clock_();
+    plan::MemberHistory history = members_.history();
+    for (const auto& [node, status] : round.records.statuses.online) {
+        history.online.insert(node);
+    }
+    history.rested_unix_s = unix_now() - settings_.retry.count();
+    round.decisions = plan::decide_members(round.cluster, settings_.node, reach, history);
+    if (!round.decisions.records.empty()) {
+        round.later = plan::with_records(round.cluster, round.decisions.records, unix_now());
+    }
+    return {};
+}
+
+Status Agent::desire(Round& round) {
+    round.desired =
+        plan::build_desired(round.decided(), round.disks.uuids(), settings_, round.paths,
+                            round.actual, round.decisions.leased,
+                            store::offline_nodes(round.records.cluster, round.records.statuses));
+    round.outcome.awaited = round.desired.awaited;
+    round.outcome.down = round.desired.down;
+    for (const auto& [uuid, why] : round.desired.connecting) {
+        round.connecting.insert(uuid);
+        round.outcome.down[uuid] = why;
+    }
+    round.outcome.leased = round.decisions.leased;
+    round.outcome.growing = round.desired.growing;
+    round.outcome.lacking = round.desired.lacking;
+    for (const auto& [nqn, why] : round.desired.busy_ports) {
+        round.fail(FailureScopes::of_busy_port(nqn), busy_port_error(settings_.node, why));
+    }
+    round.awaits_portal_change = has_outdated_connection(round.desired.kernel, round.actual);
+    return {};
+}
+
+Status Agent::make_plan(Round& round) {
+    round.owners.emplace(round.cluster, round.desired.kernel, round.actual);
+    round.plan =
+        plan::make_plan(round.decided(), std::move(round.desired), round.actual, round.decisions);
+    round.note_fenced_legs();
+    return {};
+}
+
+/// Checks each failure scope separately, so that a refused scope does not block the others.
+Status Agent::check(Round& round) {
+    if (round.plan.empty()) {
+        return {};
+    }
+    kernel_.count_opens(round.actual, plan::must_be_free(round.plan));
+    std::map<std::string, std::size_t> numbers;
+    std::vector<std::vector<plan::Action>> parts;
+    for (const plan::Action& action : round.plan) {
+        const auto [part, is_new] = numbers.emplace(round.owners->of(action), parts.size());
+        if (is_new) {
+            parts.emplace_back();
+        }
+        parts[part->second].push_back(action);
+    }
+    const std::vector<plan::Checked> checked = plan::check_parts(parts, round.actual);
+    for (const auto& [owner, number] : numbers) {
+        if (!checked[number].verdict) {
+            round.refuse(owner, checked[number]);
+        }
+    }
+    return {};
+}
+
+/// Polls soon after a run with actions, because a rebuild that the run started may finish before
+/// any probe has seen it begin.
+std::optional<std::chrono::milliseconds> Agent::next_poll(const Round& round) const {
+    const bool is_busy =
+        std::ranges::any_of(round.actual.dm, [](const auto& one) { return one.second.is_busy; });
+    if (!round.decisions.pending() && !round.decisions.degraded) {
+        return is_busy ? std::optional(kPollBusyPorts) : std::nullopt;
+    }
+    const auto later =
+        std::min<std::chrono::milliseconds>(is_busy ? kPollBusyPorts : kPollLater, settings_.retry);
+    const auto latest = round.decisions.pending() || !round.done.empty() ? kPollSoon : later;
+    return std::min(latest, members_.due(round.decided_at).value_or(latest));
+}
+
+Status Agent::record(Round& round) {
+    round.outcome.again = next_poll(round);
+    if (round.awaits_portal_change) {
+        round.outcome.again = std::min(round.outcome.again.value_or(kPollSoon), kPollSoon);
+    }
+    round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
+    for (const std::string& uuid : round.connecting) {
+        if (!round.refused.contains(uuid)) {
+            round.outcome.down.erase(uuid);
+            round.outcome.lacking.erase(uuid);
+        }
+    }
+    warn_ambiguous(round.disks);
+    for (const auto& [owner, error] : round.outcome.failed) {
+        const bool may_pass = error.code() == Code::conflict;
+        spdlog::log(may_pass ? spdlog::level::warn : spdlog::level::err, "{}", error.message());
+    }
+    for (const auto& [name, volume] : round.cluster.volumes) {
+        if (const auto why = round.outcome.down.find(volume.uuid());
+            why != round.outcome.down.end()) {
+            spdlog::warn("volume {}: {}", name, why->second);
+        }
+    }
+    return {};
+}
+
+}  // namespace dnvme::daemon

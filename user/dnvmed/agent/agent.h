@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "agent/failover_clock.h"
+#include "agent/found_disks.h"
+#include "agent/isolation.h"
+#include "agent/member_watch.h"
+#include "agent/resumptions.h"
+#include "agent/watch_filter.h"
+#include "base/result.h"
+#include "plan/planner/planner.h"
+#include "store/records.h"
+#include "sys/backend/backend.h"
+
+namespace dnvme::daemon {
+
+class FailureScopes;
+
+/// Progress callback, called after each completed action. @p done counts from 1 to @p total.
+using Progress =
+    std::function<void(std::size_t done, std::size_t total, const std::string& action)>;
+
+/// The result of one run of the agent's pipeline.
+struct Outcome {
+    /// Set if the run ended before any action, for example because the store or the kernel could
+    /// not be read.
+    std::optional<Error> broken;
+    /// The error of each failure scope (agent/failure_scopes.h) whose actions did not all complete.
+    std::map<std::string, Error> failed;
+    /// By volume uuid: what the volume needs before it can serve I/O.
+    std::map<std::string, std::string> down;
+    /// By volume uuid: why the volume has not reached its full size.
+    std::map<std::string, std::string> growing;
+    /// By volume uuid: the missing members that are recorded as in-sync. The volume may still serve
+    /// I/O.
+    std::map<std::string, std::string> lacking;
+    /// See plan::MemberDecisions::leased.
+    std::set<std::string> leased;
+    /// See plan::Desired::awaited.
+    std::set<std::string> awaited;
+    std::size_t done = 0;
+    /// The longest delay until the next run, even without an event. Used to poll members.
+    std::optional<std::chrono::milliseconds> again;
+    /// Another run can make further progress, for example after a connect or a step of an owner
+    /// change.
+    bool goes_on = false;
+    /// A volume has started to serve after an owner change. The requester waits for this report.
+    bool has_served = false;
+    /// The store revision on which the run was based.
+    std::int64_t revision = 0;
+    /// How the records that others wrote since the previous run affect this node.
+    Relevance relevance = Relevance::none;
+    /// True if identity_mismatch() is the reason for `broken`.
+    bool is_misidentified = false;
+
+    /// True if nothing failed and no volume is down or growing.
+    [[nodiscard]] bool settled() const {
+        return !broken && failed.empty() && down.empty() && growing.empty();
+    }
+    /// Returns `broken` if it is set, else the error of the first failed scope in @p owners.
+    [[nodiscard]] Status of(const std::vector<std::string>& owners) const;
+};
+
+/// Information that the caller already has, so that a run does not read it again.
+struct Recent {
+    const store::Loaded* records = nullptr;  ///< records that were just read
+    std::optional<std::int64_t> written{};   ///< revision of the triggering request
+    bool simulated_run = false;  ///< simulate() just ran; the machine is unchanged since
+    bool follows = false;        ///< a run just ended; what it read and wrote is recent enough
+};
+
+/// The probed state of this node, updated with the actions that completed since the probe.
+struct ObservedState {
+    FoundDisks disks;
+    plan::PathDevices paths;
+    plan::KernelState kernel;
+};
+
+/// A plan that was computed but not applied.
+struct DryRun {
+    std::vector<std::string> plan;  ///< one sentence for each action
+    Outcome outcome;                ///< names the failure scopes that would be refused
+};
+
+/// A snapshot of the store and the local kernel, from which the views are built. A value type.
+struct Observation {
+    std::string node;  ///< the node whose kernel was probed
+    model::Cluster cluster;
+    store::Statuses statuses;  ///< the statuses of all nodes
+    FoundDisks disks;
+    plan::KernelState kernel;
+    plan::PathDevices paths;                              ///< block device of each path
+    std::map<std::string, sys::HeadStatus> heads;         ///< by configfs directory
+    std::map<std::string, std::string> down;              ///< see Outcome::down
+    std::map<std::string, std::string> growing;           ///< see Outcome::growing
+    std::map<std::string, v1::Resumption> resumptions{};  ///< by volume uuid
+    std::set<std::string> lapsed{};                       ///< see MemberWatch::lapsed()
+    std::set<std::string> spared{};                       ///< see MemberWatch::spared()
+    Outcome last;                                         ///< result of the last run
+};
+
+/// Reconciles the kernel state of this node with the store. State thread only.
+class Agent {
+  public:
+    Agent(store::Store& store, sys::Kernel& kernel, plan::Settings settings,
+          Clock clock = std::chrono::steady_clock::now)
+        : store_(store),
+          kernel_(kernel),
+          settings_(std::move(settings)),
+          clock_(std::move(clock)),
+          members_(settings_.timeout, settings_.retry, clock_),
+          isolation_(settings_.node, std::bind_front(&sys::Kernel::reaches_any, &kernel), clock_),
+          resumptions_(kernel, clock_) {}
+
+    [[nodiscard]] const std::string& node() const { return settings_.node; }
+    [[nodiscard]] const plan::Settings& settings() const { return settings_; }
+
+    /// Sets the callback that runs at the end of every reconcile().
+    void on_outcome(std::function<void(const Outcome&)> listener) {
+        listener_ = std::move(listener);
+    }
+
+    /// Runs the pipeline, and repeats it a limited number of times while Outcome::goes_on is set.
+    /// Stops early at Outcome::has_served. The records in @p recent are read again if the agent has
+    /// written to the store since.
+    Outcome reconcile(const Progress& progress = {}, const Recent& recent = {});
+    /// Computes what reconcile() would do if the store held @p records. Changes nothing.
+    Result<DryRun> simulate(store::Loaded records);
+    /// Reads the store and probes the kernel. See reconcile() for @p recent.
+    Result<Observation> observe(const Recent& recent = {});
+    /// Like observe(), but reuses the state of a run that has just ended, and probes only the
+    /// members again.
+    Result<Observation> observe_outcome(const Recent& recent = {});
+    /// Like observe(), but uses @p records whatever their age. For use while the store is
+    /// unreachable.
+    Result<Observation> observe_with(store::Loaded records);
+    /// The result of the last run.
+    [[nodiscard]] const Outcome& last() const { return last_; }
+    /// Whether the last run has read or written the change at @p revision.
+    [[nodiscard]] bool knows(std::int64_t revision) const;
+    /// Whether gates or arrays have changed since the start of the last run, or since the last
+    /// call. Changes made by the run itself may also count.
+    [[nodiscard]] bool sees_members_change();
+    /// Whether local disks, paths or devices from other nodes have changed since the last run.
+    [[nodiscard]] bool sees_devices_change();
+    /// Whether this node has more than one portal.
+    [[nodiscard]] bool has_portals() const;
+    /// Whether most hosts of a volume have lost its open portal (plan/state/portals.h), or a local
+    /// address was added or removed.
+    [[nodiscard]] bool sees_hosts_move();
+    /// Whether other software has changed devices or exports since the last run.
+    [[nodiscard]] bool has_drifted(const Observation& seen) const;
+    /// Updates Cluster::busy_port_offsets for this node from @p kernel.
+    void note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const;
+    /// See Resumptions::poll().
+    bool poll_for_io() { return resumptions_.poll(); }
+    /// How the records that were written since the last run affect this node.
+    [[nodiscard]] Relevance relevance_of(const store::Loaded& records) const {
+        return daemon::relevance_of(settings_.node, records_, records);
+    }
+    /// Notes that no change up to @p revision requires another run.
+    void pass_over(std::int64_t revision) {
+        if (!last_.broken) {
+            last_.revision = revision;
+        }
+    }
+    /// Notes that the status built from @p seen is being published.
+    void note_reported(const Observation& seen) { members_.note_reported(seen.spared); }
+    /// The records that the last run read.
+    [[nodiscard]] const store::Loaded& records() const { return records_; }
+    /// The kernel state at the end of the last run.
+    [[nodiscard]] const plan::KernelState& kernel() const { return seen_.kernel; }
+    /// The disks that the last run found.
+    [[nodiscard]] const FoundDisks& disks() const { return seen_.disks; }
+
+  private:
+    struct Round;
+    class StepObserver;
+    struct Step {
+        const char* name;
+        Status (Agent::*run)(Round& round);
+    };
+
+    Outcome run_pipeline(const Progress& progress, const Recent& recent);
+    Status run_steps(std::initializer_list<Step> steps, Round& round);
+    [[nodiscard]] bool is_rehearsed(const Round& round) const;
+    /// Runs the steps from probing the kernel to checking the plan.
+    Status work_out(Round& round);
+    Status load(Round& round);
+    Status probe(Round& round);
+    Status check_identity(Round& round);
+    Status decide(Round& round);
+    Status desire(Round& round);
+    Status make_plan(Round& round);
+    Status check(Round& round);
+    Status apply(Round& round);
+    Status record(Round& round);
+    [[nodiscard]] std::optional<std::chrono::milliseconds> next_poll(const Round& round) const;
+
+    std::size_t fence(Round& round, const FailureScopes& owners, std::size_t first);
+    std::size_t write(Round& round, const FailureScopes& owners, std::size_t first);
+    void take(Round& round, const FailureScopes& owners, std::size_t first,
+              const plan::Batch& batch);
+    void take_alone(Round& round, const std::string& owner, std::size_t number);
+    void note_resumption(const Round& round, const plan::Action& action);
+    void note_access(const Round& round, const plan::Action& action);
+    void keep(Round& round);
+    Result<Observation> observe_round(Round& round);
+    Result<Observation> show(Round& round);
+
+    store::Store& store_;
+    sys::Kernel& kernel_;
+    const plan::Settings settings_;
+    const Clock clock_;
+    MemberWatch members_;
+    Isolation isolation_;
+    FailoverClock failover_clock_;
+    Resumptions resumptions_;
+    std::function<void(const Outcome&)> listener_;
+    Outcome last_;
+    bool was_member_ = false;                        ///< see identity_mismatch()
+    store::Loaded records_;                          ///< from the last completed run
+    ObservedState seen_;                             ///< from the same run
+    std::chrono::steady_clock::time_point seen_at_;  ///< end of that run
+    std::shared_ptr<Round> dry_run_;                 ///< last dry run, until the next run
+    /// Revisions newer than records_, written by the agent or by a request that triggered a run.
+    std::set<std::int64_t> own_writes_;
+};
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,386 @@
+// SPDX-License-Identifier: Apache-2.0
+// Applies a plan to the kernel and the store.
+#include <algorithm>
+#include <chrono>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+#include <spdlog/spdlog.h>
+
+#include "agent/agent_round.h"
+#include "agent/store_actions.h"
+#include "base/unix_time.h"
+#include "model/controllers.h"
+#include "model/multi_active.h"
+#include "model/names.h"
+#include "model/redundancy.h"
+#include "plan/actions/slices.h"
+#include "plan/state/references.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+/// Whether @p action lets another run make progress. For example, leg volumes are removed after the
+/// volume above them is erased, and ports after no gate holds I/O any more.
+bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
+                   const plan::KernelState& actual) {
+    if (const auto* removal = std::get_if<plan::RemoveDm>(&action)) {
+        const auto device = actual.dm.find(removal->uuid);
+        return device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD;
+    }
+    if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
+        return model::is_multi_active(cluster.volumes.at(forgotten->name));
+    }
+    if (const auto* connect = std::get_if<plan::Connect>(&action)) {
+        return connect->new_volume.empty();
+    }
+    if (const auto* disconnect = std::get_if<plan::Disconnect>(&action)) {
+        return disconnect->is_below_gate;
+    }
+    if (const auto* path = std::get_if<plan::EnablePath>(&action)) {
+        return model::member_of_head(path->head).has_value();
+    }
+    return std::holds_alternative<plan::RecordReceipt>(action) ||
+           std::holds_alternative<plan::RecordRelease>(action) ||
+           std::holds_alternative<plan::RecordGrowth>(action) ||
+           std::holds_alternative<plan::GrowPools>(action) ||
+           std::holds_alternative<plan::RecordBoot>(action);
+}
+
+/// Maps kernel errors such as "not found" to Code::internal, because they do not refer to an object
+/// that the caller named. The caller can fix only conditions such as "busy" or "full".
+Error for_caller(const Error& error) {
+    switch (error.code()) {
+        case Code::invalid:
+        case Code::not_found:
+        case Code::exists:
+            return {Code::internal, error.message(), error.sys_errno()};
+        default:
+            return error;
+    }
+}
+
+/// Whether @p action creates an export, or lets I/O through one that had none.
+bool extends_export(const plan::Action& action) {
+    if (const auto* access = std::get_if<plan::SetAccess>(&action)) {
+        return !access->inaccessible;
+    }
+    return std::holds_alternative<plan::CreateNvmetHost>(action) ||
+           std::holds_alternative<plan::CreateSubsystem>(action) ||
+           std::holds_alternative<plan::CreateNamespace>(action) ||
+           std::holds_alternative<plan::AllowHost>(action) ||
+           std::holds_alternative<plan::CreatePort>(action) ||
+           std::holds_alternative<plan::LinkSubsystem>(action);
+}
+
+/// Whether device-mapper targets of @p type need @p module.
+bool implements_target(const std::string& module, std::string type) {
+    std::ranges::replace(type, '-', '_');
+    return module == "dm_" + type || (type == "raid" && module.starts_with("raid"));
+}
+
+/// Fences, releases, resumes and removals act on what exists, and so need no further module.
+bool needs_module(const plan::Action& action, const std::string& module) {
+    if (module.starts_with("nvmet")) {
+        return extends_export(action);
+    }
+    const plan::DmDevice* device = plan::device_of(action);
+    return device != nullptr &&
+           (module == "dm_dnvme" || std::ranges::any_of(device->table, [&](const auto& target) {
+                return implements_target(module, target.type);
+            }));
+}
+
+}  // namespace
+
+bool Agent::Round::may_take(const std::string& owner, const plan::Action& action) {
+    for (const auto& [module, error] : missing_modules) {
+        if (needs_module(action, module)) {
+            fail(owner, error);
+        }
+    }
+    return may_go_on(owner);
+}
+
+void Agent::Round::note_fenced_legs() {
+    std::set<std::string> fenced;
+    for (const plan::Action& action : plan) {
+        const auto* fence = std::get_if<plan::Fence>(&action);
+        if (fence != nullptr && model::is_kind(fence->uuid, {model::DmKind::frontend})) {
+            fenced.insert(owners->of(action));
+        }
+    }
+    if (fenced.empty()) {
+        return;
+    }
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const v1::Volume* leg : model::legs_of(cluster, volume)) {
+            if (fenced.contains(leg->uuid())) {
+                stand_on_fenced.emplace(leg->uuid(), volume.uuid());
+            }
+        }
+    }
+}
+
+void Agent::Round::refuse(const std::string& owner, const plan::Checked& checked) {
+    const bool was_well = may_go_on(owner);
+    fail(owner, checked.verdict.error());
+    if (!was_well || checked.urgent == 0) {
+        return;
+    }
+    urgent.insert(owner);
+    std::vector<plan::Action> kept;
+    std::size_t steps = 0;
+    for (plan::Action& action : plan) {
+        if (owners->of(action) != owner || steps++ < checked.urgent) {
+            kept.push_back(std::move(action));
+        }
+    }
+    plan = std::move(kept);
+}
+
+void Agent::Round::note_receipt(const std::string& gate, const v1::Receipt& said) {
+    for (plan::Action& action : plan) {
+        auto* record = std::get_if<plan::RecordReceipt>(&action);
+        if (record != nullptr && model::dm_uuid(model::DmKind::gate, record->member_uuid) == gate) {
+            record->said = said;
+        }
+    }
+}
+
+/// Other nodes wait for these steps, so they come first: fencing the members that an owner has
+/// released, and exporting them to the next owner. Connects can be slow and are deferred.
+bool Agent::Round::is_for_later(const plan::Action& action) const {
+    const bool connects = std::holds_alternative<plan::Connect>(action) ||
+                          std::holds_alternative<plan::Disconnect>(action);
+    return !is_store_action(action) && (is_release_settled || (has_given_receipt && connects));
+}
+
+bool Agent::Round::has_room(std::size_t number) {
+    const plan::DmDevice* old = plan::slice_in_the_way(plan[number], actual);
+    if (old != nullptr) {
+        in_the_way.insert(old->uuid);
+        fail(owners->of(plan[number]),
+             {Code::conflict,
+              fmt::format("{}: {} still uses that part of the disk, and may write to it",
+                          plan::describe(plan[number]), old->name)});
+    }
+    return old == nullptr;
+}
+
+bool Agent::Round::has_made_room() const {
+    return std::ranges::any_of(done, [this](std::size_t number) {
+        const auto* removal = std::get_if<plan::RemoveDm>(&plan[number]);
+        return removal != nullptr && in_the_way.contains(removal->uuid);
+    });
+}
+
+void Agent::Round::finish(std::size_t number) {
+    const std::string sentence = plan::describe(plan[number]);
+    spdlog::info("{}", sentence);
+    ++outcome.done;
+    done.push_back(number);
+    outcome.goes_on |= opens_the_way(plan[number], cluster, actual);
+    outcome.has_served |= std::holds_alternative<plan::RecordServed>(plan[number]);
+    is_release_settled |= std::holds_alternative<plan::RecordRelease>(plan[number]);
+    has_given_receipt |= std::holds_alternative<plan::RecordReceipt>(plan[number]);
+    if (progress != nullptr && *progress) {
+        (*progress)(outcome.done, plan.size(), sentence);
+    }
+}
+
+Status Agent::apply(Round& round) {
+    members_.note(round.decisions);
+    if (round.plan.empty()) {
+        return {};
+    }
+    const FailureScopes& owners = *round.owners;
+    const plan::Batches batches(round.plan, round.actual);
+    for (std::size_t i = 0; i < round.plan.size();) {
+        if (round.is_for_later(round.plan[i])) {
+            break;
+        }
+        if (const plan::Batch batch = batches.from(i); !batch.empty()) {
+            take(round, owners, i, batch);
+            i += batch.size();
+            continue;
+        }
+        const std::string owner = owners.of(round.plan[i]);
+        if (!round.may_take(owner, round.plan[i])) {
+            ++i;
+        } else if (is_store_action(round.plan[i])) {
+            i += write(round, owners, i);
+        } else if (std::holds_alternative<plan::Fence>(round.plan[i])) {
+            i += fence(round, owners, i);
+        } else {
+            take_alone(round, owner, i++);
+        }
+    }
+    round.outcome.goes_on |= round.has_made_room();
+    return {};
+}
+
+void Agent::take_alone(Round& round, const std::string& owner, std::size_t number) {
+    const plan::Action& action = round.plan[number];
+    const auto* connect = std::get_if<plan::Connect>(&action);
+    if (const Status ran = kernel_.run(action); ran) {
+        note_access(round, action);
+        round.finish(number);
+    } else if (connect != nullptr && connect->is_preconnect) {
+        spdlog::debug("{}", ran.error().message());
+    } else {
+        round.fail(owner, for_caller(ran.error()));
+        if (const auto* load = std::get_if<plan::LoadModule>(&action)) {
+            round.missing_modules.emplace(load->module, for_caller(ran.error()));
+        }
+    }
+}
+
+/// After an action of a volume has failed, no further one starts. Those in progress complete.
+class Agent::StepObserver final : public sys::BatchObserver {
+  public:
+    StepObserver(Agent& agent, Round& round, const FailureScopes& owners, std::size_t first)
+        : agent_(agent), round_(round), owners_(owners), first_(first) {}
+
+    bool may_take(std::size_t step) override {
+        return round_.may_take(owner_of(step), round_.plan[first_ + step]) &&
+               round_.has_room(first_ + step);
+    }
+    void took(std::size_t step, const Status& done) override {
+        const plan::Action& action = round_.plan[first_ + step];
+        if (done) {
+            agent_.note_resumption(round_, action);
+            agent_.note_access(round_, action);
+            round_.finish(first_ + step);
+        } else if (const auto* connect = std::get_if<plan::Connect>(&action)) {
+            // The volume waits instead of failing: the other node may not be ready yet.
+            round_.refused.insert(connect->new_volume);
+            round_.fail(connect->connection.nqn, for_caller(done.error()));
+        } else {
+            round_.fail(owner_of(step), for_caller(done.error()));
+        }
+    }
+
+  private:
+    [[nodiscard]] std::string owner_of(std::size_t step) const {
+        return owners_.of(round_.plan[first_ + step]);
+    }
+
+    Agent& agent_;
+    Round& round_;
+    const FailureScopes& owners_;
+    const std::size_t first_;
+};
+
+/// Runs the actions of @p batch, which starts at plan index @p first.
+void Agent::take(Round& round, const FailureScopes& owners, std::size_t first,
+                 const plan::Batch& batch) {
+    StepObserver observer(*this, round, owners, first);
+    kernel_.run_batch(std::span(round.plan).subspan(first, batch.size()), batch, observer);
+}
+
+/// Runs the consecutive fences from @p first on in parallel. Frontends and gates are not fenced
+/// together, because a frontend may wait for I/O that has yet to pass a gate. Returns the number of
+/// fences that were tried.
+std::size_t Agent::fence(Round& round, const FailureScopes& owners, std::size_t first) {
+    const auto kind_of = [](const plan::Fence& fence) {
+        return model::parse_dm_uuid(fence.uuid)->kind;
+    };
+    std::vector<plan::Fence> fences;
+    for (std::size_t i = first; i < round.plan.size(); ++i) {
+        const auto* fence = std::get_if<plan::Fence>(&round.plan[i]);
+        if (fence == nullptr || !round.may_go_on(owners.of(*fence)) ||
+            (i > first && kind_of(*fence) != kind_of(fences.front()))) {
+            break;
+        }
+        fences.push_back(*fence);
+    }
+    v1::Receipt said;
+    said.set_fenced_unix_ms(unix_now_ms());
+    const auto began = clock_();
+    const auto results = kernel_.fence_all(fences);
+    said.set_fence_us(
+        static_cast<std::uint64_t>((clock_() - began) / std::chrono::microseconds(1)));
+    for (std::size_t i = 0; i < fences.size(); ++i) {
+        if (results[i]) {
+            said.set_idle_ms(results[i]->idle_ms);
+            said.set_in_flight(results[i]->in_flight);
+            round.note_receipt(fences[i].uuid, said);
+            round.finish(first + i);
+        } else {
+            const Status why = pass(results[i].error(), plan::describe(fences[i]));
+            round.fail(owners.of(fences[i]), for_caller(why.error()));
+        }
+    }
+    return fences.size();
+}
+
+/// Records the time if @p action gave a frontend the legs of another node.
+void Agent::note_resumption(const Round& round, const plan::Action& action) {
+    const plan::DmDevice* changed = plan::device_of(action);
+    if (changed == nullptr) {
+        return;
+    }
+    const plan::DmDevice& device = *changed;
+    const auto before = round.actual.dm.find(device.uuid);
+    const bool had_legs =
+        before != round.actual.dm.end() && !plan::dm_devices_below(before->second).empty();
+    if (had_legs || !model::is_kind(device.uuid, {model::DmKind::frontend}) ||
+        plan::dm_devices_below(device).empty()) {
+        return;
+    }
+    for (const auto& [name, volume] : round.cluster.volumes) {
+        if (volume.has_owner_change() &&
+            device.uuid ==
+                model::dm_uuid(model::DmKind::frontend, model::owner_of(volume).uuid())) {
+            resumptions_.note(volume, device.uuid, failover_clock_.offset_ms(volume.uuid()));
+        }
+    }
+}
+
+/// Records the time if @p action made a port accessible to its hosts.
+void Agent::note_access(const Round& round, const plan::Action& action) {
+    const auto* access = std::get_if<plan::SetAccess>(&action);
+    if (access == nullptr || access->inaccessible) {
+        return;
+    }
+    for (const std::string& nqn : round.actual.ports.at(access->port).subsystems) {
+        const auto subsystem = round.actual.subsystems.find(nqn);
+        if (subsystem == round.actual.subsystems.end()) {
+            continue;
+        }
+        for (const auto& [nsid, exported] : subsystem->second.namespaces) {
+            resumptions_.note_optimized(exported.device_uuid);
+        }
+    }
+}
+
+/// Runs the consecutive store actions from @p first on, as many as fit into one transaction.
+/// Returns the number that were tried.
+std::size_t Agent::write(Round& round, const FailureScopes& owners, std::size_t first) {
+    std::size_t end = first + 1;
+    while (end < round.plan.size() && is_store_action(round.plan[end]) &&
+           round.may_go_on(owners.of(round.plan[end]))) {
+        ++end;
+    }
+    const Recorded recorded =
+        run_store_actions(store_, std::exchange(round.has_written, true) ? nullptr : &round.records,
+                          std::span(round.plan).subspan(first, end - first), failover_clock_);
+    own_writes_.insert(recorded.revision);
+    for (std::size_t i = first; i < first + recorded.count; ++i) {
+        round.finish(i);
+    }
+    if (!recorded.error) {
+        return recorded.count;
+    }
+    const plan::Action& failed = round.plan[first + recorded.count];
+    const Status why = pass(*recorded.error, plan::describe(failed));
+    round.fail(owners.of(failed), for_caller(why.error()));
+    return recorded.count + 1;
+}
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,664 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/daemon.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <random>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <spdlog/spdlog.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/unix_time.h"
+#include "base/version.h"
+#include "core/relayed.h"
+#include "health/health_checks.h"
+#include "health/host_paths.h"
+#include "health/node_status.h"
+#include "model/failover_timers.h"
+#include "model/names.h"
+#include "plan/state/portals.h"
+#include "runtime/node_name.h"
+#include "status/cluster_events.h"
+#include "status/cluster_status.h"
+#include "sys/os/thread_pool.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+plan::Settings settings_of(const Config& config, const Identity& identity) {
+    return {.node = config.node,
+            .boot = identity.boot,
+            .port_id = config.first_port_id,
+            .io_queues = config.io_queues,
+            .drain_ms = config.drain_ms,
+            .confirm_reads = config.confirm_reads.value_or(identity.can_be_paused),
+            .timeout = std::chrono::seconds(config.timeout_s),
+            .retry = std::chrono::seconds(config.retry_s)};
+}
+
+/// The time allowed for other nodes to do their part of a request.
+constexpr std::chrono::seconds kTimeout{60};
+/// The delay before changed statuses are read, if no request waits for them.
+constexpr std::chrono::milliseconds kPollOtherNodes{2000};
+/// The poll interval for the connections of an offline node.
+constexpr std::chrono::milliseconds kListen{500};
+/// The delay of a status report after a run that no other node waits for, and the idle interval.
+constexpr std::chrono::milliseconds kReportLater{2000};
+constexpr std::chrono::milliseconds kReportAgain{10000};
+/// The idle interval grows to kPollShare times the duration of a probe, up to this limit. A node
+/// thus spends only a small share of its time on probing itself.
+constexpr std::chrono::milliseconds kReportLatest{60000};
+constexpr int kPollShare = 50;
+/// The report delay during a switchover. The end of the switchover triggers an earlier report.
+constexpr std::chrono::milliseconds kReportAfterOwnerChange{1000};
+/// How soon a host that has lost one portal is offered the next one.
+constexpr std::chrono::milliseconds kPollPortals{1000};
+/// The resolution of the time of the first I/O after a failover.
+constexpr std::chrono::milliseconds kPollForIo{100};
+
+std::string store_words(const StoreConfig& store) {
+    return store.kind == "etcd"
+               ? fmt::format("the store, etcd at {},", fmt::join(store.endpoints, ", "))
+               : fmt::format("the store, {},", store.path);
+}
+
+Scrubber::StartStep scrub_thread(bool simulated) {
+    const auto run = simulated ? &scrub::run_simulated_step : &scrub::run_kernel_step;
+    return [run](scrub::Step step) {
+        return sys::run_in_pool([run, step = std::move(step)] { return run(step); });
+    };
+}
+
+std::string status_words(const Outcome& outcome) {
+    if (outcome.settled()) {
+        return "the node is in the desired state";
+    }
+    if (outcome.broken) {
+        return outcome.broken->message();
+    }
+    if (!outcome.failed.empty()) {
+        return outcome.failed.begin()->second.message();
+    }
+    return fmt::format("{} volume(s) are waiting: see 'dnvmectl volume list'",
+                       outcome.down.size() + outcome.growing.size());
+}
+
+}  // namespace
+
+Daemon::Daemon(const Config& config, bool simulated, Identity identity,
+               std::unique_ptr<store::Store> store, std::unique_ptr<sys::Kernel> kernel,
+               StateThread& thread)
+    : config_(config),
+      simulated_(simulated),
+      heartbeats_(config.node, std::chrono::seconds(config.lease_s)),
+      thread_(thread),
+      store_(std::move(store)),
+      kernel_(std::move(kernel)),
+      health_(store_words(config.store), [this] { thread_.post([this] { store_recovered(); }); }),
+      observed_(*store_, health_,
+                [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }),
+      impatient_(observed_, health_),
+      agent_(impatient_, *kernel_, settings_of(config, identity)),
+      operations_(impatient_, *kernel_, agent_, config.node),
+      waiting_(operations_, thread, kTimeout,
+               [this](const auto& seen) { report_observed_state(seen); }),
+      backoff_(std::random_device{}()),
+      retry_(thread),
+      next_report_(thread, SD_EVENT_PRIORITY_IDLE),
+      next_poll_(thread),
+      next_portals_(thread),
+      next_listen_(thread),
+      next_statuses_(thread),
+      activations_(impatient_, *kernel_, agent_, thread),
+      devices_(thread, [this] { devices_changed(); }),
+      dm_(thread, [this] { dm_changed(); }),
+      hangup_watch_(thread),
+      liveness_probe_(impatient_, thread, std::chrono::milliseconds(config.liveness_probe_ms)),
+      scrubber_(impatient_, config.node, scrub_thread(simulated)),
+      next_scrub_(thread),
+      registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
+                    registration_listener()),
+      coordinator_(observed_, registration_, config.node, config.automatic,
+                   OwnerChoice(std::chrono::seconds(config.failback_s),
+                               std::chrono::seconds(config.timeout_s)),
+                   std::chrono::seconds(config.offline_s),
+                   AutoRebuild(std::chrono::seconds(config.replace_after_s))),
+      watch_(observed_, watch_listener()),
+      relay_(observed_, registration_, config.node,
+             [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
+    agent_.on_outcome([this](const Outcome& outcome) { after_run(outcome); });
+}
+
+Registration::Listener Daemon::registration_listener() {
+    return {.taken = [this] { thread_.post([this] { take_up_work(); }); },
+            .refused = [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }};
+}
+
+StoreWatch::Listener Daemon::watch_listener() {
+    return {.records =
+                [this](std::int64_t revision) {
+                    thread_.post([this, revision] { records_changed(revision); });
+                },
+            .statuses =
+                [this](std::int64_t revision, bool of_absent) {
+                    thread_.post(
+                        [this, revision, of_absent] { statuses_changed(revision, of_absent); });
+                }};
+}
+
+void Daemon::start() {
+    if (!config_.ignored_name.empty()) {
+        spdlog::warn("the configured node name '{}' is ignored: this is node '{}', see {}",
+                     config_.ignored_name, node(), config_.name_file);
+    }
+    note_events(store::kNewest);
+    if (auto started = simulated_ ? Status() : devices_.start(); !started) {
+        spdlog::error("{}", started.error().message());
+    }
+    if (auto started = simulated_ ? Status() : dm_.start(); !started) {
+        spdlog::error("{}", started.error().message());
+    }
+    if (auto started = simulated_ ? Status() : watch_hangups(); !started) {
+        spdlog::error("{}", started.error().message());
+    }
+    if (!simulated_) {
+        stalls_.start();
+    }
+    const auto taken = registration_.try_take();
+    if (taken && *taken) {
+        take_up_work();
+    } else if (!taken) {
+        spdlog::error("the store is unreachable, so the devices are left unchanged: {}",
+                      taken.error().message());
+    }
+    registration_.start();
+    coordinator_.start();
+    watch_.start();
+    relay_.start();
+    sd_notify(0, "READY=1");
+}
+
+void Daemon::stop() {
+    events_.close();
+    waiting_.give_up();
+}
+
+void Daemon::take_up_work() {
+    in_place_ = true;
+    note_events(0);  // the store may have been unreachable at start-up
+    const Outcome outcome = agent_.reconcile();
+    spdlog::info("node {} is running, {} action(s) were needed", config_.node, outcome.done);
+}
+
+/// Stops the daemon and leaves all devices in place. They may belong to another daemon, or the next
+/// daemon adopts them. If the store was replaced, all revisions that this daemon knows are invalid.
+void Daemon::refuse(const Error& why) {
+    refusal_ = why;
+    thread_.stop();
+}
+
+void Daemon::records_changed(std::int64_t revision) {
+    const store::Loaded* records = note_events(revision);
+    update_scrubs();
+    if (!in_place_ || agent_.knows(revision)) {
+        return;
+    }
+    const Relevance relevance =
+        records == nullptr ? Relevance::change : agent_.relevance_of(*records);
+    if (relevance >= Relevance::part) {
+        agent_.reconcile({}, {.records = records});
+        return;
+    }
+    // The next status reports this revision.
+    agent_.pass_over(records->revision);
+    awaited_ = std::max(awaited_, relevance);
+}
+
+/// Logs the events up to at least @p revision. Returns the records at that point, or null if they
+/// could not be read. The content of the store at start-up produces no events.
+const store::Loaded* Daemon::note_events(std::int64_t revision) {
+    if (noted_ && noted_->revision >= revision) {
+        return &*noted_;
+    }
+    auto loaded = store::load(impatient_, revision);
+    if (!loaded) {
+        return nullptr;
+    }
+    if (noted_) {
+        events_.add(cluster_events(*noted_, *loaded, unix_now()));
+    }
+    if (const auto self = loaded->cluster.nodes.find(node()); self != loaded->cluster.nodes.end()) {
+        stalls_.watch(model::node_nqn(self->second.uuid()));
+    }
+    noted_ = std::move(*loaded);
+    return &*noted_;
+}
+
+/// All nodes update their statuses repeatedly during a request. A node that is not waiting for them
+/// coalesces the updates.
+void Daemon::statuses_changed(std::int64_t revision, bool of_absent) {
+    statuses_ = revision;
+    const bool is_calm = noted_ && noted_->statuses.absent.empty() && agent_.last().settled();
+    if (of_absent || !is_calm || !waiting_.is_empty()) {
+        poll_statuses();
+    } else if (!next_statuses_.is_set()) {
+        if (auto set = next_statuses_.set(kPollOtherNodes, [this] { poll_statuses(); }); !set) {
+            spdlog::error("{}", set.error().message());
+        }
+    }
+}
+
+/// Each remaining node reports whether an offline node is still connected to it.
+void Daemon::poll_statuses() {
+    next_statuses_.clear();
+    const store::Loaded* records = note_events(statuses_);
+    waiting_.poll(records);
+    if (!in_place_ || records == nullptr) {
+        return;
+    }
+    const store::Statuses before = std::exchange(looked_at_, records->statuses);
+    if (!records->statuses.absent.empty() ||
+        records->statuses.online.size() < before.online.size()) {
+        coordinator_.poll();
+    }
+    listen();
+    // Report soon: the leader may move a volume to this site if hosts still reach it.
+    if (report_unreached(records->statuses) && !report_unreached(before)) {
+        report_in(timers::kOwnerStuck / 2);
+    }
+    // Another node may have provided what this node is waiting for.
+    const auto is_back = [&](const std::string& name) {
+        return records->statuses.online.contains(name);
+    };
+    if ((!agent_.last().settled() && has_gone_further(before, records->statuses, node())) ||
+        std::ranges::any_of(agent_.last().awaited, is_back)) {
+        agent_.reconcile({}, {.records = records});
+    }
+}
+
+void Daemon::store_recovered() {
+    const store::Loaded* records = note_events(store::kNewest);
+    if (in_place_) {
+        agent_.reconcile({}, {.records = records});
+    }
+    waiting_.poll();
+}
+
+/// Reconciles when paths or members have returned or grown. Connections that the agent made itself
+/// are already known.
+void Daemon::devices_changed() {
+    const auto& cluster = agent_.records().cluster;
+    if (in_place_ && !(cluster.heads.empty() && cluster.volumes.empty()) &&
+        ((!agent_.last().settled() && !hosts_wait_) || agent_.sees_devices_change())) {
+        agent_.reconcile();
+    }
+}
+
+/// A member gate may be holding I/O, or an array may have finished a rebuild.
+void Daemon::dm_changed() {
+    if (in_place_ && agent_.sees_members_change()) {
+        agent_.reconcile();
+    }
+}
+
+Status Daemon::watch_hangups() {
+    if (!config_.automatic || config_.liveness_probe_ms == 0) {
+        return {};
+    }
+    return sys::Hangups::open().and_then([this](sys::Hangups opened) {
+        return hangup_watch_.set(hangups_.emplace(std::move(opened)).fd(),
+                                 [this] { connections_ended(); });
+    });
+}
+
+/// Probes each node that has no connection left, because it may be dead. Connections to a port that
+/// the agent removed are ignored.
+void Daemon::connections_ended() {
+    const std::set<std::uint16_t> ports = plan::services_of(agent_.kernel());
+    const plan::Peers ended = hangups_->take(ports);
+    if (ended.empty() || !noted_) {
+        return;
+    }
+    for (const std::string& other : heartbeats_.hung_up(noted_->cluster, ended)) {
+        const auto left = sys::connected_peers(ports);
+        if (!left || is_among(noted_->cluster, *left, other)) {
+            continue;
+        }
+        if (auto called = liveness_probe_.call(other); !called) {
+            spdlog::warn("cannot send a liveness probe to node {}: {}", other,
+                         called.error().message());
+        }
+    }
+}
+
+Result<v1::Info> Daemon::info() {
+    const auto loaded = records();
+    if (!loaded) {
+        return pass(loaded.error());
+    }
+    v1::Info info;
+    info.set_version(std::string(version()));
+    info.set_node(config_.node);
+    info.set_cluster_uuid(loaded->cluster.self.uuid());
+    info.set_simulated(simulated_);
+    return info;
+}
+
+Result<v1::ClusterStatus> Daemon::status() {
+    v1::ClusterStatus status;
+    const auto current = agent_.observe();
+    *status.mutable_store() = view_store(config_.store, health_.outage());
+    if (current) {
+        if (!in_place_) {
+            *status.add_problems() =
+                health::problem(health::kNodeStarting, node(), why_not_in_place());
+        }
+        add_seen(*current, true, status);
+        for (v1::NodeView& view : *status.mutable_nodes()) {
+            if (!in_place_ && view.node().name() == node()) {
+                view.set_problem(why_not_in_place());
+            }
+        }
+        return status;
+    }
+    const auto known = agent_.observe_with(noted_.value_or(store::Loaded()));
+    if (!known) {
+        return pass(known.error());
+    }
+    if (status.store().reachable()) {
+        status.mutable_store()->set_reachable(false);
+        status.mutable_store()->set_problem(current.error().message());
+    }
+    add_seen(*known, false, status);
+    return status;
+}
+
+Result<v1::HostConnections> Daemon::list_host_connections() {
+    return thread_.ask<v1::HostConnections>([this] {
+        return agent_.observe().map([](const Observation& seen) {
+            return host_connections(seen).value_or(v1::HostConnections());
+        });
+    });
+}
+
+std::string Daemon::why_not_in_place() {
+    const Status attempt = registration_.last_attempt();
+    return fmt::format(
+        "this daemon is not registered as node '{}' yet: {}", config_.node,
+        attempt ? "the lease of the previous daemon must expire first" : attempt.error().message());
+}
+
+void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr<QueueSink>& sink) {
+    if (!in_place_ && !health_.outage()) {
+        sink->finish(fail(Code::unavailable, why_not_in_place()));
+        return;
+    }
+    auto begun = operations_.begin(planner, dry_run, *sink);
+    if (!begun) {
+        sink->finish(pass(begun.error()));
+    } else if (!*begun) {
+        sink->finish({});
+    } else {
+        waiting_.add(std::move(**begun), sink);
+    }
+}
+
+Status Daemon::carry_out(Planner planner, bool dry_run, const Listener& listener) {
+    const auto queue = std::make_shared<EventQueue>();
+    auto sink = std::make_shared<QueueSink>(queue);
+    thread_.post([this, planner = std::move(planner), dry_run, sink = std::move(sink)] {
+        operate(planner, dry_run, sink);
+    });
+    while (const auto burst = queue->take()) {
+        if (!listener(*burst)) {
+            return fail(Code::unavailable, "the client has disconnected");
+        }
+    }
+    return queue->result();
+}
+
+Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener) {
+    const auto attempt = [&] {
+        return carry_out(
+            [request](const Context& context) { return attach_volume(context, request); },
+            request.dry_run(), listener);
+    };
+    Status first = attempt();
+    if (first || first.error().sys_errno() != EADDRINUSE) {
+        return first;
+    }
+    // `exists` means that the first attempt could not be undone.
+    Status second = attempt();
+    return !second && second.error().code() == Code::exists ? first : second;
+}
+
+void Daemon::keep_name() {
+    const model::Cluster& cluster = agent_.records().cluster;
+    const bool is_in_use = is_name_in_use(cluster, node());
+    if (name_is_kept_ == is_in_use) {
+        return;
+    }
+    if (auto kept = remember_node_name(config_, cluster); !kept) {
+        spdlog::error("{}", kept.error().message());
+        return;
+    }
+    name_is_kept_ = is_in_use;
+}
+
+void Daemon::after_run(const Outcome& outcome) {
+    if (!outcome.broken) {
+        keep_name();
+    }
+    schedule(outcome);
+    activations_.refresh();
+    poll_for_io();
+    poll_portals();
+    update_scrubs();
+    hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
+                  is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
+    devices_.hurry(hosts_wait_ && !outcome.down.empty());
+    report_on(outcome);
+}
+
+void Daemon::report_on(const Outcome& outcome) {
+    const store::Loaded& records = agent_.records();
+    // Other nodes may be waiting for the report. A single node can delay it.
+    const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
+    awaited_ = others ? std::max(awaited_, outcome.relevance) : Relevance::none;
+    const bool is_calm = outcome.settled() && !reports_shortage(reported_);
+    if (hosts_wait_) {
+        report_in(kReportAfterOwnerChange);
+    } else if (awaited_ == Relevance::part && is_calm && reported_.revision() != 0) {
+        report_revision(outcome.revision);
+    } else if (!is_calm && std::chrono::steady_clock::now() > reported_at_ + kReportLater) {
+        report();  // runs that wait for a drain leave no idle time, but the leader may have to act
+    } else if (awaited_ >= Relevance::part || !is_calm) {
+        report_in(std::chrono::milliseconds(0));
+    } else {
+        report_in(kReportLater);
+    }
+}
+
+/// The result is published with the next status report.
+void Daemon::poll_for_io() {
+    if (!agent_.poll_for_io()) {
+        return;
+    }
+    if (auto set = next_poll_.set(kPollForIo, [this] { poll_for_io(); }); !set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+/// No event reports that a host has lost one of the portals of this node.
+void Daemon::poll_portals() {
+    if (!agent_.has_portals()) {
+        return;
+    }
+    auto set = next_portals_.set(kPollPortals, [this] {
+        if (in_place_ && agent_.sees_hosts_move()) {
+            agent_.reconcile();
+        } else {
+            poll_portals();
+        }
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+/// The agent's records lack what its last run has written, so the noted ones are used.
+void Daemon::update_scrubs() {
+    if (in_place_ && noted_) {
+        scrubber_.update(noted_->cluster, agent_.disks(), agent_.kernel());
+        run_scrubs_in(std::chrono::milliseconds(0));
+    }
+}
+
+void Daemon::run_scrubs_in(std::chrono::milliseconds delay) {
+    const Status set = next_scrub_.set(delay, [this] {
+        if (const auto next = scrubber_.run(std::chrono::steady_clock::now(), unix_now_ms())) {
+            run_scrubs_in(*next);
+        }
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+void Daemon::report() {
+    const auto begin = std::chrono::steady_clock::now();
+    const auto seen = agent_.observe({.records = noted_ ? &*noted_ : nullptr});
+    poll_took_ =
+        std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
+    if (seen) {
+        report(*seen);
+        follow_changes(*seen);
+        return;
+    }
+    report_in(kReportAgain);
+    // Once may be chance. And what is said during an outage arrives when it is no longer true.
+    if (std::exchange(poll_failed_, true) && !health_.outage()) {
+        publish(blind_status(reported_, node(), seen.error(), unix_now()));
+    }
+}
+
+/// No event reports a disk label that becomes readable or unreadable, or changes that other
+/// software makes to nvmet.
+void Daemon::follow_changes(const Observation& seen) {
+    if (in_place_ && !agent_.last().broken &&
+        ((agent_.last().settled() && seen.disks.uuids() != agent_.disks().uuids()) ||
+         agent_.has_drifted(seen))) {
+        reconcile_in(std::chrono::milliseconds(0));
+    }
+}
+
+/// With @p is_awaited, publishes the status even if only its revision has changed.
+void Daemon::publish(v1::NodeStatus status, bool is_awaited) {
+    if (is_awaited || reports_changes(status, reported_)) {
+        reported_ = status;
+        registration_.publish(std::move(status));
+    }
+}
+
+void Daemon::report(const Observation& seen) {
+    v1::NodeStatus status = make_status(seen, reported_, unix_now());
+    add_local_problems(config_, seen, status);
+    heartbeats_.report(seen.cluster, seen.statuses, seen.kernel.peers, status);
+    poll_failed_ = false;
+    reported_at_ = std::chrono::steady_clock::now();
+    next_report_.clear();
+    report_in(std::clamp(kPollShare * poll_took_, kReportAgain, kReportLatest));
+    const bool further = std::exchange(awaited_, Relevance::none) != Relevance::none &&
+                         status.revision() > reported_.revision();
+    publish(std::move(status), further);
+    agent_.note_reported(seen);
+    listen();
+}
+
+/// Updates only the list of silent nodes. A failover may be waiting for it, and a full probe is
+/// slow.
+void Daemon::listen() {
+    if (!noted_ || reported_.revision() == 0 ||
+        reports_offline_nodes(noted_->statuses, reported_)) {
+        return;
+    }
+    const auto exports = kernel_->probe_exports();
+    if (!exports) {
+        spdlog::error("cannot list the connected hosts: {}", exports.error().message());
+        return;
+    }
+    v1::NodeStatus status = reported_;
+    const auto next = heartbeats_.report(noted_->cluster, noted_->statuses, exports->peers, status);
+    publish(std::move(status));
+    auto set = next ? next_listen_.set(std::min(*next, kListen), [this] { listen(); }) : Status();
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+/// Publishes only a new revision. Nothing else has changed, and a full probe is slow on a large
+/// node.
+void Daemon::report_revision(std::int64_t revision) {
+    awaited_ = Relevance::none;
+    if (revision > reported_.revision()) {
+        reported_.set_revision(revision);
+        registration_.publish(reported_);
+    }
+}
+
+/// Refreshes the status at the end of a request, because other nodes refuse requests for a volume
+/// that the status reports as waiting. Reuses @p seen instead of probing again.
+void Daemon::report_observed_state(const std::optional<Observation>& seen) {
+    if (seen) {
+        report(*seen);
+    } else if (reports_shortage(reported_)) {
+        report();
+    }
+}
+
+/// Keeps an earlier deadline, so that consecutive runs cannot postpone the report indefinitely.
+void Daemon::report_in(std::chrono::milliseconds delay) {
+    const auto at = std::chrono::steady_clock::now() + delay;
+    if (next_report_.is_set() && report_at_ <= at) {
+        return;
+    }
+    report_at_ = at;
+    if (auto set = next_report_.set(delay, [this] { report(); }); !set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+void Daemon::schedule(const Outcome& outcome) {
+    sd_notify(0, ("STATUS=" + status_words(outcome)).c_str());
+    if (outcome.settled()) {
+        backoff_.reset();
+        retry_.clear();
+    }
+    if (outcome.settled() && !outcome.again) {
+        return;
+    }
+    std::set<std::string> failed;
+    for (const auto& [owner, why] : outcome.failed) {
+        failed.insert(owner);
+    }
+    auto delay = outcome.settled() ? *outcome.again : backoff_.next(std::move(failed));
+    if (outcome.again) {
+        delay = std::min(delay, *outcome.again);
+    }
+    if (!outcome.settled()) {
+        spdlog::warn("the node is not in the desired state: next attempt in {} ms", delay.count());
+    }
+    reconcile_in(delay);
+}
+
+void Daemon::reconcile_in(std::chrono::milliseconds delay) {
+    if (auto set = retry_.set(delay, [this] { agent_.reconcile(); }); !set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "agent/agent.h"
+#include "agent/scrubber.h"
+#include "cluster/registration.h"
+#include "cluster/relay.h"
+#include "cluster/store_health.h"
+#include "cluster/store_watch.h"
+#include "ha/activations.h"
+#include "leader/coordinator.h"
+#include "monitors/device_watch.h"
+#include "monitors/dm_watch.h"
+#include "monitors/heartbeat_monitor.h"
+#include "monitors/liveness_probe.h"
+#include "monitors/stall_watch.h"
+#include "operations/runner.h"
+#include "operations/waiting.h"
+#include "runtime/backoff.h"
+#include "runtime/config.h"
+#include "runtime/event_sources.h"
+#include "runtime/identity.h"
+#include "runtime/state_thread.h"
+#include "status/event_log.h"
+#include "sys/transport/peers.h"
+
+namespace dnvme::daemon {
+
+/// Owns the store, the kernel backend, the agent and the operations, and schedules a retry after a
+/// run that did not settle. State thread only, except for the constructor, the destructor and the
+/// methods that say otherwise.
+class Daemon {
+  public:
+    Daemon(const Config& config, bool simulated, Identity identity,
+           std::unique_ptr<store::Store> store, std::unique_ptr<sys::Kernel> kernel,
+           StateThread& thread);
+
+    /// Registers this daemon and starts the first run of the agent. Then notifies systemd that the
+    /// daemon is ready, whatever the result.
+    void start();
+    /// Releases all waiting clients. Call this after the event loop has ended, because the gRPC
+    /// server waits for its clients when it shuts down.
+    void stop();
+
+    Agent& agent() { return agent_; }
+    [[nodiscard]] const std::string& node() const { return config_.node; }
+    /// Reads the current records from the store. Any thread.
+    Result<store::Loaded> records() { return store::load(impatient_); }
+    Result<v1::Info> info();
+    /// The cluster status. Also works while the store is unreachable.
+    Result<v1::ClusterStatus> status();
+    /// The hosts that are currently connected to this node. Any thread except the state thread.
+    Result<v1::HostConnections> list_host_connections();
+    /// Executes a request and reports its progress and result to @p sink, possibly after returning.
+    void operate(const Planner& planner, bool dry_run, const std::shared_ptr<QueueSink>& sink);
+    /// Like operate(), but blocks until the request ends. Any thread except the state thread. The
+    /// operation continues after @p listener returns false, so @p planner must own its data.
+    Status carry_out(Planner planner, bool dry_run, const Listener& listener);
+    /// carry_out() for attach_volume(). Another node reports a newly busy TCP port only when the
+    /// attach fails there, so the request is retried once in that case.
+    Status attach(const v1::AttachRequest& request, const Listener& listener);
+    /// Forwards requests to other nodes. Any thread except the state thread.
+    Relay& relay() { return relay_; }
+    /// The log of cluster events. Any thread.
+    EventLog& events() { return events_; }
+    /// The error that stopped the event loop. Not set after a requested stop.
+    [[nodiscard]] const std::optional<Error>& refusal() const { return refusal_; }
+
+  private:
+    Registration::Listener registration_listener();
+    StoreWatch::Listener watch_listener();
+    void take_up_work();
+    std::string why_not_in_place();
+    void refuse(const Error& why);
+    void records_changed(std::int64_t revision);
+    void statuses_changed(std::int64_t revision, bool of_absent);
+    void poll_statuses();
+    void store_recovered();
+    void devices_changed();
+    const store::Loaded* note_events(std::int64_t revision);
+    void dm_changed();
+    Status watch_hangups();
+    void connections_ended();
+
+    void after_run(const Outcome& outcome);
+    void keep_name();
+    void report_on(const Outcome& outcome);
+    void schedule(const Outcome& outcome);
+    void reconcile_in(std::chrono::milliseconds delay);
+    void follow_changes(const Observation& seen);
+    void report();
+    void report(const Observation& seen);
+    void publish(v1::NodeStatus status, bool is_awaited = false);
+    void report_revision(std::int64_t revision);
+    void listen();
+    void report_observed_state(const std::optional<Observation>& seen);
+    void report_in(std::chrono::milliseconds delay);
+    void poll_for_io();
+    void poll_portals();
+    void update_scrubs();
+    void run_scrubs_in(std::chrono::milliseconds delay);
+
+    const Config config_;
+    const bool simulated_;
+    const HeartbeatMonitor heartbeats_;
+    StateThread& thread_;
+    std::unique_ptr<store::Store> store_;
+    std::unique_ptr<sys::Kernel> kernel_;
+    StoreHealth health_;
+    ObservedStore observed_;
+    ImpatientStore impatient_;  ///< used by the state thread
+    Agent agent_;
+    Operations operations_;
+    Waiting waiting_;
+    Backoff backoff_;
+    Alarm retry_;
+    Alarm next_report_;
+    std::chrono::steady_clock::time_point report_at_;    ///< deadline of next_report_, if set
+    std::chrono::steady_clock::time_point reported_at_;  ///< time of the last full report
+    Alarm next_poll_;
+    Alarm next_portals_;
+    Alarm next_listen_;
+    Alarm next_statuses_;
+    std::int64_t statuses_ = 0;  ///< revision of the last status change
+    store::Statuses looked_at_;  ///< statuses at the last poll_statuses()
+    v1::NodeStatus reported_;    ///< the last published status
+    /// The highest relevance of the changes since the last report. Their writers may be waiting for
+    /// this node's status.
+    Relevance awaited_ = Relevance::none;
+    std::chrono::milliseconds poll_took_{0};
+    bool poll_failed_ = false;  ///< the last probe for a report failed
+    Activations activations_;
+    DeviceWatch devices_;
+    EventLog events_;
+    std::optional<store::Loaded> noted_;  ///< records up to which events were logged
+    DmWatch dm_;
+    std::optional<sys::Hangups> hangups_;
+    FdWatch hangup_watch_;
+    LivenessProbe liveness_probe_;
+    Scrubber scrubber_;
+    Alarm next_scrub_;
+    bool in_place_ = false;
+    std::optional<bool> name_is_kept_;  ///< last state that keep_name() wrote, if any
+    /// The last run had no failure, and is_in_owner_change() was true after it.
+    bool hosts_wait_ = false;
+    std::optional<Error> refusal_;
+    // Declared last, so that their threads end first.
+    Registration registration_;
+    Coordinator coordinator_;
+    StoreWatch watch_;
+    StallWatch stalls_;
+    Relay relay_;
+};
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/relayed.h"
+
+#include "operations/intent.h"
+#include "operations/node/portals.h"
+#include "runtime/status_code.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+template <class Record>
+std::string node_of_record(const std::map<std::string, Record>& records, const std::string& name) {
+    const auto record = records.find(name);
+    return record == records.end() ? "" : record->second.node();
+}
+
+std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequest& request) {
+    switch (request.request_case()) {
+        case v1::RelayedRequest::kCreateDisk:
+            return request.create_disk().node();
+        case v1::RelayedRequest::kDeleteDisk:
+            return node_of_record(cluster.disks, request.delete_disk().name());
+        case v1::RelayedRequest::kActivatePath:
+            return node_of_record(cluster.heads, request.activate_path().head());
+        case v1::RelayedRequest::kCreateHead:
+            return request.create_head().node();
+        case v1::RelayedRequest::kSetNode:
+            return changes_portals(request.set_node()) || request.set_node().move_busy_ports()
+                       ? request.set_node().name()
+                       : "";
+        case v1::RelayedRequest::kListHostConnections:
+        case v1::RelayedRequest::kLivenessProbe:
+        case v1::RelayedRequest::REQUEST_NOT_SET:
+            break;
+    }
+    return "";
+}
+
+template <class Request>
+Status run(Daemon& daemon, Result<Intent> (*verb)(const Context&, const Request&),
+           const Request& request, const Listener& listener) {
+    return daemon.carry_out(
+        [verb, request](const Context& context) { return verb(context, request); },
+        request.dry_run(), listener);
+}
+
+Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listener& listener) {
+    switch (request.request_case()) {
+        case v1::RelayedRequest::kCreateDisk:
+            return run(daemon, create_disk, request.create_disk(), listener);
+        case v1::RelayedRequest::kDeleteDisk:
+            return run(daemon, delete_disk, request.delete_disk(), listener);
+        case v1::RelayedRequest::kActivatePath:
+            return run(daemon, activate_path, request.activate_path(), listener);
+        case v1::RelayedRequest::kCreateHead:
+            return run(daemon, create_head, request.create_head(), listener);
+        case v1::RelayedRequest::kSetNode:
+            return run(daemon, set_node, request.set_node(), listener);
+        case v1::RelayedRequest::kListHostConnections:
+        case v1::RelayedRequest::kLivenessProbe:
+        case v1::RelayedRequest::REQUEST_NOT_SET:
+            break;
+    }
+    return fail(Code::invalid, "the request is empty");
+}
+
+}  // namespace
+
+std::string node_for(const store::Loaded& records, const std::string& self,
+                     const v1::RelayedRequest& request) {
+    const std::string node = node_of_request(records.cluster, request);
+    return node != self && records.statuses.online.contains(node) ? node : "";
+}
+
+grpc::Status carry_out_there(Daemon& daemon, const v1::RelayedRequest& request,
+                             const std::function<bool()>& waits, const Listener& listener) {
+    const auto records = daemon.records();
+    if (!records) {
+        return to_grpc(for_client(records.error()));
+    }
+    const std::string node = node_for(*records, daemon.node(), request);
+    if (node.empty()) {
+        const Status done = carry_out(daemon, request, listener);
+        return done ? grpc::Status::OK : to_grpc(done.error());
+    }
+    const auto answer = daemon.relay().ask(node, request, waits);
+    if (!answer) {
+        return to_grpc(for_client(answer.error()));
+    }
+    if (answer->events_size() > 0) {
+        (void)listener({answer->events().begin(), answer->events().end()});
+    }
+    return {static_cast<grpc::StatusCode>(answer->code()), answer->message()};
+}
+
+v1::RelayedAnswer answer_relayed(Daemon& daemon, const v1::RelayedRequest& request) {
+    v1::RelayedAnswer answer;
+    if (request.list_host_connections()) {
+        auto connections = daemon.list_host_connections();
+        if (!connections) {
+            return to_relayed(connections.error());
+        }
+        *answer.mutable_host_connections() = std::move(*connections);
+        return answer;
+    }
+    const Status done = carry_out(daemon, request, [&](const Burst& burst) {
+        answer.mutable_events()->Add(burst.begin(), burst.end());
+        return true;
+    });
+    if (!done) {
+        answer.MergeFrom(to_relayed(done.error()));
+    }
+    return answer;
+}
+
+}  // namespace dnvme::daemon

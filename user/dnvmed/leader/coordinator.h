@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/result.h"
+#include "cluster/registration.h"
+#include "ha/failover.h"
+#include "ha/frontend_choice.h"
+#include "ha/owner_choice.h"
+#include "leader/clocks.h"
+#include "rebalance/auto_rebuild.h"
+#include "rebalance/drain.h"
+#include "store/election.h"
+#include "store/records.h"
+#include "store/statuses.h"
+
+namespace dnvme::daemon {
+
+/// The writes that give each node without a status an offline marker, and remove all other markers.
+/// @p nodes has the names of all nodes with a record. Pure.
+std::vector<store::Write> write_offline_markers(const std::set<std::string>& nodes,
+                                                const store::Statuses& statuses,
+                                                std::int64_t now_unix_s);
+
+/// Takes part in the leader election, in a dedicated thread. While it is the leader, it:
+/// - maintains the offline markers and detects clock skew;
+/// - changes the owner of a volume whose node is lost (ha/failover.h), is being evacuated
+///   (rebalance/drain.h) or is no longer the best choice (ha/owner_choice.h);
+/// - runs node rebalances (rebalance/node_rebalance.h);
+/// - reinstates fenced frontends (ha/frontend_choice.h);
+/// - replaces lost members (rebalance/auto_rebuild.h).
+class Coordinator {
+  public:
+    /// The leadership is bound to the lease of @p registration. @p replaces_owners enables
+    /// automatic failover. A node that has been offline for @p offline counts as lost without
+    /// further evidence; 0 disables this rule.
+    Coordinator(store::Store& store, Registration& registration, std::string node,
+                bool replaces_owners, OwnerChoice choice, std::chrono::seconds offline,
+                AutoRebuild auto_rebuild)
+        : store_(store),
+          registration_(registration),
+          node_(std::move(node)),
+          replaces_owners_(replaces_owners),
+          offline_(offline),
+          choice_(std::move(choice)),
+          auto_rebuild_(std::move(auto_rebuild)) {}
+    Coordinator(const Coordinator&) = delete;
+    Coordinator& operator=(const Coordinator&) = delete;
+    /// Resigns the leadership.
+    ~Coordinator();
+
+    void start();
+    /// Wakes the leader to evaluate a change at once. Any thread.
+    void poll();
+
+  private:
+    void run();
+    void campaign(store::LeaseId lease);
+    Status lead(store::Election& election, Clocks& clocks);
+    Status judge(const store::Election& election, Clocks& clocks, bool has_changed);
+    Status change_volumes(const store::Election& election, bool has_changed);
+    Status replace_lost(const store::Election& election, std::vector<Takeover> found);
+    Status move_parts(const store::Election& election, std::vector<Step> steps);
+    Status end_rebalancing(const store::Election& election, const std::vector<v1::Node>& nodes);
+    Status move_volumes(const store::Election& election);
+    Status erase_frontends(const store::Election& election, std::vector<v1::Volume> frontends);
+    Status reinstate_frontends(const store::Election& election);
+    Status record(const store::Election& election, const std::vector<v1::Volume>& volumes);
+    bool wait(std::chrono::milliseconds at_most);
+
+    store::Store& store_;
+    Registration& registration_;
+    const std::string node_;
+    const bool replaces_owners_;
+    const std::chrono::seconds offline_;
+    /// The store is reachable, but this daemon cannot load the records, for example because their
+    /// format is too new or the local disk is full. Another daemon must lead. Used only by thread_.
+    bool is_blind_ = false;
+    // Used only by thread_, while this daemon is the leader.
+    std::int64_t read_ = 0;  ///< store revision at which records_ was read
+    store::Loaded records_;
+    OwnerChoice choice_;
+    AutoRebuild auto_rebuild_;
+    FrontendChoice frontends_;
+    Mutex mutex_;
+    CondVar wake_;
+    bool stop_ DNVME_GUARDED_BY(mutex_) = false;
+    bool probes_ DNVME_GUARDED_BY(mutex_) = false;
+    std::thread thread_;
+};
+
+}  // namespace dnvme::daemon

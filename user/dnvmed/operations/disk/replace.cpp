@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/size.h"
+#include "base/unix_time.h"
+#include "health/node_status.h"
+#include "model/find_uuid.h"
+#include "model/moves.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/sectors.h"
+#include "model/topology.h"
+#include "model/validity.h"
+#include "operations/completion.h"
+#include "operations/disk/checks.h"
+#include "scheduler/cluster_inventory.h"
+#include "scheduler/new_member.h"
+#include "scrub/findings.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+/// Replaces all members on one disk with new members on another disk.
+class Replacement {
+  public:
+    Replacement(const model::Cluster& cluster, const v1::Disk& from, const v1::Disk& to,
+                std::set<std::string> present)
+        : cluster_(cluster),
+          from_(from),
+          to_(to),
+          present_(std::move(present)),
+          space_(plan::free_space(cluster, to)) {}
+
+    Status replace_all() {
+        for (const auto& [name, record] : cluster_.volumes) {
+            if (!has_member_on(record, from_)) {
+                continue;
+            }
+            if (auto valid = model::check_valid(cluster_, record); !valid) {
+                return valid;
+            }
+            v1::Volume volume = record;
+            const std::string node = model::Topology(cluster_).node_of(record, 0);
+            const std::size_t before = notes.size();
+            for (int i = 0; i < volume.legs_size(); ++i) {
+                if (auto replaced = replace_in(volume, i); !replaced) {
+                    return pass(replaced.error(), fmt::format("volume '{}'", name));
+                }
+            }
+            if (notes.size() == before) {
+                continue;
+            }
+            if (plan::has_scrub_findings(volume)) {
+                scrub::start_pass(*volume.mutable_scrub(), unix_now_ms());
+                notes.push_back(fmt::format("a scrub then verifies volume {}", name));
+            }
+            if (auto settled = model::settle(edited_, volume, node); !settled) {
+                return pass(settled.error(), fmt::format("volume '{}'", name));
+            }
+            edited_.volumes[name] = volume;
+            volumes.push_back(std::move(volume));
+        }
+        return {};
+    }
+
+    std::vector<v1::Volume> volumes;
+    std::vector<std::string> notes;
+    int in_progress = 0;  ///< legs already being copied there, e.g. by an interrupted request
+
+  private:
+    [[nodiscard]] bool is_on(const v1::LogicalDisk& member, const v1::Disk& disk) const {
+        return member.disk_uuid() == disk.uuid();
+    }
+
+    Status replace_in(v1::Volume& volume, int number) {
+        v1::Leg& leg = *volume.mutable_legs(number);
+        if (model::is_moving(volume, leg) && is_on(leg.members(0), to_) &&
+            is_on(leg.members(model::kSuccessor), from_)) {
+            leg.mutable_members()->RemoveLast();
+            notes.push_back(fmt::format("member {}.0 of volume {} stays on disk {} of node {}",
+                                        number, volume.name(), to_.name(), to_.node()));
+            return {};
+        }
+        if (model::is_moving(volume, leg) && is_on(leg.members(0), from_) &&
+            is_on(leg.members(model::kSuccessor), to_)) {
+            ++in_progress;
+            return {};
+        }
+        for (int i = 0; i < leg.members_size(); ++i) {
+            if (!is_on(leg.members(i), from_)) {
+                continue;
+            }
+            const plan::MemberNumber member{.leg = number, .member = i};
+            if (auto moved = check(volume, member).and_then([&] { return move(volume, member); });
+                !moved) {
+                return moved;
+            }
+        }
+        return {};
+    }
+
+    /// Checks that all data is available, and that the new disk can take the member.
+    [[nodiscard]] Status check(const v1::Volume& volume, plan::MemberNumber number) const {
+        const v1::Leg& leg = volume.legs(number.leg);
+        if (volume.deleting()) {
+            return fail(Code::precondition,
+                        "it is being deleted: try again when the deletion is complete");
+        }
+        if (model::sector_of(to_) > model::sector_of(leg)) {
+            return fail(Code::invalid,
+                        fmt::format("its sectors have {} bytes, but those of disk '{}' have {}: "
+                                    "choose another disk",
+                                    model::sector_of(leg), to_.name(), model::sector_of(to_)));
+        }
+        if (!plan::is_let_in(cluster_, volume.placement(), to_)) {
+            return fail(
+                Code::invalid,
+                fmt::format("its placement rules ({}) exclude disk '{}': choose another disk",
+                            fmt::join(volume.placement().rules(), ", "), to_.name()));
+        }
+        const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
+        const bool is_copied = is_there(from_.uuid()) && plan::is_only_copy(volume, number);
+        if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
+            return fail(Code::conflict, fmt::format("leg {} {}: see 'dnvmectl job list'",
+                                                    number.leg, may.error().message()));
+        }
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (is_on(member, to_)) {
+                return fail(
+                    Code::invalid,
+                    fmt::format("leg {} already has a member on disk '{}': choose another disk",
+                                number.leg, to_.name()));
+            }
+        }
+        if (!is_copied && !plan::can_do_without(volume, leg, from_.uuid(), is_there)) {
+            return fail(Code::precondition,
+                        fmt::format("leg {} has no complete copy of its data without disk '{}': a "
+                                    "rebuild needs enough members that are in sync and available",
+                                    number.leg, from_.name()));
+        }
+        if (model::has_parity(volume.redundancy()) && !model::has_served(volume) &&
+            is_there(from_.uuid()) &&
+            leg.members(number.member).sync() == v1::LogicalDisk::IN_SYNC) {
+            return fail(Code::conflict,
+                        "an owner change is in progress, and with parity the new owner needs all "
+                        "members to start: try again when it serves the volume");
+        }
+        return check_keeps_good_copy(volume, number);
+    }
+
+    /// Refuses to drop an in-sync member if a scrub has found that the others may be bad.
+    [[nodiscard]] Status check_keeps_good_copy(const v1::Volume& volume,
+                                               plan::MemberNumber number) const {
+        const v1::Leg& leg = volume.legs(number.leg);
+        if (!model::has_raid(volume.redundancy()) || !present_.contains(from_.uuid()) ||
+            leg.members(number.member).sync() != v1::LogicalDisk::IN_SYNC) {
+            return {};
+        }
+        for (const v1::ScrubFinding& finding : scrub::known_findings(volume.scrub())) {
+            const auto is_good = [&](const std::string& uuid) {
+                const v1::Disk* disk = model::find_uuid(cluster_.disks, uuid);
+                return disk != nullptr && !scrub::blames(finding, disk->name());
+            };
+            if (std::cmp_not_equal(finding.leg(), number.leg) ||
+                scrub::blames(finding, from_.name())) {
+                continue;
+            }
+            const bool is_undecided = std::ranges::count(finding.disks(), from_.name()) != 0;
+            if (is_undecided || !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
+                return fail(Code::precondition,
+                            fmt::format("disk '{}' {} needed, because {}: run 'dnvmectl volume "
+                                        "repair' first",
+                                        from_.name(), is_undecided ? "may be" : "is",
+                                        scrub::describe(finding, volume.redundancy())));
+            }
+        }
+        return {};
+    }
+
+    Status move(v1::Volume& volume, plan::MemberNumber number) {
+        const std::string name = fmt::format("member {}.{}", number.leg, number.member);
+        const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
+        const auto offset = space_.take_first(bytes);
+        if (!offset) {
+            return fail(Code::no_space, fmt::format("{} needs {} of contiguous space on disk '{}', "
+                                                    "but the largest free extent has {}",
+                                                    name, format_size(bytes), to_.name(),
+                                                    format_size(space_.largest())));
+        }
+        const bool shares =
+            from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
+            model::Topology(cluster_).has_member_on(volume.legs(number.leg), to_.node());
+        plan::replace_member(volume, number, plan::new_member(to_, *offset, bytes, unix_now()));
+        notes.push_back(fmt::format("{} of volume {} moves to disk {} of node {}, at offset {}{}",
+                                    name, volume.name(), to_.name(), to_.node(),
+                                    format_size(*offset),
+                                    shares ? ": it shares that node with another member" : ""));
+        return {};
+    }
+
+    const model::Cluster& cluster_;
+    const v1::Disk& from_;
+    const v1::Disk& to_;
+    const std::set<std::string> present_;  ///< uuids of the readable disks
+    plan::placement::FreeSpace space_;
+    model::Cluster edited_ = cluster_;
+};
+
+}  // namespace
+
+/// This request is never undone, because the dropped members have missed writes by then. The owners
+/// and the node of the new disk must be online.
+Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest& request) {
+    const auto from = find(context.cluster.disks, "disk", request.name());
+    if (!from) {
+        return pass(from.error());
+    }
+    const auto to = find(context.cluster.disks, "disk", request.with());
+    if (!to) {
+        return pass(to.error());
+    }
+    if (from->uuid() == to->uuid()) {
+        return fail(Code::invalid, fmt::format("disk '{}' cannot replace itself", from->name()));
+    }
+    if (auto stays = check_takes_new(context.cluster, to->node()); !stays) {
+        return pass(stays.error());
+    }
+    const auto present = present_disks(context);
+    if (!present) {
+        return pass(present.error());
+    }
+    // Do not drop members if they cannot be rebuilt on the new disk.
+    if (!present->contains(to->uuid())) {
+        return fail(Code::precondition,
+                    fmt::format("disk '{}' is missing: see 'dnvmectl disk show'", to->name()));
+    }
+    if (const v1::FoundDisk* reported = find_disk(context.statuses, &*to);
+        reported != nullptr && is_faulty(*reported)) {
+        return fail(Code::precondition,
+                    fmt::format("disk '{}': {}", to->name(), reported->problem()));
+    }
+    Replacement replacement(context.cluster, *from, *to, *present);
+    if (auto replaced = replacement.replace_all(); !replaced) {
+        return pass(replaced.error());
+    }
+    if (replacement.volumes.empty() && replacement.in_progress != 0) {
+        return fail(
+            Code::conflict,
+            fmt::format(
+                "the contents of disk '{}' are being copied to '{}': see 'dnvmectl job list'",
+                from->name(), to->name()));
+    }
+    if (replacement.volumes.empty()) {
+        return fail(
+            Code::precondition,
+            fmt::format("disk '{}' holds no member of a volume: there is nothing to replace",
+                        from->name()));
+    }
+    Intent intent;
+    intent.what = fmt::format("replace disk '{}' by '{}'", from->name(), to->name());
+    intent.notes = std::move(replacement.notes);
+    intent.is_divisible = true;
+    intent.without = offline_nodes(context);
+    const model::Topology topology(context.cluster);
+    for (v1::Volume& volume : replacement.volumes) {
+        intent.without.erase(topology.node_of(volume));
+        if (!model::is_release_settled(volume)) {
+            intent.without.erase(topology.node_of(volume, volume.owner_change().from()));
+        }
+        intent.owners.push_back(volume.uuid());
+        intent.edits.emplace_back(std::move(volume));
+    }
+    intent.finish = show(*to);
+    return intent;
+}
+
+}  // namespace dnvme::daemon

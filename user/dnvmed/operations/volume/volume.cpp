@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "agent/failure_scopes.h"
+#include "ha/failover.h"
+#include "health/node_status.h"
+#include "model/busy_ports.h"
+#include "model/controllers.h"
+#include "model/frontends.h"
+#include "model/multi_active.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
+#include "operations/completion.h"
+#include "operations/volume/design.h"
+#include "operations/volume/volumes.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+/// The other frontends and the legs are deleted individually, after the volume.
+Result<std::optional<v1::Event>> check_all_gone(const model::Cluster& cluster,
+                                                const v1::Volume& volume) {
+    const bool has_parts = std::ranges::any_of(cluster.volumes, [&](const auto& entry) {
+        return entry.second.leg_of() == volume.uuid() ||
+               entry.second.frontend_of() == volume.uuid();
+    });
+    return has_parts ? fail(Code::internal, "its legs are not deleted yet: dnvmed keeps retrying")
+                     : check_gone(cluster.volumes, volume.name());
+}
+
+/// Whether the node of its owner is offline.
+bool is_lost(const Context& context, const v1::Volume& volume) {
+    return offline_nodes(context).contains(model::Topology(context.cluster).node_of(volume));
+}
+
+/// Whether the volume may still be serving I/O. A leg that no standby can take over may keep
+/// running without its daemon, so the statuses of the frontends decide in that case.
+bool is_served(const Context& context, const v1::Volume& volume) {
+    const model::Topology topology(context.cluster);
+    const bool lacks_a_leg =
+        std::ranges::any_of(model::legs_of(context.cluster, volume), [&](const v1::Volume* leg) {
+            return is_lost(context, *leg) &&
+                   (!model::has_lease(*leg) || model::lacks_lease(*leg) ||
+                    !nodes_missed(topology, context.statuses, *leg).empty());
+        });
+    const auto says_down = [&](const v1::Volume& frontend) {
+        const auto* reported =
+            find_volume(context.statuses, topology.node_of(frontend), frontend.uuid());
+        return reported != nullptr && reported->health() == v1::HEALTH_DOWN;
+    };
+    return std::ranges::any_of(model::frontends_of(context.cluster, volume),
+                               [&](const auto* frontend) {
+                                   return !frontend->fenced() && !is_lost(context, *frontend) &&
+                                          !(lacks_a_leg && says_down(*frontend));
+                               });
+}
+
+/// The owner of each part removes its devices and then erases its record. With @p force, the record
+/// of a part whose owner is offline is erased at once. Every node removes devices that have no
+/// record.
+Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bool force) {
+    std::vector<Edit> edits;
+    std::vector<const v1::Volume*> parts{&volume};
+    if (!model::is_part(volume)) {
+        parts = model::frontends_of(context.cluster, volume);
+        std::ranges::copy(model::legs_of(context.cluster, volume), std::back_inserter(parts));
+    }
+    for (const v1::Volume* part : parts) {
+        if (!is_lost(context, *part)) {
+            continue;
+        }
+        if (!force) {
+            return fail(Code::precondition,
+                        fmt::format("node '{}', which owns '{}', is offline: start its daemon "
+                                    "first, or use --force if the node is permanently lost",
+                                    model::Topology(context.cluster).node_of(*part), part->name()));
+        }
+        edits.emplace_back(Erase<v1::Volume>{*part});
+    }
+    if (!is_lost(context, volume)) {
+        volume.set_deleting(true);
+        edits.emplace_back(std::move(volume));
+    }
+    return edits;
+}
+
+/// A volume that was attached in the meantime is kept, because the host may have written to it.
+Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
+    const v1::Volume* made = model::find_uuid(cluster.volumes, uuid);
+    if (made != nullptr && !made->hosts().empty()) {
+        return fail(Code::precondition, fmt::format("it was attached to {} during the operation",
+                                                    fmt::join(made->hosts(), ", ")));
+    }
+    return edit_again(cluster.volumes, uuid, [](v1::Volume& v) { v.set_deleting(true); });
+}
+
+bool is_attached(const v1::Volume& volume, const std::string& host) {
+    return std::ranges::find(volume.hosts(), host) != volume.hosts().end();
+}
+
+void add_host(v1::Volume& volume, const std::string& host) {
+    volume.add_hosts(host);
+    std::ranges::sort(*volume.mutable_hosts());
+}
+
+void remove_host(v1::Volume& volume, const std::string& host) {
+    auto& hosts = *volume.mutable_hosts();
+    hosts.erase(std::remove(hosts.begin(), hosts.end(), host), hosts.end());
+}
+
+/// A detach succeeds only when the host can no longer write.
+Status check_cut_off(const plan::KernelState& kernel, const v1::Volume& volume,
+                     const std::string& host_nqn) {
+    for (const auto& controller : model::controllers_of(volume)) {
+        const auto subsystem = kernel.subsystems.find(model::exported_nqn(volume, controller));
+        if (subsystem != kernel.subsystems.end() &&
+            subsystem->second.allowed_hosts.contains(host_nqn)) {
+            return fail(Code::internal, "the host may still be connected: dnvmed keeps retrying");
+        }
+    }
+    return {};
+}
+
+Status check_new_volume_name(const Context& context, const std::string& name) {
+    if (const auto old = context.cluster.volumes.find(name); old != context.cluster.volumes.end()) {
+        if (auto stays = check_not_deleting("volume", old->second); !stays) {
+            return stays;
+        }
+    }
+    return check_new_name(context.cluster.volumes, "volume", name);
+}
+
+/// Describes the retry guarantee (invariant 6) that a host gets on an active-active volume. Null
+/// for other volumes.
+const char* retry_words(const v1::AttachRequest& request, const v1::Volume& volume) {
+    if (!model::is_active_active(volume)) {
+        return nullptr;
+    }
+    if (request.retries() == v1::RETRIES_ASK) {
+        return "a write that the host retries on another path cannot be overtaken by its first "
+               "copy, provided that the host activates that path first";
+    }
+    return "a write that the host retries on another path can be overtaken by its first copy, "
+           "until the controller that has the first copy is fenced";
+}
+
+Status check_retries(const v1::AttachRequest& request, const v1::Volume& volume) {
+    if (!model::is_active_active(volume) || request.retries() != v1::RETRIES_UNSPECIFIED) {
+        return {};
+    }
+    return fail(
+        Code::invalid,
+        fmt::format("several controllers serve volume '{}', so specify how the host retries "
+                    "writes: --retries ask (nvme-mpath-ext head with activation nvme) or --retries "
+                    "at-once (stock multipath: the first copy may overwrite newer data)",
+                    volume.name()));
+}
+
+/// All frontends export the volume to its hosts. Their nodes therefore take part in the request,
+/// and their failures fail it.
+void change_hosts(const Context& context, const v1::Volume& volume, const v1::Host& host,
+                  Intent& intent) {
+    intent.edits = {volume};
+    intent.owners = {volume.uuid(), host.nqn()};
+    intent.without = bystanders(context, volume);
+    for (const v1::Volume* frontend : model::frontends_of(context.cluster, volume)) {
+        if (frontend->uuid() != volume.uuid()) {
+            intent.edits.emplace_back(*frontend);
+            intent.owners.push_back(frontend->uuid());
+        }
+    }
+}
+
+/// Before the first attach no host knows the TCP ports of a volume, so busy ones can still change.
+/// Precondition: the edits of @p intent are the frontends of the volume.
+Status avoid_busy_ports(const Context& context, bool is_first_host, Intent& intent) {
+    model::Cluster cluster = context.cluster;
+    std::set<std::string> frontends;
+    for (const Edit& edit : intent.edits) {
+        const auto& frontend = std::get<v1::Volume>(edit);
+        cluster.volumes[frontend.name()] = frontend;
+        frontends.insert(frontend.name());
+        for (const v1::Controller& controller : model::controllers_of(frontend)) {
+            intent.owners.push_back(
+                FailureScopes::of_busy_port(model::exported_nqn(frontend, controller)));
+        }
+    }
+    if (!is_first_host) {
+        return {};
+    }
+    if (auto moved = model::move_busy_controllers(cluster, frontends); !moved) {
+        return pass(moved.error());
+    }
+    for (Edit& edit : intent.edits) {
+        edit = cluster.volumes.at(std::get<v1::Volume>(edit).name());
+    }
+    return {};
+}
+
+/// A failure on these nodes cannot keep a host connected.
+std::set<std::string> nodes_without_controller(const model::Cluster& cluster,
+                                               const v1::Volume& volume) {
+    const model::Topology topology(cluster);
+    const auto frontends = model::frontends_of(cluster, volume);
+    std::set<std::string> nodes;
+    for (const auto& entry : cluster.nodes) {
+        if (std::ranges::none_of(frontends, [&](const v1::Volume* frontend) {
+                return topology.has_controller_on(*frontend, entry.first);
+            })) {
+            nodes.insert(entry.first);
+        }
+    }
+    return nodes;
+}
+
+/// Adds a warning for each offline node with a controller of @p volume.
+void warn_of_offline_paths(const Context& context, const v1::Volume& volume,
+                           const char* consequence, Intent& intent) {
+    const auto uninvolved = nodes_without_controller(context.cluster, volume);
+    for (const std::string& node : offline_nodes(context)) {
+        if (!uninvolved.contains(node)) {
+            intent.warnings.push_back(fmt::format("node '{}' is offline: {}", node, consequence));
+        }
+    }
+}
+
+/// The volume and the host of an attach or detach request.
+struct Attachment {
+    v1::Volume volume;
+    v1::Host host;
+};
+
+Result<Attachment> find_both(const model::Cluster& cluster, const v1::AttachRequest& request) {
+    auto volume = find(cluster.volumes, "volume", request.volume());
+    if (!volume) {
+        return pass(volume.error());
+    }
+    auto host = find(cluster.hosts, "host", request.host());
+    if (!host) {
+        return pass(host.error());
+    }
+    return Attachment{.volume = *volume, .host = *host};
+}
+
+/// Records the boot id with the new volume. Otherwise the agent would write it separately, and
+/// every node would have to read that change during the creation.
+void record_own_boot(const Context& context, v1::Volume& volume) {
+    const model::Topology topology(context.cluster);
+    const auto self = context.statuses.online.find(context.node);
+    if (self != context.statuses.online.end() && !model::is_multi_active(volume) &&
+        topology.node_of(volume) == context.node && !topology.remote_members(volume).empty()) {
+        model::record_boot(volume, self->second.boot());
+    }
+}
+
+}  // namespace
+
+Result<Intent> create_volume(const Context& context, const v1::CreateVolumeRequest& request) {
+    if (auto named = check_new_volume_name(context, request.name()); !named) {
+        return pass(named.error());
+    }
+    auto designed = design_volume(context, request);
+    if (!designed) {
+        return pass(designed.error());
+    }
+    const v1::Volume& volume = designed->volumes.front();
+    Intent intent;
+    intent.what = fmt::format("create volume '{}'", volume.name());
+    intent.notes = std::move(designed->notes);
+    intent.warnings = std::move(designed->warnings);
+    record_own_boot(context, designed->volumes.front());
+    for (const v1::Volume& made : designed->volumes) {
+        intent.edits.emplace_back(made);
+        intent.owners.push_back(made.uuid());
+    }
+    intent.undo = [uuid = volume.uuid()](const model::Cluster& cluster) {
+        return undo_create(cluster, uuid);
+    };
+    intent.is_awaited = true;
+    intent.finish = show_served(volume);
+    return intent;
+}
+
+Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& request) {
+    auto volume = find(context.cluster.volumes, "volume", request.name());
+    if (!volume) {
+        return pass(volume.error());
+    }
+    // A part can be deleted directly if its deletion has begun, because its owner may be lost.
+    if (auto own = check_own(*volume); !own && !volume->deleting()) {
+        return pass(own.error());
+    }
+    const bool cannot_detach = request.force() && !is_served(context, *volume);
+    if (!volume->hosts().empty() && !cannot_detach) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' is attached: detach it first from {}", volume->name(),
+                                fmt::join(volume->hosts(), ", ")));
+    }
+    auto edits = deletion(context, *volume, request.force());
+    if (!edits) {
+        return pass(edits.error());
+    }
+    Intent intent;
+    intent.what = fmt::format("delete volume '{}'", volume->name());
+    intent.edits = std::move(*edits);
+    intent.without = offline_nodes(context);
+    intent.owners = {volume->uuid()};
+    intent.is_awaited = model::is_multi_active(*volume);
+    intent.finish = [volume = *volume](const Observation& seen) {
+        return check_all_gone(seen.cluster, volume);
+    };
+    return intent;
+}
+
+Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& request) {
+    auto found = find_both(context.cluster, request);
+    if (!found) {
+        return pass(found.error());
+    }
+    auto& [volume, host] = *found;
+    if (auto own = check_own(volume); !own) {
+        return pass(own.error());
+    }
+    if (auto stays = check_not_deleting("volume", volume); !stays) {
+        return pass(stays.error());
+    }
+    if (auto stays = check_not_deleting("host", host); !stays) {
+        return pass(stays.error());
+    }
+    if (is_attached(volume, host.name())) {
+        return fail(Code::exists, fmt::format("volume '{}' is already attached to host '{}'",
+                                              volume.name(), host.name()));
+    }
+    if (auto said = check_retries(request, volume); !said) {
+        return pass(said.error());
+    }
+    add_host(volume, host.name());
+    Intent intent;
+    intent.what = fmt::format("attach volume '{}' to host '{}'", volume.name(), host.name());
+    if (const char* words = retry_words(request, volume)) {
+        intent.notes.emplace_back(words);
+    }
+    change_hosts(context, volume, host, intent);
+    if (auto free = avoid_busy_ports(context, volume.hosts_size() == 1, intent); !free) {
+        return pass(free.error());
+    }
+    warn_of_offline_paths(context, volume,
+                          "connect the host to it when it is back, or the host cannot fail over",
+                          intent);
+    intent.needs = volume.uuid();
+    intent.undo = [uuid = volume.uuid(), host = host.name()](const model::Cluster& cluster) {
+        return edit_again(cluster.volumes, uuid, [&](v1::Volume& v) { remove_host(v, host); });
+    };
+    intent.finish = show(volume);
+    return intent;
+}
+
+Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& request) {
+    auto found = find_both(context.cluster, request);
+    if (!found) {
+        return pass(found.error());
+    }
+    auto& [volume, host] = *found;
+    if (!is_attached(volume, host.name())) {
+        return fail(Code::precondition, fmt::format("volume '{}' is not attached to host '{}'",
+                                                    volume.name(), host.name()));
+    }
+    remove_host(volume, host.name());
+    Intent intent;
+    intent.what = fmt::format("detach volume '{}' from host '{}'", volume.name(), host.name());
+    change_hosts(context, volume, host, intent);
+    if (request.force()) {
+        warn_of_offline_paths(
+            context, volume, "the host may queue I/O for that path until you run 'nvme disconnect'",
+            intent);
+    }
+    intent.without.merge(nodes_without_controller(context.cluster, volume));
+    intent.finish = [volume = volume, nqn = host.nqn(),
+                     shown = show(volume)](const Observation& seen) {
+        auto cut = check_cut_off(seen.kernel, volume, nqn);
+        return cut ? shown(seen) : pass(cut.error());
+    };
+    return intent;
+}
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "operations/intent.h"
+
+/// Helpers shared by the operations on volumes.
+namespace dnvme::daemon {
+
+/// Checks that @p volume is not a leg or frontend of another volume. Errors: precondition.
+Status check_own(const v1::Volume& volume);
+
+/// Finds a volume that may be changed: it is not being deleted, is not part of another volume, and
+/// has valid records. Errors: not_found, precondition.
+Result<v1::Volume> find_own_volume(const Context& context, const std::string& name);
+
+/// The offline nodes that do not serve the volume, for Intent::without. No host reaches the data
+/// through them, and they reconcile the record before they serve it.
+std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);
+
+/// Checks that the name @p part is free for a leg or a frontend. Errors: precondition.
+Status check_free_part(const model::Cluster& cluster, const std::string& part);
+
+}  // namespace dnvme::daemon

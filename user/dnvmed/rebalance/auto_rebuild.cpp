@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rebalance/auto_rebuild.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include "base/unix_time.h"
+#include "health/node_status.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
+#include "model/validity.h"
+#include "rebalance/rebuilds.h"
+#include "scheduler/new_member.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+constexpr std::chrono::minutes kPlacementRetry{1};
+
+/// A node that has lost only its daemon still serves its members, and their volumes stay healthy.
+/// After a scrub has found problems, the lost member may be the only good copy.
+bool needs_rebuild(const model::Topology& topology, const store::Statuses& statuses,
+                   const v1::Volume& volume) {
+    if (volume.deleting() || volume.placement().pinned() || model::is_invalid(topology, volume) ||
+        plan::has_scrub_findings(volume)) {
+        return false;
+    }
+    const v1::VolumeStatus* reported =
+        find_volume(statuses, topology.node_of(volume), volume.uuid());
+    return reported != nullptr && reported->health() == v1::HEALTH_DEGRADED &&
+           model::has_raid(volume.redundancy()) && model::has_served(volume);
+}
+
+/// The first member that @p is_due and whose data is complete on the usable disks.
+template <class Predicate>
+std::optional<plan::MemberNumber> find_lost_member(const model::Topology& topology,
+                                                   const v1::Volume& volume,
+                                                   const std::set<std::string>& unusable,
+                                                   const Predicate& is_due) {
+    const auto is_usable = [&](const std::string& uuid) {
+        return topology.disk(uuid) != nullptr && !unusable.contains(topology.disk(uuid)->name());
+    };
+    for (int leg = 0; leg < volume.legs_size(); ++leg) {
+        const auto& members = volume.legs(leg).members();
+        const auto lost = std::ranges::find_if(members, is_due);
+        if (lost != members.end() &&
+            plan::can_do_without(volume, volume.legs(leg), lost->disk_uuid(), is_usable)) {
+            return plan::MemberNumber{.leg = leg,
+                                      .member = static_cast<int>(lost - members.begin())};
+        }
+    }
+    return std::nullopt;
+}
+
+/// Names of the disks on which the replacement would put more members of the leg into one failure
+/// domain than any has now. @p domain_of maps the name of a node to its domain.
+template <class DomainOf>
+std::set<std::string> crowded_disks(const model::Cluster& cluster, const model::Topology& topology,
+                                    const v1::Leg& leg, int lost, const DomainOf& domain_of) {
+    std::map<std::string, int> members;
+    int most = 0;
+    for (const v1::LogicalDisk& member : leg.members()) {
+        most = std::max(most, ++members[domain_of(topology.node_of(member))]);
+    }
+    --members[domain_of(topology.node_of(leg.members(lost)))];
+    std::set<std::string> crowded;
+    for (const auto& [name, disk] : cluster.disks) {
+        if (members[domain_of(disk.node())] >= most) {
+            crowded.insert(name);
+        }
+    }
+    return crowded;
+}
+
+Result<Step> replace_lost_member(const model::Cluster& cluster, v1::Volume volume,
+                                 plan::MemberNumber number, std::set<std::string> excluded) {
+    const model::Topology topology(cluster);
+    const v1::Leg& leg = volume.legs(number.leg);
+    excluded.merge(crowded_disks(cluster, topology, leg, number.member,
+                                 [](const std::string& node) { return node; }));
+    excluded.merge(crowded_disks(cluster, topology, leg, number.member,
+                                 [&](const std::string& node) { return topology.site_of(node); }));
+    auto placed = plan::place_member(cluster, volume, number, excluded, unix_now());
+    if (!placed) {
+        return pass(placed.error());
+    }
+    const std::string message =
+        fmt::format("{} is lost: member {}.{} of volume {} is rebuilt on {}",
+                    topology.where(leg.members(number.member)), number.leg, number.member,
+                    volume.name(), topology.where(*placed));
+    const std::string first_node = topology.node_of(volume, 0);
+    plan::replace_member(volume, number, std::move(*placed));
+    if (auto settled = model::settle(cluster, volume, first_node); !settled) {
+        return pass(settled.error());
+    }
+    return Step{.volume = std::move(volume), .words = {message}, .rebuilds = true};
+}
+
+}  // namespace
+
+std::set<std::string> AutoRebuild::overdue_disks(const model::Cluster& cluster,
+                                                 const std::set<std::string>& unusable, Time now) {
+    const auto before = std::exchange(lost_since_, {});
+    std::set<std::string> overdue;
+    for (const std::string& name : unusable) {
+        const v1::Disk& disk = cluster.disks.at(name);
+        // A node in maintenance is expected back, and a drain replaces the members itself.
+        if (cluster.nodes.contains(disk.node()) && cluster.nodes.at(disk.node()).has_evacuation()) {
+            continue;
+        }
+        const Time since = before.contains(disk.uuid()) ? before.at(disk.uuid()) : now;
+        lost_since_[disk.uuid()] = since;
+        if (delay_.count() != 0 && now - since >= delay_) {
+            overdue.insert(disk.uuid());
+        }
+    }
+    return overdue;
+}
+
+std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
+                                     const store::Statuses& statuses, Time now) {
+    const std::set<std::string> unusable = unusable_disks(recorded, statuses);
+    const std::set<std::string> overdue = overdue_disks(recorded, unusable, now);
+    std::erase_if(retry_at_, [&](const auto& entry) { return entry.second <= now; });
+    if (overdue.empty()) {
+        return {};
+    }
+    const auto is_due = [&](const v1::LogicalDisk& member) {
+        return overdue.contains(member.disk_uuid()) && !retry_at_.contains(member.uuid());
+    };
+    const model::Topology topology(recorded);
+    model::Cluster cluster = recorded;
+    std::vector<Step> found;
+    // Failed attempts count too, because failovers wait for this thread.
+    int attempts = kMostRebuilds - count_rebuilds(recorded, statuses);
+    for (const auto& [name, volume] : recorded.volumes) {
+        const auto lost = needs_rebuild(topology, statuses, volume)
+                              ? find_lost_member(topology, volume, unusable, is_due)
+                              : std::nullopt;
+        if (!lost || attempts-- <= 0) {
+            continue;
+        }
+        if (auto step = replace_lost_member(cluster, volume, *lost, unusable)) {
+            cluster.volumes.at(name) = step->volume;
+            found.push_back(std::move(*step));
+        } else {
+            spdlog::warn("cannot replace a lost member of volume {}: {}", name,
+                         step.error().message());
+            retry_at_[volume.legs(lost->leg).members(lost->member).uuid()] = now + kPlacementRetry;
+        }
+    }
+    return found;
+}
+
+}  // namespace dnvme::daemon

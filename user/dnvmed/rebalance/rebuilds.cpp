@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rebalance/rebuilds.h"
+
+#include <algorithm>
+
+#include "health/node_status.h"
+#include "model/topology.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+bool is_due(const v1::LogicalDisk& member) {
+    return member.sync() == v1::LogicalDisk::REBUILDING ||
+           (member.sync() == v1::LogicalDisk::STALE &&
+            member.fault_reason() == v1::LogicalDisk::FAULT_REASON_UNSPECIFIED);
+}
+
+}  // namespace
+
+std::set<std::string> unusable_disks(const model::Cluster& cluster,
+                                     const store::Statuses& statuses) {
+    std::set<std::string> absent;
+    for (const auto& [name, disk] : cluster.disks) {
+        const v1::FoundDisk* reported = find_disk(statuses, &disk);
+        if (reported == nullptr || !is_sound(*reported)) {
+            absent.insert(name);
+        }
+    }
+    return absent;
+}
+
+int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuses) {
+    const model::Topology topology(cluster);
+    const std::set<std::string> absent = unusable_disks(cluster, statuses);
+    const auto is_rebuilt = [&](const v1::LogicalDisk& member) {
+        const v1::Disk* disk = topology.disk(member.disk_uuid());
+        return is_due(member) && disk != nullptr && !absent.contains(disk->name());
+    };
+    int count = 0;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (!statuses.online.contains(topology.node_of(volume))) {
+            continue;
+        }
+        for (const auto& leg : volume.legs()) {
+            count += static_cast<int>(std::ranges::count_if(leg.members(), is_rebuilt));
+        }
+    }
+    return count;
+}
+
+bool is_rebuild_due(const model::Cluster& cluster) {
+    return std::ranges::any_of(cluster.volumes, [](const auto& entry) {
+        return std::ranges::any_of(entry.second.legs(), [](const v1::Leg& leg) {
+            return std::ranges::any_of(leg.members(), is_due);
+        });
+    });
+}
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace dnvme::daemon {
+
+inline constexpr const char* kConfigPath = "/etc/dnvme/dnvmed.toml";
+
+/// The [store] section. The fields after `path` apply only to etcd.
+struct StoreConfig {
+    std::string kind = "sqlite";  ///< "sqlite" or "etcd"
+    std::string path = "/var/lib/dnvme/store.db";
+    std::vector<std::string> endpoints{};
+    std::string ca{};
+    std::string cert{};
+    std::string key{};
+    std::string user{};
+    std::string password_file{};
+};
+
+/// The settings from dnvmed.toml and the command line. See dnvmed.toml(5). A value type.
+struct Config {
+    std::string node;  ///< if empty, resolve() sets the host name
+    std::string socket = "/run/dnvme/dnvmed.sock";
+    StoreConfig store;
+    std::uint32_t lease_s = 5;
+    std::uint16_t first_port_id = 1;
+    std::uint16_t io_queues = 8;
+    std::uint32_t drain_ms = 3000;
+    std::uint32_t timeout_s = 30;
+    std::uint32_t retry_s = 600;
+    std::uint32_t replace_after_s = 1800;   ///< delay of AutoRebuild; 0: never
+    bool automatic = true;                  ///< as leader, change owners automatically
+    std::uint32_t failback_s = 0;           ///< delay of automatic failback; 0: never
+    std::uint32_t offline_s = 0;            ///< offline time that forces failover; 0: never
+    std::uint32_t liveness_probe_ms = 500;  ///< timeout of LivenessProbe; 0: disabled
+    std::optional<bool> confirm_reads{};    ///< default: Identity::can_be_paused
+    std::string log_level = "info";
+    // These two are not settings. See runtime/node_name.h.
+    std::string name_file{};
+    std::string ignored_name{};  ///< a configured name that differs from the one in name_file
+};
+
+/// Parses the text of a configuration file. Error messages name @p path and the line.
+/// Errors: invalid (bad syntax, unknown key, wrong type, value out of range).
+Result<Config> parse_config(std::string_view text, const std::string& path);
+
+/// Reads and parses @p path. A missing file gives the defaults, unless @p required is true.
+Result<Config> load_config(const std::string& path, bool required);
+
+/// Uses the host name if no node name is set. Then validates the node name, the socket path, the
+/// log level and the store settings, which the command line may have overridden.
+Status resolve(Config& config);
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "status/jobs.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "ha/evacuation.h"
+#include "model/growth.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
+#include "model/validity.h"
+#include "rebalance/drain.h"
+#include "rebalance/node_rebalance.h"
+#include "scrub/findings.h"
+#include "status/remote_status.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+constexpr int kPercent = 100;
+
+/// The progress of a member or a leg. Null if it is not being rebuilt or resynchronized.
+const v1::MemberProgress* progress_of(const VolumeState& state, const std::string& uuid) {
+    const auto found =
+        std::ranges::find(state.rebuilds, uuid, [](const auto& one) { return one.uuid(); });
+    return found == state.rebuilds.end() ? nullptr : &*found;
+}
+
+/// Sets the percentage from @p all, the initial amount of work, which is 0 if it is unknown. @p
+/// left may have grown beyond it.
+void set_share_done(v1::Job& job, std::size_t all, std::size_t left) {
+    if (all != 0) {
+        job.set_percent(static_cast<std::uint32_t>((all - std::min(left, all)) * kPercent / all));
+    }
+}
+
+class JobFinder {
+  public:
+    explicit JobFinder(const Observation& seen) : seen_(seen), topology_(seen.cluster) {}
+
+    v1::JobList find() {
+        for (const auto& [name, node] : seen_.cluster.nodes) {
+            add_evacuation(node);
+            add_rebalance(node);
+        }
+        for (const auto& [name, volume] : seen_.cluster.volumes) {
+            add(volume);
+        }
+        add_deletes("host", seen_.cluster.hosts);
+        add_deletes("head", seen_.cluster.heads);
+        return std::move(jobs_);
+    }
+
+  private:
+    v1::Job& add(v1::Job::Kind kind, const char* noun, const std::string& name, std::string what) {
+        v1::Job& job = *jobs_.add_jobs();
+        job.set_kind(kind);
+        job.set_noun(noun);
+        job.set_name(name);
+        job.set_what(std::move(what));
+        return job;
+    }
+    template <class Record>
+    void add_deletes(const char* noun, const std::map<std::string, Record>& records) {
+        for (const auto& [name, record] : records) {
+            if (record.deleting()) {
+                add(v1::Job::DELETE, noun, name, "is being removed");
+            }
+        }
+    }
+    [[nodiscard]] std::size_t count_not_in_sync(const v1::Node& node) const;
+    void add_evacuation(const v1::Node& node);
+    void add_rebalance(const v1::Node& node);
+    void add(const v1::Volume& volume);
+    void add_resyncs(const v1::Volume& volume, const VolumeState& state);
+    void add_rebuilds(const v1::Volume& volume, const VolumeState& state);
+    void add_resize(const v1::Volume& volume, const VolumeState& state);
+    void add_scrub(const v1::Volume& volume);
+
+    const Observation& seen_;
+    const model::Topology topology_;
+    v1::JobList jobs_;
+};
+
+/// The job ends when nothing remains to be moved.
+void JobFinder::add_evacuation(const v1::Node& node) {
+    const Remains left = node.has_evacuation() ? remains_on(seen_.cluster, node) : Remains();
+    if (left.volumes == 0) {
+        return;
+    }
+    const bool for_good = node.evacuation().kind() == v1::Evacuation::DRAIN;
+    const auto waits = obstacles(seen_.cluster, seen_.statuses, node.name());
+    v1::Job& job = add(for_good ? v1::Job::DRAIN : v1::Job::MAINTENANCE, "node", node.name(),
+                       fmt::format("{} volume{} left{}", left.volumes, left.volumes == 1 ? "" : "s",
+                                   waits.empty() ? "" : "; " + waits.front()));
+    job.set_node(node.name());
+    job.set_since_unix_s(node.evacuation().since_unix_s());
+    set_share_done(job, node.evacuation().parts(), left.parts);
+}
+
+/// Counts the members on the disks of @p node that are not in sync.
+std::size_t JobFinder::count_not_in_sync(const v1::Node& node) const {
+    std::ptrdiff_t count = 0;
+    for (const auto& [name, volume] : seen_.cluster.volumes) {
+        for (const v1::Leg& leg : volume.legs()) {
+            count += std::ranges::count_if(leg.members(), [&](const v1::LogicalDisk& member) {
+                return member.sync() != v1::LogicalDisk::IN_SYNC &&
+                       topology_.node_of(member) == node.name();
+            });
+        }
+    }
+    return static_cast<std::size_t>(count);
+}
+
+void JobFinder::add_rebalance(const v1::Node& node) {
+    if (node.rebalance_since_unix_s() == 0) {
+        return;
+    }
+    const auto moves = moves_to(seen_.cluster, seen_.statuses, node.name());
+    const std::size_t left = moves ? moves->size() : 0;
+    v1::Job& job = add(v1::Job::REBALANCE, "node", node.name(),
+                       moves ? fmt::format("{} member{} left to move{}", left, left == 1 ? "" : "s",
+                                           left == 0 ? "" : ", possibly more")
+                             : moves.error().message());
+    job.set_node(node.name());
+    job.set_since_unix_s(node.rebalance_since_unix_s());
+    set_share_done(job, moves ? node.rebalance_members() : 0, left + count_not_in_sync(node));
+}
+
+void JobFinder::add(const v1::Volume& volume) {
+    const VolumeState state = volume_state(seen_, volume);
+    const std::string owner = topology_.node_of(volume);
+    if (volume.deleting() || volume.retires()) {
+        add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
+        return;
+    }
+    if (model::is_invalid(topology_, volume)) {
+        return;
+    }
+    if (const auto made = std::ranges::count(volume.legs(), true, &v1::Leg::formatted);
+        made < volume.legs_size()) {
+        v1::Job& job = add(v1::Job::CREATE, "volume", volume.name(), state.problem);
+        job.set_node(owner);
+        job.set_percent(static_cast<std::uint32_t>(made * kPercent / volume.legs_size()));
+    }
+    if (!model::has_served(volume) && !model::is_fence_complete(volume)) {
+        v1::Job& job = add(
+            v1::Job::OWNER_CHANGE, "volume", volume.name(),
+            fmt::format("from node {}{}", topology_.node_of(volume, volume.owner_change().from()),
+                        state.problem.empty() ? "" : "; " + state.problem));
+        job.set_node(owner);
+        job.set_since_unix_s(volume.owner_change().decided_unix_ms() / 1000);
+    }
+    add_resyncs(volume, state);
+    add_rebuilds(volume, state);
+    add_resize(volume, state);
+    add_scrub(volume);
+}
+
+void JobFinder::add_scrub(const v1::Volume& volume) {
+    if (!volume.scrub().has_current()) {
+        return;
+    }
+    const v1::ScrubPass& current = volume.scrub().current();
+    v1::Job& job = add(v1::Job::SCRUB, "volume", volume.name(),
+                       fmt::format("leg {}{}{}", current.leg(),
+                                   current.paused().empty() ? "" : "; paused: ", current.paused()));
+    job.set_node(topology_.node_of(volume));
+    job.set_percent(scrub::percent_done(volume));
+    job.set_since_unix_s(current.started_unix_ms() / 1000);
+}
+
+void JobFinder::add_resyncs(const v1::Volume& volume, const VolumeState& state) {
+    const char* what = model::has_parity(volume.redundancy()) ? "parity" : "copies";
+    for (int leg = 0; leg < volume.legs_size(); ++leg) {
+        if (const auto* progress = progress_of(state, volume.legs(leg).uuid())) {
+            v1::Job& job = add(v1::Job::RESYNC, "volume", volume.name(),
+                               fmt::format("the {} of leg {}", what, leg));
+            job.set_node(topology_.node_of(volume));
+            job.set_percent(progress->percent());
+        }
+    }
+}
+
+void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state) {
+    for (int leg = 0; leg < volume.legs_size(); ++leg) {
+        const auto& members = volume.legs(leg).members();
+        for (int i = 0; i < members.size(); ++i) {
+            if (members[i].sync() == v1::LogicalDisk::IN_SYNC) {
+                continue;
+            }
+            const v1::Disk* disk = topology_.disk(members[i].disk_uuid());
+            const auto* progress = progress_of(state, members[i].uuid());
+            v1::Job& job = add(v1::Job::REBUILD, "volume", volume.name(),
+                               fmt::format("member {}.{} on disk {}{}", leg, i,
+                                           disk == nullptr ? members[i].disk_uuid() : disk->name(),
+                                           progress == nullptr ? "; waiting" : ""));
+            job.set_node(topology_.node_of(members[i]));
+            job.set_since_unix_s(members[i].sync_since_unix_s());
+            if (progress != nullptr) {
+                job.set_percent(progress->percent());
+            }
+        }
+    }
+}
+
+/// No job is shown for a volume that is down, because its exported size is unknown.
+void JobFinder::add_resize(const v1::Volume& volume, const VolumeState& state) {
+    if (model::resizes_of(volume) == 0 || state.size_bytes == 0 ||
+        (state.size_bytes >= volume.size_bytes() && !volume.has_growth())) {
+        return;
+    }
+    v1::Job& job = add(v1::Job::RESIZE, "volume", volume.name(), state.problem);
+    job.set_node(topology_.node_of(volume));
+    job.set_percent(static_cast<std::uint32_t>(static_cast<double>(state.size_bytes) /
+                                               static_cast<double>(volume.size_bytes()) *
+                                               kPercent));
+}
+
+}  // namespace
+
+v1::JobList list_jobs(const Observation& seen) {
+    return JobFinder(seen).find();
+}
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "status/view.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "agent/failure_scopes.h"
+#include "model/controllers.h"
+#include "model/frontends.h"
+#include "model/layout.h"
+#include "model/multi_active.h"
+#include "model/names.h"
+#include "model/topology.h"
+#include "scheduler/cluster_inventory.h"
+#include "status/remote_status.h"
+#include "status/scrub_report.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+/// Adds the portals of this controller. See Volume.port_offset.
+void add_portals(const v1::Node* node, const v1::Controller& controller, v1::ControllerView& view) {
+    if (node == nullptr) {
+        return;
+    }
+    for (v1::Portal portal : node->portals()) {
+        portal.set_port(portal.port() + controller.port_offset());
+        *view.add_portals() = portal;
+    }
+}
+
+/// Returns null if there is no such node.
+const v1::Node* find_node(const model::Cluster& cluster, const std::string& name) {
+    const auto node = cluster.nodes.find(name);
+    return node == cluster.nodes.end() ? nullptr : &node->second;
+}
+
+void add_controllers(const model::Cluster& cluster, const v1::Volume& volume,
+                     v1::VolumeView& view) {
+    const model::Topology topology(cluster);
+    for (const v1::Volume* frontend : model::frontends_of(cluster, volume)) {
+        std::uint32_t number = 0;
+        for (const auto& controller : model::controllers_of(*frontend)) {
+            const std::string node = topology.node_of(*frontend, number);
+            const bool serves = number == frontend->owner() && !frontend->fenced();
+            v1::ControllerView& added = *view.add_controllers();
+            added.set_number(frontend->frontend_number() + number);
+            added.set_role(serves ? v1::ROLE_ACTIVE : v1::ROLE_STANDBY);
+            added.set_subsystem_nqn(model::exported_nqn(*frontend, controller));
+            added.set_node(node);
+            add_portals(find_node(cluster, node), controller, added);
+            ++number;
+        }
+    }
+}
+
+std::string path_problem(const Observation& seen, const std::string& dir,
+                         const v1::PathView& path) {
+    if (auto failed = seen.last.of({FailureScopes::of_path(dir, path.name())}); !failed) {
+        return failed.error().message();
+    }
+    if (path.device().empty()) {
+        return "its device is missing: check that the host is connected";
+    }
+    if (path.state() == "failed" || path.state() == "gone") {
+        return fmt::format("{} does not respond correctly: see the kernel log", path.device());
+    }
+    return {};
+}
+
+v1::PathView view_path(const Observation& seen, const v1::Head& head, const v1::Path& path) {
+    const std::string dir = model::head_dir(head.uuid());
+    v1::PathView view;
+    view.set_name(path.name());
+    view.set_priority(path.priority());
+    if (const auto device = seen.paths.find({head.uuid(), path.name()});
+        device != seen.paths.end()) {
+        view.set_device(device->second);
+    }
+    if (const auto kernel = seen.heads.find(dir); kernel != seen.heads.end()) {
+        if (const auto status = kernel->second.paths.find(path.name());
+            status != kernel->second.paths.end()) {
+            view.set_state(status->second.state);
+            view.set_errors(status->second.errors);
+            view.set_identity(status->second.identity);
+        }
+    }
+    view.set_problem(path_problem(seen, dir, view));
+    return view;
+}
+
+/// The problem of the head itself, or else that of its first failed path.
+std::string head_problem(const Observation& seen, const v1::HeadView& view) {
+    const std::string dir = model::head_dir(view.head().uuid());
+    if (auto failed = seen.last.of({dir, model::head_module}); !failed) {
+        return failed.error().message();
+    }
+    if (view.head().deleting()) {
+        return "is being deleted";
+    }
+    if (view.paths().empty()) {
+        return "it has no path: add one with 'dnvmectl path create'";
+    }
+    for (const auto& path : view.paths()) {
+        if (!path.problem().empty()) {
+            return fmt::format("path {}: {}", path.name(), path.problem());
+        }
+    }
+    return {};
+}
+
+v1::Health head_health(const v1::HeadView& view) {
+    if (view.state() != "up" && view.state() != "fence-pending") {
+        return v1::HEALTH_DOWN;
+    }
+    return view.problem().empty() ? v1::HEALTH_OK : v1::HEALTH_DEGRADED;
+}
+
+void add_status(const sys::HeadStatus& status, v1::HeadView& view) {
+    view.set_disk(status.disk.empty() ? "" : "/dev/" + status.disk);
+    view.set_state(status.state);
+    view.set_active_path(status.active_path);
+    view.set_queued(status.queued);
+    view.set_failovers(status.failovers);
+    view.set_epoch(status.epoch);
+}
+
+}  // namespace
+
+v1::HeadView view_head(const Observation& seen, const v1::Head& head) {
+    v1::HeadView view;
+    *view.mutable_head() = head;
+    if (head.node() != seen.node) {
+        view.set_health(v1::HEALTH_UNKNOWN);
+        view.set_problem(
+            fmt::format("it is on node '{}': run the command on that node", head.node()));
+        return view;
+    }
+    if (const auto status = seen.heads.find(model::head_dir(head.uuid()));
+        status != seen.heads.end()) {
+        add_status(status->second, view);
+    }
+    for (const auto& path : head.paths()) {
+        *view.add_paths() = view_path(seen, head, path);
+    }
+    view.set_problem(head_problem(seen, view));
+    view.set_health(head_health(view));
+    return view;
+}
+
+v1::NodeView view_node(const Observation& seen, const v1::Node& node) {
+    v1::NodeView view;
+    *view.mutable_node() = node;
+    view_registration(seen, node.name(), view);
+    const model::Topology topology(seen.cluster);
+    view.set_volume_count(static_cast<std::uint32_t>(
+        std::ranges::count_if(seen.cluster.volumes, [&](const auto& volume) {
+            return topology.nodes_of(volume.second).contains(node.name());
+        })));
+    return view;
+}
+
+v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
+    v1::DiskView view;
+    *view.mutable_disk() = disk;
+    view.set_free_bytes(plan::free_bytes(seen.cluster, disk));
+    if (disk.node() != seen.node) {
+        view_remote_disk(seen, disk, view);
+        return view;
+    }
+    view.set_current_path(seen.disks.path_of(disk.uuid()));
+    view.set_problem(seen.disks.fault_reason_of(disk.uuid()));
+    if (const auto twice = seen.disks.ambiguous.find(disk.uuid());
+        twice != seen.disks.ambiguous.end()) {
+        view.set_problem("its label is on " + twice->second + ": remove the copy");
+    } else if (view.current_path().empty()) {
+        view.set_problem(missing_words(seen, disk));
+    }
+    view.set_health(view.problem().empty() ? v1::HEALTH_OK : v1::HEALTH_DOWN);
+    return view;
+}
+
+v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
+    v1::VolumeView view;
+    *view.mutable_volume() = volume;
+    if (!model::is_active_active(volume)) {
+        view.mutable_volume()->set_mode(v1::MODE_ACTIVE_STANDBY);
+    }
+    const VolumeState state = volume_state(seen, volume);
+    view.set_health(state.health);
+    view.set_problem(state.problem);
+    view.set_since_unix_s(state.since_unix_s);
+    view.mutable_rebuilds()->Assign(state.rebuilds.begin(), state.rebuilds.end());
+    if (state.resumption.ByteSizeLong() != 0) {
+        *view.mutable_resumption() = state.resumption;
+    }
+    if (auto summary = view_scrub(seen.cluster, volume)) {
+        *view.mutable_scrub() = std::move(*summary);
+    }
+    add_controllers(seen.cluster, volume, view);
+    view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
+    for (const v1::ControllerView& controller : view.controllers()) {
+        if (controller.role() == v1::ROLE_ACTIVE) {
+            view.set_subsystem_nqn(controller.subsystem_nqn());
+            view.mutable_portals()->MergeFrom(controller.portals());
+        }
+    }
+    for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
+        *view.add_legs() = view_volume(seen, *leg);
+    }
+    return view;
+}
+
+v1::HostView view_host(const model::Cluster& cluster, const v1::Host& host) {
+    v1::HostView view;
+    *view.mutable_host() = host;
+    for (const auto& volume : volumes_of(cluster, host.name())) {
+        view.add_volumes(volume);
+    }
+    return view;
+}
+
+std::vector<std::string> volumes_of(const model::Cluster& cluster, const std::string& host) {
+    std::vector<std::string> names;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (std::ranges::find(volume.hosts(), host) != volume.hosts().end()) {
+            names.push_back(name);
+        }
+    }
+    return names;
+}
+
+}  // namespace dnvme::daemon

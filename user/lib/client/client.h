@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+
+#include "base/result.h"
+#include "dnvme/v1/api.grpc.pb.h"
+
+namespace dnvme::api {
+
+inline constexpr auto default_socket = "/run/dnvme/dnvmed.sock";
+
+/// Default timeouts. Queries are answered from memory; changes may wait for disks.
+inline constexpr std::chrono::seconds kAskTimeout{30};
+inline constexpr std::chrono::seconds kChangeTimeout{600};
+
+/// A client for one dnvmed on a Unix socket. In addition to the errors in api.proto, calls return
+/// unavailable (the daemon is unreachable) and conflict (the call timed out).
+class Client {
+  public:
+    using Stub = v1::Dnvme::Stub;
+    template <class Request, class Answer>
+    using AskRpc = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Answer*);
+    template <class Request, class Part = v1::Event>
+    using ChangeRpc = std::unique_ptr<grpc::ClientReader<Part>> (Stub::*)(grpc::ClientContext*,
+                                                                          const Request&);
+    template <class Part, class Answer>
+    using SendRpc = std::unique_ptr<grpc::ClientWriter<Part>> (Stub::*)(grpc::ClientContext*,
+                                                                        Answer*);
+
+    /// @p timeout overrides the default timeout of every call. Errors: invalid (bad socket path),
+    /// unavailable (cannot connect).
+    static Result<Client> connect(const std::string& socket,
+                                  std::optional<std::chrono::seconds> timeout);
+
+    /// Makes a unary call. @p default_timeout applies unless connect() was given a timeout.
+    template <class Request, class Answer>
+    Result<Answer> ask(AskRpc<Request, Answer> rpc, const Request& request,
+                       std::chrono::seconds default_timeout = kAskTimeout) {
+        grpc::ClientContext context;
+        context.set_deadline(deadline(default_timeout));
+        Answer answer;
+        const grpc::Status status = (stub_.get()->*rpc)(&context, request, &answer);
+        if (!status.ok()) {
+            return tl::unexpected(error_of(status));
+        }
+        return answer;
+    }
+
+    /// Makes a server-streaming call and passes each response message to @p on_part.
+    template <class Request, class Part>
+    Status change(ChangeRpc<Request, Part> rpc, const Request& request,
+                  const std::function<void(const std::type_identity_t<Part>&)>& on_part,
+                  std::chrono::seconds default_timeout = kChangeTimeout) {
+        grpc::ClientContext context;
+        context.set_deadline(deadline(default_timeout));
+        const auto reader = (stub_.get()->*rpc)(&context, request);
+        Part part;
+        while (reader->Read(&part)) {
+            on_part(part);
+        }
+        const grpc::Status status = reader->Finish();
+        if (!status.ok()) {
+            return tl::unexpected(error_of(status));
+        }
+        return {};
+    }
+
+    /// Makes a client-streaming call. @p next fills in each message and returns false at the end.
+    /// The default timeout is kChangeTimeout.
+    template <class Part, class Answer>
+    Result<Answer> send(SendRpc<Part, Answer> rpc,
+                        const std::function<bool(std::type_identity_t<Part>&)>& next) {
+        grpc::ClientContext context;
+        context.set_deadline(deadline(kChangeTimeout));
+        Answer answer;
+        const auto writer = (stub_.get()->*rpc)(&context, &answer);
+        Part part;
+        while (next(part) && writer->Write(part)) {
+        }
+        writer->WritesDone();
+        const grpc::Status status = writer->Finish();
+        if (!status.ok()) {
+            return tl::unexpected(error_of(status));
+        }
+        return answer;
+    }
+
+  private:
+    Client(const std::string& socket, std::optional<std::chrono::seconds> timeout);
+
+    [[nodiscard]] std::chrono::system_clock::time_point deadline(
+        std::chrono::seconds default_timeout) const {
+        return std::chrono::system_clock::now() + timeout_.value_or(default_timeout);
+    }
+    [[nodiscard]] Error error_of(const grpc::Status& status) const;
+
+    std::string socket_;
+    std::optional<std::chrono::seconds> timeout_;
+    std::unique_ptr<Stub> stub_;
+};
+
+}  // namespace dnvme::api

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/validity.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "model/controllers.h"
+#include "model/frontends.h"
+#include "model/growth.h"
+#include "model/moves.h"
+#include "model/multi_active.h"
+#include "model/redundancy.h"
+
+namespace dnvme::model {
+namespace {
+
+bool do_resizes_agree(const v1::Volume& volume) {
+    const int resizes = resizes_of(volume);
+    const auto was_made = [&](std::int64_t resize) { return resize <= resizes; };
+    return std::ranges::count(volume.legs(), resizes, &v1::Leg::earlier_size) ==
+               volume.legs_size() &&
+           was_made(volume.growth().legs()) &&
+           std::ranges::all_of(volume.growth().frontends(), was_made);
+}
+
+std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1::Leg& leg,
+                    int members) {
+    if (leg.members_size() != members && !is_moving(volume, leg))
+        return fmt::format("has {} members instead of {}", leg.members_size(), members);
+    if (leg.pool_block_bytes() == 0 && !is_multi_active(volume))
+        return "has no block size";
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (member.disk_uuid() == volume.uuid())
+            return "is stacked on itself";
+        const v1::Volume* below = topology.leg(member);
+        if (below != nullptr
+                ? !is_multi_active(volume) || below->leg_of() != namespace_of(volume)
+                : is_multi_active(volume) && topology.disk(member.disk_uuid()) != nullptr)
+            return fmt::format("cannot be stacked on {}", topology.where(member));
+    }
+    return "";
+}
+
+}  // namespace
+
+std::string why_invalid(const Topology& topology, const v1::Volume& volume) {
+    const auto shape = shape_of(volume);
+    if (!shape)
+        return fmt::format("its record is not valid for this dnvmed: {}", shape.error().message());
+    if (volume.legs().empty())
+        return "its record has no legs";
+    if (!volume.leg_of().empty() && volume.legs_size() > 1)
+        return "its record describes a single leg, but has several";
+    for (const auto& [controller, role] :
+         {std::pair(volume.owner(), "owner"),
+          std::pair(volume.owner_change().from(), "the previous owner")}) {
+        if (!has_controller(volume, controller))
+            return fmt::format(
+                "its record names controller {} as {}, but the number of controllers is {}",
+                controller, role, volume.standbys_size() + 1);
+    }
+    if (volume.uuid().empty())
+        return "its record has no uuid";
+    if (!do_resizes_agree(volume))
+        return "its record has inconsistent resize counts";
+    for (const v1::Leg& leg : volume.legs()) {
+        const std::string flaw = flaw_of(topology, volume, leg, static_cast<int>(shape->members));
+        if (!flaw.empty())
+            return fmt::format("in its record, leg {} {}", leg.uuid(), flaw);
+    }
+    return "";
+}
+
+Status check_valid(const Cluster& cluster, const v1::Volume& volume) {
+    const Topology topology(cluster);
+    std::vector<const v1::Volume*> parts{&volume};
+    std::ranges::copy(frontends_of(cluster, volume), std::back_inserter(parts));
+    const auto legs = legs_of(cluster, volume);
+    std::ranges::copy(legs, std::back_inserter(parts));
+    for (const v1::Volume* part : parts) {
+        std::string why = why_invalid(topology, *part);
+        if (why.empty() && is_multi_active(*part) && part->legs_size() != std::ssize(legs))
+            why =
+                fmt::format("its record has {} legs, but {} exist", part->legs_size(), legs.size());
+        if (!why.empty())
+            return fail(Code::precondition,
+                        fmt::format("volume '{}': {}: delete it, or restore the last backup into "
+                                    "an empty store",
+                                    part->name(), why));
+    }
+    return {};
+}
+
+}  // namespace dnvme::model

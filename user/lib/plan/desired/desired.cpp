@@ -1,0 +1,433 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the store wants of this node's kernel.
+#include <algorithm>
+#include <iterator>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/growth.h"
+#include "model/layout.h"
+#include "model/moves.h"
+#include "model/names.h"
+#include "model/owner_change.h"
+#include "model/parity.h"
+#include "model/redundancy.h"
+#include "model/validity.h"
+#include "plan/desired/desired_builder.h"
+#include "plan/layers/stack.h"
+
+namespace dnvme::plan {
+
+void DesiredBuilder::build(const v1::Volume& volume) {
+    std::string flaw = volume.deleting() ? "" : model::why_invalid(topology(), volume);
+    const bool is_fenced_frontend = volume.fenced() && !volume.deleting();
+    if (!flaw.empty())
+        desired_.down[volume.uuid()] = std::move(flaw);
+    else if (topology().is_served_by(volume, settings_.node) && !is_fenced_frontend)
+        build_whole(volume);
+    else
+        build_part(volume);
+    if (!volume.deleting())
+        keep_ports(volume);
+}
+
+/// A volume whose owner is here.
+void DesiredBuilder::build_whole(const v1::Volume& volume) {
+    if (volume.deleting()) {
+        desired_.forget.insert(volume.uuid());
+        return;
+    }
+    if (has_restarted(volume)) {
+        desired_.down[volume.uuid()] =
+            "waits until the writes that this node sent before its restart are fenced";
+        return;
+    }
+    // The owner before may need them to have its writes done, also after a restart of this node.
+    if (!model::is_release_settled(volume))
+        build_exports(volume, topology().node_of(volume, volume.owner_change().from()));
+    add_fences(volume);
+    add_connections(volume);
+    accept_invitations(volume);
+    report_absent(volume);
+    std::string why = why_down(volume);
+    if (!why.empty() && may_build_while_connecting(volume)) {
+        desired_.connecting[volume.uuid()] = std::move(why);
+        add(volume);
+        return;
+    }
+    if (why.empty()) {
+        add(as_far_as_grown(volume));
+        keep_grown(volume);
+        fill(volume);
+        if (!volume.leg_of().empty())
+            reach_.serve(volume, served_bytes(volume));
+        if (model::lacks_served(volume))
+            desired_.served.push_back(
+                {.volume_uuid = volume.uuid(), .epoch = volume.epoch(), .volume = volume.name()});
+        return;
+    }
+    desired_.down[volume.uuid()] = std::move(why);
+    for (const v1::Leg& leg : volume.legs())
+        lead_back(volume, leg);
+}
+
+/// What has grown does not shrink again for others that are late: it may have grown while another
+/// node was the owner, or before one of them went away.
+void DesiredBuilder::keep_grown(const v1::Volume& volume) {
+    if (!desired_.growing.contains(volume.uuid()))
+        return;
+    const RemoteMembers remote = topology().remote_members(volume);
+    for (const v1::Leg& leg : volume.legs()) {
+        for (DmDevice& device : devices_of(volume, leg, remote)) {
+            const std::uint64_t sectors = sectors_there(device.uuid);
+            const auto wanted = desired_.kernel.dm.find(device.uuid);
+            if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
+                add(cut_to(std::move(device), sectors));
+        }
+        add_entering_whole(volume, leg, remote);
+    }
+}
+
+/// The array that takes them in may have grown already.
+void DesiredBuilder::add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
+                                        const RemoteMembers& remote) {
+    const LeftOut without = left_out(volume, leg);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (!model::has_parity(volume.redundancy()) ||
+            member.sync() != v1::LogicalDisk::REBUILDING || without.contains(member.uuid()) ||
+            !reach_.is_there(member) || !reach_.has_grown(member))
+            continue;
+        for (DmDevice& device : devices_on(volume, leg, member, remote))
+            add(std::move(device));
+    }
+}
+
+/// Of a device of this node; 0 if it is not there.
+std::uint64_t DesiredBuilder::sectors_there(const std::string& uuid) const {
+    const auto there = reach_.actual().dm.find(uuid);
+    return there == reach_.actual().dm.end() ? 0 : there->second.sectors();
+}
+
+/// Invariant 1: writes from an earlier boot of this node to remote members may still be in flight,
+/// and cannot be distinguished from current ones. The boot id is therefore recorded before the
+/// first write. If the record has another boot id, the members are fenced off first and this
+/// returns true.
+///
+/// Existing devices belong to this boot regardless of the record. While a release is pending, the
+/// record refers to the previous owner. The parity override also ends with the boot that got it,
+/// even if all members are local.
+bool DesiredBuilder::has_restarted(const v1::Volume& volume) {
+    if (topology().node_of(volume) != settings_.node || volume.boot() == settings_.boot ||
+        !model::is_release_settled(volume) ||
+        (topology().remote_members(volume).empty() && !model::trusts_parity(volume)))
+        return false;
+    const bool is_built = std::any_of(volume.legs().begin(), volume.legs().end(),
+                                      [&](const v1::Leg& leg) { return reach_.has_part(leg); });
+    const bool restarted = !volume.boot().empty() && !is_built;
+    desired_.boots.push_back({.volume_uuid = volume.uuid(),
+                              .epoch = volume.epoch(),
+                              .boot = settings_.boot,
+                              .restarted = restarted,
+                              .volume = volume.name()});
+    return restarted;
+}
+
+void DesiredBuilder::report_absent(const v1::Volume& volume) {
+    std::set<std::string> absent;
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() == v1::LogicalDisk::IN_SYNC)
+                absent.insert(reach_.why_absent(member));
+        }
+    }
+    absent.erase("");
+    if (!absent.empty())
+        desired_.lacking[volume.uuid()] = fmt::format("waits for {}", fmt::join(absent, ", "));
+}
+
+/// What holds I/O although its member is there: the disk, or the device of the connection, may be
+/// another one by now. All of it stays as large as it is: what is below may not have grown yet.
+void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
+    const RemoteMembers remote = topology().remote_members(volume);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        const bool fenced =
+            reach_.has_gate(member, DNVME_STATE_HELD) || reach_.has_gate(member, DNVME_STATE_DEAD);
+        if (!fenced || !reach_.is_there(member) || member.sync() == v1::LogicalDisk::STALE)
+            continue;
+        std::uint64_t in_use = 0;
+        for (const std::string& gate : member_gates(member))
+            in_use += sectors_there(gate);
+        for (DmDevice& device : devices_on(volume, leg, member, remote)) {
+            const std::uint64_t sectors = sectors_there(device.uuid);
+            add(cut_to(std::move(device), sectors != 0 ? sectors : in_use));
+        }
+    }
+}
+
+/// Of a member, here at its owner.
+std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const v1::Leg& leg,
+                                                 const v1::LogicalDisk& member,
+                                                 const RemoteMembers& remote) const {
+    if (!model::is_multi_active(volume))
+        return member_devices(
+            {.volume = volume, .leg = leg, .remote = remote, .drain_ms = settings_.drain_ms},
+            member);
+    if (const auto paths = reach_.paths_to(member))
+        return {only_member_gate(leg, member, paths->reference())};
+    return {only_member_gate(leg, member, member_reference(member, remote)),
+            offered(leg, member).back()};
+}
+
+/// What the owner of its volume gets of a member, through its gate.
+std::vector<DmDevice> DesiredBuilder::offered(const v1::Leg& leg,
+                                              const v1::LogicalDisk& member) const {
+    if (const v1::Volume* served = topology().leg(member))
+        return {gate_over_frontend(
+            leg, member, model::dm_uuid(model::DmKind::frontend, model::owner_of(*served).uuid()),
+            settings_.drain_ms)};
+    return {ld_device(member), gate_device(leg, member, settings_.drain_ms)};
+}
+
+/// Handles a volume whose owner is on another node or has no legs. The members belong to the
+/// previous owner until it has released them.
+void DesiredBuilder::build_part(const v1::Volume& volume) {
+    const bool free = model::is_release_settled(volume);
+    const std::string client = topology().node_with_legs(volume);
+    if (!free && client == settings_.node && !volume.deleting() &&
+        !model::is_multi_active(volume)) {
+        std::ranges::move(close_members(volume), std::back_inserter(desired_.own_receipts));
+        preconnect(volume);
+    } else {
+        build_exports(volume, client);
+    }
+    if (volume.deleting())
+        return;
+    add_fences(volume);
+    release(volume);
+    if (topology().has_controller_on(volume, settings_.node))
+        add_controllers(volume);
+}
+
+/// Below redundancy, where the disks are: there an owner is stopped whatever it does.
+void DesiredBuilder::add_fences(const v1::Volume& volume) {
+    if (!model::is_release_settled(volume))
+        return;
+    for (const RecordReceipt& receipt : close_members(volume))
+        desired_.fence[model::dm_uuid(model::DmKind::gate, receipt.member_uuid)] = receipt;
+}
+
+/// Of those here that have no receipt yet, nothing is wanted but the slice.
+std::vector<RecordReceipt> DesiredBuilder::close_members(const v1::Volume& volume) {
+    std::vector<RecordReceipt> receipts;
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (topology().node_of(member) != settings_.node ||
+                model::is_fenced_off(volume, member) || !reach_.has(member))
+                continue;
+            if (!model::is_multi_active(volume))
+                add(ld_device(member));
+            receipts.push_back({.volume_uuid = volume.uuid(),
+                                .epoch = volume.epoch(),
+                                .member_uuid = member.uuid(),
+                                .where = reach_.where(member)});
+        }
+    }
+    return receipts;
+}
+
+void DesiredBuilder::release(const v1::Volume& volume) {
+    if (model::must_release(volume, settings_.node))
+        desired_.releases.push_back({.volume_uuid = volume.uuid(),
+                                     .epoch = volume.epoch(),
+                                     .volume = volume.name(),
+                                     .node = settings_.node});
+}
+
+/// md lets no array with parity grow that runs without a member: the new part is yet to get its
+/// parity. Returns how many resizes the leg can have, and adds to @p late whom it waits for.
+int DesiredBuilder::resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
+                                             std::set<std::string>& late) const {
+    int resizes = model::resizes_of(volume);
+    const std::uint64_t there = sectors_there(model::dm_uuid(model::DmKind::raid, leg.uuid()));
+    const auto missing = std::ranges::find_if(leg.members(), [](const v1::LogicalDisk& member) {
+        return member.sync() != v1::LogicalDisk::IN_SYNC;
+    });
+    if (!model::has_parity(volume.redundancy()) || there == 0 || missing == leg.members().end())
+        return resizes;
+    const auto sizes = model::sizes_of(leg);
+    const model::Shape shape = model::shape_of(volume).value();
+    while (resizes > 0 &&
+           there * model::kSector <
+               model::raid_bytes(sizes[static_cast<std::size_t>(resizes)].member_bytes(), shape)) {
+        late.insert(reach_.where(*missing));
+        resizes--;
+    }
+    return resizes;
+}
+
+/// Nothing is ever larger than what it stands on: after a resize all legs keep the size that they
+/// had until the last of the members on other nodes has grown. Those that are not in sync are taken
+/// in when they have (see members.h), so what has grown stays so.
+v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
+    int resizes = model::resizes_of(volume);
+    if (resizes == 0)
+        return volume;
+    std::set<std::string> late;
+    for (const v1::Leg& leg : volume.legs()) {
+        const auto sizes = model::sizes_of(leg);
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (member.sync() != v1::LogicalDisk::IN_SYNC)
+                continue;
+            const std::uint64_t there = reach_.size_there(member);
+            if (there < member.size_bytes())
+                late.insert(reach_.where(member));
+            while (resizes > 0 && there < sizes[static_cast<std::size_t>(resizes)].member_bytes())
+                resizes--;
+        }
+        resizes = std::min(resizes, resizes_without_a_member(volume, leg, late));
+    }
+    const char* what = "members";
+    if (late.empty()) {
+        what = "controllers";
+        for (const std::uint32_t controller : model::not_grown(volume))
+            late.insert("node " + topology().node_of(volume, controller));
+    }
+    if (!late.empty())
+        desired_.growing[volume.uuid()] =
+            fmt::format("waits until its {} have grown: {}", what, fmt::join(late, ", "));
+    report_growth(volume, std::nullopt, resizes);
+    return model::as_of(volume, resizes);
+}
+
+/// When it has been done, behind all else of the volume's plan.
+void DesiredBuilder::report_growth(const v1::Volume& volume,
+                                   std::optional<std::uint32_t> controller, int resizes) {
+    const int known = controller ? model::resizes_shown(volume, *controller)
+                                 : static_cast<int>(volume.growth().legs());
+    if (!volume.has_growth() || known >= resizes)
+        return;
+    desired_.grown.push_back({.volume_uuid = volume.uuid(),
+                              .epoch = volume.epoch(),
+                              .controller = controller,
+                              .resizes = resizes,
+                              .volume = volume.name()});
+}
+
+/// Once all that a volume has of its disks is in use: a thin one has little of it free, or a write
+/// waits for a block.
+void DesiredBuilder::fill(const v1::Volume& volume) {
+    const auto runs_full = [&](const v1::Leg& leg) {
+        const auto pool = reach_.actual().dm.find(model::dm_uuid(model::DmKind::pool, leg.uuid()));
+        return pool != reach_.actual().dm.end() &&
+               (pool->second.is_exhausted ||
+                (pool->second.is_low && !model::has_all_blocks(leg))) &&
+               pool->second.sectors() == model::pool_data_bytes(leg) / model::kSector;
+    };
+    if (std::any_of(volume.legs().begin(), volume.legs().end(), runs_full))
+        desired_.filling.push_back({.volume_uuid = volume.uuid(),
+                                    .epoch = volume.epoch(),
+                                    .resizes = model::resizes_of(volume),
+                                    .volume = volume.name(),
+                                    .spare = model::has_all_blocks(volume.legs(0))});
+}
+
+/// A standby has all of that at hand before it has to build them, while hosts wait.
+void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
+    for (const char* module : modules_of(volume))
+        need({module});
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members()) {
+            if (topology().node_of(member) != settings_.node)
+                need({model::initiator_module});
+        }
+    }
+}
+
+void DesiredBuilder::add(const v1::Volume& volume) {
+    const RemoteMembers remote = topology().remote_members(volume);
+    for (const v1::Leg& leg : volume.legs())
+        add(volume, leg, remote);
+    add_controllers(volume);
+}
+
+void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
+                         const RemoteMembers& remote) {
+    if (!leg.formatted())
+        desired_.unformatted[leg.uuid()] = volume.uuid();
+    for (DmDevice& device : devices_of(volume, leg, remote))
+        add(std::move(device));
+    const LeftOut without = left_out(volume, leg);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (!without.contains(member.uuid()) && !reach_.is_there(member))
+            keep(member);
+    }
+}
+
+/// All of a leg, here at its owner.
+std::vector<DmDevice> DesiredBuilder::devices_of(const v1::Volume& volume, const v1::Leg& leg,
+                                                 const RemoteMembers& remote) const {
+    if (model::is_multi_active(volume))
+        return devices_on(volume, leg, leg.members(0), remote);
+    return leg_devices({.volume = volume,
+                        .leg = leg,
+                        .remote = remote,
+                        .left_out = left_out(volume, leg),
+                        .drain_ms = settings_.drain_ms,
+                        .confirm_reads = settings_.confirm_reads});
+}
+
+/// One that is being rebuilt is trusted with nothing: a leg starts without it. Nor is anything
+/// copied to it while writes may still go past the array.
+LeftOut DesiredBuilder::left_out(const v1::Volume& volume, const v1::Leg& leg) const {
+    LeftOut uuids;
+    if (!model::has_raid(volume.redundancy()) && !model::is_moving(volume, leg))
+        return uuids;
+    for (const v1::LogicalDisk& member : leg.members()) {
+        const bool rebuilds = member.sync() == v1::LogicalDisk::REBUILDING && reach_.runs(leg) &&
+                              reach_.stands_on_array(leg);
+        if (member.sync() != v1::LogicalDisk::IN_SYNC && !rebuilds)
+            uuids.insert(member.uuid());
+    }
+    return uuids;
+}
+
+/// The leg runs, and nothing was lost yet: what is there of a member that is away just now stays as
+/// it is.
+void DesiredBuilder::keep(const v1::LogicalDisk& member) {
+    std::vector<std::string> parts = member_parts(member);
+    for (std::string& gate : member_gates(member))
+        parts.push_back(std::move(gate));
+    for (const std::string& uuid : parts) {
+        if (const auto there = reach_.actual().dm.find(uuid); there != reach_.actual().dm.end()) {
+            add(there->second);
+            desired_.kernel.dm.at(uuid).suspended = false;
+        }
+    }
+}
+
+namespace {
+
+/// Those of this node, and of nodes that are no more.
+void forget_heads(const model::Cluster& cluster, const std::string& node, Desired& desired) {
+    for (const auto& [name, head] : cluster.heads) {
+        if (head.deleting() && (head.node() == node || !cluster.nodes.contains(head.node())))
+            desired.forget.insert(head.uuid());
+    }
+}
+
+}  // namespace
+
+Desired build_desired(const model::Cluster& cluster, const std::set<std::string>& disks,
+                      const Settings& settings, const PathDevices& paths, const KernelState& actual,
+                      const std::set<std::string>& leased, const std::set<std::string>& offline) {
+    Desired desired = DesiredBuilder(cluster, disks, settings, actual, leased, offline).build();
+    forget_heads(cluster, settings.node, desired);
+    desired.kernel.heads.merge(wanted_heads(cluster, settings.node, paths));
+    if (!desired.kernel.heads.empty())
+        desired.kernel.modules.insert(model::head_module);
+    return desired;
+}
+
+}  // namespace dnvme::plan

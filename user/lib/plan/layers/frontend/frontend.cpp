@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/layers/frontend/frontend.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/controllers.h"
+#include "model/layout.h"
+#include "model/sectors.h"
+#include "plan/layers/device.h"
+#include "plan/layers/gate/gate.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+using model::kSector;
+
+std::vector<std::string> frontend_parts(const v1::Volume& volume) {
+    std::vector<std::string> parts;
+    for (const v1::Controller& controller : model::controllers_of(volume))
+        parts.push_back(model::dm_uuid(DmKind::frontend, controller.uuid()));
+    if (model::has_controller(volume, volume.owner()))
+        std::rotate(parts.begin() + volume.owner(), parts.begin() + volume.owner() + 1,
+                    parts.end());
+    return parts;
+}
+
+DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::uint32_t drain_ms,
+                       const std::function<std::string(const v1::Leg&)>& reference_of) {
+    const bool owner = controller == volume.owner() && !volume.fenced();
+    std::string legs = fmt::format("{}", owner ? volume.legs_size() : 0);
+    for (int i = 0; owner && i < volume.legs_size(); i++)
+        legs += fmt::format(" {} 0", reference_of(volume.legs(i)));
+    const std::string uuid = model::controllers_of(volume).at(controller).uuid();
+    // Only a thin device in this kernel commits a discard when it is flushed.
+    const std::string options =
+        fmt::format("write_through drain_ms {}{}", drain_ms,
+                    owner && !model::is_multi_active(volume) ? " " DNVME_OPT_UNMAP_ZEROES : "");
+    return make_device(DmKind::frontend, uuid, volume.size_bytes(), "dnvme",
+                       fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
+                                   legs, with_block_size(options, model::sector_of(volume))));
+}
+
+std::unique_ptr<Layer> make_frontend_layer(const Layer* lower) {
+    return std::make_unique<Layer>(
+        lower, Scope::controller,
+        std::vector<DeviceKind>{{.kind = DmKind::frontend, .can_fence = true}});
+}
+
+}  // namespace dnvme::plan

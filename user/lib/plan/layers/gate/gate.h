@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "plan/layers/layer.h"
+
+/// The three layers of gates (dm-dnvme):
+/// - The disk gate, above a slice, is where an owner is fenced.
+/// - The member gates, below redundancy, hold failed I/O until the member is recorded as stale.
+/// - The lease gate, above the thin volume, holds I/O when the read lease has expired.
+namespace dnvme::plan {
+
+std::unique_ptr<Layer> make_disk_gate_layer(const Layer* lower);
+std::unique_ptr<Layer> make_member_gate_layer(const Layer* lower);
+std::unique_ptr<Layer> make_lease_gate_layer(const Layer* lower);
+
+/// A gate has one leg, so any valid chunk size will do.
+inline constexpr std::uint64_t kGateChunkSectors = 8;
+/// Formats "<#opts> <opt>...", with a block size option unless the sectors have 512 bytes. The
+/// device below may have smaller sectors, or may not exist.
+std::string with_block_size(std::string options, std::uint32_t sector_bytes);
+
+/// Returns the reference through which a member is accessed: its gate, or its NVMe device if
+/// remote.
+std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote);
+/// The gate of a member: a single-leg dnvme target over the logical disk, with the leg's epoch.
+DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
+/// The gate of a member that is a leg volume. It is stacked on the frontend with dm uuid @p
+/// frontend.
+DmDevice gate_over_frontend(const v1::Leg& leg, const v1::LogicalDisk& member,
+                            const std::string& frontend, std::uint32_t drain_ms);
+/// Like gate_over_frontend(), on a node that does not serve the leg volume. It has no device below.
+DmDevice standby_gate(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
+
+/// The two gates of a member below dm-raid: rmeta, rdata.
+std::vector<std::string> member_gates(const v1::LogicalDisk& member);
+/// The member gate of a leg with a single member: a leg without redundancy, or a leg volume. It
+/// holds failed I/O until the member responds again, but passes media errors up. @p below is a
+/// reference.
+DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
+                          const std::string& below);
+/// Returns @p gate configured to pass errors up while an array or pool is assembled on it.
+/// Otherwise the assembly would block on held I/O, and the agent would block on the assembly.
+DmDevice for_assembly(DmDevice gate);
+/// Returns @p gate as configured after the assembly.
+DmDevice as_assembled(DmDevice gate);
+
+using Members = std::vector<const v1::LogicalDisk*>;
+/// Whether the array of @p leg is stacked on the gates of @p member.
+bool is_in_array(const KernelState& state, const v1::Leg& leg, const v1::LogicalDisk& member);
+/// The members whose gates the array gets in this plan; all of them if it is created.
+Members entering_members(const DevicePlan& plan, const v1::Leg& leg);
+
+/// The gate through which a frontend accesses a leg if the volume has a lease. It is a single-leg
+/// dnvme target over the reference @p below that probes all members of the array. With @p
+/// confirm_reads, each read waits for its own probes, so invariant 5 holds even if this node's
+/// clock stops.
+DmDevice lease_device(const v1::Leg& leg, const std::string& below, const LeftOut& left_out,
+                      bool confirm_reads);
+
+}  // namespace dnvme::plan

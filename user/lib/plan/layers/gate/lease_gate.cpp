@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+#include "model/owner_change.h"
+#include "plan/layers/device.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+
+namespace {
+
+class LeaseGateLayer : public Layer {
+  public:
+    explicit LeaseGateLayer(const Layer* lower)
+        : Layer(lower, Scope::leg, {{.kind = DmKind::leg, .can_fail = true}}) {}
+
+    [[nodiscard]] std::string top(const LegSpec& spec) const override {
+        return model::has_lease(spec.volume) ? reference_to(DmKind::leg, spec.leg.uuid())
+                                             : below(spec);
+    }
+    void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
+        if (model::has_lease(spec.volume))
+            devices.push_back(
+                lease_device(spec.leg, below(spec), spec.left_out, spec.confirm_reads));
+    }
+    void drop_members(DevicePlan& plan, const LegSpec& spec) const override;
+};
+
+/// The gate would wait forever for a member that its leg has dropped, even if it only has to drain
+/// before it is removed. It keeps its size, because the devices below have not grown yet.
+void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
+    const v1::Leg& leg = spec.leg;
+    const std::string uuid = model::dm_uuid(DmKind::leg, leg.uuid());
+    const bool leg_stays = !plan.remove.contains(model::dm_uuid(DmKind::thin, leg.uuid()));
+    const bool drains =
+        plan.remove.contains(uuid) && (!model::is_release_settled(spec.volume) || leg_stays);
+    if (!drains && !plan.reload.contains(uuid))
+        return;
+    const DmDevice& there = plan.actual.dm.at(uuid);
+    const std::set<std::string> probed = dm_devices_below(there);
+    LeftOut others;
+    for (const v1::LogicalDisk& member : leg.members()) {
+        const std::string gate = model::dm_uuid(DmKind::rdata, member.uuid());
+        const bool stays =
+            drains ? member.sync() != v1::LogicalDisk::STALE : !plan.remove.contains(gate);
+        if (!stays || !probed.contains(gate))
+            others.insert(member.uuid());
+    }
+    const DmDevice gate =
+        cut_to(lease_device(leg, below(spec), others, spec.confirm_reads), there.sectors());
+    if (dm_devices_below(gate) == probed)
+        return;
+    plan.add(ReloadDm{.device = gate});
+    if (!drains && gate == plan.wanted.dm.at(uuid))
+        plan.moved.insert(uuid);
+}
+
+}  // namespace
+
+DmDevice lease_device(const v1::Leg& leg, const std::string& below, const LeftOut& left_out,
+                      bool confirm_reads) {
+    std::string probed;
+    int count = 0;
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (left_out.contains(member.uuid()))
+            continue;
+        probed += " " + reference_to(DmKind::rdata, member.uuid());
+        count++;
+    }
+    const std::string options = fmt::format(
+        "{} {}{} {} {}{}", DNVME_OPT_LEASE_MS, model::lease_of(leg).count(),
+        confirm_reads ? " " DNVME_OPT_CONFIRM_READS : "", DNVME_OPT_PROBE, count, probed);
+    return make_device(DmKind::leg, leg.uuid(), leg.size_bytes(), "dnvme",
+                       fmt::format("{} {} 1 {} 0 {} {}", leg.epoch(), kGateChunkSectors, below,
+                                   split_words(options).size(), options));
+}
+
+std::unique_ptr<Layer> make_lease_gate_layer(const Layer* lower) {
+    return std::make_unique<LeaseGateLayer>(lower);
+}
+
+}  // namespace dnvme::plan

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+#include "model/layout.h"
+#include "model/moves.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "plan/layers/device.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+using model::kSector;
+
+namespace {
+
+/// <epoch> <chunk> 1 <device> <offset> <#opts> <opt>...
+std::string member_gate(const v1::Leg& leg, const std::string& below, std::uint64_t offset_bytes,
+                        std::initializer_list<const char*> options = {DNVME_OPT_HOLD_ON_ERROR,
+                                                                      DNVME_OPT_WRITE_THROUGH}) {
+    return fmt::format("{} {} 1 {} {} {} {}", leg.epoch(), kGateChunkSectors, below,
+                       offset_bytes / kSector, options.size(), fmt::join(options, " "));
+}
+
+/// Replaces the option @p before by @p now.
+DmDevice with_option(DmDevice gate, const std::string& before, const std::string& now) {
+    for (DmTarget& target : gate.table) {
+        std::vector<std::string> words = split_words(target.params);
+        std::replace(words.begin(), words.end(), before, now);
+        target.params = join_words(words);
+    }
+    return gate;
+}
+
+/// Without redundancy, a member gate exists only if the member or the volume can become unreachable
+/// (invariant 7), or while the leg moves.
+bool has_only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
+                          const v1::LogicalDisk& member, const RemoteMembers& remote) {
+    return !model::has_raid(volume.redundancy()) &&
+           (remote.contains(member.uuid()) || model::has_lease(volume) ||
+            model::is_moving(volume, leg));
+}
+
+/// The gate below the mirror of a moving leg. It passes no error up, because dm-raid would continue
+/// without that member (invariant 2).
+DmDevice gate_for_copy(const v1::Leg& leg, const v1::LogicalDisk& member,
+                       const RemoteMembers& remote) {
+    return make_device(DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
+                       member_gate(leg, member_reference(member, remote), 0));
+}
+
+/// The gate over the superblock and bitmap of a RAID member.
+DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member,
+                      const RemoteMembers& remote) {
+    return make_device(DmKind::rmeta, member.uuid(), model::kRaidMetadata, "dnvme",
+                       member_gate(leg, member_reference(member, remote), 0));
+}
+
+/// The gate over the rest. Its completed writes are on stable media, so a region that the bitmap
+/// marks clean is identical on all members even if a disk with a volatile cache loses power.
+DmDevice rdata_device(const v1::Leg& leg, const v1::LogicalDisk& member,
+                      const RemoteMembers& remote) {
+    return make_device(DmKind::rdata, member.uuid(), member.size_bytes() - model::kRaidMetadata,
+                       "dnvme",
+                       member_gate(leg, member_reference(member, remote), model::kRaidMetadata));
+}
+
+/// The gate of a leg without redundancy whose thin volume this plan creates. dm-thin reads through
+/// the gate then, so it must pass errors up.
+std::optional<std::string> gate_below_new_pool(const DevicePlan& plan, const LegSpec& spec) {
+    if (model::has_raid(spec.volume.redundancy()) || spec.leg.members().empty() ||
+        !plan.create.contains(model::dm_uuid(DmKind::thin, spec.leg.uuid())))
+        return std::nullopt;
+    std::string gate = model::dm_uuid(DmKind::rdata, spec.leg.members(0).uuid());
+    return plan.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
+}
+
+/// Reopens the failed or fenced gate over a leg volume that this node serves again.
+void revive(DevicePlan& plan, const v1::LogicalDisk& member) {
+    const std::string gate = model::dm_uuid(DmKind::gate, member.uuid());
+    const auto there = plan.actual.dm.find(gate);
+    const auto wanted = plan.wanted.dm.find(gate);
+    if (there == plan.actual.dm.end() || wanted == plan.wanted.dm.end() ||
+        plan.remove.contains(gate) || plan.reload.contains(gate) ||
+        (there->second.leg != DNVME_STATE_DEAD && !plan.fenced_above.contains(gate)))
+        return;
+    for (const std::string& frontend : dm_devices_below(wanted->second)) {
+        const auto below = plan.wanted.dm.find(frontend);
+        if (below != plan.wanted.dm.end() && !dm_devices_below(below->second).empty())
+            plan.add(ReleaseMember{.uuid = gate});
+    }
+}
+
+class MemberGateLayer : public Layer {
+  public:
+    explicit MemberGateLayer(const Layer* lower)
+        : Layer(lower, Scope::member,
+                {{.kind = DmKind::rmeta, .can_wipe = true, .can_fail = true, .can_release = true},
+                 {.kind = DmKind::rdata, .can_fail = true, .can_release = true}}) {}
+
+    [[nodiscard]] std::string top(const LegSpec& spec) const override {
+        const v1::LogicalDisk& member = spec.leg.members(0);
+        const bool has_gate = model::is_multi_active(spec.volume) ||
+                              has_only_member_gate(spec.volume, spec.leg, member, spec.remote);
+        return has_gate ? reference_to(DmKind::rdata, member.uuid()) : below(spec);
+    }
+
+    void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
+                            std::vector<DmDevice>& devices) const override {
+        if (model::is_copying(spec.volume, spec.leg))
+            devices.push_back(gate_for_copy(spec.leg, member, spec.remote));
+        else if (has_only_member_gate(spec.volume, spec.leg, member, spec.remote))
+            devices.push_back(
+                only_member_gate(spec.leg, member, member_reference(member, spec.remote)));
+        if (model::has_raid(spec.volume.redundancy())) {
+            devices.push_back(rmeta_device(spec.leg, member, spec.remote));
+            devices.push_back(rdata_device(spec.leg, member, spec.remote));
+        }
+    }
+
+    /// The RAID layer loads the gates of the members that enter its array.
+    void build(DevicePlan& plan, const LegSpec& spec) const override {
+        const Members entering = model::has_raid(spec.volume.redundancy())
+                                     ? entering_members(plan, spec.leg)
+                                     : Members();
+        const auto only_gate = gate_below_new_pool(plan, spec);
+        for (const v1::LogicalDisk& member : spec.leg.members()) {
+            for (const std::string& gate : member_gates(member)) {
+                if (gate == only_gate)
+                    plan.load(for_assembly(plan.wanted.dm.at(gate)));
+                else if (std::ranges::count(entering, &member) == 0)
+                    plan.build(gate);
+            }
+        }
+        for (const v1::LogicalDisk& member : spec.leg.members())
+            revive(plan, member);
+    }
+
+    void finish_build(DevicePlan& plan, const LegSpec& spec) const override {
+        if (const auto gate = gate_below_new_pool(plan, spec))
+            plan.add(HoldErrors{.uuid = model::dm_uuid(DmKind::thin, spec.leg.uuid()),
+                                .gates = {*gate}});
+    }
+};
+
+}  // namespace
+
+std::vector<std::string> member_gates(const v1::LogicalDisk& member) {
+    return {model::dm_uuid(DmKind::rmeta, member.uuid()),
+            model::dm_uuid(DmKind::rdata, member.uuid())};
+}
+
+DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
+                          const std::string& below) {
+    return make_device(
+        DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
+        member_gate(leg, below, 0, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
+}
+
+DmDevice for_assembly(DmDevice gate) {
+    return with_option(std::move(gate), DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_HOLD_ON_ERROR_LATER);
+}
+
+DmDevice as_assembled(DmDevice gate) {
+    return with_option(std::move(gate), DNVME_OPT_HOLD_ON_ERROR_LATER, DNVME_OPT_HOLD_ON_ERROR);
+}
+
+bool is_in_array(const KernelState& state, const v1::Leg& leg, const v1::LogicalDisk& member) {
+    const auto raid = state.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
+    return raid != state.dm.end() &&
+           dm_devices_below(raid->second).contains(model::dm_uuid(DmKind::rdata, member.uuid()));
+}
+
+Members entering_members(const DevicePlan& plan, const v1::Leg& leg) {
+    const bool is_new = plan.create.contains(model::dm_uuid(DmKind::raid, leg.uuid()));
+    Members members;
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (is_in_array(plan.wanted, leg, member) &&
+            (is_new || !is_in_array(plan.actual, leg, member)))
+            members.push_back(&member);
+    }
+    return members;
+}
+
+std::unique_ptr<Layer> make_member_gate_layer(const Layer* lower) {
+    return std::make_unique<MemberGateLayer>(lower);
+}
+
+}  // namespace dnvme::plan

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "base/words.h"
+#include "model/layout.h"
+#include "model/moves.h"
+#include "model/redundancy.h"
+#include "plan/layers/device.h"
+#include "plan/layers/raid/raid.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+using model::kSector;
+
+namespace {
+
+using Words = std::vector<std::string>;
+
+/// <raid type> <#params> <chunk sectors> [<param>...] <#devs> ...
+constexpr std::size_t kRaidCount = 1;
+constexpr std::size_t kRaidChunk = 2;
+
+/// The data capacity of the members, in whole chunks.
+std::uint64_t raid_bytes(const v1::Leg& leg, v1::Redundancy redundancy) {
+    return model::raid_bytes(
+        leg.members(0).size_bytes(),
+        {.redundancy = redundancy, .members = static_cast<std::uint32_t>(leg.members_size())});
+}
+
+/// dm-raid's name of the layout. Parity rotates, so that all members share its writes.
+const char* raid_type(v1::Redundancy redundancy) {
+    switch (redundancy) {
+        case v1::REDUNDANCY_RAID5:
+            return "raid5_ls";
+        case v1::REDUNDANCY_RAID6:
+            return "raid6_zr";
+        case v1::REDUNDANCY_RAID10:
+            return "raid10";
+        default:
+            return "raid1";
+    }
+}
+
+/// <#params> <chunk> [max_recovery_rate <KiB/s>] and @p more, in the order in which dm-raid prints
+/// them.
+std::string raid_params(const v1::Leg& leg, std::uint64_t chunk_bytes, const std::string& more) {
+    std::string params = std::to_string(chunk_bytes / kSector);
+    if (leg.rebuild_bytes_per_s() != 0)
+        params += fmt::format(" max_recovery_rate {}", leg.rebuild_bytes_per_s() / model::kKiB);
+    params += more;
+    return fmt::format("{} {}", split_words(params).size(), params);
+}
+
+/// <type>, and raid_params() with region_size <sectors> [raid10_copies 2 raid10_format near].
+std::string raid_head(const v1::Leg& leg, v1::Redundancy redundancy) {
+    std::string more =
+        fmt::format(" region_size {}", model::raid_region(leg, redundancy) / kSector);
+    if (redundancy == v1::REDUNDANCY_RAID10)
+        more += " raid10_copies 2 raid10_format near";
+    const std::uint64_t chunk = model::has_stripes(redundancy) ? model::kRaidChunk : 0;
+    return fmt::format("{} {}", raid_type(redundancy), raid_params(leg, chunk, more));
+}
+
+/// Inserts options after the chunk size. normalise_raid() removes them again.
+DmDevice with_steering(DmDevice raid, const std::vector<std::string>& steering) {
+    for (DmTarget& target : raid.table) {
+        std::vector<std::string> words = split_words(target.params);
+        words[1] = std::to_string(std::stoul(words[1]) + steering.size());
+        words.insert(words.begin() + 3, steering.begin(), steering.end());
+        target.params = join_words(words);
+    }
+    return raid;
+}
+
+std::optional<std::size_t> to_count(const std::string& word) {
+    std::size_t count = 0;
+    const char* end = word.data() + word.size();
+    const auto [rest, error] = std::from_chars(word.data(), end, count);
+    if (error != std::errc() || rest != end)
+        return std::nullopt;
+    return count;
+}
+
+/// The number of words of an option that affects only the first sync; 0 for other options.
+std::size_t synchronisation_words(const std::string& param) {
+    if (param == "sync" || param == "nosync")
+        return 1;
+    return param == "rebuild" ? 2 : 0;
+}
+
+}  // namespace
+
+DmDevice raid_device(const v1::Leg& leg, v1::Redundancy redundancy, const LeftOut& left_out) {
+    std::string members;
+    for (const v1::LogicalDisk& member : leg.members())
+        members += left_out.contains(member.uuid())
+                       ? " - -"
+                       : fmt::format(" {} {}", reference_to(DmKind::rmeta, member.uuid()),
+                                     reference_to(DmKind::rdata, member.uuid()));
+    return make_device(
+        DmKind::raid, leg.uuid(), raid_bytes(leg, redundancy), "raid",
+        fmt::format("{} {}{}", raid_head(leg, redundancy), leg.members_size(), members));
+}
+
+DmDevice without_member(DmDevice raid, const v1::LogicalDisk& member) {
+    const std::set<std::string> parts = {reference_to(DmKind::rmeta, member.uuid()),
+                                         reference_to(DmKind::rdata, member.uuid())};
+    for (DmTarget& target : raid.table) {
+        std::vector<std::string> words = split_words(target.params);
+        for (std::string& word : words)
+            word = parts.contains(word) ? "-" : word;
+        target.params = join_words(words);
+    }
+    return raid;
+}
+
+DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices) {
+    std::vector<std::string> steering;
+    for (const int index : indices) {
+        steering.emplace_back("rebuild");
+        steering.push_back(std::to_string(index));
+    }
+    return with_steering(std::move(raid), steering);
+}
+
+DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy) {
+    return model::has_parity(redundancy) ? raid : with_steering(std::move(raid), {"nosync"});
+}
+
+std::vector<DmDevice> copy_devices(const v1::Leg& leg, const LeftOut& left_out) {
+    const auto mirror = [&](const std::string& members) {
+        return make_device(DmKind::raid, leg.uuid(), leg.members(0).size_bytes(), "raid",
+                           fmt::format("raid1 {} 2 {}", raid_params(leg, 0, ""), members));
+    };
+    const std::string member = reference_to(DmKind::rdata, leg.members(0).uuid());
+    const std::string& successor = leg.members(model::kSuccessor).uuid();
+    if (left_out.contains(successor))
+        return {mirror(fmt::format("- {} - -", member))};
+    const std::string both = fmt::format("{0} {1} {0} {2}", reference_to(DmKind::zero, leg.uuid()),
+                                         member, reference_to(DmKind::rdata, successor));
+    return {make_device(DmKind::zero, leg.uuid(), model::kRaidMetadata, "zero", ""),
+            with_rebuild(mirror(both), {model::kSuccessor})};
+}
+
+Words normalise_raid(const Words& words) {
+    const auto count = words.size() > kRaidChunk ? to_count(words[kRaidCount]) : std::nullopt;
+    if (!count || *count == 0 || kRaidChunk + *count > words.size())
+        return words;
+    const std::size_t end = kRaidChunk + *count;
+    Words kept(words.begin(), words.begin() + kRaidChunk + 1);
+    for (std::size_t i = kRaidChunk + 1; i < end;) {
+        const std::size_t dropped = synchronisation_words(words[i]);
+        if (dropped == 0)
+            kept.push_back(words[i]);
+        i += std::max<std::size_t>(dropped, 1);
+    }
+    kept[kRaidCount] = std::to_string(kept.size() - kRaidChunk);
+    kept.insert(kept.end(), words.begin() + static_cast<std::ptrdiff_t>(end), words.end());
+    return kept;
+}
+
+/// After its options, the table lists metadata and data devices in turn, with "-" for a missing
+/// one.
+std::vector<SizeRequirement> raid_requirements(const DmTarget& target) {
+    const Words words = split_words(target.params);
+    std::vector<SizeRequirement> sizes;
+    for (auto at = 4 + to_count(words.at(kRaidCount)).value_or(0); at < words.size(); at += 2)
+        sizes.push_back({.reference = words[at], .sectors = target.length_sectors});
+    const std::uint64_t parity = words[0].starts_with("raid5") ? 1 : 2;
+    for (SizeRequirement& size : sizes) {
+        if (words[0] == "raid10")
+            size.sectors = size.sectors * 2 / sizes.size();
+        else if (words[0] != "raid1")
+            size.sectors /= sizes.size() - parity;
+    }
+    std::erase_if(sizes, [](const SizeRequirement& size) { return size.reference == "-"; });
+    return sizes;
+}
+
+}  // namespace dnvme::plan

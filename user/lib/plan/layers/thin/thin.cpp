@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/layers/thin/thin.h"
+
+#include <fmt/format.h>
+
+#include "base/words.h"
+#include "model/controllers.h"
+#include "model/growth.h"
+#include "model/layout.h"
+#include "plan/layers/device.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+using model::kSector;
+
+namespace {
+
+/// <metadata dev> <data dev> <block sectors> <low water> [<#features> ...]
+constexpr std::size_t kPoolWords = 4;
+
+/// The number of free blocks at which the pool of a thin volume must grow; 0: it never does.
+std::uint64_t low_water_mark(const v1::Leg& leg) {
+    const std::uint64_t block = leg.pool_block_bytes();
+    return model::has_all_blocks(leg) ? 0 : model::pool_share(leg.size_bytes(), block) / block;
+}
+
+/// Discards are not passed down. While dm-thin passes a discard down, its blocks have no owner and
+/// are not committed as free. A crash at any time before the next new mapping would leak all of
+/// them.
+DmDevice pool_device(const v1::Leg& leg) {
+    return make_device(
+        DmKind::pool, leg.uuid(), model::pool_data_bytes(leg), "thin-pool",
+        fmt::format("{} {} {} {} 1 no_discard_passdown", reference_to(DmKind::tmeta, leg.uuid()),
+                    reference_to(DmKind::tdata, leg.uuid()), leg.pool_block_bytes() / kSector,
+                    low_water_mark(leg)));
+}
+
+DmDevice thin_device(const v1::Leg& leg) {
+    return make_device(
+        DmKind::thin, leg.uuid(), leg.size_bytes(), "thin",
+        fmt::format("{} {}", reference_to(DmKind::pool, leg.uuid()), model::kThinId));
+}
+
+/// The legs of a multi-active volume are volumes with their own pools.
+class ThinLayer : public Layer {
+  public:
+    explicit ThinLayer(const Layer* lower)
+        : Layer(lower, Scope::leg,
+                {{.kind = DmKind::tmeta},
+                 {.kind = DmKind::tdata},
+                 {.kind = DmKind::pool},
+                 {.kind = DmKind::thin}}) {}
+
+    [[nodiscard]] std::string top(const LegSpec& spec) const override {
+        return model::is_multi_active(spec.volume) ? below(spec)
+                                                   : reference_to(DmKind::thin, spec.leg.uuid());
+    }
+
+    void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
+        const v1::Leg& leg = spec.leg;
+        const auto areas = model::pool_areas(leg);
+        devices.push_back(linear_device(DmKind::tmeta, leg.uuid(), below(spec), areas.metadata));
+        devices.push_back(linear_device(DmKind::tdata, leg.uuid(), below(spec), areas.data));
+        devices.push_back(pool_device(leg));
+        devices.push_back(thin_device(leg));
+    }
+
+    [[nodiscard]] std::vector<const char*> modules(const v1::Volume& /*volume*/) const override {
+        return {"dm_thin_pool"};
+    }
+    [[nodiscard]] std::uint64_t superblock_bytes(const v1::Volume& /*volume*/) const override {
+        return model::kMiB;
+    }
+
+    void build(DevicePlan& plan, const LegSpec& spec) const override {
+        const std::string& leg = spec.leg.uuid();
+        for (const DmKind kind : {DmKind::tmeta, DmKind::tdata, DmKind::pool})
+            plan.build(model::dm_uuid(kind, leg));
+        if (spec.is_unformatted)
+            plan.add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, leg),
+                                .thin_id = model::kThinId});
+        plan.build(model::dm_uuid(DmKind::thin, leg));
+    }
+
+    /// The kernel always prints the number of features.
+    void normalise(std::string_view type, std::vector<std::string>& words) const override {
+        if (type == "thin-pool" && words.size() == kPoolWords)
+            words.emplace_back("0");
+    }
+
+    [[nodiscard]] std::vector<SizeRequirement> requirements(const DmTarget& target) const override {
+        if (target.type != "thin-pool")
+            return {};
+        return {{.reference = split_words(target.params).at(1), .sectors = target.length_sectors}};
+    }
+};
+
+}  // namespace
+
+std::unique_ptr<Layer> make_thin_layer(const Layer* lower) {
+    return std::make_unique<ThinLayer>(lower);
+}
+
+}  // namespace dnvme::plan

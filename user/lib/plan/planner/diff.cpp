@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/planner/diff.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "model/controllers.h"
+#include "model/frontends.h"
+#include "model/multi_active.h"
+#include "model/names.h"
+#include "model/redundancy.h"
+#include "model/validity.h"
+#include "plan/layers/stack.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+namespace {
+
+/// Wants what is there of a volume that is down as it is, so that nothing touches it: it may well
+/// be serving. Only hosts that are no longer attached lose it, and owners before their members.
+class Keeper {
+  public:
+    Keeper(const Desired& desired, const KernelState& actual, KernelState& wanted)
+        : desired_(desired), actual_(actual), wanted_(wanted) {}
+
+    void keep(const v1::Volume& volume, const std::set<std::string>& attached) {
+        for (const std::string& uuid : all_parts(volume))
+            keep_device(uuid);
+        for (const v1::Controller& controller : model::controllers_of(volume)) {
+            // A standby follows its volume, though a member on its node cannot be exported.
+            const std::string nqn = model::exported_nqn(volume, controller);
+            if (!wanted_.subsystems.contains(nqn))
+                keep_export(nqn, attached);
+        }
+        for (const v1::Leg& leg : volume.legs()) {
+            for (const v1::LogicalDisk& member : leg.members()) {
+                if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))
+                    keep_member(model::logical_disk_nqn(member.uuid()));
+            }
+        }
+    }
+
+    /// To legs that are volumes, at both ends.
+    void keep_paths(const model::Cluster& cluster, const v1::Volume& volume) {
+        for (const v1::Leg& leg : volume.legs()) {
+            if (leg.members().empty())
+                continue;
+            for (const auto& [name, node] : cluster.nodes)
+                keep_member(model::logical_disk_nqn(model::path_uuid(leg, name)));
+        }
+    }
+
+  private:
+    /// With all that it stands on: an array may still have a member that was replaced meanwhile.
+    void keep_device(const std::string& uuid) {
+        const auto there = actual_.dm.find(uuid);
+        if (there == actual_.dm.end() || desired_.fence.contains(uuid))
+            return;
+        const auto& [kept, is_new] = wanted_.dm.insert(*there);
+        for (const std::string& below : dm_devices_below(kept->second))
+            keep_device(below);
+        if (model::is_kind(uuid, {model::DmKind::rdata}))
+            keep_member(model::logical_disk_nqn(model::parse_dm_uuid(uuid)->uuid));
+        for (const std::string& member : heads_below(kept->second))
+            keep_head(model::leg_head_dir(member));
+    }
+    void keep_head(const std::string& name) {
+        if (const auto there = actual_.heads.find(name); there != actual_.heads.end())
+            wanted_.heads.insert(*there);
+    }
+    /// Its export here, or the connection to it: what is wanted of these is wanted also while the
+    /// volume is down.
+    void keep_member(const std::string& nqn) {
+        if (const auto there = actual_.connections.find(nqn); there != actual_.connections.end())
+            wanted_.connections.insert(*there);
+        const auto there = actual_.subsystems.find(nqn);
+        if (there != actual_.subsystems.end() && !wanted_.subsystems.contains(nqn))
+            keep_export(nqn, there->second.allowed_hosts);
+    }
+    void keep_export(const std::string& nqn, const std::set<std::string>& attached) {
+        const auto there = actual_.subsystems.find(nqn);
+        if (there == actual_.subsystems.end())
+            return;
+        NvmetSubsystem& kept = wanted_.subsystems[nqn] = there->second;
+        std::erase_if(kept.allowed_hosts, [&](const auto& h) { return !attached.contains(h); });
+        wanted_.hosts.insert(kept.allowed_hosts.begin(), kept.allowed_hosts.end());
+        for (const auto& [id, port] : actual_.ports) {
+            if (port.subsystems.contains(nqn) && !kept.allowed_hosts.empty())
+                keep_link(port, nqn);
+        }
+    }
+    void keep_link(NvmetPort port, const std::string& nqn) {
+        port.subsystems.clear();
+        wanted_.ports.emplace(port.id, port).first->second.subsystems.insert(nqn);
+    }
+
+    const Desired& desired_;
+    const KernelState& actual_;
+    KernelState& wanted_;
+};
+
+KernelState with_down_volumes(const model::Cluster& cluster, Desired& desired,
+                              const KernelState& actual) {
+    KernelState wanted = std::move(desired.kernel);
+    const model::Topology topology(cluster);
+    Keeper keeper(desired, actual, wanted);
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (!desired.down.contains(volume.uuid()))
+            continue;
+        keeper.keep(volume, model::attached_hosts(cluster, volume));
+        // Of any other one it is known which of them are wanted.
+        if (model::is_multi_active(volume) && model::is_invalid(topology, volume))
+            keeper.keep_paths(cluster, volume);
+    }
+    return wanted;
+}
+
+}  // namespace
+
+Diff diff(const model::Cluster& cluster, Desired& desired, const KernelState& actual) {
+    Diff diff;
+    diff.wanted = with_down_volumes(cluster, desired, actual);
+    std::set_difference(diff.wanted.modules.begin(), diff.wanted.modules.end(),
+                        actual.modules.begin(), actual.modules.end(),
+                        std::inserter(diff.load_modules, diff.load_modules.end()));
+    diff_dm(diff, cluster, desired, actual);
+    diff_nvmet(diff, cluster, desired, actual);
+    diff_connections(diff, desired.node_nqn, actual);
+    return diff;
+}
+
+}  // namespace dnvme::plan

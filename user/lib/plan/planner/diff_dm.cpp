@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include <linux/dm-dnvme.h>
+
+#include "model/controllers.h"
+#include "model/names.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "plan/layers/stack.h"
+#include "plan/planner/diff.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+namespace {
+
+/// Nearly always word by word, of all devices: only what is not is looked at closely.
+bool same_target(const DmTarget& a, const DmTarget& b) {
+    return a == b || (a.start_sectors == b.start_sectors && a.length_sectors == b.length_sectors &&
+                      a.type == b.type &&
+                      normalise_params(a.type, a.params) == normalise_params(b.type, b.params));
+}
+
+bool same_table(const std::vector<DmTarget>& a, const std::vector<DmTarget>& b) {
+    return std::equal(a.begin(), a.end(), b.begin(), b.end(), same_target);
+}
+
+/// What stands above the gates of legs that are built anew: whatever an earlier attempt left.
+std::set<std::string> half_built(const model::Cluster& cluster, const Desired& desired) {
+    std::set<std::string> parts;
+    for (const auto& [name, volume] : cluster.volumes) {
+        for (const v1::Leg& leg : volume.legs()) {
+            if (!desired.unformatted.contains(leg.uuid()))
+                continue;
+            for (std::string& part : leg_parts(leg))
+                parts.insert(std::move(part));
+        }
+    }
+    return parts;
+}
+
+/// The leg behind a path has moved to another node. Commands left in a connection must not reach
+/// the leg if it returns (invariant 6).
+bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
+    return model::is_kind(actual.uuid, {model::DmKind::gate}) && actual.table != wanted.table &&
+           dm_devices_below(wanted).empty() && !dm_devices_below(actual).empty();
+}
+
+/// A device whose name is not ours any more cannot be renamed: it is made anew.
+bool must_go(const Diff& diff, const std::set<std::string>& half_built, const DmDevice& device) {
+    const auto wanted = diff.wanted.dm.find(device.uuid);
+    return wanted == diff.wanted.dm.end() || wanted->second.name != device.name ||
+           half_built.contains(device.uuid) || becomes_standby_gate(device, wanted->second);
+}
+
+using Holders = std::map<std::string, std::set<std::string>>;
+
+/// Dm uuid -> dm uuids of the devices that hold it open.
+Holders holders_in(const KernelState& state) {
+    Holders holders;
+    for (const auto& [uuid, device] : state.dm) {
+        for (const std::string& below : dm_devices_below(device))
+            holders[below].insert(uuid);
+    }
+    return holders;
+}
+
+/// Frontends whose owner must release the legs. They are kept, without legs: another volume may be
+/// stacked on them, and a table reload delays hosts less than a new device. A frontend over leg
+/// volumes may never drain.
+std::set<std::string> frontends_that_stay(const model::Cluster& cluster) {
+    std::set<std::string> frontends;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (model::is_multi_active(volume) || model::is_release_settled(volume))
+            continue;
+        for (std::string& frontend : frontend_parts(volume))
+            frontends.insert(std::move(frontend));
+    }
+    return frontends;
+}
+
+/// An array goes on without a member that it loses, and so does the gate of its leg. A gate that
+/// holds errors may stand on something else.
+bool is_releasing(const Diff& diff, const std::set<std::string>& frontends,
+                  const std::string& holder, const std::string& uuid) {
+    const auto wanted = diff.wanted.dm.find(holder);
+    const bool goes_on =
+        frontends.contains(holder) ||
+        model::is_kind(holder, {model::DmKind::raid, model::DmKind::leg, model::DmKind::rdata});
+    return goes_on && wanted != diff.wanted.dm.end() &&
+           !dm_devices_below(wanted->second).contains(uuid);
+}
+
+/// Whether I/O to device @p uuid comes to device @p below.
+bool leads_to(const Holders& holders, const std::string& uuid, const std::string& below) {
+    const auto above = holders.find(below);
+    return above != holders.end() &&
+           std::ranges::any_of(above->second, [&](const std::string& holder) {
+               return holder == uuid || leads_to(holders, uuid, holder);
+           });
+}
+
+/// A pool goes on with the same blocks when what a move had put between it and a member goes.
+bool steps_down(const Diff& diff, const Holders& holders, const std::string& holder,
+                const std::string& uuid) {
+    const auto wanted = diff.wanted.dm.find(holder);
+    return model::is_kind(holder, {model::DmKind::tmeta, model::DmKind::tdata}) &&
+           wanted != diff.wanted.dm.end() &&
+           std::ranges::any_of(dm_devices_below(wanted->second), [&](const std::string& base) {
+               return leads_to(holders, uuid, base);
+           });
+}
+
+/// A device is removed only after its holders.
+void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std::string>& frontends,
+                         const std::string& uuid) {
+    if (!diff.remove_dm.insert(uuid).second)
+        return;
+    if (const auto above = holders.find(uuid); above != holders.end()) {
+        for (const std::string& holder : above->second) {
+            if (!is_releasing(diff, frontends, holder, uuid) &&
+                !steps_down(diff, holders, holder, uuid))
+                remove_with_holders(diff, holders, frontends, holder);
+        }
+    }
+}
+
+/// A frontend over legs that are volumes may go for one of them. The end of its export would wait
+/// for what the gates of the others hold: so these go too, and fail it.
+void remove_gates_of_frontends(Diff& diff, const KernelState& actual) {
+    std::set<std::string> gates;
+    for (const std::string& uuid : diff.remove_dm) {
+        if (model::is_kind(uuid, {model::DmKind::frontend}))
+            gates.merge(dm_devices_below(actual.dm.at(uuid)));
+    }
+    for (const std::string& gate : gates) {
+        if (model::is_kind(gate, {model::DmKind::rdata}))
+            diff.remove_dm.insert(gate);
+    }
+}
+
+/// It was failed for a change of owner that was taken back. With a new table it begins anew.
+bool is_dead_lease(const DmDevice& device) {
+    return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
+}
+
+/// The same legs under the same epoch.
+bool only_grows(const DmDevice& actual, const DmDevice& wanted) {
+    return actual.table.size() == 1 && wanted.table.size() == 1 &&
+           actual.table[0].length_sectors < wanted.table[0].length_sectors &&
+           actual.table[0].type == wanted.table[0].type &&
+           actual.table[0].params == wanted.table[0].params;
+}
+
+/// For a multi-active volume. Such a gate may hold I/O for a leg that another node now serves, and
+/// a releasing owner makes no new connections.
+bool waits_for_a_leg(const v1::Volume& volume, const DmDevice& frontend,
+                     const KernelState& actual) {
+    return model::is_multi_active(volume) &&
+           std::ranges::any_of(dm_devices_below(frontend), [&](const std::string& gate) {
+               return actual.dm.at(gate).leg == DNVME_STATE_HELD;
+           });
+}
+
+/// With the volume's epoch: what is there is of an earlier one.
+void fence_frontends(Diff& diff, const v1::Volume& volume, const KernelState& actual) {
+    for (const std::string& frontend : frontend_parts(volume)) {
+        const auto there = actual.dm.find(frontend);
+        const auto wanted = diff.wanted.dm.find(frontend);
+        if (there == actual.dm.end() || wanted == diff.wanted.dm.end() ||
+            dm_devices_below(there->second).empty())
+            continue;
+        const bool changes =
+            diff.reload_dm.contains(frontend) && !only_grows(there->second, wanted->second);
+        // The frontend is recreated without legs. After a forced change, no member accepts the old
+        // owner's in-flight I/O, so it would never drain and is failed instead. I/O that waits for
+        // a leg is failed too: the next owner has the receipts of all legs before it resends that
+        // I/O.
+        const bool loses = diff.remove_dm.contains(frontend) &&
+                           !model::is_release_settled(volume) &&
+                           !waits_for_a_leg(volume, there->second, actual);
+        if (changes || loses)
+            diff.fence[frontend] = volume.epoch();
+    }
+}
+
+}  // namespace
+
+void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
+             const KernelState& actual) {
+    const std::set<std::string> anew = half_built(cluster, desired);
+    std::vector<std::string> goes;
+    for (const auto& [uuid, device] : actual.dm) {
+        if (must_go(diff, anew, device) || desired.fence.contains(uuid))
+            goes.push_back(uuid);
+    }
+    if (!goes.empty()) {
+        const Holders holders = holders_in(actual);
+        const std::set<std::string> frontends = frontends_that_stay(cluster);
+        for (const std::string& uuid : goes)
+            remove_with_holders(diff, holders, frontends, uuid);
+        remove_gates_of_frontends(diff, actual);
+    }
+    for (const auto& [uuid, wanted] : diff.wanted.dm) {
+        const auto device = actual.dm.find(uuid);
+        if (device == actual.dm.end() || diff.remove_dm.contains(uuid))
+            diff.create_dm.insert(uuid);
+        else if (!same_table(device->second.table, wanted.table) || is_dead_lease(device->second))
+            diff.reload_dm.insert(uuid);
+    }
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (!volume.standbys().empty() || model::is_active_active(volume))
+            fence_frontends(diff, volume, actual);
+    }
+    for (const auto& [uuid, device] : actual.dm) {
+        const auto wanted = diff.wanted.dm.find(uuid);
+        // One of a volume that is down is wanted as it is.
+        if (device.suspended && (wanted == diff.wanted.dm.end() || !wanted->second.suspended))
+            diff.resume_dm.insert(uuid);
+    }
+}
+
+}  // namespace dnvme::plan

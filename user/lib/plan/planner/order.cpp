@@ -1,0 +1,538 @@
+// SPDX-License-Identifier: Apache-2.0
+// The order of a plan, and all of it but legs (order_legs.cpp) and order_connections.cpp.
+#include <algorithm>
+
+#include <linux/dm-dnvme.h>
+
+#include "model/controllers.h"
+#include "model/multi_active.h"
+#include "model/names.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
+#include "plan/layers/stack.h"
+#include "plan/planner/orderer.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+
+using model::DmKind;
+
+namespace {
+
+/// That of a standby, also of one that is in no record any more.
+bool is_bare_frontend(const KernelState& state, const std::string& uuid) {
+    const auto device = state.dm.find(uuid);
+    return device != state.dm.end() && model::is_kind(uuid, {DmKind::frontend}) &&
+           dm_devices_below(device->second).empty();
+}
+
+void add_all_below(const KernelState& state, const std::string& uuid,
+                   std::set<std::string>& devices) {
+    for (const std::string& below : dm_devices_below(state.dm.at(uuid))) {
+        if (!state.dm.contains(below))
+            continue;
+        devices.insert(below);
+        add_all_below(state, below, devices);
+    }
+}
+
+}  // namespace
+
+/// What the store does not have is not done either: it is the rest of their volumes' plan that
+/// stops where one of these fails.
+void Orderer::record() {
+    for (const RecordMember& change : decisions_.records)
+        add(change);
+}
+
+void Orderer::load_modules() {
+    for (const std::string& module : diff_.load_modules)
+        add(LoadModule{.module = module});
+}
+
+/// Runs early, because any step that waits for I/O would block forever above a suspended device.
+/// Resumes bottom-up, so that no I/O is released into a device that is still suspended.
+void Orderer::resume() {
+    std::map<DmKind, std::vector<std::string>> by_kind;
+    for (const std::string& uuid : diff_.resume_dm) {
+        if (const auto identity = model::parse_dm_uuid(uuid))
+            by_kind[identity->kind].push_back(uuid);
+    }
+    for (const auto& [kind, uuids] : by_kind) {
+        for (const std::string& uuid : uuids)
+            add(ResumeDm{.uuid = uuid});
+    }
+}
+
+/// Whether a gate stands on this path to a leg, which is not served there. Linux's own multipath
+/// keeps what it is sent until that changes, and whatever drains above would wait as long.
+bool Orderer::leads_to_a_standby(const std::string& uuid) const {
+    const model::Topology topology(cluster_);
+    for (const auto& [name, volume] : cluster_.volumes) {
+        for (const v1::Leg& above : volume.legs()) {
+            const v1::Volume* leg = topology.below(above);
+            if (leg == nullptr)
+                continue;
+            const auto gate =
+                actual_.dm.find(model::dm_uuid(DmKind::rdata, above.members(0).uuid()));
+            if (gate != actual_.dm.end() && logical_disks_below(gate->second).contains(uuid))
+                return !model::is_ready_as_leg(*leg) ||
+                       uuid != model::path_uuid(above, topology.node_of(*leg));
+        }
+    }
+    return false;
+}
+
+/// A connection to where something was, below a gate that holds what fails.
+bool Orderer::is_left_below(const std::string& nqn) const {
+    const std::string uuid = model::uuid_in_nqn(nqn).value_or("");
+    const auto goes_on = [&](const auto& entry) {
+        const auto& [name, device] = entry;
+        return !logical_disks_below(device).contains(uuid) ||
+               (diff_.wanted.dm.contains(name) && !diff_.remove_dm.contains(name));
+    };
+    return is_held(actual_, uuid) && !is_exposed(actual_, uuid) &&
+           (std::ranges::all_of(actual_.dm, goes_on) || leads_to_a_standby(uuid));
+}
+
+/// A gate is opened over a frontend without legs if these were to be built in the same plan, and
+/// that has failed. Whatever drains, reloads or removes anything above would wait for what came
+/// through. Once more before the gate goes: a daemon may have died between the two steps.
+void Orderer::fence_unserved() {
+    std::set<std::string> frontends;
+    for (const auto& [uuid, device] : actual_.dm) {
+        if (!model::is_kind(uuid, {DmKind::gate}) ||
+            (device.leg == DNVME_STATE_DEAD && !diff_.remove_dm.contains(uuid)))
+            continue;
+        for (const std::string& below : dm_devices_below(device)) {
+            if (is_bare_frontend(actual_, below))
+                frontends.insert(below);
+        }
+    }
+    for (const std::string& frontend : frontends) {
+        fence_above(frontend);
+        add(FailAll{.uuid = frontend});
+    }
+}
+
+/// Legs that are volumes are served elsewhere by now. What is in flight to where they were comes
+/// back with an error, and is sent there.
+void Orderer::relocate() {
+    for (const std::string& nqn : diff_.disconnect) {
+        if (is_left_below(nqn))
+            add(Disconnect{.nqn = nqn,
+                           .host_nqn = actual_.connections.at(nqn).host_nqn,
+                           .is_below_gate = true});
+    }
+    for (const std::string& gate : diff_.reload_dm) {
+        if (!model::is_kind(gate, {DmKind::rdata}) || !devices_.loses_base(gate))
+            continue;
+        add(ReloadDm{.device = diff_.wanted.dm.at(gate)});
+        devices_.moved.insert(gate);
+    }
+}
+
+/// Fences every frontend that loses its legs and every gate that loses its client. No further step
+/// of the volume runs without the receipt (invariants 1 and 3). The exception is that hosts must
+/// leave a volume that was taken from this node even if a gate never drains.
+void Orderer::fence() {
+    for (const auto& [frontend, epoch] : diff_.fence)
+        add(Fence{.uuid = frontend, .epoch = epoch, .drain_ms = desired_.drain_ms});
+    cut(/*of_undrained=*/true);
+    for (const auto& [gate, receipt] : desired_.fence) {
+        const auto there = actual_.dm.find(gate);
+        if (there != actual_.dm.end() && !dm_devices_below(there->second).empty())
+            add(Fence{.uuid = gate, .epoch = receipt.epoch, .drain_ms = desired_.drain_ms});
+    }
+}
+
+/// Before the cut, which closes the port after the last host: an eviction needs the connection.
+void Orderer::evict() {
+    for (const auto& [nqn, host] : diff_.evict)
+        add(DisallowHost{.nqn = nqn, .host_nqn = host, .evicts = true});
+}
+
+/// Whether it is a frontend that goes, whatever it has in flight.
+bool Orderer::goes_undrained(const std::string& uuid) const {
+    return diff_.remove_dm.contains(uuid) && model::is_kind(uuid, {DmKind::frontend}) &&
+           !diff_.fence.contains(uuid);
+}
+
+/// Before anything that a connected host could notice or that waits for its I/O. The exports of
+/// frontends that go undrained, or the others.
+void Orderer::cut(bool of_undrained) {
+    const auto is_undrained = [this](const auto& ns) {
+        return goes_undrained(ns.second.device_uuid);
+    };
+    for (const auto& [port, nqn] : diff_.unlink) {
+        if (std::ranges::any_of(actual_.subsystems.at(nqn).namespaces, is_undrained) ==
+            of_undrained)
+            add(UnlinkSubsystem{.port = port, .nqn = nqn});
+    }
+}
+
+/// Behind the cut: no host hears of it, each retries elsewhere. And behind the end of all that
+/// stands on these gates: dm-raid writes its superblock when it hears of an error, and waits for
+/// that.
+void Orderer::fail_all() {
+    for (const auto& [frontend, epoch] : diff_.fence) {
+        fence_above(frontend);
+        add(FailAll{.uuid = frontend});
+    }
+    // The frontend of a leg may have been fenced for a planned change, before that was forced.
+    for (const std::string& frontend : diff_.remove_dm) {
+        if (goes_undrained(frontend) && !is_bare_frontend(actual_, frontend) &&
+            !devices_above(actual_, DmKind::gate, frontend).empty())
+            add(FailAll{.uuid = frontend});
+    }
+    // An owner that was replaced by force keeps writing.
+    for (const auto& [gate, receipt] : desired_.fence) {
+        if (actual_.dm.contains(gate))
+            add(FailAll{.uuid = gate});
+    }
+}
+
+/// Fails the held I/O of frontends whose export is removed, unless that was done since they lost
+/// their legs. This includes frontends that an interrupted earlier run fenced. Otherwise the
+/// removal of the export would wait for I/O that has arrived since.
+void Orderer::fail_late() {
+    std::set<std::string> may_hold;
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (volume.standbys().empty() && !model::is_active_active(volume))
+            continue;
+        for (std::string& frontend : frontend_parts(volume))
+            may_hold.insert(std::move(frontend));
+    }
+    for (const auto& [nqn, nsid] : diff_.remove_namespaces) {
+        const std::string& frontend = actual_.subsystems.at(nqn).namespaces.at(nsid).device_uuid;
+        if ((may_hold.contains(frontend) || is_bare_frontend(actual_, frontend)) &&
+            (!diff_.fence.contains(frontend) || devices_.moved.contains(frontend)))
+            add(FailAll{.uuid = frontend});
+    }
+}
+
+/// Lets the client of a leg volume learn immediately that it is not served here. I/O in a frontend
+/// without legs would wait forever.
+void Orderer::fence_above(const std::string& frontend) {
+    for (const DmDevice* gate : devices_above(actual_, DmKind::gate, frontend)) {
+        if (gate->leg != DNVME_STATE_DEAD)
+            add(FailMember{.uuid = gate->uuid});
+        devices_.fenced_above.insert(gate->uuid);
+    }
+}
+
+/// What goes, and all that is below the frontend of a volume that is deleted. Its legs that are
+/// volumes go only after it, and it would wait for as long as they hold anything.
+std::set<std::string> Orderer::devices_given_up() const {
+    std::set<std::string> devices = diff_.remove_dm;
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (!volume.deleting())
+            continue;
+        for (const std::string& frontend : frontend_parts(volume)) {
+            if (diff_.remove_dm.contains(frontend))
+                add_all_below(actual_, frontend, devices);
+        }
+    }
+    return devices;
+}
+
+/// Of members and of legs among these, as far as nothing was decided about them.
+std::set<std::string> Orderer::gates_that_hold() const {
+    std::set<std::string> gates;
+    for (const std::string& uuid : devices_given_up()) {
+        const char state = actual_.dm.at(uuid).leg;
+        if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) &&
+            (state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED) &&
+            !devices_.decided.contains(uuid))
+            gates.insert(uuid);
+    }
+    return gates;
+}
+
+/// All that are below an array which goes and has one of @p gates; and those right below a frontend
+/// that goes undrained, whose export would wait for what they may hold at any moment.
+std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) const {
+    std::set<std::string> beside;
+    for (const std::string& uuid : diff_.remove_dm) {
+        const bool is_undrained = goes_undrained(uuid);
+        if (!is_undrained && !model::is_kind(uuid, {DmKind::raid}))
+            continue;
+        std::set<std::string> below = dm_devices_below(actual_.dm.at(uuid));
+        if (is_undrained ||
+            std::ranges::any_of(below, [&](const auto& gate) { return gates.contains(gate); }))
+            beside.merge(below);
+    }
+    return beside;
+}
+
+/// Fails the I/O that is held below a leg that is being removed, because the removal would wait for
+/// it. In a leg that was taken away by force, all I/O will eventually be held.
+///
+/// Gates that hold are failed last. An array that sees an error continues on its other members,
+/// which would get writes that the bitmap of the failed member does not record. In this order the
+/// array stops as in a crash.
+void Orderer::fail_what_goes() {
+    if (diff_.remove_dm.empty())
+        return;
+    const std::set<std::string> holding = gates_that_hold();
+    const std::set<std::string> taken = gates_taken();
+    std::set<std::string> others = gates_beside(holding);
+    others.insert(taken.begin(), taken.end());
+    for (const std::string& gate : others) {
+        if (diff_.remove_dm.contains(gate) && !holding.contains(gate) &&
+            (taken.contains(gate) || model::is_kind(gate, {DmKind::rmeta, DmKind::rdata})))
+            devices_.fail_gate(gate);
+    }
+    for (const std::string& gate : holding)
+        devices_.fail_gate(gate);
+}
+
+/// A head over a leg goes only when its gate has stepped off it, or has gone. That would wait for
+/// what it has queued, and may need one of its paths.
+void Orderer::hurry_heads() {
+    for (const auto& [name, head] : actual_.heads) {
+        if (!model::member_of_head(name) || diff_.wanted.heads.contains(name))
+            continue;
+        add(SetHead{.head = name, .attribute = "queue_timeout_ms", .value = "1"});
+        for (const auto& [path, state] : head.paths) {
+            if (state.enabled)
+                add(DisablePath{.head = name, .path = path});
+        }
+    }
+}
+
+/// What they stood on goes, and they stay.
+void Orderer::bare_frontends() {
+    for (const auto& [frontend, epoch] : diff_.fence) {
+        if (!diff_.reload_dm.contains(frontend) ||
+            !dm_devices_below(diff_.wanted.dm.at(frontend)).empty())
+            continue;
+        add(ReloadDm{.device = diff_.wanted.dm.at(frontend)});
+        devices_.moved.insert(frontend);
+    }
+}
+
+/// The gates in the legs of volumes that changed their owner. If one is removed although its leg
+/// was not released, the change was forced.
+std::set<std::string> Orderer::gates_taken() const {
+    std::set<std::string> gates;
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (volume.deleting() || !volume.has_owner_change() || !model::is_release_settled(volume))
+            continue;
+        for (const v1::Leg& leg : volume.legs()) {
+            for (const v1::LogicalDisk& member : leg.members()) {
+                for (std::string& gate : member_gates(member))
+                    gates.insert(std::move(gate));
+            }
+            gates.insert(model::dm_uuid(DmKind::leg, leg.uuid()));
+        }
+    }
+    return gates;
+}
+
+/// Behind the removal of all that is recorded to be gone. The node of the new owner waits for
+/// these. Before anything is built.
+void Orderer::begin_owner_change() {
+    for (const RecordBoot& boot : desired_.boots)
+        add(boot);
+    for (const auto& [gate, receipt] : desired_.fence)
+        add(receipt);
+    for (const RecordRelease& record : desired_.releases)
+        add(record);
+    for (const RecordReceipt& receipt : desired_.own_receipts)
+        add(receipt);
+}
+
+void Orderer::take_export_down() {
+    fail_late();
+    for (const std::uint16_t id : diff_.remove_ports)
+        add(RemovePort{.id = id});
+    for (const auto& [nqn, nsid] : diff_.remove_namespaces) {
+        const NvmetNamespace& there = actual_.subsystems.at(nqn).namespaces.at(nsid);
+        add(RemoveNamespace{.nqn = nqn, .nsid = nsid, .device_uuid = there.device_uuid});
+    }
+    for (const auto& [nqn, host] : diff_.disallow)
+        add(DisallowHost{.nqn = nqn, .host_nqn = host});
+    for (const std::string& nqn : diff_.remove_subsystems)
+        add(RemoveSubsystem{.nqn = nqn});
+    for (const std::string& nqn : diff_.remove_hosts)
+        add(RemoveNvmetHost{.nqn = nqn});
+}
+
+void Orderer::take_devices_down() {
+    for (const std::string& uuid : diff_.remove_dm)
+        holders_.try_emplace(uuid);
+    for (const std::string& uuid : diff_.remove_dm) {
+        for (const std::string& below : dm_devices_below(actual_.dm.at(uuid))) {
+            if (const auto goes = holders_.find(below); goes != holders_.end())
+                goes->second.insert(uuid);
+        }
+    }
+    for (const std::string& uuid : diff_.remove_dm)
+        remove(uuid);
+}
+
+/// Holders first. What is done already has no entry any more.
+void Orderer::remove(const std::string& uuid) {
+    const auto node = holders_.extract(uuid);
+    if (node.empty())
+        return;
+    for (const std::string& holder : node.mapped())
+        remove(holder);
+    add(RemoveDm{.uuid = uuid, .name = actual_.dm.at(uuid).name});
+}
+
+/// The holders of these devices are gone or use other devices now. This runs late, because an
+/// unresponsive node makes it slow and nothing depends on it.
+void Orderer::disconnect() {
+    for (const std::string& nqn : diff_.disconnect) {
+        if (!is_left_below(nqn))
+            add(Disconnect{.nqn = nqn, .host_nqn = actual_.connections.at(nqn).host_nqn});
+    }
+}
+
+void Orderer::create_subsystem(const std::string& nqn) {
+    const NvmetSubsystem& wanted = diff_.wanted.subsystems.at(nqn);
+    add(CreateSubsystem{
+        .nqn = nqn, .serial = wanted.serial, .ids = wanted.ids, .io_queues = desired_.io_queues});
+}
+
+void Orderer::create_namespace(const std::string& nqn, std::uint32_t nsid) {
+    add(CreateNamespace{
+        .nqn = nqn, .nsid = nsid, .ns = diff_.wanted.subsystems.at(nqn).namespaces.at(nsid)});
+}
+
+void Orderer::put_export_up() {
+    for (const std::string& nqn : diff_.create_hosts)
+        add(CreateNvmetHost{.nqn = nqn});
+    for (const std::string& nqn : diff_.create_subsystems)
+        create_subsystem(nqn);
+    const std::set<std::string> later = nqns_of_connecting();
+    for (const auto& [nqn, nsid] : diff_.create_namespaces) {
+        if (!later.contains(nqn))
+            create_namespace(nqn, nsid);
+    }
+    for (const auto& [nqn, nsid] : diff_.announce) {
+        const NvmetNamespace& ns = diff_.wanted.subsystems.at(nqn).namespaces.at(nsid);
+        add(AnnounceSize{.nqn = nqn,
+                         .nsid = nsid,
+                         .size_bytes = ns.size_bytes,
+                         .grows = ns.grows,
+                         .rescan = ns.needs_rescan});
+    }
+    for (const auto& [nqn, host] : diff_.allow)
+        add(AllowHost{.nqn = nqn, .host_nqn = host});
+}
+
+/// Last of all that hosts can see: a port that listens is complete. What still came from a
+/// connection that was cut must not stay in a frontend that holds: the connection would wait for
+/// it. While the kernel removes a port none can be made: so no other portal of the controller is
+/// opened before all that came through that one is done.
+void Orderer::open() {
+    for (const auto& [frontend, epoch] : diff_.fence) {
+        if (dm_devices_below(diff_.wanted.dm.at(frontend)).empty())
+            add(FailAll{.uuid = frontend});
+    }
+    set_access(false);
+    for (const std::uint16_t id : diff_.create_ports)
+        add(CreatePort{.port = diff_.wanted.ports.at(id)});
+    set_access(true);
+    for (const auto& [port, nqn] : diff_.link)
+        add(LinkSubsystem{.port = port, .nqn = nqn});
+    for (const RecordServed& record : desired_.served)
+        add(record);
+    for (const RecordGrowth& record : desired_.grown)
+        add(record);
+    for (const GrowPools& more : desired_.filling)
+        add(more);
+}
+
+/// Of those that open because another portal of the same controller yields, or of the others.
+void Orderer::set_access(bool behind_another) {
+    for (const std::uint16_t id : diff_.set_access) {
+        const NvmetPort& port = diff_.wanted.ports.at(id);
+        if (opens_behind_another(port) == behind_another && !opened_.contains(id))
+            add(SetAccess{.port = id, .inaccessible = port.inaccessible});
+    }
+}
+
+bool Orderer::opens_behind_another(const NvmetPort& port) const {
+    return !port.inaccessible && std::ranges::any_of(diff_.create_ports, [&](std::uint16_t other) {
+        return diff_.wanted.ports.at(other).subsystems == port.subsystems;
+    });
+}
+
+/// Those that are to open, and whose export is complete as it is.
+void Orderer::find_waiting_ports() {
+    std::set<std::string> changing;
+    for (const auto& [port, nqn] : diff_.link)
+        changing.insert(nqn);
+    for (const auto& [nqn, nsid] : diff_.announce)
+        changing.insert(nqn);
+    for (const auto& [nqn, nsid] : diff_.create_namespaces)
+        changing.insert(nqn);
+    for (const std::uint16_t id : diff_.set_access) {
+        const NvmetPort& port = diff_.wanted.ports.at(id);
+        if (port.inaccessible || port.subsystems.size() != 1 || opens_behind_another(port) ||
+            changing.contains(*port.subsystems.begin()))
+            continue;
+        for (const auto& [nsid, ns] :
+             diff_.wanted.subsystems.at(*port.subsystems.begin()).namespaces)
+            waiting_ports_[ns.device_uuid] = id;
+    }
+}
+
+/// A node may take over hundreds of volumes in one plan. The hosts of each wait for no other one.
+void Orderer::open_early(const std::string& frontend) {
+    const auto port = waiting_ports_.find(frontend);
+    if (port == waiting_ports_.end())
+        return;
+    add(SetAccess{.port = port->second, .inaccessible = false, .frontend = frontend});
+    opened_.insert(port->second);
+}
+
+void Orderer::change_heads() {
+    for (Action& action : plan_heads(diff_.wanted.heads, actual_.heads))
+        plan_.push_back(std::move(action));
+}
+
+void Orderer::forget() {
+    forget_volumes();
+    forget_hosts();
+    for (const auto& [name, head] : cluster_.heads) {
+        if (desired_.forget.contains(head.uuid()))
+            add(ForgetHead{.uuid = head.uuid(), .name = name});
+    }
+}
+
+void Orderer::forget_volumes() {
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (desired_.forget.contains(volume.uuid()))
+            add(ForgetVolume{.uuid = volume.uuid(), .name = name});
+    }
+}
+
+/// A name that a volume still lists must not become free: the next host to get it could connect.
+bool Orderer::is_listed(const std::string& host) const {
+    return std::any_of(cluster_.volumes.begin(), cluster_.volumes.end(), [&](const auto& entry) {
+        const auto& hosts = entry.second.hosts();
+        return !entry.second.deleting() &&
+               std::find(hosts.begin(), hosts.end(), host) != hosts.end();
+    });
+}
+
+void Orderer::forget_hosts() {
+    for (const auto& [name, host] : cluster_.hosts) {
+        if (host.deleting() && !is_listed(name) && !diff_.wanted.hosts.contains(host.nqn()))
+            add(ForgetHost{.uuid = host.uuid(), .name = name});
+    }
+}
+
+std::vector<Action> make_plan(const model::Cluster& cluster, Desired desired,
+                              const KernelState& actual, const MemberDecisions& decisions) {
+    Diff change = diff(cluster, desired, actual);
+    return Orderer(cluster, desired, actual, decisions, std::move(change)).run();
+}
+
+}  // namespace dnvme::plan

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+// Connections to members on other nodes, and the new volumes that are built while they are made.
+#include <algorithm>
+
+#include "model/controllers.h"
+#include "model/names.h"
+#include "plan/planner/orderer.h"
+
+namespace dnvme::plan {
+namespace {
+
+/// Of its members, leg by leg, and of its controllers.
+std::vector<std::string> nqns_of(const v1::Volume& volume) {
+    std::vector<std::string> nqns;
+    for (const v1::Leg& leg : volume.legs()) {
+        for (const v1::LogicalDisk& member : leg.members())
+            nqns.push_back(model::logical_disk_nqn(member.uuid()));
+    }
+    for (const v1::Controller& controller : model::controllers_of(volume))
+        nqns.push_back(model::exported_nqn(volume, controller));
+    return nqns;
+}
+
+}  // namespace
+
+std::set<std::string> Orderer::nqns_of_connecting() const {
+    std::set<std::string> nqns;
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (!desired_.connecting.contains(volume.uuid()))
+            continue;
+        for (std::string& nqn : nqns_of(volume))
+            nqns.insert(std::move(nqn));
+    }
+    return nqns;
+}
+
+/// While hosts are still served. What has to wait for the end of another export, or was tried
+/// before, comes with all other exports.
+void Orderer::preconnect() {
+    std::map<std::string, std::set<std::uint16_t>> ports;
+    for (const auto& [port, nqn] : diff_.link) {
+        if (desired_.preconnects.contains(nqn) && !actual_.subsystems.contains(nqn))
+            ports[nqn].insert(port);
+    }
+    const auto is_taken = [this](std::uint16_t id) {
+        return diff_.remove_ports.contains(id) || diff_.set_access.contains(id) ||
+               (actual_.ports.contains(id) && !actual_.ports.at(id).subsystems.empty());
+    };
+    for (const auto& [nqn, ids] : ports) {
+        if (std::ranges::none_of(ids, is_taken))
+            preconnect(nqn, ids);
+    }
+}
+
+void Orderer::preconnect(const std::string& nqn, const std::set<std::uint16_t>& ports) {
+    diff_.create_subsystems.erase(nqn);
+    create_subsystem(nqn);
+    for (const std::string& host : diff_.wanted.subsystems.at(nqn).allowed_hosts) {
+        if (diff_.create_hosts.erase(host) != 0)
+            add(CreateNvmetHost{.nqn = host});
+        diff_.allow.erase({nqn, host});
+        add(AllowHost{.nqn = nqn, .host_nqn = host});
+    }
+    for (const std::uint16_t id : ports) {
+        if (diff_.create_ports.erase(id) != 0)
+            add(CreatePort{.port = diff_.wanted.ports.at(id)});
+        diff_.link.erase({id, nqn});
+        add(LinkSubsystem{.port = id, .nqn = nqn});
+    }
+}
+
+/// Late: a node that does not answer takes its time, and may itself wait for an export of this one.
+/// Only new volumes stand on them in this plan; for the others the run after it finds them.
+void Orderer::connect() {
+    const std::set<std::string> later = nqns_of_connecting();
+    for (const std::string& nqn : diff_.connect) {
+        if (!later.contains(nqn))
+            add(Connect{.connection = diff_.wanted.connections.at(nqn),
+                        .is_preconnect = desired_.preconnects.contains(nqn)});
+    }
+    for (const auto& [name, volume] : cluster_.volumes) {
+        if (desired_.connecting.contains(volume.uuid()))
+            connect_and_build(volume);
+    }
+}
+
+/// Connections and legs are one batch (plan/actions/batch.h), in which each leg waits for its own
+/// only.
+void Orderer::connect_and_build(const v1::Volume& volume) {
+    const std::vector<std::string> nqns = nqns_of(volume);
+    for (const std::string& nqn : nqns) {
+        if (diff_.connect.contains(nqn))
+            add(Connect{.connection = diff_.wanted.connections.at(nqn),
+                        .new_volume = volume.uuid()});
+    }
+    build(volume);
+    for (const auto& [nqn, nsid] : diff_.create_namespaces) {
+        if (std::ranges::find(nqns, nqn) != nqns.end())
+            create_namespace(nqn, nsid);
+    }
+}
+
+}  // namespace dnvme::plan

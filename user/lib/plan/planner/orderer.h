@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "model/names.h"
+#include "plan/layers/stack.h"
+#include "plan/planner/diff.h"
+#include "plan/planner/planner.h"
+
+namespace dnvme::plan {
+
+/// Turns a Diff into actions in a valid order. Pure. The referenced arguments must outlive this
+/// object.
+class Orderer {
+  public:
+    Orderer(const model::Cluster& cluster, const Desired& desired, const KernelState& actual,
+            const MemberDecisions& decisions, Diff diff)
+        : cluster_(cluster),
+          desired_(desired),
+          actual_(actual),
+          decisions_(decisions),
+          diff_(std::move(diff)) {}
+
+    std::vector<Action> run() {
+        record();
+        load_modules();
+        release();
+        resume();
+        drop_members();
+        fence_unserved();
+        relocate();
+        preconnect();
+        fence();
+        evict();
+        cut(/*of_undrained=*/false);
+        fail_what_goes();
+        hurry_heads();
+        fail_all();
+        bare_frontends();
+        take_export_down();
+        take_devices_down();
+        begin_owner_change();
+        build();
+        put_export_up();
+        open();
+        change_heads();
+        disconnect();
+        connect();
+        forget();
+        return std::move(plan_);
+    }
+
+  private:
+    void record();
+    void load_modules();
+    void resume();
+    void release();
+    void drop_members();
+    void fence_unserved();
+    void relocate();
+    void preconnect();
+    void preconnect(const std::string& nqn, const std::set<std::uint16_t>& ports);
+    void fence();
+    void evict();
+    [[nodiscard]] bool goes_undrained(const std::string& uuid) const;
+    void cut(bool of_undrained);
+    void fail_all();
+    void fail_what_goes();
+    void hurry_heads();
+    void bare_frontends();
+    void take_export_down();
+    void take_devices_down();
+    void begin_owner_change();
+    void build();
+    void disconnect();
+    void put_export_up();
+    void open();
+    void set_access(bool behind_another);
+    [[nodiscard]] bool opens_behind_another(const NvmetPort& port) const;
+    void find_waiting_ports();
+    void open_early(const std::string& frontend);
+    void change_heads();
+    void connect();
+    void forget();
+
+    void connect_and_build(const v1::Volume& volume);
+    void create_subsystem(const std::string& nqn);
+    void create_namespace(const std::string& nqn, std::uint32_t nsid);
+    [[nodiscard]] std::set<std::string> nqns_of_connecting() const;
+    void remove(const std::string& uuid);
+    void build(const v1::Volume& volume);
+    void release(const v1::LogicalDisk& member);
+    [[nodiscard]] bool leads_to_a_standby(const std::string& uuid) const;
+    [[nodiscard]] bool is_left_below(const std::string& nqn) const;
+    void fail_late();
+    void fence_above(const std::string& frontend);
+    [[nodiscard]] LegSpec spec_of(const v1::Volume& volume, const v1::Leg& leg) const;
+    void forget_volumes();
+    void forget_hosts();
+    [[nodiscard]] bool is_listed(const std::string& host) const;
+    [[nodiscard]] std::set<std::string> gates_taken() const;
+    [[nodiscard]] std::set<std::string> devices_given_up() const;
+    [[nodiscard]] std::set<std::string> gates_that_hold() const;
+    [[nodiscard]] std::set<std::string> gates_beside(const std::set<std::string>& gates) const;
+    [[nodiscard]] bool is_unformatted(const v1::Leg& leg) const {
+        return desired_.unformatted.contains(leg.uuid());
+    }
+    template <class A>
+    void add(A action) {
+        plan_.emplace_back(std::move(action));
+    }
+
+    const model::Cluster& cluster_;
+    const Desired& desired_;
+    const KernelState& actual_;
+    const MemberDecisions& decisions_;
+    Diff diff_;  ///< without the entries that preconnect() has handled
+    std::map<std::string, std::set<std::string>> holders_;  ///< of devices still to remove
+    /// Dm uuid of a frontend -> the port to open when the frontend has its legs.
+    std::map<std::string, std::uint16_t> waiting_ports_;
+    std::set<std::uint16_t> opened_;  ///< the waiting ports that were opened so far
+    std::vector<Action> plan_;
+    DevicePlan devices_{{.actual = actual_,
+                         .wanted = diff_.wanted,
+                         .create = diff_.create_dm,
+                         .reload = diff_.reload_dm,
+                         .remove = diff_.remove_dm},
+                        plan_};
+};
+
+}  // namespace dnvme::plan

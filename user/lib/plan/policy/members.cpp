@@ -1,0 +1,489 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/policy/members.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/controllers.h"
+#include "model/failover_timers.h"
+#include "model/moves.h"
+#include "model/owner_change.h"
+#include "model/parity.h"
+#include "model/redundancy.h"
+#include "model/tie_breaker.h"
+#include "model/validity.h"
+#include "plan/state/portals.h"
+
+namespace dnvme::plan {
+namespace {
+
+using v1::LogicalDisk;
+
+/// One leg with redundancy, or one that moves, of a volume that this node serves.
+class LegJudge {
+  public:
+    LegJudge(const v1::Volume& volume, const v1::Leg& leg, const Reach& reach,
+             const MemberHistory& history, MemberDecisions& decisions)
+        : volume_(volume),
+          leg_(leg),
+          reach_(reach),
+          history_(history),
+          decisions_(decisions),
+          sound_(static_cast<std::size_t>(leg.members_size())) {}
+
+    void judge() {
+        for (int i = 0; i < leg_.members_size(); i++)
+            sound_[static_cast<std::size_t>(i)] = is_sound(i);
+        for (int i = 0; i < leg_.members_size(); i++)
+            judge(i);
+    }
+    void judge_move();
+
+  private:
+    void judge(int index);
+    void judge_in_sync(int index);
+    void judge_rebuilding(int index);
+    void judge_stale(int index);
+    void ask_once_more(const LogicalDisk& member);
+    [[nodiscard]] bool is_sound(int index) const;
+    [[nodiscard]] bool is_failed(int index) const;
+    [[nodiscard]] bool errs_on_entry(const LogicalDisk& member) const;
+    [[nodiscard]] bool is_lost(int index) const;
+    [[nodiscard]] bool is_with_loser(const LogicalDisk& member) const;
+    [[nodiscard]] std::optional<std::chrono::milliseconds> fencing_delay(int index) const;
+    [[nodiscard]] bool waits_for(const LogicalDisk& member) const;
+    [[nodiscard]] bool goes_on_without(int index) const;
+    [[nodiscard]] bool may_take_back(const LogicalDisk& member) const;
+    [[nodiscard]] char letter(int index) const;
+    [[nodiscard]] LogicalDisk::FaultReason fault_reason_of(const LogicalDisk& member) const {
+        return reach_.is_there(member) ? LogicalDisk::ERRORS : LogicalDisk::ABSENT;
+    }
+    [[nodiscard]] bool holds(const LogicalDisk& member) const {
+        return reach_.has_gate(member, DNVME_STATE_HELD);
+    }
+    [[nodiscard]] bool is_dead(const LogicalDisk& member) const {
+        return reach_.has_gate(member, DNVME_STATE_DEAD);
+    }
+    void record(const LogicalDisk& member, LogicalDisk::Sync to,
+                LogicalDisk::FaultReason fault_reason);
+
+    const v1::Volume& volume_;
+    const v1::Leg& leg_;
+    const Reach& reach_;
+    const MemberHistory& history_;
+    MemberDecisions& decisions_;
+    std::vector<bool> sound_;  ///< members that the leg can go on with
+};
+
+char LegJudge::letter(int index) const {
+    const RaidHealth* raid = reach_.raid(leg_);
+    const auto at = static_cast<std::size_t>(index);
+    return raid == nullptr || at >= raid->letters.size() ? 0 : raid->letters[at];
+}
+
+/// dm-raid goes on without it already, or would if its gates let it.
+bool LegJudge::is_failed(int index) const {
+    const LogicalDisk& member = leg_.members(index);
+    if (reach_.runs(leg_) && !reach_.is_in_array(leg_, member))
+        return true;
+    return reach_.has_failed(leg_, index) || is_dead(member);
+}
+
+/// The array was to get it, and that has failed for what it answered. No gate holds for that.
+bool LegJudge::errs_on_entry(const LogicalDisk& member) const {
+    return reach_.has_passed_error(member) && reach_.is_there(member) &&
+           !reach_.is_in_array(leg_, member);
+}
+
+bool LegJudge::is_sound(int index) const {
+    const LogicalDisk& member = leg_.members(index);
+    return member.sync() == LogicalDisk::IN_SYNC && reach_.is_there(member) && !holds(member) &&
+           !is_failed(index) && !errs_on_entry(member);
+}
+
+bool LegJudge::goes_on_without(int index) const {
+    std::vector<bool> rest = sound_;
+    rest[static_cast<std::size_t>(index)] = false;
+    return model::survives(volume_.redundancy(), rest);
+}
+
+void LegJudge::record(const LogicalDisk& member, LogicalDisk::Sync to,
+                      LogicalDisk::FaultReason fault_reason) {
+    const RaidHealth* raid = reach_.raid(leg_);
+    const bool is_busy =
+        (raid != nullptr && !raid->idle) || member.sync() == LogicalDisk::REBUILDING;
+    const bool is_race = member.sync() == LogicalDisk::IN_SYNC &&
+                         model::TieBreaker(reach_.topology(), volume_).is_undecided();
+    decisions_.records.push_back({.volume_uuid = volume_.uuid(),
+                                  .epoch = volume_.epoch(),
+                                  .leg_epoch = leg_.epoch(),
+                                  .leg_uuid = leg_.uuid(),
+                                  .member_uuid = member.uuid(),
+                                  .from = member.sync(),
+                                  .to = to,
+                                  .fault_reason = fault_reason,
+                                  .where = reach_.where(member),
+                                  .interrupts_resync = model::has_stripes(volume_.redundancy()) &&
+                                                       is_busy && to == LogicalDisk::STALE,
+                                  .rival = is_race ? reach_.topology().node_of(member) : ""});
+}
+
+void LegJudge::judge(int index) {
+    const LogicalDisk& member = leg_.members(index);
+    decisions_.degraded |= !sound_[static_cast<std::size_t>(index)];
+    switch (member.sync()) {
+        case LogicalDisk::IN_SYNC:
+            return judge_in_sync(index);
+        case LogicalDisk::REBUILDING:
+            return judge_rebuilding(index);
+        case LogicalDisk::STALE:
+            if (model::is_release_settled(volume_))
+                judge_stale(index);
+            return;
+        default:
+            return;
+    }
+}
+
+void LegJudge::judge_in_sync(int index) {
+    const LogicalDisk& member = leg_.members(index);
+    if (waits_for(member))
+        decisions_.absent.insert(member.uuid());
+    if (is_lost(index) && goes_on_without(index)) {
+        const auto start = fencing_delay(index);
+        if (start)
+            decisions_.fencing_delays.emplace(member.uuid(), *start);
+        if (!start || history_.outwaited.contains(member.uuid()))
+            record(member, LogicalDisk::STALE, fault_reason_of(member));
+        return;
+    }
+    if (reach_.is_there(member) && (holds(member) || is_dead(member) || errs_on_entry(member)))
+        ask_once_more(member);
+}
+
+/// The member has missed no write yet, so another owner could continue with it. An owner that got
+/// the volume by force has no delay: two isolated nodes would otherwise pass the volume back and
+/// forth forever.
+std::optional<std::chrono::milliseconds> LegJudge::fencing_delay(int index) const {
+    const LogicalDisk& member = leg_.members(index);
+    const model::Topology& topology = reach_.topology();
+    const auto is_reached = [&](const LogicalDisk& other) { return reach_.is_there(other); };
+    const auto is_online = [&](const LogicalDisk& other) {
+        return history_.online.contains(topology.node_of(other));
+    };
+    const bool is_needed = holds(member) || (waits_for(member) && !volume_.owner_change().forced());
+    if (!model::is_multi_node(volume_) || !is_online(member) || !is_needed || is_failed(index))
+        return std::nullopt;
+    const bool is_used = !volume_.hosts().empty() || !volume_.leg_of().empty();
+    if (is_used && !is_reached(member) &&
+        !topology.has_legs_on(volume_, topology.node_of(member)) && hears_nobody(reach_.actual()))
+        return timers::kIsolatedFencingDelay;
+    const model::TieBreaker winner(topology, volume_);
+    if (winner.has(topology.node_of(member)) && winner.is_out_of_reach(is_reached) &&
+        winner.has_all_data(is_online))
+        return timers::kFencingDelay;
+    return std::nullopt;
+}
+
+/// The member may have been missing only briefly and be back by now.
+void LegJudge::ask_once_more(const LogicalDisk& member) {
+    decisions_.holds = true;
+    if (!history_.released.contains(member.uuid()))
+        decisions_.release.insert(member.uuid());
+}
+
+/// Only a leg that may start without it does so for a limited time.
+bool LegJudge::waits_for(const LogicalDisk& member) const {
+    return !reach_.runs(leg_) && !reach_.is_there(member) && model::may_start_degraded(volume_);
+}
+
+/// The leg can have no more of it, unless it cannot do without.
+bool LegJudge::is_lost(int index) const {
+    const LogicalDisk& member = leg_.members(index);
+    if (is_failed(index))
+        return true;
+    if (holds(member))
+        return !reach_.is_there(member) || history_.released.contains(member.uuid());
+    if (errs_on_entry(member))
+        return model::may_start_degraded(volume_) && history_.released.contains(member.uuid());
+    return waits_for(member) && (history_.given_up.contains(member.uuid()) ||
+                                 (history_.late.contains(member.uuid()) && is_with_loser(member)));
+}
+
+bool LegJudge::is_with_loser(const LogicalDisk& member) const {
+    const model::Topology& topology = reach_.topology();
+    const model::TieBreaker winner(topology, volume_);
+    return volume_.owner_change().forced() && model::lacks_served(volume_) &&
+           winner.has(topology.node_of(volume_)) && !winner.has(topology.node_of(member));
+}
+
+/// If a rebuild was started and the leg has stopped since, its progress is unknown.
+void LegJudge::judge_rebuilding(int index) {
+    const LogicalDisk& member = leg_.members(index);
+    const bool begun = reach_.is_in_array(leg_, member);
+    const bool fails =
+        begun ? is_lost(index) : errs_on_entry(member) && history_.released.contains(member.uuid());
+    const bool gone = !begun && !reach_.is_there(member);
+    if (!reach_.runs(leg_) || fails || gone) {
+        record(member, LogicalDisk::STALE,
+               fails || gone ? fault_reason_of(member) : LogicalDisk::FAULT_REASON_UNSPECIFIED);
+        return;
+    }
+    if ((begun && holds(member)) || errs_on_entry(member))
+        return ask_once_more(member);
+    const RaidHealth* raid = reach_.raid(leg_);
+    if (!begun || raid == nullptr || !raid->idle || letter(index) != RaidHealth::kInSync)
+        return;
+    if (reach_.passes_errors(member) ||
+        (model::has_lease(volume_) && !reach_.is_probed(leg_, member)))
+        return;
+    decisions_.synced.insert(member.uuid());
+    if (history_.synced.contains(member.uuid()))
+        record(member, LogicalDisk::IN_SYNC, LogicalDisk::FAULT_REASON_UNSPECIFIED);
+}
+
+bool LegJudge::may_take_back(const LogicalDisk& member) const {
+    const bool rested = member.fault_reason() != LogicalDisk::ERRORS ||
+                        member.sync_since_unix_s() <= history_.rested_unix_s;
+    return rested && !history_.flapping.contains(member.uuid()) && reach_.runs(leg_) &&
+           reach_.is_there(member) && reach_.has_grown(member) && !reach_.is_in_array(leg_, member);
+}
+
+/// One after the other, and only when what the array itself has to synchronise is done: a rebuild
+/// would make dm-raid forget that.
+void LegJudge::judge_stale(int index) {
+    const LogicalDisk& member = leg_.members(index);
+    const RaidHealth* raid = reach_.raid(leg_);
+    const bool quiet =
+        raid != nullptr && raid->idle && raid->letters.find_first_not_of("A-") == std::string::npos;
+    const bool busy =
+        std::any_of(decisions_.records.begin(), decisions_.records.end(),
+                    [&](const RecordMember& change) { return change.leg_uuid == leg_.uuid(); });
+    const bool rebuilds = std::any_of(
+        leg_.members().begin(), leg_.members().end(),
+        [](const LogicalDisk& other) { return other.sync() == LogicalDisk::REBUILDING; });
+    if (quiet && !busy && !rebuilds && model::survives(volume_.redundancy(), sound_) &&
+        may_take_back(member))
+        record(member, LogicalDisk::REBUILDING, member.fault_reason());
+}
+
+/// A copy restarts only when nothing is left of the previous one. It is aborted if the source
+/// member keeps returning errors: without the mirror, a media error goes to the reader of that
+/// sector.
+void LegJudge::judge_move() {
+    const LogicalDisk& member = leg_.members(0);
+    const LogicalDisk& successor = leg_.members(model::kSuccessor);
+    decisions_.degraded = true;
+    if (successor.sync() != LogicalDisk::REBUILDING) {
+        if (model::is_release_settled(volume_) && !reach_.has_array(leg_) &&
+            reach_.is_there(member) && !holds(member) && may_take_back(successor))
+            record(successor, LogicalDisk::REBUILDING, successor.fault_reason());
+        return;
+    }
+    const bool errs =
+        holds(member) && reach_.is_there(member) && history_.released.contains(member.uuid());
+    if (errs && letter(model::kSuccessor) != RaidHealth::kInSync)
+        return record(successor, LogicalDisk::STALE, LogicalDisk::ERRORS);
+    judge_rebuilding(model::kSuccessor);
+}
+
+v1::Leg* leg_of(v1::Volume& volume, const std::string& uuid) {
+    auto& legs = *volume.mutable_legs();
+    const auto leg =
+        std::find_if(legs.begin(), legs.end(), [&](const auto& l) { return l.uuid() == uuid; });
+    return leg == legs.end() ? nullptr : &*leg;
+}
+
+/// Some member gets everything, whatever is marked.
+bool is_rebuilding_all(const v1::Leg& leg) {
+    return std::ranges::any_of(leg.members(), [](const LogicalDisk& member) {
+        return member.sync() == LogicalDisk::REBUILDING && !member.bitmap_covers();
+    });
+}
+
+/// No member is dropped while a previous owner that was replaced by force may still serve reads
+/// from it.
+bool may_judge(const v1::Volume& volume) {
+    return model::is_taken_over(volume) ||
+           (volume.owner_change().released() && volume.unreleased().empty());
+}
+
+bool do_receipts_suffice(const v1::Volume& volume, const v1::Leg& leg) {
+    std::vector<bool> members;
+    for (const LogicalDisk& member : leg.members())
+        members.push_back(model::is_fenced_off(volume, member));
+    return model::is_enough(volume, leg, members);
+}
+
+/// Completes a forced owner change in which some node provides no receipts.
+void judge_unreceipted(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
+                       MemberDecisions& decisions) {
+    for (const v1::Leg& leg : volume.legs()) {
+        if (!do_receipts_suffice(volume, leg))
+            continue;
+        const std::chrono::milliseconds lease = model::lease_left(volume, leg);
+        for (const LogicalDisk& member : leg.members()) {
+            if (member.sync() != LogicalDisk::IN_SYNC || model::is_fenced_off(volume, member))
+                continue;
+            const bool may_come = history.online.contains(reach.topology().node_of(member));
+            const auto left = may_come ? std::max(lease, timers::kReceiptTimeout) : lease;
+            const std::string wait = fmt::format("{} {}", member.uuid(), volume.epoch());
+            decisions.unreceipted.emplace(wait, left);
+            if (left.count() == 0 || history.expired.contains(wait))
+                decisions.records.push_back({.volume_uuid = volume.uuid(),
+                                             .epoch = volume.epoch(),
+                                             .leg_epoch = leg.epoch(),
+                                             .leg_uuid = leg.uuid(),
+                                             .member_uuid = member.uuid(),
+                                             .from = member.sync(),
+                                             .to = LogicalDisk::STALE,
+                                             .fault_reason = LogicalDisk::ABSENT,
+                                             .where = reach.where(member)});
+        }
+    }
+}
+
+/// With all receipts, too: dm-thin says that a block was never written without asking any member.
+void judge_leases(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
+                  MemberDecisions& decisions) {
+    const bool have_all_released = model::is_released(volume) && volume.unreleased().empty();
+    if (have_all_released || !model::has_lease(volume) || !volume.has_owner_change() ||
+        volume.owner_change().served_unix_ms() != 0)
+        return;
+    for (const v1::Leg& leg : volume.legs()) {
+        if (reach.runs(leg) || !do_receipts_suffice(volume, leg))
+            continue;
+        const std::chrono::milliseconds left = model::lease_left(volume, leg);
+        const std::string wait = fmt::format("{} {}", leg.uuid(), volume.epoch());
+        decisions.leases.emplace(wait, left);
+        if (left.count() != 0 && !history.expired.contains(wait))
+            decisions.leased.insert(volume.uuid());
+    }
+}
+
+/// Handles legs without redundancy and leg volumes, whose only member can never be dropped. Its
+/// gate may have been failed for an owner change that was then reverted.
+void judge_only_members(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
+                        MemberDecisions& decisions) {
+    for (const v1::Leg& leg : volume.legs()) {
+        const LogicalDisk& member = leg.members(0);
+        const bool is_kept = model::is_release_settled(volume) && !volume.fenced();
+        if (!reach.has_gate(member, DNVME_STATE_HELD) &&
+            !(is_kept && reach.has_gate(member, DNVME_STATE_DEAD)))
+            continue;
+        decisions.degraded = true;
+        if (!reach.is_there(member))
+            continue;
+        decisions.holds = true;
+        if (!history.released.contains(member.uuid()))
+            decisions.release.insert(member.uuid());
+    }
+}
+
+}  // namespace
+
+MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
+                               const Reach& reach, const MemberHistory& history) {
+    MemberDecisions decisions;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (volume.deleting() || !reach.topology().has_legs_on(volume, node) ||
+            model::is_invalid(reach.topology(), volume))
+            continue;
+        const bool has_raid = model::has_raid(volume.redundancy());
+        if (!has_raid)
+            judge_only_members(volume, reach, history, decisions);
+        judge_leases(volume, reach, history, decisions);
+        const bool is_releasing = !model::is_release_settled(volume);
+        if (!is_releasing && !may_judge(volume)) {
+            judge_unreceipted(volume, reach, history, decisions);
+            continue;
+        }
+        for (const v1::Leg& leg : volume.legs()) {
+            if (!leg.formatted() || (is_releasing && !reach.runs(leg)))
+                continue;
+            if (has_raid)
+                LegJudge(volume, leg, reach, history, decisions).judge();
+            else if (model::is_moving(volume, leg))
+                LegJudge(volume, leg, reach, history, decisions).judge_move();
+        }
+    }
+    return decisions;
+}
+
+MemberSigns member_signs(const KernelState& actual) {
+    MemberSigns signs;
+    for (const auto& [uuid, device] : actual.dm) {
+        const bool is_whole =
+            device.raid && device.raid->idle &&
+            device.raid->letters.find_first_not_of(RaidHealth::kInSync) == std::string::npos;
+        if (device.raid && !is_whole)
+            signs[uuid] = device.raid->letters + (device.raid->idle ? " idle" : "");
+        else if (device.leg != 0 && device.leg != DNVME_STATE_LIVE)
+            signs[uuid] = device.leg;
+        else if (device.is_exhausted)
+            signs[uuid] = "exhausted";
+        else if (device.is_low)
+            signs[uuid] = "low";
+    }
+    return signs;
+}
+
+bool may_record(const v1::Volume& volume, const RecordMember& change) {
+    if (volume.epoch() != change.epoch)
+        return false;
+    for (const v1::Leg& leg : volume.legs()) {
+        if (leg.uuid() != change.leg_uuid)
+            continue;
+        if (leg.epoch() != change.leg_epoch)
+            return false;
+        bool found = false;
+        std::vector<bool> rest;
+        for (const LogicalDisk& member : leg.members()) {
+            const bool self = member.uuid() == change.member_uuid;
+            found |= self && member.sync() == change.from;
+            rest.push_back(!self && member.sync() == LogicalDisk::IN_SYNC);
+        }
+        return found &&
+               (change.from != LogicalDisk::IN_SYNC || model::survives(volume.redundancy(), rest));
+    }
+    return false;
+}
+
+void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t now_unix_s) {
+    v1::Leg& leg = *leg_of(volume, change.leg_uuid);
+    for (LogicalDisk& member : *leg.mutable_members()) {
+        if (member.uuid() != change.member_uuid)
+            continue;
+        // A sector that cannot be read is marked nowhere: it becomes well when it is written.
+        member.set_bitmap_covers(change.to != LogicalDisk::IN_SYNC &&
+                                 change.fault_reason != LogicalDisk::ERRORS &&
+                                 !model::trusts_parity(volume) && !change.interrupts_resync &&
+                                 (member.bitmap_covers() || change.from == LogicalDisk::IN_SYNC));
+        member.set_sync(change.to);
+        member.set_fault_reason(change.fault_reason);
+        member.set_partial(change.to != LogicalDisk::IN_SYNC &&
+                           (member.partial() || change.to == LogicalDisk::REBUILDING));
+        member.set_sync_since_unix_s(now_unix_s);
+    }
+    // dm-raid erases the bitmap when it gets the table for that, which may be yet to come.
+    if (is_rebuilding_all(leg))
+        model::forget_bitmaps(leg);
+    if (model::is_moving(volume, leg) && change.to == LogicalDisk::IN_SYNC)
+        model::end_move(leg);
+}
+
+model::Cluster with_records(model::Cluster cluster, const std::vector<RecordMember>& records,
+                            std::int64_t now_unix_s) {
+    for (const RecordMember& change : records) {
+        for (auto& [name, volume] : cluster.volumes) {
+            if (volume.uuid() == change.volume_uuid && may_record(volume, change))
+                record_member(volume, change, now_unix_s);
+        }
+    }
+    return cluster;
+}
+
+}  // namespace dnvme::plan

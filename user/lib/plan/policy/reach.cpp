@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/policy/reach.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/controllers.h"
+#include "model/layout.h"
+#include "model/names.h"
+#include "model/owner_change.h"
+#include "plan/layers/stack.h"
+#include "plan/state/references.h"
+
+namespace dnvme::plan {
+
+using model::dm_uuid;
+using model::DmKind;
+
+namespace {
+
+/// Whether @p is_so of one of its member gates.
+template <class Test>
+bool any_gate(const KernelState& actual, const v1::LogicalDisk& member, Test is_so) {
+    return std::ranges::any_of(member_gates(member), [&](const std::string& uuid) {
+        const auto gate = actual.dm.find(uuid);
+        return gate != actual.dm.end() && is_so(gate->second);
+    });
+}
+
+bool is_passing(const DmDevice& gate) {
+    return as_assembled(gate) != gate;
+}
+
+/// That of its owner, with its legs, under whatever epoch; null if there is none.
+const DmDevice* built_frontend(const v1::Volume& volume, const KernelState& actual) {
+    if (!model::has_controller(volume, volume.owner()))
+        return nullptr;
+    const auto frontend = actual.dm.find(dm_uuid(DmKind::frontend, model::owner_of(volume).uuid()));
+    const bool built = frontend != actual.dm.end() && !frontend->second.table.empty() &&
+                       !dm_devices_below(frontend->second).empty();
+    return built ? &frontend->second : nullptr;
+}
+
+/// One that gets its first standby while it holds I/O is not fenced until that is over: to end its
+/// export before would wait for what is held.
+const DmDevice* serving_frontend(const v1::Volume& leg, const Reach& reach) {
+    const auto holds = [&](const v1::LogicalDisk& member) {
+        return reach.has_gate(member, DNVME_STATE_HELD);
+    };
+    const bool awaits_fence = model::lacks_lease(leg) && !leg.legs().empty() &&
+                              std::ranges::any_of(leg.legs(0).members(), holds);
+    return awaits_fence ? built_frontend(leg, reach.actual()) : live_frontend(leg, reach.actual());
+}
+
+}  // namespace
+
+const DmDevice* live_frontend(const v1::Volume& volume, const KernelState& actual) {
+    const DmDevice* frontend = built_frontend(volume, actual);
+    const bool live = frontend != nullptr &&
+                      frontend->table[0].params.starts_with(std::to_string(volume.epoch()) + " ");
+    return live ? frontend : nullptr;
+}
+
+Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::string node,
+             const KernelState& actual, std::set<std::string> offline)
+    : topology_(cluster),
+      found_(std::move(disks)),
+      node_(std::move(node)),
+      actual_(actual),
+      offline_(std::move(offline)) {
+    if (const auto self = cluster.nodes.find(node_); self != cluster.nodes.end())
+        node_nqn_ = model::node_nqn(self->second.uuid());
+    for (const auto& [name, volume] : cluster.volumes) {
+        const bool own = !volume.leg_of().empty() && topology_.is_served_by(volume, node_);
+        if (const DmDevice* frontend = own ? serving_frontend(volume, *this) : nullptr)
+            serve(volume, frontend->sectors() * model::kSector);
+        for (const v1::Leg& leg : volume.legs()) {
+            if (topology_.below(leg) != nullptr)
+                above_[leg.members(0).uuid()] = &leg;
+        }
+        if (!model::is_release_settled(volume) && topology_.has_legs_on(volume, node_))
+            continue;
+        for (const v1::Leg& leg : volume.legs()) {
+            for (const v1::LogicalDisk& member : leg.members()) {
+                if (!model::is_fenced_off(volume, member))
+                    unfenced_.insert(member.uuid());
+            }
+        }
+    }
+}
+
+std::optional<LegPaths> Reach::paths_to(const v1::LogicalDisk& member) const {
+    const auto above = above_.find(member.uuid());
+    if (above == above_.end() || topology_.node_of(member) == node_)
+        return std::nullopt;
+    return LegPaths(topology_, *above->second, node_, actual_, offline_);
+}
+
+bool Reach::is_connected(const v1::LogicalDisk& member) const {
+    if (const auto paths = paths_to(member))
+        return paths->lead_there();
+    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
+    return there != actual_.connections.end() && there->second.host_nqn == node_nqn_ &&
+           there->second.live && !there->second.device.empty();
+}
+
+std::uint64_t Reach::size_seen(const v1::LogicalDisk& member) const {
+    if (const auto paths = paths_to(member))
+        return paths->size_bytes();
+    const auto there = actual_.connections.find(model::logical_disk_nqn(member.uuid()));
+    return there == actual_.connections.end() ? 0 : there->second.size_bytes;
+}
+
+/// Nothing that stands on a member which is away can grow.
+std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
+    if (!is_there(member) && actual_.dm.contains(dm_uuid(DmKind::rdata, member.uuid()))) {
+        std::uint64_t sectors = 0;
+        for (const std::string& uuid : member_gates(member)) {
+            if (const auto gate = actual_.dm.find(uuid); gate != actual_.dm.end())
+                sectors += gate->second.sectors();
+        }
+        return sectors * model::kSector;
+    }
+    if (const auto leg = served_.find(member.disk_uuid()); leg != served_.end())
+        return std::min(leg->second, member.size_bytes());
+    const std::uint64_t seen = size_seen(member);
+    return seen != 0 ? seen : member.size_bytes();
+}
+
+std::string Reach::why_absent(const v1::LogicalDisk& member) const {
+    const std::string node = topology_.node_of(member);
+    if (node.empty() || (node == node_ && !has(member)))
+        return where(member);
+    if (unfenced_.contains(member.uuid()))
+        return fmt::format("the receipt of {}", where(member));
+    if (node != node_ && !is_connected(member))
+        return fmt::format("a connection to {}", where(member));
+    return "";
+}
+
+bool Reach::runs(const v1::Leg& leg) const {
+    const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
+    if (has_array(leg) || leg.members().empty())
+        return has_thin;
+    return (has_thin || topology_.below(leg) != nullptr) &&
+           actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
+}
+
+bool Reach::has_array(const v1::Leg& leg) const {
+    return actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
+}
+
+bool Reach::stands_on_array(const v1::Leg& leg) const {
+    return std::ranges::all_of(std::array{DmKind::tmeta, DmKind::tdata}, [&](DmKind kind) {
+        const auto part = actual_.dm.find(dm_uuid(kind, leg.uuid()));
+        return part != actual_.dm.end() &&
+               dm_devices_below(part->second).contains(dm_uuid(DmKind::raid, leg.uuid()));
+    });
+}
+
+bool Reach::has_part(const v1::Leg& leg) const {
+    const std::vector<std::string> parts = leg_parts(leg);
+    return std::any_of(parts.begin(), parts.end(),
+                       [&](const std::string& uuid) { return actual_.dm.contains(uuid); });
+}
+
+bool Reach::is_below(DmKind kind, const v1::Leg& leg, const v1::LogicalDisk& member) const {
+    const auto device = actual_.dm.find(dm_uuid(kind, leg.uuid()));
+    return device != actual_.dm.end() &&
+           dm_devices_below(device->second).contains(dm_uuid(DmKind::rdata, member.uuid()));
+}
+
+bool Reach::has_gate(const v1::LogicalDisk& member, char state) const {
+    return any_gate(actual_, member, [state](const DmDevice& gate) { return gate.leg == state; });
+}
+
+bool Reach::passes_errors(const v1::LogicalDisk& member) const {
+    return any_gate(actual_, member, is_passing);
+}
+
+bool Reach::has_passed_error(const v1::LogicalDisk& member) const {
+    return any_gate(actual_, member,
+                    [](const DmDevice& gate) { return gate.has_erred && is_passing(gate); });
+}
+
+bool Reach::has_failed(const v1::Leg& leg, int index) const {
+    const RaidHealth* health = raid(leg);
+    return health != nullptr && index < std::ssize(health->letters) &&
+           health->letters[static_cast<std::size_t>(index)] == RaidHealth::kFailed;
+}
+
+const RaidHealth* Reach::raid(const v1::Leg& leg) const {
+    const auto array = actual_.dm.find(dm_uuid(DmKind::raid, leg.uuid()));
+    const bool known = array != actual_.dm.end() && array->second.raid;
+    return known ? &*array->second.raid : nullptr;
+}
+
+}  // namespace dnvme::plan

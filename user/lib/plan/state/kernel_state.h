@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "model/controllers.h"
+
+namespace dnvme::plan {
+
+/// One line of a device-mapper table. Sectors are 512 bytes.
+///
+/// `params` names devices by reference instead of by number, so that a table can be built before
+/// its devices exist:
+/// - `{dm:<dm uuid>}`: a device-mapper device
+/// - `{disk:<disk uuid>}`: a disk, found by its label
+/// - `{nvme:<logical disk uuid>}`: a remote logical disk, or a path to a remote leg
+/// - `{head:<member uuid>}`: the head over all paths to a remote leg
+///
+/// The backend (sys) translates between references and major:minor. Other devices stay
+/// "major:minor".
+struct DmTarget {
+    std::uint64_t start_sectors = 0;
+    std::uint64_t length_sectors = 0;
+    std::string type;
+    std::string params;  ///< words separated by single spaces, trimmed
+
+    bool operator==(const DmTarget&) const = default;
+};
+
+/// The status of an array as reported by dm-raid.
+struct RaidHealth {
+    static constexpr char kInSync = 'A';
+    static constexpr char kNotInSync = 'a';
+    static constexpr char kFailed = 'D';
+    static constexpr char kLeftOut = '-';  ///< not in the table
+
+    std::string letters;  ///< one of the letters above for each member
+    bool idle = false;    ///< no sync action is running
+    std::uint64_t synced_sectors = 0;
+    std::uint64_t total_sectors = 0;
+    bool resyncs = false;  ///< the whole array is resyncing, as opposed to a member rebuild
+};
+
+/// A dnvme device-mapper device, identified by its uuid "DNVME-<kind>-<uuid>".
+struct DmDevice {
+    std::string uuid;
+    std::string name;
+    std::vector<DmTarget> table;
+    bool suspended = false;  ///< actual state only; never desired
+    // The following fields exist only in the actual state and are not compared.
+    std::int32_t opens = 0;  ///< open count
+    bool is_busy = false;    ///< a slow step on the device is still running in the background
+    char leg = 0;            ///< leg state of a single-leg dnvme target: L, H, F, E or D
+    bool has_erred = false;  ///< that leg has had an error since the table was loaded
+    std::optional<RaidHealth> raid{};  ///< arrays only
+    bool is_low = false;               ///< pools: free space is at or below the low-water mark
+    bool is_exhausted = false;         ///< pools: a write found no free block
+    bool is_damaged = false;           ///< pools: failed, or unable to allocate after an error
+
+    [[nodiscard]] std::uint64_t sectors() const {
+        return table.empty() ? 0 : table.back().start_sectors + table.back().length_sectors;
+    }
+    bool operator==(const DmDevice& other) const {
+        return uuid == other.uuid && name == other.name && table == other.table &&
+               suspended == other.suspended;
+    }
+};
+
+struct NvmetNamespace {
+    std::string device_uuid;  ///< dm uuid of the frontend; empty if it is not a dnvme device
+    std::string uuid;         ///< namespace UUID, hyphenated
+    std::string nguid;        ///< hyphenated, as in configfs
+    bool enabled = false;
+    // The following fields are not compared.
+    /// size announced to hosts; 0: unknown or not to be announced yet
+    std::uint64_t size_bytes = 0;
+    bool grows = false;         ///< other controllers may expose a different size during the change
+    bool needs_rescan = false;  ///< desired state only; see AnnounceSize::rescan
+
+    bool operator==(const NvmetNamespace& other) const {
+        return device_uuid == other.device_uuid && uuid == other.uuid && nguid == other.nguid &&
+               enabled == other.enabled;
+    }
+};
+
+/// A dnvme subsystem, identified by the attr_model "dnvme".
+struct NvmetSubsystem {
+    std::string nqn;
+    std::string serial;                                  ///< at most 20 characters
+    std::map<std::uint32_t, NvmetNamespace> namespaces;  ///< by NSID
+    std::set<std::string> allowed_hosts;                 ///< host NQNs
+    model::ControllerIds ids{};  ///< controller ID range for its connections
+
+    bool operator==(const NvmetSubsystem&) const = default;
+};
+
+struct NvmetPort {
+    std::uint16_t id = 0;
+    std::string address;
+    std::uint16_t service = 0;         ///< TCP port
+    std::set<std::string> subsystems;  ///< NQNs of the linked subsystems
+    /// ANA state of group 1: inaccessible (I/O is rejected immediately) or optimized. Without this,
+    /// a host that connects to a standby would wait forever for its first read.
+    bool inaccessible = false;
+
+    bool operator==(const NvmetPort&) const = default;
+};
+
+struct HeadPath {
+    std::string device;    ///< canonical path; empty if never set
+    std::string identity;  ///< configured identity; may be empty
+    std::uint32_t priority = 0;
+    bool enabled = false;
+
+    bool operator==(const HeadPath&) const = default;
+};
+
+/// A head of nvme-mpath-ext that dnvme manages, identified by its directory name. See
+/// model::is_head_dir().
+struct Head {
+    std::map<std::string, std::string> attributes;  ///< configfs attributes, as read back
+    std::map<std::string, HeadPath> paths;          ///< by name
+    bool enabled = false;
+    std::uint64_t size_bytes = 0;  ///< block device size; actual state only, not compared
+
+    bool operator==(const Head& other) const {
+        return attributes == other.attributes && paths == other.paths && enabled == other.enabled;
+    }
+};
+
+/// An NVMe/TCP connection from this node to a remote logical disk.
+struct Connection {
+    std::string nqn;               ///< subsystem NQN of the logical disk
+    std::string address;           ///< portal address of the remote node
+    std::uint16_t service = 0;     ///< TCP port
+    std::string host_nqn;          ///< host NQN used for the connection
+    bool live = false;             ///< actual state only; false while the kernel reconnects
+    std::string device;            ///< actual state only: device path; empty if there is none (yet)
+    std::uint64_t size_bytes = 0;  ///< actual state only: device size
+
+    bool operator==(const Connection& other) const {
+        return nqn == other.nqn && address == other.address && service == other.service &&
+               host_nqn == other.host_nqn;
+    }
+};
+
+/// A local address and TCP port.
+struct Endpoint {
+    std::string address;  ///< in the form of model::canonical_address()
+    std::uint16_t service = 0;
+
+    auto operator<=>(const Endpoint&) const = default;
+};
+
+/// For each local endpoint, the peer addresses with established TCP connections and the time since
+/// the last data from each. Endpoints without peers are omitted.
+using Peers = std::map<Endpoint, std::map<std::string, std::chrono::milliseconds>>;
+
+/// The NQNs of the connected hosts, once for each connection, by subsystem NQN. A subsystem without
+/// connections has no entry.
+using HostsBySubsystem = std::map<std::string, std::multiset<std::string>>;
+
+/// All kernel objects of dnvme on one node, actual or desired. A value type; diff() compares two.
+struct KernelState {
+    std::map<std::string, DmDevice> dm;                ///< by dm uuid
+    std::map<std::string, NvmetSubsystem> subsystems;  ///< by NQN
+    std::map<std::uint16_t, NvmetPort> ports;          ///< by port id
+    std::set<std::string> hosts;                       ///< NQNs under nvmet/hosts
+    std::map<std::string, Head> heads;                 ///< by directory
+    std::map<std::string, Connection> connections;     ///< by subsystem NQN, for any host NQN
+    std::set<std::string> modules;                     ///< loaded (actual) or needed (desired)
+    /// Actual state only: the peers that are connected to the ports. nullopt if unknown.
+    std::optional<Peers> peers{};
+    /// Actual state only: the IP addresses of all interfaces that are up. nullopt if unknown.
+    std::optional<std::set<std::string>> addresses{};
+    /// Actual state only: where other software listens for TCP connections. A wildcard socket is
+    /// listed as "0.0.0.0", "::" or both.
+    std::set<Endpoint> foreign_listeners{};
+    /// Actual state only: the nvmet ports of other software, by port id.
+    std::map<std::uint16_t, NvmetPort> foreign_ports{};
+    /// Actual state only: native NVMe multipath is off, so heads can use individual controllers.
+    bool takes_heads = false;
+    /// Actual state only. Not set if nvmet-mpath-ext is unavailable; then hosts can be neither
+    /// listed nor evicted.
+    std::optional<HostsBySubsystem> connected_hosts{};
+
+    bool operator==(const KernelState&) const = default;
+};
+
+}  // namespace dnvme::plan

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/state/references.h"
+
+#include <algorithm>
+
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+
+namespace dnvme::plan {
+namespace {
+
+constexpr std::string_view kDmPrefix = "{dm:";
+constexpr std::string_view kNvmePrefix = "{nvme:";
+constexpr std::string_view kHeadPrefix = "{head:";
+
+/// Calls @p take for each uuid that stands behind @p prefix in the table of @p device. Tables are
+/// read again and again, of all devices: so nothing is copied.
+template <class Take>
+void each_below(const DmDevice& device, std::string_view prefix, const Take& take) {
+    for (const DmTarget& target : device.table) {
+        const std::string_view params = target.params;
+        std::size_t at = params.find(prefix);
+        while (at != std::string_view::npos) {
+            const std::size_t begin = at + prefix.size();
+            const std::size_t end = std::min(params.find('}', begin), params.size());
+            take(params.substr(begin, end - begin));
+            at = params.find(prefix, end);
+        }
+    }
+}
+
+std::set<std::string> all_below(const DmDevice& device, std::string_view prefix) {
+    std::set<std::string> below;
+    each_below(device, prefix, [&](std::string_view uuid) { below.emplace(uuid); });
+    return below;
+}
+
+bool names(const DmDevice& device, std::string_view dm_uuid) {
+    bool found = false;
+    each_below(device, kDmPrefix,
+               [&](std::string_view below) { found = found || below == dm_uuid; });
+    return found;
+}
+
+/// Whether some line of a table names the logical disk and is as @p is says.
+template <class Is>
+bool any_on(const KernelState& state, std::string_view logical_disk_uuid, const Is& is) {
+    const std::string reference = nvme_reference(logical_disk_uuid);
+    return std::any_of(state.dm.begin(), state.dm.end(), [&](const auto& entry) {
+        const auto& table = entry.second.table;
+        return std::any_of(table.begin(), table.end(), [&](const DmTarget& target) {
+            return target.params.find(reference) != std::string::npos && is(target);
+        });
+    });
+}
+
+}  // namespace
+
+std::string dm_reference(std::string_view dm_uuid) {
+    return concat({kDmPrefix, dm_uuid, "}"});
+}
+
+std::string disk_reference(std::string_view disk_uuid) {
+    return concat({"{disk:", disk_uuid, "}"});
+}
+
+std::string nvme_reference(std::string_view logical_disk_uuid) {
+    return concat({kNvmePrefix, logical_disk_uuid, "}"});
+}
+
+std::string head_reference(std::string_view member_uuid) {
+    return concat({kHeadPrefix, member_uuid, "}"});
+}
+
+std::set<std::string> dm_devices_below(const DmDevice& device) {
+    return all_below(device, kDmPrefix);
+}
+
+std::set<std::string> logical_disks_below(const DmDevice& device) {
+    return all_below(device, kNvmePrefix);
+}
+
+std::set<std::string> heads_below(const DmDevice& device) {
+    return all_below(device, kHeadPrefix);
+}
+
+/// Devices are sorted by their kind.
+std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
+                                           std::string_view dm_uuid) {
+    const std::string prefix = model::dm_uuid(kind, "");
+    std::vector<const DmDevice*> above;
+    for (auto entry = state.dm.lower_bound(prefix);
+         entry != state.dm.end() && entry->first.starts_with(prefix); ++entry) {
+        if (names(entry->second, dm_uuid))
+            above.push_back(&entry->second);
+    }
+    return above;
+}
+
+bool is_array(const DmDevice& device) {
+    return device.table.size() == 1 && device.table[0].type == "raid";
+}
+
+std::vector<std::string> raid_metadata(const DmTarget& raid) {
+    // <type> <#params> [<param>...] <#members> [<metadata> <data>]...
+    const std::vector<std::string> words = split_words(raid.params);
+    std::vector<std::string> metadata;
+    for (std::size_t i = 3 + std::stoul(words.at(1)); i < words.size(); i += 2) {
+        const bool is_there = words[i].starts_with(kDmPrefix);
+        metadata.push_back(
+            is_there ? words[i].substr(kDmPrefix.size(), words[i].size() - kDmPrefix.size() - 1)
+                     : "");
+    }
+    return metadata;
+}
+
+bool is_held(const KernelState& state, std::string_view logical_disk_uuid) {
+    return any_on(state, logical_disk_uuid, [](const DmTarget& /*target*/) { return true; });
+}
+
+bool is_exposed(const KernelState& state, std::string_view logical_disk_uuid) {
+    return any_on(state, logical_disk_uuid, [](const DmTarget& target) {
+        return target.params.find(DNVME_OPT_HOLD_ON_ERROR) == std::string::npos;
+    });
+}
+
+std::map<std::string, std::size_t, std::less<>> count_holders(const KernelState& state) {
+    std::map<std::string, std::size_t, std::less<>> holders;
+    for (const auto& [uuid, device] : state.dm) {
+        for (const std::string& below : dm_devices_below(device))
+            holders[below]++;
+    }
+    for (const auto& [nqn, subsystem] : state.subsystems) {
+        for (const auto& [nsid, ns] : subsystem.namespaces) {
+            if (ns.enabled)
+                holders[ns.device_uuid]++;
+        }
+    }
+    return holders;
+}
+
+std::size_t count_holders(const KernelState& state, std::string_view dm_uuid) {
+    std::size_t holders = 0;
+    for (const auto& [uuid, device] : state.dm)
+        holders += names(device, dm_uuid) ? 1 : 0;
+    for (const auto& [nqn, subsystem] : state.subsystems) {
+        for (const auto& [nsid, ns] : subsystem.namespaces)
+            holders += ns.enabled && ns.device_uuid == dm_uuid ? 1 : 0;
+    }
+    return holders;
+}
+
+}  // namespace dnvme::plan

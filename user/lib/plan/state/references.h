@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/names.h"
+#include "plan/state/kernel_state.h"
+
+/// Device references in dm tables; see DmTarget. Pure.
+namespace dnvme::plan {
+
+/// Returns "{dm:<dm uuid>}".
+std::string dm_reference(std::string_view dm_uuid);
+/// Returns "{disk:<disk uuid>}".
+std::string disk_reference(std::string_view disk_uuid);
+/// Returns "{nvme:<logical disk uuid>}".
+std::string nvme_reference(std::string_view logical_disk_uuid);
+/// Returns "{head:<member uuid>}".
+std::string head_reference(std::string_view member_uuid);
+
+/// Returns the uuids of the dm devices that @p device holds open.
+std::set<std::string> dm_devices_below(const DmDevice& device);
+/// Returns the uuids of the remote logical disks that @p device holds open.
+std::set<std::string> logical_disks_below(const DmDevice& device);
+/// Returns the uuids of the members whose heads @p device holds open.
+std::set<std::string> heads_below(const DmDevice& device);
+/// Returns the devices of @p kind that hold the device @p dm_uuid open. It scans only that kind,
+/// because a plan may call it for every volume.
+std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
+                                           std::string_view dm_uuid);
+
+/// Whether the device has a dm-raid table.
+bool is_array(const DmDevice& device);
+/// Returns the dm uuids of an array's metadata devices by member position, with "" for an omitted
+/// member. Precondition: dnvme built the table.
+std::vector<std::string> raid_metadata(const DmTarget& raid);
+
+/// Whether any dm device holds this remote logical disk open.
+bool is_held(const KernelState& state, std::string_view logical_disk_uuid);
+/// Like is_held(), but only counts devices that pass errors up, and not gates that hold failed I/O.
+bool is_exposed(const KernelState& state, std::string_view logical_disk_uuid);
+
+/// Counts the dm devices and enabled namespaces that hold each dm device open, by dm uuid. Devices
+/// without holders are omitted.
+std::map<std::string, std::size_t, std::less<>> count_holders(const KernelState& state);
+/// Counts the holders of one device.
+std::size_t count_holders(const KernelState& state, std::string_view dm_uuid);
+
+}  // namespace dnvme::plan

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "scheduler/new_member.h"
+
+#include <vector>
+
+#include "base/uuid.h"
+#include "model/moves.h"
+#include "model/redundancy.h"
+#include "placement/place_one.h"
+#include "scheduler/place_legs.h"
+
+namespace dnvme::plan {
+namespace {
+
+/// Disks by name; one that the store does not know is nowhere.
+placement::Others others_of(const model::Cluster& cluster, const v1::Volume& volume,
+                            MemberNumber number) {
+    std::map<std::string, std::string> names;
+    for (const auto& [name, disk] : cluster.disks)
+        names[disk.uuid()] = name;
+    placement::Others others;
+    const auto& members = volume.legs(number.leg).members();
+    for (int i = 0; i < members.size(); i++) {
+        const auto disk = names.find(members[i].disk_uuid());
+        if (i == number.member || disk == names.end())
+            continue;
+        others.disks.push_back(disk->second);
+        if (volume.redundancy() == v1::REDUNDANCY_RAID10 && i == (number.member ^ 1))
+            others.mirror = disk->second;
+    }
+    return others;
+}
+
+}  // namespace
+
+bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
+                    const std::function<bool(const std::string&)>& is_there) {
+    std::vector<bool> rest;
+    for (const v1::LogicalDisk& member : leg.members())
+        rest.push_back(member.disk_uuid() != disk_uuid && is_there(member.disk_uuid()) &&
+                       member.sync() == v1::LogicalDisk::IN_SYNC);
+    return leg.formatted() && model::survives(volume.redundancy(), rest);
+}
+
+bool has_scrub_findings(const v1::Volume& volume) {
+    return !volume.scrub().findings().empty() || !volume.scrub().current().findings().empty();
+}
+
+bool is_only_copy(const v1::Volume& volume, MemberNumber number) {
+    return volume.redundancy() == v1::REDUNDANCY_NONE && number.member != model::kSuccessor;
+}
+
+void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member) {
+    v1::Leg& leg = *volume.mutable_legs(number.leg);
+    *(is_only_copy(volume, number) ? leg.add_members() : leg.mutable_members(number.member)) =
+        std::move(member);
+}
+
+Status check_may_move(const v1::Volume& volume, const v1::Leg& leg) {
+    if (model::is_moving(volume, leg))
+        return fail(Code::conflict, "is being copied to another disk");
+    if (!leg.formatted())
+        return fail(Code::conflict, "is still being created");
+    return {};
+}
+
+v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,
+                           std::uint64_t size_bytes, std::int64_t now_unix_s) {
+    v1::LogicalDisk member;
+    member.set_uuid(make_uuid());
+    member.set_disk_uuid(disk.uuid());
+    member.set_offset_bytes(offset_bytes);
+    member.set_size_bytes(size_bytes);
+    member.set_sync(v1::LogicalDisk::STALE);
+    member.set_partial(true);
+    member.set_sync_since_unix_s(now_unix_s);
+    return member;
+}
+
+Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Volume& volume,
+                                     MemberNumber number, const std::set<std::string>& absent,
+                                     std::int64_t now_unix_s) {
+    const auto shape = model::shape_of(volume);
+    if (!shape)
+        return pass(shape.error());
+    const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
+    LegsWanted wanted{.shape = *shape, .layout = {}, .rules = volume.placement(), .pins = {}};
+    wanted.layout.member = bytes;
+    wanted.sector_bytes = model::sector_of(volume);
+    placement::Others others = others_of(cluster, volume, number);
+    others.absent = absent;
+    const auto placed = place_one(cluster, wanted, others);
+    if (!placed)
+        return pass(placed.error());
+    return new_member(cluster.disks.at(placed->disk), placed->offset_bytes, bytes, now_unix_s);
+}
+
+}  // namespace dnvme::plan

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+
+#include "base/result.h"
+#include "model/cluster.h"
+
+/// Replaces a member of a leg. The new member is rebuilt online from the other members or, if there
+/// are none, copied from the old one (model/moves.h). Pure, except that it generates uuids.
+namespace dnvme::plan {
+
+/// Whether the leg keeps all its data without its members on disk @p disk_uuid. Only members for
+/// whose disk uuid @p is_there returns true are counted. A lost member stays in-sync in the record
+/// until an owner notices, and the owner may be lost too.
+bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
+                    const std::function<bool(const std::string&)>& is_there);
+
+/// Whether a scrub has found an unresolved problem. Any member may then be the last good copy, so
+/// none is replaced unless the operator names it.
+bool has_scrub_findings(const v1::Volume& volume);
+
+/// Creates an empty, stale member. It has a new uuid, so the data of the old member is ignored if
+/// that member returns (invariant 4).
+v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,
+                           std::uint64_t size_bytes, std::int64_t now_unix_s);
+
+/// Identifies a member by its indices within a volume.
+struct MemberNumber {
+    int leg = 0;
+    int member = 0;
+};
+
+/// Whether the member must stay until its data has been copied to another one.
+bool is_only_copy(const v1::Volume& volume, MemberNumber number);
+/// Checks that the only copy of @p leg can get a successor now. Errors: conflict (the message is
+/// worded to follow the name of the leg).
+Status check_may_move(const v1::Volume& volume, const v1::Leg& leg);
+/// Replaces the member @p number by @p member immediately. If it is the only copy, @p member
+/// becomes its successor instead.
+void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member);
+
+/// Creates a replacement for the member @p number, placed according to the volume's rules and the
+/// failure domains. @p cluster must contain the volume. @p absent names disks that must not be
+/// used. Errors: as placement::place_one().
+Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Volume& volume,
+                                     MemberNumber number, const std::set<std::string>& absent,
+                                     std::int64_t now_unix_s);
+
+}  // namespace dnvme::plan

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sim/sim.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <variant>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <linux/dm-dnvme.h>
+#include <sys/socket.h>
+
+#include "base/words.h"
+#include "model/names.h"
+#include "plan/state/references.h"
+#include "sim/sim_rules.h"
+#include "sys/dm/dm_refs.h"
+#include "sys/os/kernel_error.h"
+#include "sys/os/number.h"
+
+namespace dnvme::sys {
+
+Simulator::Simulator() : disks_(kernel_), gates_(kernel_), heads_(kernel_), remotes_(kernel_) {}
+
+plan::KernelState Simulator::state() const {
+    plan::KernelState state = kernel_;
+    auto holders = plan::count_holders(kernel_);
+    for (auto& [uuid, device] : state.dm) {
+        const auto foreign = foreign_opens_.find(uuid);
+        device.opens = static_cast<std::int32_t>(holders[uuid]);
+        device.opens += foreign == foreign_opens_.end() ? 0 : foreign->second;
+        if (device.table.empty())
+            continue;
+        if (device.table[0].type == "raid")
+            device.raid = health(device);
+        const auto full = filled_.find(uuid);
+        device.is_low = full != filled_.end() && device.sectors() <= full->second;
+        const auto out = exhausted_.find(uuid);
+        device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
+        if (device.table[0].type != "dnvme")
+            continue;
+        const auto fenced = gates_fenced_.find(uuid);
+        device.leg = fenced == gates_fenced_.end() ? DNVME_STATE_LIVE : fenced->second;
+    }
+    for (auto& [name, head] : state.heads)
+        head.size_bytes = heads_.size_of(name);
+    return state;
+}
+
+Result<plan::KernelState> Simulator::probe(const std::vector<BlockDevice>& /*labelled*/) {
+    if (probe_errno_ != 0)
+        return refused(probe_errno_, "list dm devices");
+    return state();
+}
+
+void Simulator::ask_members(plan::KernelState& state) {
+    for (const auto& [uuid, device] : this->state().dm) {
+        if (const auto asked = state.dm.find(uuid); asked != state.dm.end()) {
+            asked->second.leg = device.leg;
+            asked->second.raid = device.raid;
+            asked->second.is_low = device.is_low;
+            asked->second.is_exhausted = device.is_exhausted;
+        }
+    }
+}
+
+/// Of each member the table has a metadata and a data device, or two hyphens.
+plan::RaidHealth Simulator::health(const plan::DmDevice& raid) const {
+    const std::vector<std::string> words = split_words(raid.table[0].params);
+    const std::size_t count = 2 + *to_number<std::size_t>(words[1]);
+    plan::RaidHealth health{.letters = "", .idle = true, .synced_sectors = 1, .total_sectors = 1};
+    for (std::size_t at = count + 1; at + 1 < words.size(); at += 2) {
+        const std::size_t index = health.letters.size();
+        const auto is_in = [&](const auto& map) {
+            const auto found = map.find(raid.uuid);
+            return found != map.end() && found->second.contains(index);
+        };
+        const auto gates = references_in(words[at] + " " + words[at + 1]);
+        const bool dead = std::any_of(gates.begin(), gates.end(), [&](const std::string& gate) {
+            return std::any_of(gates_fenced_.begin(), gates_fenced_.end(), [&](const auto& fenced) {
+                return plan::dm_reference(fenced.first) == gate &&
+                       fenced.second == DNVME_STATE_DEAD;
+            });
+        });
+        if (words[at + 1] == "-")
+            health.letters += plan::RaidHealth::kLeftOut;
+        else if (dead || is_in(failed_))
+            health.letters += plan::RaidHealth::kFailed;
+        else
+            health.letters +=
+                is_in(rebuilding_) ? plan::RaidHealth::kNotInSync : plan::RaidHealth::kInSync;
+    }
+    health.idle = health.letters.find(plan::RaidHealth::kNotInSync) == std::string::npos;
+    health.synced_sectors = health.idle ? 1 : 0;
+    return health;
+}
+
+Status Simulator::injected_fault(const std::string& description) {
+    if (countdown_ > 0 && --countdown_ == 0)
+        return refused(countdown_errno_, description);
+    if (!fail_text_.empty() && description.find(fail_text_) != std::string::npos)
+        return refused(fail_text_errno_, description);
+    return {};
+}
+
+Status Simulator::run(const plan::Action& action) {
+    const std::string description = plan::describe(action);
+    if (Status fault = injected_fault(description); !fault)
+        return fault;
+    const SimView view{kernel_, foreign_opens_, disks_, thins_, heads_, remotes_};
+    if (Status allowed = check_action(view, action); !allowed)
+        return pass(allowed.error(), description);
+    if (const auto* check = std::get_if<plan::HoldErrors>(&action);
+        check != nullptr && model::is_kind(check->uuid, {model::DmKind::raid}) &&
+        health(kernel_.dm.at(check->uuid)).letters.find(plan::RaidHealth::kFailed) !=
+            std::string::npos)
+        return refused(EIO, description);
+    apply(action);
+    history_.push_back(description);
+    return {};
+}
+
+std::vector<FenceResult> Simulator::fence_all(const std::vector<plan::Fence>& fences) {
+    std::vector<FenceResult> results;
+    results.reserve(fences.size());
+    for (const plan::Fence& fence : fences) {
+        const std::string description = plan::describe(fence);
+        const Status fault = injected_fault(description);
+        results.push_back(fault ? sys::fence_all(gates_, {fence})[0] : pass(fault.error()));
+        if (results.back())
+            history_.push_back(description);
+    }
+    return results;
+}
+
+void Simulator::apply(const plan::Action& action) {
+    if (const auto* thin = std::get_if<plan::CreateThin>(&action))
+        thins_[pool_metadata(kernel_, thin->pool_uuid)].insert(thin->thin_id);
+    if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
+        thins_.erase(plan::dm_reference(wipe->uuid));
+    if (const auto* reload = std::get_if<plan::ReloadDm>(&action))
+        apply(*reload);
+    if (const auto* fail = std::get_if<plan::FailMember>(&action))
+        gates_fenced_[fail->uuid] = DNVME_STATE_DEAD;
+    if (const auto* release = std::get_if<plan::ReleaseMember>(&action))
+        gates_fenced_.erase(release->uuid);
+    if (const auto* remove = std::get_if<plan::RemoveDm>(&action)) {
+        failed_.erase(remove->uuid);
+        rebuilding_.erase(remove->uuid);
+        gates_fenced_.erase(remove->uuid);
+        gates_.forget(remove->uuid);
+    }
+    plan::apply_to(kernel_, action);
+    if (const auto* connect = std::get_if<plan::Connect>(&action))
+        remotes_.find_device(connect->connection.nqn);
+}
+
+/// A gate's letter comes with its table; an array that is loaded anew forgets whom it has failed.
+void Simulator::apply(const plan::ReloadDm& reload) {
+    gates_.forget(reload.device.uuid);
+    gates_fenced_.erase(reload.device.uuid);
+    if (reload.device.table.empty() || reload.device.table[0].type != "raid")
+        return;
+    failed_.erase(reload.device.uuid);
+    for (const int index : reload.returning)
+        rebuilding_[reload.device.uuid].insert(static_cast<std::size_t>(index));
+    const std::vector<std::string> words = split_words(reload.device.table[0].params);
+    for (std::size_t i = 0; i + 1 < words.size(); ++i) {
+        if (words[i] == "rebuild")
+            rebuilding_[reload.device.uuid].insert(*to_number<std::size_t>(words[i + 1]));
+    }
+}
+
+Result<CommandDevice> Simulator::open_commands() {
+    if (!kernel_.modules.contains(model::command_module))
+        return fail(Code::unavailable, "module nvmet-mpath-ext is not loaded");
+    std::array<int, 2> ends{};
+    if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) < 0)
+        return refused(errno, "create a socket pair");
+    module_end_ = Fd(ends[0]);
+    return CommandDevice(Fd(ends[1]));
+}
+
+void Simulator::reboot() {
+    kernel_ = {};
+    failed_.clear();
+    rebuilding_.clear();
+    gates_fenced_.clear();
+    gates_.forget_all();
+    foreign_opens_.clear();
+}
+
+void Simulator::have_peers(const std::set<std::string>& addresses, const plan::Endpoint& at) {
+    if (!kernel_.peers)
+        kernel_.peers.emplace();
+    auto& peers = (*kernel_.peers)[at];
+    peers.clear();
+    for (const std::string& address : addresses)
+        peers[address] = {};
+}
+
+void Simulator::unplug_namespace(const std::string& device) {
+    heads_.unplug(device);
+    for (auto& [name, head] : kernel_.heads) {
+        for (auto& [path, state] : head.paths)
+            state.enabled = state.enabled && state.device != device;
+    }
+}
+
+void Simulator::fail_action(int n, int sys_errno) {
+    countdown_ = n;
+    countdown_errno_ = sys_errno;
+}
+
+void Simulator::fail_matching(std::string text, int sys_errno) {
+    fail_text_ = std::move(text);
+    fail_text_errno_ = sys_errno;
+}
+
+void Simulator::fail_member(const std::string& raid_uuid, std::size_t index) {
+    failed_[raid_uuid].insert(index);
+}
+
+void Simulator::err_member(const std::string& member_uuid) {
+    for (const auto kind : {model::DmKind::rmeta, model::DmKind::rdata}) {
+        const std::string gate = model::dm_uuid(kind, member_uuid);
+        if (kernel_.dm.contains(gate))
+            gates_fenced_.try_emplace(gate, DNVME_STATE_HELD);
+    }
+}
+
+std::unique_ptr<Kernel> make_simulator() {
+    return std::make_unique<Simulator>();
+}
+
+}  // namespace dnvme::sys

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "base/result.h"
+#include "store/store.h"
+
+/// The latest store state that a node has seen. It detects a store that was rolled back to an older
+/// backup. Such a store has lost the information on stale members and must not be trusted.
+namespace dnvme::store {
+
+struct RollbackGuard {
+    std::string cluster_uuid;                     ///< empty: nothing has been seen yet
+    std::int64_t revision = 0;                    ///< see total_revision()
+    std::map<std::string, std::uint64_t> epochs;  ///< frontend and leg epochs, by uuid
+    /// Revision of each record, by key; see RevisionBase::written(). Needed because a member that
+    /// becomes stale increases no epoch.
+    std::map<std::string, std::int64_t> written{};
+    std::uint64_t forgotten_epoch = 0;  ///< highest epoch of any deleted volume or leg
+
+    bool operator==(const RollbackGuard&) const = default;
+};
+
+/// Computes the RollbackGuard incrementally from successive listings of all records. It decodes
+/// only changed records, and leaves the reporting of unreadable ones to load().
+class Testimony {
+  public:
+    /// Processes a listing. Returns whether any record has changed since the previous one.
+    bool hear(const Snapshot& snapshot);
+    /// The guard for the last listing.
+    [[nodiscard]] const RollbackGuard& guard() const { return guard_; }
+
+  private:
+    /// The contribution of one record.
+    struct Reported {
+        std::int64_t mod_revision = 0;
+        std::int64_t written = 0;
+        std::string cluster_uuid;
+        std::map<std::string, std::uint64_t> epochs;
+    };
+    static Reported reported_by(const Entry& entry, std::int64_t written);
+
+    std::map<std::string, Reported> reported_;  ///< by key
+    RollbackGuard guard_;
+};
+
+/// Computes the guard for one listing.
+RollbackGuard rollback_guard_of(const Snapshot& snapshot);
+
+/// Checks that @p now can be a successor of @p seen: the same cluster, no lower revision, and no
+/// lower epoch or older record for any object that still exists. The last two detect a rollback
+/// even after status updates have made the revision catch up. Pure. Errors: precondition.
+Status check_rollback_guard(const RollbackGuard& seen, const RollbackGuard& now);
+
+}  // namespace dnvme::store

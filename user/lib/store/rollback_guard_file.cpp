@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/rollback_guard_file.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/whole_file.h"
+
+namespace dnvme::store {
+
+namespace {
+
+using nlohmann::json;
+
+std::string to_text(const RollbackGuard& guard) {
+    const json object = {{"cluster_uuid", guard.cluster_uuid},
+                         {"revision", guard.revision},
+                         {"epochs", guard.epochs},
+                         {"written", guard.written},
+                         {"forgotten_epoch", guard.forgotten_epoch}};
+    return object.dump(2) + "\n";
+}
+
+std::optional<RollbackGuard> from_text(std::string_view text) try {
+    const json object = json::parse(text);
+    return RollbackGuard{.cluster_uuid = object.at("cluster_uuid"),
+                         .revision = object.at("revision"),
+                         .epochs = object.at("epochs"),
+                         .written = object.value("written", json::object()),
+                         .forgotten_epoch = object.value("forgotten_epoch", std::uint64_t{0})};
+} catch (const json::exception&) {
+    return std::nullopt;
+}
+
+/// With one zero at least.
+std::size_t padded_size(std::size_t text_bytes) {
+    return (text_bytes / RollbackGuardFile::kBlockBytes + 1) * RollbackGuardFile::kBlockBytes;
+}
+
+/// A torn write contains zeros, and no action was based on it.
+std::optional<RollbackGuard> last_whole(std::string_view file) {
+    std::optional<RollbackGuard> last;
+    while (true) {
+        const std::string_view text = file.substr(0, file.find('\0'));
+        auto next = from_text(text);
+        if (!next) {
+            return last;
+        }
+        last = std::move(next);
+        file.remove_prefix(std::min(file.size(), padded_size(text.size())));
+    }
+}
+
+}  // namespace
+
+Result<RollbackGuard> RollbackGuardFile::read() const {
+    const auto text = read_whole(path_);
+    if (!text) {
+        return text.error().code() == Code::not_found ? Result<RollbackGuard>(RollbackGuard{})
+                                                      : pass(text.error());
+    }
+    const auto guard = last_whole(*text);
+    if (!guard) {
+        return fail(Code::precondition,
+                    fmt::format("{} is damaged: make sure that the store is the newest one, then "
+                                "remove that file",
+                                path_));
+    }
+    return *guard;
+}
+
+bool RollbackGuardFile::append(const std::string& blocks) const {
+    if (used_ + blocks.size() > kBytes) {
+        return false;
+    }
+    const Fd file(::open(path_.c_str(), O_WRONLY | O_DSYNC | O_CLOEXEC));
+    return file.valid() && ::pwrite(file.get(), blocks.data(), blocks.size(),
+                                    static_cast<off_t>(used_)) == std::ssize(blocks);
+}
+
+Status RollbackGuardFile::write(const RollbackGuard& guard) {
+    std::string blocks = to_text(guard);
+    const std::size_t size = padded_size(blocks.size());
+    blocks.resize(size);
+    if (append(blocks)) {
+        used_ += size;
+        return {};
+    }
+    blocks.resize(std::max(size, kBytes));
+    Status written = write_whole(path_, blocks, IfThere::replace);
+    used_ = written ? size : kBytes;
+    return written;
+}
+
+}  // namespace dnvme::store

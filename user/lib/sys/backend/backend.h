@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "plan/actions/action.h"
+#include "plan/actions/batch.h"
+#include "plan/state/kernel_state.h"
+#include "sys/backend/run_parallel.h"
+#include "sys/dm/fence_all.h"
+#include "sys/nvmet/command_device.h"
+
+/// The interfaces to the machine. Each has a Linux implementation and a simulated one (sim/sim.h).
+/// Only the daemon's state thread may use them.
+namespace dnvme::sys {
+
+/// A block device, with the properties that the disk commands need.
+struct BlockDevice {
+    std::string path;  ///< canonical, such as /dev/nvme0n1
+    std::uint64_t size_bytes = 0;
+    std::uint32_t sector_bytes = 512;  ///< logical block size
+    std::string label_uuid;            ///< disk uuid in the dnvme label; empty if there is no label
+    std::string label_cluster;         ///< cluster uuid in the dnvme label
+    /// Set only by labelled(), if the disk hangs (kDiskHangs) or returns errors. Otherwise empty.
+    std::string fault_reason;
+    /// Set only by labelled(): a read neither completes nor fails. fault_reason is set, too.
+    bool is_unresponsive = false;
+    // The following fields are set only by inspect().
+    std::string in_use;     ///< current user, such as "mounted on /srv" or "held by md0"; or empty
+    std::string signature;  ///< type found by libblkid, such as "ext4" or "LVM2_member"; or empty
+
+    bool operator==(const BlockDevice&) const = default;
+};
+
+class Disks {
+  public:
+    virtual ~Disks() = default;
+    /// Inspects the device at @p path, following symbolic links. Errors: not_found, invalid (not a
+    /// block device, or a device that dnvme serves).
+    virtual Result<BlockDevice> inspect(const std::string& path) = 0;
+    /// Returns all block devices that have a dnvme label.
+    virtual Result<std::vector<BlockDevice>> labelled() = 0;
+    /// Opens the device exclusively and writes the label. Errors: precondition (the device is in
+    /// use).
+    virtual Status write_label(const std::string& path, const std::string& disk_uuid,
+                               const std::string& cluster_uuid) = 0;
+    /// Removes the label if it contains @p disk_uuid.
+    virtual Status clear_label(const std::string& path, const std::string& disk_uuid) = 0;
+};
+
+/// The kernel's status of one path of a head.
+struct PathStatus {
+    std::string state;     ///< off, ready, asked, active, failed, gone
+    std::string identity;  ///< identity read from the device, or "none"
+    std::uint64_t errors = 0;
+};
+
+/// The kernel's status of one head.
+struct HeadStatus {
+    std::string disk;         ///< such as "nvmemp0"; empty while the head is disabled
+    std::string state;        ///< up, switching, fence-pending, down; empty while disabled
+    std::string active_path;  ///< path names, or "none"
+    std::uint64_t queued = 0;
+    std::uint64_t failovers = 0;
+    std::uint64_t epoch = 0;
+    std::map<std::string, PathStatus> paths;  ///< by name
+};
+
+/// Operations on nvme-mpath-ext heads that are not part of reconciliation.
+class Heads {
+  public:
+    virtual ~Heads() = default;
+    /// Returns the canonical block device of each path, or an empty string if it is missing. If a
+    /// subsystem has several controllers, the first live one is used.
+    virtual std::vector<std::string> find(const std::vector<v1::Path>& paths) = 0;
+    /// Returns the status of all dnvme heads, keyed by directory name.
+    virtual Result<std::map<std::string, HeadStatus>> status() = 0;
+    /// Starts a planned switch to a path and does not wait for it. An error includes the kernel's
+    /// message.
+    virtual Status activate(const std::string& head, const std::string& path) = 0;
+};
+
+/// The kernel objects that the agent reconciles.
+class Kernel {
+  public:
+    Kernel() = default;
+    Kernel(const Kernel&) = delete;
+    Kernel& operator=(const Kernel&) = delete;
+    virtual ~Kernel() = default;
+    virtual Disks& disks() = 0;
+    virtual Heads& heads() = 0;
+    /// Reads the state of all dnvme objects. @p labelled, from Disks::labelled(), gives the disk
+    /// paths.
+    virtual Result<plan::KernelState> probe(const std::vector<BlockDevice>& labelled) = 0;
+    /// Refreshes the open counts of the devices @p uuids in @p state. probe() may return cached
+    /// counts.
+    virtual void count_opens(plan::KernelState& /*state*/, const std::set<std::string>& /*uuids*/) {
+    }
+    /// Refreshes the status of the arrays, member gates and pools in @p state.
+    virtual void ask_members(plan::KernelState& state) = 0;
+    /// A cheaper probe() for frequent polling. Reads only the exports and their connected peers.
+    virtual Result<plan::KernelState> probe_exports() = 0;
+    /// Reads only the outgoing NVMe connections.
+    virtual Result<plan::KernelState> probe_connections() = 0;
+    /// Whether any machine responds at one of @p portals. Takes 1.5 seconds if none does.
+    virtual bool reaches_any(const std::vector<v1::Portal>& /*portals*/) { return true; }
+    /// Executes one action. It does not accept fences (use fence_all()) or store actions
+    /// (MarkFormatted, Record*, Forget*). A failed action undoes its partial changes. The error
+    /// includes the kernel's message.
+    virtual Status run(const plan::Action& action) = 0;
+    /// Calls run() for each step of a batch that @p observer permits. The Linux backend runs steps
+    /// in parallel; this default runs them sequentially.
+    virtual void run_batch(std::span<const plan::Action> steps, const plan::Batch& /*batch*/,
+                           BatchObserver& observer) {
+        for (std::size_t i = 0; i < steps.size(); i++) {
+            if (observer.may_take(i))
+                observer.took(i, run(steps[i]));
+        }
+    }
+    /// Fences all gates concurrently; see sys/dm/fence_all.h. Returns one result per fence, in
+    /// order.
+    virtual std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences) = 0;
+    /// Returns the number of I/Os that the device has completed since its creation; 0 if it is
+    /// missing.
+    virtual std::uint64_t ios_done(const std::string& dm_uuid) = 0;
+    /// Opens the device that delivers host commands. See sys/nvmet/command_device.h.
+    virtual Result<CommandDevice> open_commands() = 0;
+};
+
+/// Opens the Linux backend (device-mapper, configfs, libkmod and block devices). Requires root.
+/// Errors: unavailable (no device-mapper, or configfs cannot be mounted), precondition (not root).
+Result<std::unique_ptr<Kernel>> open_kernel();
+
+}  // namespace dnvme::sys

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sys/dm/raid_failures.h"
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "model/redundancy.h"
+#include "plan/state/references.h"
+#include "sys/dm/dm_client.h"
+#include "sys/dm/dm_task.h"
+#include "sys/dm/dm_text.h"
+
+namespace dnvme::sys {
+namespace {
+
+constexpr std::size_t kReadBytes = 4096;
+/// Three stripes have data on every member; but md answers from its cache what it has there.
+constexpr std::size_t kReadsForEachMember = 16;
+
+/// Whether md still counts on a member for which @p wanted has no metadata device.
+bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& wanted) {
+    const auto targets = ask_targets(DM_DEVICE_STATUS, uuid);
+    if (!targets || targets->empty())
+        return false;
+    const auto status = parse_raid_status(targets->front().params);
+    if (!status || status->health.size() != wanted.size())
+        return false;
+    for (std::size_t i = 0; i < wanted.size(); i++) {
+        if (wanted[i].empty() && status->health[i] != plan::RaidHealth::kFailed &&
+            status->health[i] != plan::RaidHealth::kLeftOut)
+            return true;
+    }
+    return false;
+}
+
+bool read_in_chunk(const Fd& array, std::size_t chunk) {
+    alignas(kReadBytes) std::array<char, kReadBytes> page{};
+    return ::pread(array.get(), page.data(), page.size(),
+                   static_cast<off_t>(chunk * model::kRaidChunk)) > 0;
+}
+
+}  // namespace
+
+void show_failures_to(const plan::DmDevice& wanted) {
+    const std::vector<std::string> members = plan::raid_metadata(wanted.table.front());
+    const Fd array(::open(dm_path(wanted.name).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    for (std::size_t chunk = 0; chunk < kReadsForEachMember * members.size(); chunk++) {
+        // Once more when it knows: that read ends only when the superblocks are written.
+        const bool knows = !counts_on_leaving(wanted.uuid, members);
+        if (!read_in_chunk(array, chunk) || knows)
+            return;
+    }
+}
+
+}  // namespace dnvme::sys

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the superblocks of an array have to say before it gets a table: see
+// sys/dm/raid_superblock.h.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "plan/state/references.h"
+#include "sys/dm/raid_failures.h"
+#include "sys/dm/raid_superblock.h"
+#include "sys/executor/executor.h"
+
+namespace dnvme::sys {
+namespace {
+
+/// For a read and a write of a member that is to join.
+constexpr std::chrono::seconds kTrial{5};
+
+/// Of the metadata devices of the members that it has, by their positions.
+using MetadataPaths = std::map<int, std::string>;
+
+bool has_level(const plan::DmDevice& device, std::string_view level) {
+    return plan::is_array(device) && device.table[0].params.starts_with(level);
+}
+
+bool has_parity(const plan::DmDevice& device) {
+    return has_level(device, "raid5") || has_level(device, "raid6");
+}
+
+/// An array, but neither a new mirror, nor that of a leg that moves.
+bool has_superblocks(const plan::DmDevice& device) {
+    return plan::is_array(device) &&
+           device.table[0].params.find(" region_size ") != std::string::npos &&
+           device.table[0].params.find(" nosync ") == std::string::npos;
+}
+
+Result<MetadataPaths> metadata_paths(DmClient& dm, const plan::DmDevice& array) {
+    MetadataPaths paths;
+    const std::vector<std::string> metadata = plan::raid_metadata(array.table[0]);
+    for (std::size_t i = 0; i < metadata.size(); i++) {
+        if (metadata[i].empty())
+            continue;
+        const auto found = dm.info(metadata[i]);
+        if (!found)
+            return pass(found.error());
+        paths.emplace(static_cast<int>(i), dm_path(found->name));
+    }
+    return paths;
+}
+
+RaidSizes sizes_of(const plan::DmDevice& array) {
+    const std::uint64_t sectors = array.table[0].length_sectors;
+    const std::size_t members = plan::raid_metadata(array.table[0]).size();
+    if (has_level(array, "raid10"))
+        return {.array = sectors, .member = sectors * 2 / members};
+    if (has_level(array, "raid1"))
+        return {.array = sectors, .member = sectors};
+    return {.array = sectors, .member = sectors / (members - (has_level(array, "raid6") ? 2 : 1))};
+}
+
+bool lacks_member(const plan::DmDevice& array) {
+    return std::ranges::count(plan::raid_metadata(array.table[0]), "") != 0;
+}
+
+/// Whether a mirror goes on without some member, and takes none in.
+bool stays_degraded(const plan::ReloadDm& a) {
+    return has_superblocks(a.device) && !has_parity(a.device) && lacks_member(a.device) &&
+           a.returning.empty() && a.device.table[0].params.find(" rebuild ") == std::string::npos;
+}
+
+std::vector<std::string> all_of(const MetadataPaths& paths) {
+    std::vector<std::string> all;
+    for (const auto& [position, path] : paths)
+        all.push_back(path);
+    return all;
+}
+
+/// Of an array of pairs: those members that are the only ones of theirs.
+Status take_back_lone_members(const MetadataPaths& paths) {
+    std::uint64_t lone = 0;
+    for (const auto& [position, path] : paths)
+        lone |= paths.contains(position ^ 1) ? 0 : std::uint64_t{1} << position;
+    return lone == 0 ? Status() : forget_failures_on(all_of(paths), lone);
+}
+
+Status prepare_start(const plan::DmDevice& array, const MetadataPaths& paths) {
+    if (has_parity(array) && !lacks_member(array))
+        return grow_unsynced_on(all_of(paths), sizes_of(array));
+    for (const auto& [position, path] : paths) {
+        if (Status reported = set_sizes_on(path, sizes_of(array)); !reported)
+            return reported;
+    }
+    return has_level(array, "raid10") ? take_back_lone_members(paths) : Status();
+}
+
+Status prepare_reload(const plan::DmDevice& array, const MetadataPaths& paths,
+                      const std::set<int>& returning) {
+    MetadataPaths in_sync = paths;
+    std::erase_if(in_sync, [&](const auto& member) { return returning.contains(member.first); });
+    if (in_sync.empty())
+        return fail(Code::internal,
+                    "all members of the array are returning, so none is a source for the resync");
+    Status done = has_parity(array) ? grow_unsynced_on(all_of(in_sync), sizes_of(array)) : Status();
+    for (const std::string& path : all_of(in_sync)) {
+        if (done && !has_parity(array))
+            done = set_sizes_on(path, sizes_of(array));
+        if (done)
+            done = count_event_on(path);
+    }
+    for (const int position : returning) {
+        if (done)
+            done = make_returning_on(paths.at(position), in_sync.rbegin()->second, position);
+    }
+    return done;
+}
+
+}  // namespace
+
+/// An unresponsive member would block the daemon during the wipe, and hosts while the array is
+/// suspended. An error counts as a response: the next step gets it again or repairs the sector.
+Status LinuxKernel::try_member(const std::string& path) {
+    const auto trial = [path] {
+        (void)rewrite_on(path);
+        return Status();
+    };
+    const auto end = std::chrono::steady_clock::now() + kTrial;
+    if (superblocks_.run(path, trial, [end] { return std::chrono::steady_clock::now() >= end; }))
+        return {};
+    return fail(
+        Code::unavailable,
+        fmt::format("it has not completed a write within {} s: the leg continues without it",
+                    kTrial.count()));
+}
+
+Status LinuxKernel::edit_superblock(const std::string& rmeta_uuid,
+                                    Status (*edit)(const std::string& path)) {
+    const auto device = dm_.info(rmeta_uuid);
+    if (!device)
+        return pass(device.error());
+    const std::string path = dm_path(device->name);
+    const auto began = DmClient::Clock::now();
+    return superblocks_.run(
+        path, [path, edit] { return edit(path); }, [&] { return dm_.is_stuck(rmeta_uuid, began); });
+}
+
+Result<SlowSteps::Step> LinuxKernel::preparing(const plan::CreateDm& a) {
+    if (!has_superblocks(a.device))
+        return [] { return Status(); };
+    auto paths = metadata_paths(dm_, a.device);
+    if (!paths)
+        return pass(paths.error());
+    return [a, paths = *std::move(paths)] { return prepare_start(a.device, paths); };
+}
+
+Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
+    if (!has_superblocks(a.device))
+        return [] { return Status(); };
+    auto paths = metadata_paths(dm_, a.device);
+    if (!paths)
+        return pass(paths.error());
+    if (has_parity(a.device) && lacks_member(a.device)) {
+        plan::DmDevice live = a.device;
+        if (read_status(live, /*has_had_event=*/false) && live.raid && live.raid->resyncs)
+            return fail(Code::unavailable,
+                        "md rejects this table until its resync is complete, and each attempt "
+                        "would restart the resync");
+    }
+    for (const auto& [position, path] : *paths) {
+        if (Status tried = try_member(path); !tried)
+            return pass(tried.error(), fmt::format("member {}", position));
+    }
+    return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
+}
+
+/// An array that stops writes down what its members have missed. The next one reads that while it
+/// gets its table, and drops it from the bitmap if it finds it older.
+Status LinuxKernel::reload_array(const plan::ReloadDm& a, const plan::DmDevice& device) {
+    auto prepare = preparing(a);
+    if (!prepare)
+        return pass(prepare.error());
+    const auto before = [array = a.device] {
+        if (has_parity(array) && lacks_member(array))
+            show_failures_to(array);
+    };
+    if (Status loaded = dm_.reload_stopped(device, *std::move(prepare), before); !loaded)
+        return loaded;
+    // The old array ends last, and leaves its own bitmap on the members. The new one clears no mark
+    // and may have no reason to write its own for hours: a crash would then cost a whole copy.
+    return stays_degraded(a) ? dm_.refresh(device) : Status();
+}
+
+}  // namespace dnvme::sys

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// Handles held I/O while exports are removed. The kernel removes no export that has I/O in flight,
+// and that wait cannot be interrupted.
+#include <optional>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/names.h"
+#include "sys/dm/dm_text.h"
+#include "sys/executor/executor.h"
+
+namespace dnvme::sys {
+
+/// A gate that is live holds nothing, and refuses to fail it.
+Status LinuxKernel::fail_all(const std::string& uuid) {
+    const auto gate = dm_.gate_status(uuid);
+    return gate && gate->state == DNVME_STATE_LIVE ? Status()
+                                                   : dm_.message(uuid, DNVME_MSG_FAIL_ALL);
+}
+
+Status LinuxKernel::fail_none(const std::string& uuid) {
+    return uuid.empty() ? Status() : dm_.message(uuid, DNVME_MSG_FAIL_NONE);
+}
+
+/// An attempt that was given up may have been the last: the export has stayed, and served.
+DmClient::Clock::time_point LinuxKernel::draining_since(const std::string& gate) {
+    const Draining now{.since = DmClient::Clock::now(), .ios_done = ios_done(gate)};
+    const MutexLock lock(mutex_);
+    Draining& known = draining_.try_emplace(gate, now).first->second;
+    if (known.ios_done != now.ios_done)
+        known = now;
+    return known.since;
+}
+
+Status LinuxKernel::drain(const std::string& gate) {
+    const std::string question = fmt::format("{} {}", DNVME_MSG_DRAIN, SlowSteps::kTimeout.count());
+    std::optional<DmClient::Clock::time_point> since;
+    for (;;) {
+        const FenceResult receipt = dm_.ask_gate(gate, question);
+        if (!receipt || receipt->drained) {
+            const MutexLock lock(mutex_);
+            draining_.erase(gate);
+            return receipt.map([](const FenceReceipt& /*drained*/) {});
+        }
+        if (!since)
+            since = draining_since(gate);
+        if (dm_.is_stuck(gate, *since))
+            return waits_for_member();
+    }
+}
+
+/// One that was live is so again afterwards, since it may stay. Whatever it sends on then is only
+/// late, as it could have been on its way here.
+Status LinuxKernel::run_drained(const std::string& gate, const std::function<Status()>& step) {
+    if (gate.empty())
+        return step();
+    const auto before = dm_.gate_status(gate);
+    if (!before)
+        return step();
+    const bool was_live = before->state == DNVME_STATE_LIVE;
+    Status done = (was_live ? dm_.message(gate, DNVME_MSG_HOLD) : Status())
+                      .and_then([&] { return dm_.message(gate, DNVME_MSG_FAIL_ALL); })
+                      .and_then([&] { return drain(gate); })
+                      .and_then(step);
+    if (!was_live)
+        return done;
+    Status released = dm_.message(gate, DNVME_MSG_RELEASE);
+    return done ? released : done;
+}
+
+/// A daemon may have died in run_drained(). Nothing else makes a gate with legs hold.
+Status LinuxKernel::release_exported() {
+    const auto devices = dm_.list();
+    if (!devices)
+        return pass(devices.error());
+    for (const ListedDm& device : *devices) {
+        const std::string& uuid = device.info.uuid;
+        if (!model::is_kind(uuid, {model::DmKind::frontend, model::DmKind::gate}))
+            continue;
+        const auto gate = dm_.gate_status(uuid);
+        if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty())
+            continue;
+        if (Status released = dm_.message(uuid, DNVME_MSG_RELEASE); !released)
+            return released;
+    }
+    return {};
+}
+
+}  // namespace dnvme::sys

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the agent reads back of this machine.
+#include <algorithm>
+#include <set>
+
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+#include "model/names.h"
+#include "plan/layers/stack.h"
+#include "plan/state/portals.h"
+#include "plan/state/references.h"
+#include "sys/dm/dm_names.h"
+#include "sys/dm/dm_refs.h"
+#include "sys/dm/dm_text.h"
+#include "sys/executor/executor.h"
+#include "sys/os/modules.h"
+#include "sys/os/number.h"
+#include "sys/transport/addresses.h"
+#include "sys/transport/peers.h"
+#include "sys/transport/reachability.h"
+
+namespace dnvme::sys {
+namespace {
+
+plan::RaidHealth health_of(const RaidStatus& status) {
+    return {.letters = status.health,
+            .idle = status.sync_action == "idle",
+            .synced_sectors = status.synced_sectors,
+            .total_sectors = status.total_sectors,
+            .resyncs = status.sync_action == "resync" || status.sync_action == "repair"};
+}
+
+/// Of the gates at the disks, only one over the frontend of a leg is ever set to fail its I/O.
+bool is_gate_that_may_die(const plan::DmDevice& device) {
+    using model::DmKind;
+    if (!model::is_kind(device.uuid, {DmKind::gate}))
+        return model::is_kind(device.uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg});
+    const auto below = plan::dm_devices_below(device);
+    return std::any_of(below.begin(), below.end(), [](const std::string& uuid) {
+        return model::is_kind(uuid, {DmKind::frontend});
+    });
+}
+
+/// In blocks, of a thin pool that has one; 0: none.
+std::uint64_t low_water_mark(const plan::DmDevice& device) {
+    constexpr std::size_t kMark = 3;
+    if (!model::is_kind(device.uuid, {model::DmKind::pool}) || device.table.empty())
+        return 0;
+    const std::vector<std::string> words = split_words(device.table[0].params);
+    return words.size() > kMark ? to_number<std::uint64_t>(words[kMark]).value_or(0) : 0;
+}
+
+/// Names of the devices that have had one. Never remembered: a write may wait for what it says.
+std::set<std::string> with_events() {
+    std::set<std::string> names;
+    for (DmName& device : list_dm_names().value_or(std::vector<DmName>())) {
+        if (device.has_had_event)
+            names.insert(std::move(device.name));
+    }
+    return names;
+}
+
+}  // namespace
+
+DeviceMap LinuxKernel::map_devices(const std::vector<ListedDm>& dm,
+                                   const plan::KernelState& state) const {
+    DeviceMap devices;
+    for (const auto& [nqn, connection] : state.connections) {
+        if (connection.device.empty())
+            continue;
+        if (const auto number = device_number(connection.device))
+            devices.add(plan::nvme_reference(*model::uuid_in_nqn(nqn)), *number);
+    }
+    for (const auto& [name, head] : state.heads) {
+        const auto member = model::member_of_head(name);
+        if (!member)
+            continue;
+        if (const auto number = number_of_head(*member))
+            devices.add(plan::head_reference(*member), *number);
+    }
+    for (const ListedDm& device : dm)
+        devices.add(plan::dm_reference(device.info.uuid), device.info.number);
+    const MutexLock lock(mutex_);
+    for (const auto& [uuid, path] : disk_paths_) {
+        if (const auto number = device_number(path))
+            devices.add(plan::disk_reference(uuid), *number);
+    }
+    return devices;
+}
+
+Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
+    const bool raid = model::is_kind(device.uuid, {model::DmKind::raid});
+    const bool gate = is_gate_that_may_die(device);
+    const std::uint64_t mark = low_water_mark(device);
+    // A pool raises an event when it changes its mode, and there are too many to ask them all.
+    const bool pool =
+        mark != 0 || (has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
+    if (!raid && !gate && !pool)
+        return {};
+    const auto targets = pool ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
+    if (!targets || targets->empty())  // gone since it was listed, not built yet, or stuck
+        return {};
+    const plan::DmTarget& target = targets->front();
+    if (raid) {
+        const auto status = parse_raid_status(target.params);
+        if (!status)
+            return pass(status.error(), device.name);
+        device.raid = health_of(*status);
+    } else if (pool) {
+        const auto status = parse_pool_status(target.params);
+        if (!status)
+            return pass(status.error(), device.name);
+        device.is_low = mark != 0 && !status->failed &&
+                        status->total_data_blocks - status->used_data_blocks <= mark;
+        device.is_exhausted = status->mode == "out_of_data_space";
+        device.is_damaged = status->failed || status->mode == "ro" || status->needs_check;
+    } else if (target.type == DNVME_TARGET_NAME) {
+        const auto status = parse_dnvme_status(target.params);
+        if (!status)
+            return pass(status.error(), device.name);
+        device.leg = status->legs.size() == 1 ? status->legs[0].state : '\0';
+        device.has_erred = status->legs.size() == 1 && status->legs[0].errors != 0;
+    }
+    return {};
+}
+
+// A daemon that crashed between load and resume leaves a device with only an inactive table. That
+// table holds the devices below it, so it counts as the table of a suspended device. An abandoned
+// step resumes the device that it suspended. After a stuck thread of a dead daemon, the next run
+// does.
+Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const DeviceMap& devices) {
+    const DmInfo& info = listed.info;
+    const bool live = !listed.table.empty();
+    auto table =
+        live ? Result<std::vector<plan::DmTarget>>(listed.table) : dm_.inactive_table(info.uuid);
+    if (!table)
+        return pass(table.error());
+    const bool waits = !live && !table->empty();
+    for (plan::DmTarget& target : *table)
+        target.params = plan::normalise_params(target.type, to_references(target.params, devices));
+    return plan::DmDevice{.uuid = info.uuid,
+                          .name = info.name,
+                          .table = *std::move(table),
+                          .suspended = (info.suspended || waits) && !listed.is_busy,
+                          .opens = info.opens,
+                          .is_busy = listed.is_busy};
+}
+
+Status LinuxKernel::probe_dm(plan::KernelState& state) {
+    const auto ours = dm_.list();
+    if (!ours)
+        return pass(ours.error());
+    const DeviceMap devices = map_devices(*ours, state);
+    const std::set<std::string> eventful = with_events();
+    for (const ListedDm& listed : *ours) {
+        auto device = read_device(listed, devices);
+        if (!device && device.error().code() == Code::not_found)
+            continue;  // gone since it was listed
+        if (!device)
+            return pass(device.error());
+        if (Status read = read_status(*device, eventful.contains(device->name)); !read)
+            return read;
+        state.dm[listed.info.uuid] = *std::move(device);
+    }
+    return {};
+}
+
+/// Without tcp_diag no listener is known, and a busy port shows only when it is linked.
+Status LinuxKernel::probe_nvmet(plan::KernelState& state) {
+    auto nvmet = nvmet_.probe();
+    if (!nvmet)
+        return pass(nvmet.error());
+    state.subsystems = std::move(nvmet->subsystems);
+    state.ports = std::move(nvmet->ports);
+    state.hosts = std::move(nvmet->hosts);
+    state.foreign_ports = std::move(nvmet->foreign_ports);
+    auto listeners = tcp_listeners();
+    if (!listeners)
+        return {};
+    for (const auto& [id, port] : state.ports) {
+        // A linked port that does not listen was unlinked by other software.
+        if (!port.subsystems.empty() &&
+            listeners->erase({model::canonical_address(port.address), port.service}) == 0)
+            nvmet_.forget_port(id);
+    }
+    state.foreign_listeners = *std::move(listeners);
+    return {};
+}
+
+Status LinuxKernel::probe_modules(plan::KernelState& state) {
+    auto modules = loaded_modules();
+    if (!modules)
+        return pass(modules.error());
+    state.modules = *std::move(modules);
+    // Without nvmet-tcp it does nothing.
+    if (!CommandDevice::is_armed())
+        state.modules.erase(model::command_module);
+    return {};
+}
+
+/// Without the module, the kernel would try to load it on every query.
+void LinuxKernel::probe_peers(plan::KernelState& state) {
+    if (!state.modules.contains(model::sock_diag_module))
+        return;
+    if (auto peers = connected_peers(plan::services_of(state)))
+        state.peers = *std::move(peers);
+}
+
+Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& labelled) {
+    remember(labelled);
+    initiator_.settle();
+    plan::KernelState state;
+    auto connections = initiator_.probe();
+    if (!connections)
+        return pass(connections.error());
+    state.connections = *std::move(connections);
+    auto heads = heads_.probe();
+    if (!heads)
+        return pass(heads.error());
+    state.heads = *std::move(heads);
+    state.takes_heads = heads_.shows_controllers();
+    if (Status read = probe_dm(state); !read)
+        return pass(read.error());
+    if (Status read = probe_nvmet(state); !read)
+        return pass(read.error());
+    if (Status read = probe_modules(state); !read)
+        return pass(read.error());
+    probe_peers(state);
+    state.addresses = own_addresses();
+    state.connected_hosts = nvmet_.connected_hosts(state.subsystems);
+    return state;
+}
+
+void LinuxKernel::ask_members(plan::KernelState& state) {
+    const std::set<std::string> eventful = with_events();
+    for (auto& [uuid, device] : state.dm)  // what cannot be read is as it was
+        (void)read_status(device, eventful.contains(device.name));
+}
+
+Result<plan::KernelState> LinuxKernel::probe_exports() {
+    plan::KernelState state;
+    if (Status read = probe_nvmet(state); !read)
+        return pass(read.error());
+    if (Status read = probe_modules(state); !read)
+        return pass(read.error());
+    probe_peers(state);
+    state.addresses = own_addresses();
+    return state;
+}
+
+Result<plan::KernelState> LinuxKernel::probe_connections() {
+    plan::KernelState state;
+    auto connections = initiator_.probe();
+    if (!connections)
+        return pass(connections.error());
+    state.connections = *std::move(connections);
+    return state;
+}
+
+bool LinuxKernel::reaches_any(const std::vector<v1::Portal>& portals) {
+    constexpr std::chrono::milliseconds kUntilAskedTwice{1500};
+    return probe_portals(portals, kUntilAskedTwice);
+}
+
+void LinuxKernel::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
+    for (const std::string& uuid : uuids) {
+        if (const auto device = state.dm.find(uuid); device != state.dm.end())
+            device->second.opens = dm_.opens(uuid);
+    }
+}
+
+}  // namespace dnvme::sys

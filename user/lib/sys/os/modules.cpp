@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sys/os/modules.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <memory>
+
+#include <fmt/format.h>
+#include <libkmod.h>
+#include <linux/dm-dnvme.h>
+#include <sys/utsname.h>
+
+#include "base/words.h"
+#include "sys/os/kernel_error.h"
+#include "sys/os/text_file.h"
+#include "sys/os/word_reader.h"
+
+namespace dnvme::sys {
+namespace {
+
+constexpr std::string_view kTargetModule = "dm_dnvme";
+
+struct FreeContext {
+    void operator()(kmod_ctx* context) const { kmod_unref(context); }
+};
+struct FreeModule {
+    void operator()(kmod_module* module) const { kmod_module_unref(module); }
+};
+struct FreeList {
+    void operator()(kmod_list* list) const { kmod_module_unref_list(list); }
+};
+using Context = std::unique_ptr<kmod_ctx, FreeContext>;
+using Module = std::unique_ptr<kmod_module, FreeModule>;
+using List = std::unique_ptr<kmod_list, FreeList>;
+
+std::string kernel_release() {
+    utsname names{};
+    ::uname(&names);
+    return names.release;
+}
+
+/// With what is configured in modprobe.d, or without where nothing is loaded.
+Context open_kmod(bool configured) {
+    const char* const none = nullptr;
+    Context context(kmod_new(nullptr, configured ? nullptr : &none));
+    if (context)
+        kmod_set_log_fn(
+            context.get(), [](void*, int, const char*, int, const char*, const char*, va_list) {},
+            nullptr);
+    return context;
+}
+
+tl::unexpected<Error> missing(const std::string& module) {
+    const std::string name = module_name(module);
+    const bool own = name == kTargetModule || name.find("mpath_ext") != std::string::npos;
+    return fail(Code::not_found,
+                fmt::format("module {} is missing for kernel {}: {}", module, kernel_release(),
+                            own ? "install package dnvme-dkms, which builds it"
+                                : "install the modules package of this kernel"));
+}
+
+/// As its file says; empty if that says none.
+std::string version_of(const kmod_module* module) {
+    kmod_list* fields = nullptr;
+    kmod_module_get_info(module, &fields);
+    std::string version;
+    kmod_list* field = nullptr;
+    kmod_list_foreach(field, fields) {
+        if (std::string_view(kmod_module_info_get_key(field)) == "version")
+            version = kmod_module_info_get_value(field);
+    }
+    kmod_module_info_free_list(fields);
+    return version;
+}
+
+Status insert(kmod_list* found, const std::string& module) {
+    kmod_list* item = nullptr;
+    kmod_list_foreach(item, found) {
+        const Module each(kmod_module_get_module(item));
+        if (kmod_module_get_name(each.get()) == kTargetModule) {
+            if (Status fits = check_target_version(version_of(each.get())); !fits)
+                return fits;
+        }
+        const int error =
+            kmod_module_probe_insert_module(each.get(), 0, nullptr, nullptr, nullptr, nullptr);
+        if (error == -ENOENT)
+            return missing(module);
+        if (error < 0)
+            return refused(-error, "load module " + module + " (dmesg may show the reason)");
+    }
+    return {};
+}
+
+/// They stay what they are as long as the kernel runs.
+const std::set<std::string>& builtin_modules() {
+    static const std::set<std::string> names =
+        parse_builtin(text_of("/lib/modules/" + kernel_release() + "/modules.builtin"));
+    return names;
+}
+
+}  // namespace
+
+Status check_target_version(const std::string& version) {
+    std::string numbers = version;
+    std::ranges::replace(numbers, '.', ' ');
+    WordReader words(numbers);
+    if (version.empty() || (words.number<unsigned>() == DNVME_VERSION_MAJOR &&
+                            words.number<unsigned>() >= DNVME_VERSION_MINOR))
+        return {};
+    return fail(
+        Code::precondition,
+        fmt::format("dm-dnvme has version {0}, and this dnvmed needs {1}.{2} or a later {1}.x: "
+                    "install the dnvme-dkms of its release, and reboot if the old one is loaded",
+                    version, DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR));
+}
+
+std::string module_name(std::string_view name) {
+    std::string underscored(name);
+    std::replace(underscored.begin(), underscored.end(), '-', '_');
+    return underscored;
+}
+
+std::set<std::string> parse_builtin(std::string_view text) {
+    constexpr std::string_view kSuffix = ".ko";
+    std::set<std::string> names;
+    for (const std::string& path : split_words(text)) {
+        if (!path.ends_with(kSuffix))
+            continue;
+        const std::size_t begin = path.rfind('/') + 1;  // 0 if there is no '/'
+        names.insert(module_name(path.substr(begin, path.size() - kSuffix.size() - begin)));
+    }
+    return names;
+}
+
+Status load_module(const std::string& module) {
+    const Context context = open_kmod(true);
+    if (!context)
+        return refused(ENOMEM, "open libkmod");
+    kmod_list* raw = nullptr;
+    const int error = kmod_module_new_from_lookup(context.get(), module.c_str(), &raw);
+    const List found(raw);
+    if (error < 0)
+        return refused(-error, "look up module " + module);
+    return found ? insert(found.get(), module) : Status(missing(module));
+}
+
+Result<std::set<std::string>> loaded_modules() {
+    thread_local const Context context = open_kmod(false);  // that reads files, in each probe else
+    kmod_list* raw = nullptr;
+    const int error = context ? kmod_module_new_from_loaded(context.get(), &raw) : -ENOMEM;
+    const List loaded(raw);
+    if (error < 0)
+        return refused(-error, "list modules");
+    std::set<std::string> names = builtin_modules();
+    kmod_list* item = nullptr;
+    kmod_list_foreach(item, loaded.get()) {
+        const Module each(kmod_module_get_module(item));
+        names.insert(module_name(kmod_module_get_name(each.get())));
+    }
+    return names;
+}
+
+}  // namespace dnvme::sys
