@@ -62,6 +62,9 @@ user: configure-user ## build dnvmed and dnvmectl, and their tests
 programs: configure-user ## build dnvmed and dnvmectl only
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl
 
+docs: packages ## build the manual, into build/docs
+	@tools/testing/checks/docs
+
 install: ## install what was built, for the running kernel (as root; DESTDIR=, RELEASE=)
 	@tools/setup/install-dnvme
 
@@ -135,10 +138,10 @@ bench-request: configure-user ## time what dnvmed itself does for a request
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_request_bench
 	@tools/testing/bench/bench-user request --report
 
-soak: modules user ## run what takes too long for check-full, and record it in Documentation/evidence
+soak: modules user ## run what takes too long for check-full, and update the table of soak results
 	@tools/testing/soak $(SOAK)
 
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean
