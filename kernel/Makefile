@@ -17,7 +17,7 @@ KDIR ?= /lib/modules/$(shell uname -r)/build
 top := $(abspath $(CURDIR)/..)
 release := $(shell sed -n 's/.*UTS_RELEASE "\(.*\)".*/\1/p' \
 		$(KDIR)/include/generated/utsrelease.h 2>/dev/null)
-breaks := admission drain order lease activation key tag
+breaks := admission drain order lease unmap exclusion activation key tag
 DNVME_BREAK ?=
 DNVME_KUNIT ?=
 DNVME_GCOV ?=

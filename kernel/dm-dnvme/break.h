@@ -17,6 +17,10 @@
 #define DNVME_BREAK "order"
 #elif defined(DNVME_BREAK_lease)
 #define DNVME_BREAK "lease"
+#elif defined(DNVME_BREAK_unmap)
+#define DNVME_BREAK "unmap"
+#elif defined(DNVME_BREAK_exclusion)
+#define DNVME_BREAK "exclusion"
 #endif
 
 /* A closed gate still admits bios. */
@@ -53,6 +57,26 @@ static inline bool dnvme_break_order(void)
 static inline bool dnvme_break_lease(void)
 {
 #ifdef DNVME_BREAK_lease
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A block still counts as committed after it was unmapped. */
+static inline bool dnvme_break_unmap(void)
+{
+#ifdef DNVME_BREAK_unmap
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* Preallocation does not keep writes away from its blocks. */
+static inline bool dnvme_break_exclusion(void)
+{
+#ifdef DNVME_BREAK_exclusion
 	return true;
 #else
 	return false;

@@ -30,7 +30,7 @@ enum dnvme_io_kind {
 	DNVME_WRITES,
 	DNVME_DISCARDS,		/* including write-zeroes and secure erase */
 	DNVME_FLUSHES,		/* flushes without data */
-	DNVME_PROBES,		/* lease probes */
+	DNVME_PROBES,		/* lease probes and preallocation batches */
 	DNVME_NR_IO_KINDS
 };
 
@@ -47,6 +47,50 @@ struct dnvme_traffic {
 struct dnvme_leg_cpu {
 	struct dnvme_traffic traffic[DNVME_NR_IO_KINDS];
 	unsigned long exited;
+};
+
+/* See thin.h. Unused unless the table has thin_block. */
+struct dnvme_thin {
+	unsigned int nr_blocks;		/* constant */
+	unsigned long *committed;	/* bitmap; written under @lock, read without it */
+
+	/* In another cache line, because every rewrite reads the two above. */
+	spinlock_t lock ____cacheline_aligned_in_smp;	/* protects all below */
+	struct list_head writes;	/* of struct dnvme_thin_op; without rewrites */
+	struct list_head unmaps;	/* of struct dnvme_thin_op */
+	unsigned int locked_first;	/* the locked blocks; both 0: none */
+	unsigned int locked_end;
+	struct bio_list waiting;	/* for the locked blocks; not admitted yet */
+	struct bio_list repeats;	/* in flight, waiting for @repeat_work */
+	struct work_struct repeat_work;
+};
+
+/* A write or an unmap on a thin leg. */
+struct dnvme_thin_op {
+	struct dnvme_leg *leg;		/* NULL: not tracked */
+	unsigned int first;		/* in blocks */
+	unsigned int end;		/* exclusive */
+	bool is_rewrite;		/* the next two are unused then */
+	enum {
+		DNVME_THIN_WRITE,
+		DNVME_THIN_RACED_WRITE,	/* has overlapped an unmap */
+		DNVME_THIN_UNMAP,
+	} kind;				/* this and the next: thin.lock */
+	struct list_head link;
+};
+
+enum dnvme_prealloc_state {
+	DNVME_PREALLOC_IDLE,
+	DNVME_PREALLOC_RUNNING,
+	DNVME_PREALLOC_ENDED,		/* the pass has reached the end of the leg */
+	DNVME_PREALLOC_COMMITTING,	/* all is mapped, but may be uncommitted */
+	DNVME_PREALLOC_COMPLETE,
+};
+
+/* See prealloc.h. */
+struct dnvme_prealloc_pos {
+	enum dnvme_prealloc_state state;
+	unsigned int block;		/* start of the next batch */
 };
 
 /*
@@ -75,7 +119,7 @@ struct dnvme_leg {
 	/* Written under dnvme->lock, except for @errors. */
 	enum dnvme_leg_state state;
 	struct bio_list held_bios;	/* in order of arrival */
-	struct bio_list unconfirmed;	/* reads, in order of arrival; see lease.h */
+	struct bio_list unconfirmed;	/* reads that have their data; see lease.h */
 	unsigned int held;
 	unsigned long held_total;
 	unsigned long expiries;
@@ -83,6 +127,10 @@ struct dnvme_leg {
 
 	struct bio_list zero_writes;	/* admitted, waiting for unmap_work; dnvme->lock */
 	struct work_struct unmap_work;
+
+	struct dnvme_prealloc_pos prealloc;	/* dnvme->lock */
+	struct delayed_work prealloc_work;
+	struct dnvme_thin thin;
 };
 
 /* How a suspend affects a bio that would otherwise be held. */
@@ -92,7 +140,7 @@ enum dnvme_suspending {
 	DNVME_FAIL,		/* flushing suspend or removal: fail it */
 };
 
-/* See lease.h. Constant after construction, except for @on and @work. */
+/* See lease.h. Constant after construction, except for @on, @wanted and @work. */
 struct dnvme_lease {
 	s64 ns;			/* duration; 0: no lease */
 	s64 period_ns;		/* validity of a clock sample; 0: no sampling */
@@ -100,6 +148,7 @@ struct dnvme_lease {
 	bool by_traffic;	/* no probe list: any successful bio renews */
 	bool confirms;		/* confirm_reads is set */
 	bool on;		/* between resume and suspend; dnvme->lock */
+	bool wanted;		/* a read needs the next round; written under dnvme->lock */
 	unsigned int nr_probes;
 	struct dnvme_probe *probe;
 	struct delayed_work work;
@@ -126,7 +175,10 @@ struct dnvme {
 	/* Constant after construction. */
 	struct dm_target *ti;
 	struct dnvme_geometry geo;
-	sector_t shift;		/* one leg only: leg sector minus target sector */
+	sector_t shift;		/* if @is_linear: leg sector minus target sector */
+	bool is_linear;		/* one leg without extents */
+	bool slow_end;		/* thin_block or confirm_reads is set */
+	u8 thin_shift;		/* log2 of thin_block; 0: not set */
 	blk_opf_t slow_flags;	/* a bio with any of these takes the slow path */
 	blk_opf_t write_flags;	/* added to every write */
 	bool can_retry;		/* record the state needed to resubmit a bio */
@@ -160,7 +212,9 @@ struct dnvme_io {
 	struct dnvme_leg *leg;		/* NULL: not in flight */
 	s64 sent_ns;			/* with a lease: at or before the submission */
 	unsigned long arrived;		/* in jiffies; set if can_retry, or if held */
-	bool retryable;			/* this and below: set only if can_retry */
+	bool has_data;			/* while held: a read that waits for confirmation */
+	struct dnvme_thin_op thin;	/* set only with thin_block, and not for reads */
+	bool retryable;			/* this and below: set by dnvme_record_bio() */
 	unsigned short flags;
 	blk_opf_t opf;
 	struct bvec_iter iter;
@@ -172,6 +226,21 @@ extern struct target_type dnvme_target;
 static inline struct dnvme_io *dnvme_bio_io(struct bio *bio)
 {
 	return dm_per_bio_data(bio, sizeof(struct dnvme_io));
+}
+
+/* Prepare @bio for submission from a work item, which may block and does not poll. */
+static inline struct bio *dnvme_defer_bio(struct bio *bio)
+{
+	bio_clear_polled(bio);
+	bio->bi_opf &= ~REQ_NOWAIT;
+	return bio;
+}
+
+/* A bio that has completed once has lost its cgroup association. */
+static inline void dnvme_submit_deferred(struct bio *bio)
+{
+	bio_associate_blkg(bio);
+	submit_bio_noacct(bio);
 }
 
 static inline const struct dnvme_leg *dnvme_legs_end(const struct dnvme *d)

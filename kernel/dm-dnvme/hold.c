@@ -10,7 +10,6 @@
 enum action {
 	ADMIT,		/* the leg was opened in the meantime */
 	WOULD_BLOCK,
-	CONFIRM,
 	KEEP,
 	PUSH_BACK,
 	FAIL,
@@ -62,27 +61,18 @@ static bool dnvme_may_return_again(const struct bio *bio)
 
 static enum action dnvme_hold_decide(const struct dnvme_leg *leg, const struct bio *bio)
 {
-	if (!leg->closed && !dnvme_must_confirm(leg, bio))
+	if (!leg->closed)
 		return ADMIT;
 	if (dnvme_must_fail(leg))
 		return FAIL;
 	if (dnvme_may_return_again(bio))
 		return WOULD_BLOCK;
-	if (!leg->closed)
-		return CONFIRM;
 	return dnvme_may_push_back(leg) ? PUSH_BACK : KEEP;
-}
-
-/* Prepare @bio for submission from a work item, which may block and does not poll. */
-static struct bio *dnvme_defer_bio(struct bio *bio)
-{
-	bio_clear_polled(bio);
-	bio->bi_opf &= ~REQ_NOWAIT;
-	return bio;
 }
 
 static void dnvme_hold_enqueue(struct dnvme_leg *leg, struct bio *bio)
 {
+	dnvme_bio_io(bio)->has_data = false;
 	if (dnvme_break_order())
 		bio_list_add_head(&leg->held_bios, dnvme_defer_bio(bio));
 	else
@@ -112,6 +102,8 @@ static void dnvme_admit_bio(struct dnvme_leg *leg, struct bio *bio, s64 now)
 	dnvme_bio_io(bio)->sent_ns = now;
 	dnvme_bio_io(bio)->leg = leg;
 	dnvme_leg_count(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size);
+	if (dnvme_must_confirm(leg, bio))
+		dnvme_confirm_request(leg->dnvme);
 }
 
 static int dnvme_hold_finish(enum action action, struct bio *bio)
@@ -127,7 +119,6 @@ static int dnvme_hold_finish(enum action action, struct bio *bio)
 	case FAIL:
 		bio_io_error(bio);
 		break;
-	case CONFIRM:
 	case KEEP:
 		break;
 	}
@@ -147,16 +138,13 @@ int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio)
 	action = dnvme_hold_decide(leg, bio);
 	if (action == ADMIT)
 		dnvme_admit_bio(leg, bio, now);
-	else if (action == CONFIRM)
-		dnvme_confirm_read(leg, dnvme_defer_bio(bio));
 	else if (action == KEEP)
 		dnvme_hold_enqueue(leg, bio);
 	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
 	return dnvme_hold_finish(action, bio);
 }
 
-/* Restore @bio to its state at the first submission. */
-static void dnvme_restore_bio(struct dnvme_leg *leg, struct bio *bio)
+void dnvme_restore_bio(struct dnvme_leg *leg, struct bio *bio)
 {
 	struct dnvme_io *io = dnvme_bio_io(bio);
 
@@ -204,6 +192,29 @@ int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio)
 	if (leg->held)
 		queue_work(dnvme_wq, &d->release_work);
 	dnvme_event_raise(d);
+	dnvme_leg_exit(leg);
+	spin_unlock_irqrestore(&d->lock, flags);
+	return action;
+}
+
+/* As above, the read is queued before it exits the leg, and all under the lock. */
+int dnvme_hold_unconfirmed_read(struct dnvme_leg *leg, struct bio *bio)
+{
+	struct dnvme *d = leg->dnvme;
+	int action = DM_ENDIO_DONE;
+	unsigned long flags;
+
+	spin_lock_irqsave(&d->lock, flags);
+	if (!dnvme_is_confirmed(leg, bio)) {
+		action = DM_ENDIO_INCOMPLETE;
+		dnvme_bio_io(bio)->leg = NULL;
+		dnvme_bio_io(bio)->has_data = true;
+		dnvme_confirm_wait(leg, bio);
+		if (leg->closed) {
+			dnvme_leg_close(leg);	/* moves the read to the held bios */
+			queue_work(dnvme_wq, &d->release_work);
+		}
+	}
 	dnvme_leg_exit(leg);
 	spin_unlock_irqrestore(&d->lock, flags);
 	return action;
@@ -325,7 +336,7 @@ static bool dnvme_write_expired(const struct dnvme *d, struct bio *bio)
 
 /*
  * Dequeue the oldest held bio that may be submitted. Expired writes are moved
- * to @failing, and reads that need confirmation to leg->unconfirmed. When the
+ * to @failing, and reads that have their data to leg->unconfirmed. When the
  * list is empty, open the leg and return NULL.
  */
 static struct bio *dnvme_next_held(struct dnvme_leg *leg, struct bio_list *failing)
@@ -336,8 +347,8 @@ static struct bio *dnvme_next_held(struct dnvme_leg *leg, struct bio_list *faili
 		leg->held--;
 		if (dnvme_write_expired(leg->dnvme, bio))
 			bio_list_add(failing, bio);
-		else if (dnvme_must_confirm(leg, bio))
-			dnvme_confirm_read(leg, bio);
+		else if (dnvme_bio_io(bio)->has_data)
+			dnvme_confirm_wait(leg, bio);
 		else
 			return bio;
 	}
@@ -354,17 +365,10 @@ static struct bio *dnvme_admit_next(struct dnvme_leg *leg, struct bio_list *fail
 	lockdep_assert_held(&leg->dnvme->lock);
 	if (dnvme_leg_disposition(leg) != DNVME_IS_ADMITTED)
 		return NULL;
-	bio = dnvme_take_confirmed(leg) ?: dnvme_next_held(leg, failing);
+	bio = dnvme_next_held(leg, failing);
 	if (bio)
 		dnvme_admit_bio(leg, bio, now);
 	return bio;
-}
-
-/* A bio that has completed once has lost its cgroup association. */
-static void dnvme_submit_held(struct bio *bio)
-{
-	bio_associate_blkg(bio);
-	submit_bio_noacct(bio);
 }
 
 static void dnvme_release_leg(struct dnvme *d, struct dnvme_leg *leg)
@@ -377,7 +381,7 @@ static void dnvme_release_leg(struct dnvme *d, struct dnvme_leg *leg)
 		bio = dnvme_admit_next(leg, &failing);
 		spin_unlock_irq(&d->lock);
 		if (bio)
-			dnvme_submit_held(bio);
+			dnvme_submit_deferred(bio);
 		dnvme_fail_bios(d, &failing);
 		cond_resched();
 	} while (bio);

@@ -31,10 +31,7 @@ struct dnvme_completions {
 #define DNVME_COMPLETIONS_INIT \
 	{ .failing = BIO_EMPTY_LIST, .requeue = BIO_EMPTY_LIST }
 
-/*
- * Slow path for a bio that found its leg closed, or for a read that needs
- * confirmation. Returns a DM_MAPIO_* value.
- */
+/* Slow path for a bio that found its leg closed. Returns a DM_MAPIO_* value. */
 int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio);
 
 /*
@@ -42,6 +39,15 @@ int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio);
  * flight afterwards. Returns a DM_ENDIO_* value.
  */
 int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio);
+
+/*
+ * Handle a read that has succeeded before its confirmation (lease.h). The bio
+ * is no longer in flight afterwards. Returns a DM_ENDIO_* value.
+ */
+int dnvme_hold_unconfirmed_read(struct dnvme_leg *leg, struct bio *bio);
+
+/* Restore the completed @bio to its recorded state at the first submission. */
+void dnvme_restore_bio(struct dnvme_leg *leg, struct bio *bio);
 
 /*
  * From now on, hold bios that complete with an error, including those already

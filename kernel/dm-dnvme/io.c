@@ -9,6 +9,7 @@
 #include "io.h"
 #include "lease.h"
 #include "stats.h"
+#include "thin.h"
 #include "unmap.h"
 
 static void dnvme_remap_bio(struct bio *bio, struct dnvme_leg *leg, sector_t sector)
@@ -40,13 +41,27 @@ static bool dnvme_is_range_op(const struct bio *bio)
 	       bio_op(bio) == REQ_OP_WRITE_ZEROES;
 }
 
+/* Remap the part of @bio that is in one extent. dm core sends the rest as another clone. */
+static struct dnvme_leg *dnvme_remap_extent(struct dnvme *d, struct bio *bio)
+{
+	sector_t sector = dm_target_offset(d->ti, bio->bi_iter.bi_sector);
+	struct dnvme_extent rest;
+
+	rest = dnvme_map_extents(&d->spec.opts.extents, d->leg->offset, d->ti->len, sector);
+	if (bio_sectors(bio) > rest.len)
+		dm_accept_partial_bio(bio, rest.len);
+	bio->bi_iter.bi_sector = rest.start;
+	bio_set_dev(bio, d->leg->dev->bdev);
+	return d->leg;
+}
+
 /* Not inlined, to keep the single-leg fast path free of a stack frame. */
-static noinline struct dnvme_leg *dnvme_remap_stripe(struct dnvme *d, struct bio *bio)
+static noinline struct dnvme_leg *dnvme_remap_nonlinear(struct dnvme *d, struct bio *bio)
 {
 	struct dnvme_location loc;
 
-	if (unlikely(!d->geo.nr_legs))
-		return d->leg;
+	if (unlikely(d->geo.nr_legs < 2))
+		return d->geo.nr_legs ? dnvme_remap_extent(d, bio) : d->leg;
 	loc = dnvme_map_sector(&d->geo, dm_target_offset(d->ti, bio->bi_iter.bi_sector));
 	dnvme_remap_bio(bio, &d->leg[loc.leg], loc.sector);
 	return &d->leg[loc.leg];
@@ -54,8 +69,8 @@ static noinline struct dnvme_leg *dnvme_remap_stripe(struct dnvme *d, struct bio
 
 static struct dnvme_leg *dnvme_remap_data(struct dnvme *d, struct bio *bio)
 {
-	if (d->geo.nr_legs != 1)
-		return dnvme_remap_stripe(d, bio);
+	if (!d->is_linear)
+		return dnvme_remap_nonlinear(d, bio);
 	bio->bi_iter.bi_sector += d->shift;
 	bio_set_dev(bio, d->leg->dev->bdev);
 	return d->leg;
@@ -73,6 +88,11 @@ static struct dnvme_leg *dnvme_remap_special(struct dnvme *d, struct bio *bio)
 			bio->bi_opf |= d->write_flags;
 		return dnvme_remap_data(d, bio);
 	}
+	if (bio_op(bio) == REQ_OP_DISCARD &&
+	    dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE))
+		return NULL;
+	if (dnvme_is_range_op(bio) && d->spec.opts.extents.nr)
+		return dnvme_remap_extent(d, bio);
 	leg = &d->leg[dm_bio_get_target_bio_nr(bio)];
 	if (dnvme_is_range_op(bio))
 		return dnvme_remap_range(d, bio, leg) ? leg : NULL;
@@ -97,12 +117,14 @@ static void dnvme_record_bio(struct dnvme_io *io, struct bio *bio, bool plain)
 /* The leg is closed, needs a new clock sample, or confirms reads. */
 static noinline int dnvme_submit_slow(struct dnvme_leg *leg, struct bio *bio)
 {
-	if (dnvme_lease_check(leg) && !dnvme_must_confirm(leg, bio) &&
-	    dnvme_leg_enter(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size)) {
+	if (!dnvme_lease_check(leg) ||
+	    !dnvme_leg_enter(leg, dnvme_io_kind(bio), bio->bi_iter.bi_size))
+		return dnvme_hold_bio(leg, bio);
+	if (dnvme_must_confirm(leg, bio))
+		dnvme_confirm_begin(leg, bio);
+	else
 		dnvme_bio_io(bio)->sent_ns = READ_ONCE(leg->sample_ns);
-		return DM_MAPIO_REMAPPED;
-	}
-	return dnvme_hold_bio(leg, bio);
+	return DM_MAPIO_REMAPPED;
 }
 
 /* A cheaper dnvme_io_kind() for plain reads and writes. */
@@ -130,13 +152,42 @@ static __always_inline int dnvme_submit(struct dnvme *d, struct dnvme_leg *leg, 
 	return dnvme_hold_bio(leg, bio);
 }
 
+/* Like dnvme_submit(), for any bio of the slow path. @unmaps: see dnvme_thin_begin(). */
+static int dnvme_submit_special(struct dnvme *d, struct dnvme_leg *leg, struct bio *bio,
+				bool unmaps)
+{
+	int r;
+
+	if (d->thin_shift && op_is_write(bio_op(bio)) && bio_sectors(bio)) {
+		dnvme_record_bio(dnvme_bio_io(bio), bio, false);
+		if (!dnvme_thin_begin(leg, bio, unmaps))
+			return DM_MAPIO_SUBMITTED;
+	}
+	r = dnvme_submit(d, leg, bio, false);
+	if (r == DM_MAPIO_REQUEUE)
+		dnvme_thin_end(bio, false);
+	return r;
+}
+
+void dnvme_resume_write(struct dnvme_leg *leg, struct bio *bio)
+{
+	int r = dnvme_submit_special(leg->dnvme, leg, bio, false);
+
+	if (r == DM_MAPIO_REMAPPED) {
+		dnvme_submit_deferred(bio);
+	} else if (r == DM_MAPIO_REQUEUE) {
+		bio->bi_status = BLK_STS_DM_REQUEUE;
+		bio_endio(bio);
+	}
+}
+
 /* A zero write that has to be held is later released as an ordinary write. */
 static noinline int dnvme_map_zero_write(struct dnvme *d, struct dnvme_leg *leg, struct bio *bio)
 {
 	int r;
 
 	dnvme_unmap_trim(leg, bio);
-	r = dnvme_submit(d, leg, bio, false);
+	r = dnvme_submit_special(d, leg, bio, true);
 	if (r != DM_MAPIO_REMAPPED)
 		return r;
 	dnvme_unmap_queue(leg, bio);
@@ -147,11 +198,12 @@ static noinline int dnvme_map_special(struct dnvme *d, struct bio *bio)
 {
 	struct dnvme_leg *leg = dnvme_remap_special(d, bio);
 
+	dnvme_bio_io(bio)->thin.leg = NULL;
 	if (leg && dnvme_option_given(&d->spec.opts, DNVME_OPTION_UNMAP_ZEROES) && leg->dev &&
 	    dnvme_is_zero_write(bio))
 		return dnvme_map_zero_write(d, leg, bio);
 	if (leg)
-		return dnvme_submit(d, leg, bio, false);
+		return dnvme_submit_special(d, leg, bio, dnvme_is_range_op(bio));
 	dnvme_bio_io(bio)->leg = NULL;
 	bio_endio(bio);
 	return DM_MAPIO_SUBMITTED;
@@ -198,7 +250,7 @@ static bool dnvme_may_hold_error(const struct dnvme *d, struct bio *bio, blk_sta
 	return d->can_retry && dnvme_bio_io(bio)->retryable && !(bio->bi_opf & REQ_RAHEAD);
 }
 
-static noinline int dnvme_end_io_error(struct bio *bio, blk_status_t *error, struct dm_target *ti)
+static int dnvme_exit_failed(struct dnvme *d, struct bio *bio, blk_status_t error)
 {
 	struct dnvme_io *io = dnvme_bio_io(bio);
 	struct dnvme_leg *leg = io->leg;
@@ -206,13 +258,27 @@ static noinline int dnvme_end_io_error(struct bio *bio, blk_status_t *error, str
 	if (!leg)
 		return DM_ENDIO_DONE;
 	io->leg = NULL;
-	if (dnvme_is_leg_error(bio, *error)) {
+	if (dnvme_is_leg_error(bio, error)) {
 		atomic_inc(&leg->errors);
-		if (dnvme_may_hold_error(ti->private, bio, *error))
+		if (dnvme_may_hold_error(d, bio, error))
 			return dnvme_hold_failed(leg, bio);
 	}
 	dnvme_leg_exit(leg);
 	return DM_ENDIO_DONE;
+}
+
+static bool dnvme_may_be_tracked(const struct dnvme *d, const struct bio *bio)
+{
+	return d->thin_shift && op_is_write(bio_op(bio));
+}
+
+static noinline int dnvme_end_io_error(struct bio *bio, blk_status_t *error, struct dm_target *ti)
+{
+	int r = dnvme_exit_failed(ti->private, bio, *error);
+
+	if (r != DM_ENDIO_INCOMPLETE && dnvme_may_be_tracked(ti->private, bio))
+		dnvme_thin_end(bio, false);
+	return r;
 }
 
 static noinline int dnvme_end_io_renew(struct dnvme_leg *leg, s64 sent_ns)
@@ -222,8 +288,33 @@ static noinline int dnvme_end_io_renew(struct dnvme_leg *leg, s64 sent_ns)
 	return DM_ENDIO_DONE;
 }
 
+static __always_inline int dnvme_exit_succeeded(const struct dnvme_io *io)
+{
+	if (unlikely(io->sent_ns > dnvme_read_racy(io->leg->renew_after_ns)))
+		return dnvme_end_io_renew(io->leg, io->sent_ns);
+	dnvme_leg_exit(io->leg);
+	return DM_ENDIO_DONE;
+}
+
+/* A success may not be enough with confirm_reads or thin_block. */
+static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio)
+{
+	struct dnvme_io *io = dnvme_bio_io(bio);
+
+	if (dnvme_must_confirm(io->leg, bio) && !dnvme_is_confirmed(io->leg, bio))
+		return dnvme_hold_unconfirmed_read(io->leg, bio);
+	if (dnvme_may_be_tracked(d, bio) && unlikely(!dnvme_thin_end(bio, true))) {
+		dnvme_restore_bio(io->leg, bio);
+		io->opf |= REQ_FUA;
+		dnvme_thin_repeat(io->leg, bio);
+		return DM_ENDIO_INCOMPLETE;
+	}
+	return dnvme_exit_succeeded(io);
+}
+
 int dnvme_end_io(struct dm_target *ti, struct bio *bio, blk_status_t *error)
 {
+	struct dnvme *d = ti->private;
 	const struct dnvme_io *io;
 
 	if (unlikely(*error))
@@ -231,8 +322,7 @@ int dnvme_end_io(struct dm_target *ti, struct bio *bio, blk_status_t *error)
 	io = dnvme_bio_io(bio);
 	if (unlikely(!io->leg))
 		return DM_ENDIO_DONE;
-	if (unlikely(io->sent_ns > dnvme_read_racy(io->leg->renew_after_ns)))
-		return dnvme_end_io_renew(io->leg, io->sent_ns);
-	dnvme_leg_exit(io->leg);
-	return DM_ENDIO_DONE;
+	if (unlikely(d->slow_end))
+		return dnvme_end_io_slow(d, bio);
+	return dnvme_exit_succeeded(io);
 }

@@ -121,6 +121,9 @@ bool dnvme_lease_check(struct dnvme_leg *leg)
 		dnvme_lease_update_now(leg);
 		return dnvme_break_admission();
 	}
+	/* With confirm_reads every bio gets here, and must not write to the shared leg. */
+	if (lease->confirms && now - READ_ONCE(leg->sample_ns) < lease->period_ns)
+		return true;
 	dnvme_lease_record_sample(leg, now);
 	if (dnvme_lease_covers(leg, now + lease->period_ns) && dnvme_cycles_are_stable())
 		WRITE_ONCE(leg->sample_cycles, cycle);
@@ -157,22 +160,9 @@ void dnvme_lease_renew(struct dnvme_leg *leg, s64 sent_ns)
 
 /* ---- Probe submission and read confirmation ------------------------------ */
 
-/* The comparison is strict: a probe with the same timestamp may predate the read. */
-static bool dnvme_is_confirmed(const struct dnvme_leg *leg, struct bio *bio)
+static bool dnvme_confirm_pending(const struct dnvme *d)
 {
-	lockdep_assert_held(&leg->dnvme->lock);
-	return leg->renewed_ns > dnvme_bio_io(bio)->sent_ns;
-}
-
-static bool dnvme_has_confirmed(const struct dnvme_leg *leg)
-{
-	return leg->unconfirmed.head && dnvme_is_confirmed(leg, leg->unconfirmed.head);
-}
-
-/* Return true if a read is waiting for a probe newer than the last success. */
-static bool dnvme_confirm_pending(const struct dnvme_leg *leg)
-{
-	return leg->unconfirmed.tail && !dnvme_is_confirmed(leg, leg->unconfirmed.tail);
+	return d->lease.wanted || !bio_list_empty(&d->leg->unconfirmed);
 }
 
 static bool dnvme_may_probe(const struct dnvme_leg *leg)
@@ -195,10 +185,12 @@ static bool dnvme_probe_is_due(const struct dnvme_probe *probe, s64 now)
  */
 static void dnvme_send_due_probes(struct dnvme *d, s64 now)
 {
-	bool round = dnvme_confirm_pending(d->leg) && dnvme_probes_idle(d);
+	bool round = dnvme_confirm_pending(d) && dnvme_probes_idle(d);
 	struct dnvme_probe *probe;
 
 	lockdep_assert_held(&d->lock);
+	if (round)
+		WRITE_ONCE(d->lease.wanted, false);
 	for (probe = d->lease.probe; probe < dnvme_probes_end(d); probe++) {
 		if (probe->busy || !dnvme_may_probe(probe->leg) ||
 		    !(round || dnvme_probe_is_due(probe, now)))
@@ -217,25 +209,44 @@ static void dnvme_lease_probe(struct dnvme *d)
 		dnvme_send_due_probes(d, dnvme_lease_now());
 }
 
-void dnvme_confirm_read(struct dnvme_leg *leg, struct bio *bio)
+void dnvme_confirm_request(struct dnvme *d)
 {
-	dnvme_bio_io(bio)->sent_ns = dnvme_lease_now();
-	bio_list_add(&leg->unconfirmed, bio);
-	dnvme_lease_probe(leg->dnvme);
+	WRITE_ONCE(d->lease.wanted, true);
+	dnvme_lease_probe(d);
 }
 
-/* A probe has completed: release the confirmed reads and start the next round. */
-static void dnvme_confirm_advance(struct dnvme_leg *leg)
+/* A request that is lost in a race only delays the read: dnvme_confirm_wait() repeats it. */
+void dnvme_confirm_begin(struct dnvme_leg *leg, struct bio *bio)
 {
-	if (dnvme_has_confirmed(leg))
-		queue_work(dnvme_wq, &leg->dnvme->release_work);
-	if (dnvme_confirm_pending(leg))
+	struct dnvme *d = leg->dnvme;
+	unsigned long flags;
+
+	dnvme_bio_io(bio)->sent_ns = dnvme_lease_now();
+	if (READ_ONCE(d->lease.wanted))
+		return;
+	spin_lock_irqsave(&d->lock, flags);
+	dnvme_confirm_request(d);
+	spin_unlock_irqrestore(&d->lock, flags);
+}
+
+void dnvme_confirm_wait(struct dnvme_leg *leg, struct bio *bio)
+{
+	bio_list_add(&leg->unconfirmed, bio);
+	if (dnvme_probes_idle(leg->dnvme))
 		dnvme_lease_probe(leg->dnvme);
 }
 
-struct bio *dnvme_take_confirmed(struct dnvme_leg *leg)
+/* A probe has completed: move the confirmed reads to @confirmed, and start the next round. */
+static void dnvme_confirm_advance(struct dnvme_leg *leg, struct bio_list *confirmed)
 {
-	return dnvme_has_confirmed(leg) ? bio_list_pop(&leg->unconfirmed) : NULL;
+	struct bio_list reads = leg->unconfirmed;
+	struct bio *bio;
+
+	bio_list_init(&leg->unconfirmed);
+	while ((bio = bio_list_pop(&reads)))
+		bio_list_add(dnvme_is_confirmed(leg, bio) ? confirmed : &leg->unconfirmed, bio);
+	if (dnvme_confirm_pending(leg->dnvme))
+		dnvme_lease_probe(leg->dnvme);
 }
 
 /* ---- Probe I/O and the lease timer --------------------------------------- */
@@ -275,8 +286,8 @@ static void dnvme_probe_failed(struct dnvme_probe *probe)
 }
 
 /*
- * Everything is done under the lock. The target may be destroyed as soon as no
- * probe is busy and the lock is free.
+ * The target is accessed only under the lock. It may be destroyed as soon as no
+ * probe is busy, the lock is free and the confirmed reads have completed.
  */
 static void dnvme_probe_end_io(struct bio *bio)
 {
@@ -284,6 +295,7 @@ static void dnvme_probe_end_io(struct bio *bio)
 	struct dnvme_leg *leg = probe->leg;
 	struct dnvme *d = leg->dnvme;
 	s64 now = dnvme_lease_now();
+	struct bio_list confirmed = BIO_EMPTY_LIST;
 	blk_status_t error = bio->bi_status;
 	unsigned long flags;
 
@@ -298,10 +310,13 @@ static void dnvme_probe_end_io(struct bio *bio)
 		dnvme_probe_failed(probe);
 	dnvme_lease_update(leg, now);
 	probe->busy = false;
-	dnvme_confirm_advance(leg);
+	dnvme_confirm_advance(leg, &confirmed);
 	dnvme_leg_exit(leg);
 	wake_up(&d->drain_wait);
 	spin_unlock_irqrestore(&d->lock, flags);
+
+	while ((bio = bio_list_pop(&confirmed)))
+		bio_endio(bio);
 }
 
 /* Each probe has its own work item, so a blocking device does not delay the others. */

@@ -112,20 +112,24 @@ void dnvme_lease_stop(struct dnvme *d);
  * A machine that was paused together with its clock considers its lease valid,
  * although a new owner may have waited for the lease to expire and written
  * since. Before writing, the new owner has fenced one of the probed devices. A
- * read is therefore admitted only after every probed device has completed a
- * probe that was sent after the read arrived. The clock serves only to order
- * these two events. Raft's ReadIndex works in the same way (Ongaro, "Consensus:
- * Bridging Theory and Practice", 2014, section 6.4).
+ * read therefore completes only after every probed device has completed a probe
+ * that was sent after the read arrived. The clock serves only to order these two
+ * events. Raft's ReadIndex works in the same way (Ongaro, "Consensus: Bridging
+ * Theory and Practice", 2014, section 6.4).
  *
- *	confirmed:	H1 P C S1			1 is a read; writes do not wait
- *	in rounds:	H1 H2 H3 P C S1 P C S2 S3	the first P was sent before H2
- *	unconfirmed:	H1 P E H2 P C S2 P C S1		2 is a write
- *	fenced:		H1 F P C X1
+ * The read is submitted at once, on the caller's CPU, and runs in parallel with
+ * the probes. A round of probes serves all reads that arrived before it.
  *
- * "P E" is a failed probe, which expires the lease. Reads wait on
- * leg->unconfirmed only while their leg admits bios, and count as neither held
- * nor in flight. When the leg closes they are held like any other bio, and a
- * release returns them to leg->unconfirmed.
+ *	probe first:	A1 S1 P C C1		1 is a read; writes do not wait
+ *	data first:	A1 S1 H1 P C C1
+ *	in rounds:	A1 S1 A2 S2 H2 H1 P C C1 P C C2	the first P was sent before A2
+ *	unconfirmed:	A1 S1 H1 P E H2 P C S2 P C C1	2 is a write
+ *	fenced:		A1 S1 H1 F P C X1
+ *
+ * "P E" is a failed probe, which expires the lease. Reads that have their data
+ * wait on leg->unconfirmed only while their leg admits bios, and count as
+ * neither held nor in flight. When the leg closes they are held like any other
+ * bio, and a release returns them to leg->unconfirmed.
  */
 
 static inline bool dnvme_must_confirm(const struct dnvme_leg *leg, const struct bio *bio)
@@ -133,16 +137,28 @@ static inline bool dnvme_must_confirm(const struct dnvme_leg *leg, const struct 
 	return leg->dnvme->lease.confirms && bio_op(bio) == REQ_OP_READ && !dnvme_break_lease();
 }
 
-/*
- * Queue a read for confirmation and start a round of probes, unless one is in
- * progress. The caller holds dnvme->lock.
- */
-void dnvme_confirm_read(struct dnvme_leg *leg, struct bio *bio);
+/* The comparison is strict: a probe with the same timestamp may predate the read. */
+static inline bool dnvme_is_confirmed(const struct dnvme_leg *leg, struct bio *bio)
+{
+	return READ_ONCE(leg->renewed_ns) > dnvme_bio_io(bio)->sent_ns;
+}
 
 /*
- * Dequeue the oldest read if it is confirmed, or return NULL. The caller holds
+ * Timestamp an admitted read and request a round of probes for it. Only the
+ * first read of each round takes dnvme->lock.
+ */
+void dnvme_confirm_begin(struct dnvme_leg *leg, struct bio *bio);
+
+/*
+ * Start a round of probes, now or after the current one. The caller holds
  * dnvme->lock.
  */
-struct bio *dnvme_take_confirmed(struct dnvme_leg *leg);
+void dnvme_confirm_request(struct dnvme *d);
+
+/*
+ * Queue a read that has its data, to be completed by a round of probes. The
+ * caller holds dnvme->lock.
+ */
+void dnvme_confirm_wait(struct dnvme_leg *leg, struct bio *bio);
 
 #endif /* DNVME_LEASE_H */

@@ -2,6 +2,7 @@
 
 #include "gate.h"
 #include "hold.h"
+#include "prealloc.h"
 #include "stats.h"
 
 struct verb {
@@ -116,23 +117,48 @@ static const struct {
 	{ DNVME_MSG_LEG_FAIL, DNVME_LEG_EV_FAIL },
 };
 
-/* leg <i> hold|release|fail */
-static int dnvme_leg_message(struct dnvme *d, unsigned int argc, char **argv, const char **reason)
+/* Parse "<verb> <leg> <word>". Returns NULL with *@reason set if that fails. */
+static struct dnvme_leg *dnvme_parse_leg_number(struct dnvme *d, unsigned int argc, char **argv,
+						const char **reason)
 {
-	unsigned int i;
 	u64 number;
 
 	if (argc != 3) {
 		*reason = "wrong number of arguments";
-		return -EINVAL;
+		return NULL;
 	}
 	if (dnvme_parse_u64(argv[1], &number) || number >= d->geo.nr_legs) {
 		*reason = "invalid leg number";
-		return -EINVAL;
+		return NULL;
 	}
+	return &d->leg[number];
+}
+
+/* preallocate <i> <start>, preallocated <i> <sectors> */
+static int dnvme_prealloc_message(struct dnvme *d, unsigned int argc, char **argv,
+				  const char **reason)
+{
+	struct dnvme_leg *leg = dnvme_parse_leg_number(d, argc, argv, reason);
+	u64 sector;
+
+	if (!leg || dnvme_parse_number(argv[2], &sector, reason))
+		return -EINVAL;
+	if (!strcmp(argv[0], DNVME_MSG_PREALLOCATE))
+		return dnvme_prealloc_start(leg, sector, reason);
+	return dnvme_prealloc_finish(leg, sector, reason);
+}
+
+/* leg <i> hold|release|fail */
+static int dnvme_leg_message(struct dnvme *d, unsigned int argc, char **argv, const char **reason)
+{
+	struct dnvme_leg *leg = dnvme_parse_leg_number(d, argc, argv, reason);
+	unsigned int i;
+
+	if (!leg)
+		return -EINVAL;
 	for (i = 0; i < ARRAY_SIZE(leg_verbs); i++)
 		if (!strcmp(argv[2], leg_verbs[i].name))
-			return dnvme_leg_event(&d->leg[number], leg_verbs[i].event, reason);
+			return dnvme_leg_event(leg, leg_verbs[i].event, reason);
 	*reason = "the leg action must be hold, release or fail";
 	return -EINVAL;
 }
@@ -172,6 +198,9 @@ int dnvme_message(struct dm_target *ti, unsigned int argc, char **argv,
 		r = dnvme_leg_message(d, argc, argv, &reason);
 	else if (!strcmp(argv[0], DNVME_MSG_HOLD_ON_ERROR))
 		r = dnvme_hold_on_error_message(d, argc, &reason);
+	else if (!strcmp(argv[0], DNVME_MSG_PREALLOCATE) ||
+		 !strcmp(argv[0], DNVME_MSG_PREALLOCATED))
+		r = dnvme_prealloc_message(d, argc, argv, &reason);
 	else if (!strcmp(argv[0], DNVME_MSG_STATS))
 		r = dnvme_stats_message(d, argc, result, maxlen, &reason);
 	else

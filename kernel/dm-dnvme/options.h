@@ -8,6 +8,7 @@
 #include <linux/dm-dnvme.h>
 #include <linux/types.h>
 
+#include "map.h"
 #include "state.h"
 
 enum dnvme_option {
@@ -24,6 +25,9 @@ enum dnvme_option {
 	DNVME_OPTION_IDLE_TIME,
 	DNVME_OPTION_BLOCK_SIZE,
 	DNVME_OPTION_UNMAP_ZEROES,
+	DNVME_OPTION_THIN_BLOCK,
+	DNVME_OPTION_PREALLOCATE,
+	DNVME_OPTION_EXTENTS,
 	DNVME_NR_OPTIONS
 };
 
@@ -38,6 +42,8 @@ struct dnvme_options {
 	u32 write_ttl_ms;	/* 0: not set */
 	u32 lease_ms;		/* 0: not set */
 	u32 block_size;		/* in bytes; 0: not set */
+	u32 thin_block;		/* in sectors; 0: not set */
+	struct dnvme_extents extents;
 	unsigned int nr_probes;
 	const char *probe[DNVME_PROBES_MAX];
 };
@@ -45,10 +51,12 @@ struct dnvme_options {
 /*
  * Parse the words after <#opts>. Returns 0, or a negative errno with *@error
  * set. @nr_legs determines the default mode and which options conflict. The
- * names of the probe devices point into @argv.
+ * names of the probe devices point into @argv. Call dnvme_options_free()
+ * afterwards, also after an error.
  */
 int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
 			unsigned int argc, char **argv, char **error);
+void dnvme_options_free(struct dnvme_options *opts);
 
 /* From now on, print hold_on_error_later as hold_on_error. */
 void dnvme_options_hold_on_error(struct dnvme_options *opts);

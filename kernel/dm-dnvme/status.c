@@ -2,6 +2,7 @@
 
 #include "admission.h"
 #include "hold.h"
+#include "prealloc.h"
 
 static const char * const receipts[] = {
 	[DNVME_NO_RECEIPT] = DNVME_RECEIPT_NONE,
@@ -32,6 +33,11 @@ static void dnvme_emit_info(struct dnvme *d, char *result, unsigned int maxlen)
 	}
 	if (d->fails_all)
 		DMEMIT(" " DNVME_MSG_FAIL_ALL);
+	if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE)) {
+		DMEMIT(" " DNVME_STATUS_PREALLOCATION " ");
+		for (i = 0; i < d->geo.nr_legs; i++)
+			DMEMIT("%c", dnvme_prealloc_letter(&d->leg[i]));
+	}
 	spin_unlock_irq(&d->lock);
 }
 
@@ -51,6 +57,7 @@ static void dnvme_emit_ima(const struct dnvme *d, char *result, unsigned int max
  * INFO
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
  *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
+ *         [preallocation <one letter for each leg>]
  *
  * TABLE
  * <epoch> <chunk_sectors> <#legs> [<dev> <offset>]{#legs}

@@ -107,6 +107,36 @@ static int dnvme_parse_opts(struct dnvme_spec *spec, struct dm_arg_set *as, char
 	return dnvme_options_parse(&spec->opts, spec->nr_legs, as->argc, as->argv, error);
 }
 
+static int dnvme_check_extents(const struct dnvme_spec *spec, sector_t len, char **error)
+{
+	const struct dnvme_extents *extents = &spec->opts.extents;
+
+	if (extents->nr && extents->at[extents->nr - 1].start >= len) {
+		*error = "An extent starts beyond the end of the target";
+		return -EINVAL;
+	}
+	return 0;
+}
+
+static int dnvme_check_thin_legs(const struct dnvme_spec *spec, sector_t len, char **error)
+{
+	unsigned int i;
+
+	if (!spec->opts.thin_block)
+		return 0;
+	if (div_u64(len, spec->nr_legs) > (u64)DNVME_THIN_BLOCKS_MAX * spec->opts.thin_block) {
+		*error = "thin_block allows at most 2^30 blocks for each leg";
+		return -EINVAL;
+	}
+	for (i = 0; i < spec->nr_legs; i++) {
+		if (spec->leg[i].offset) {
+			*error = "thin_block needs a leg offset of 0";
+			return -EINVAL;
+		}
+	}
+	return 0;
+}
+
 static int dnvme_check_alignment(const struct dnvme_spec *spec, sector_t len, char **error)
 {
 	sector_t odd = len;
@@ -116,6 +146,8 @@ static int dnvme_check_alignment(const struct dnvme_spec *spec, sector_t len, ch
 		return 0;
 	for (i = 0; i < spec->nr_legs; i++)
 		odd |= spec->leg[i].offset;
+	for (i = 0; i < spec->opts.extents.nr; i++)
+		odd |= spec->opts.extents.at[i].start | spec->opts.extents.at[i].offset;
 	if (odd & ((spec->opts.block_size >> SECTOR_SHIFT) - 1)) {
 		*error = "Target length or a leg offset is not a multiple of block_size";
 		return -EINVAL;
@@ -144,6 +176,10 @@ int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		r = dnvme_parse_legs(spec, &as, error);
 	if (!r)
 		r = dnvme_parse_opts(spec, &as, error);
+	if (!r)
+		r = dnvme_check_extents(spec, len, error);
+	if (!r)
+		r = dnvme_check_thin_legs(spec, len, error);
 	if (!r)
 		r = dnvme_check_alignment(spec, len, error);
 	return r;

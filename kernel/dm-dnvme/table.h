@@ -25,7 +25,8 @@ struct dnvme_spec {
 
 /*
  * Parse the target arguments for a target of @len sectors. Returns 0, or a
- * negative errno with *@error set. The leg names point into @argv.
+ * negative errno with *@error set. The leg names point into @argv. Free
+ * spec->opts afterwards, also after an error.
  */
 int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		      unsigned int argc, char **argv, char **error);

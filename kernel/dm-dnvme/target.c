@@ -14,25 +14,41 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "prealloc.h"
+#include "thin.h"
 #include "unmap.h"
 
 /* ---- Constructor --------------------------------------------------------- */
+
+/* The part of @leg's device that starts at @sector of the leg and is contiguous. */
+static struct dnvme_extent dnvme_leg_extent(const struct dnvme_leg *leg, sector_t sector)
+{
+	const struct dnvme *d = leg->dnvme;
+
+	return dnvme_map_extents(&d->spec.opts.extents, leg->offset, d->geo.leg_len, sector);
+}
 
 /* A leg must be large enough, and the mapping must align with its logical blocks. */
 static int dnvme_check_leg(struct dnvme *d, const struct dnvme_leg *leg)
 {
 	unsigned int block = bdev_logical_block_size(leg->dev->bdev) >> SECTOR_SHIFT;
 	sector_t size = bdev_nr_sectors(leg->dev->bdev);
+	struct dnvme_extent extent;
+	sector_t sector, odd = 0;
 
-	if (leg->offset > size || size - leg->offset < d->geo.leg_len) {
-		d->ti->error = "Leg device is too small";
-		return -EINVAL;
+	for (sector = 0; sector < d->geo.leg_len; sector += extent.len) {
+		extent = dnvme_leg_extent(leg, sector);
+		if (extent.start > size || size - extent.start < extent.len) {
+			d->ti->error = "Leg device is too small";
+			return -EINVAL;
+		}
+		odd |= sector | extent.start;
 	}
 	if (d->spec.opts.block_size && block > d->spec.opts.block_size >> SECTOR_SHIFT) {
 		d->ti->error = "Logical block size of the leg exceeds block_size";
 		return -EINVAL;
 	}
-	if (leg->offset & (block - 1)) {
+	if (odd & (block - 1)) {
 		d->ti->error = "Leg offset is not a multiple of the leg's logical block size";
 		return -EINVAL;
 	}
@@ -67,8 +83,9 @@ static int dnvme_init_legs(struct dnvme *d)
 		bio_list_init(&leg->held_bios);
 		bio_list_init(&leg->unconfirmed);
 		dnvme_unmap_init_leg(leg);
+		dnvme_prealloc_init_leg(leg);
 		leg->cpu = alloc_percpu(struct dnvme_leg_cpu);
-		if (!leg->cpu) {
+		if (!leg->cpu || dnvme_thin_init_leg(leg)) {
 			d->ti->error = "Out of memory";
 			return -ENOMEM;
 		}
@@ -101,7 +118,9 @@ static void dnvme_free(struct dnvme *d)
 		if (leg->dev)
 			dm_put_device(d->ti, leg->dev);
 		free_percpu(leg->cpu);
+		dnvme_thin_exit_leg(leg);
 	}
+	dnvme_options_free(&d->spec.opts);
 	kfree(d);
 }
 
@@ -124,6 +143,8 @@ static int dnvme_init_target(struct dnvme *d)
 	ti->num_discard_bios = clones;
 	ti->num_secure_erase_bios = clones;
 	ti->num_write_zeroes_bios = d->write_flags ? 0 : clones;
+	d->is_linear = d->geo.nr_legs == 1 && !d->spec.opts.extents.nr;
+	d->slow_end = d->thin_shift || d->lease.confirms;
 	d->shift = d->leg[0].offset - ti->begin;
 	if (d->geo.nr_legs < 2)
 		return 0;
@@ -147,7 +168,8 @@ static void dnvme_init_gate(struct dnvme *d)
 			dnvme_leg_close(leg);
 }
 
-static struct dnvme *dnvme_alloc(struct dm_target *ti, const struct dnvme_spec *spec)
+/* On success, the target owns what @spec has allocated. */
+static struct dnvme *dnvme_alloc(struct dm_target *ti, struct dnvme_spec *spec)
 {
 	unsigned int nr_all_legs = max(spec->nr_legs, 1U);
 	struct dnvme *d = kzalloc(struct_size(d, leg, nr_all_legs), GFP_KERNEL);
@@ -160,6 +182,9 @@ static struct dnvme *dnvme_alloc(struct dm_target *ti, const struct dnvme_spec *
 	d->ti = ti;
 	d->nr_all_legs = nr_all_legs;
 	d->spec = *spec;
+	spec->opts.extents = (struct dnvme_extents){ };
+	if (spec->opts.thin_block)
+		d->thin_shift = ilog2(spec->opts.thin_block);
 	if (dnvme_option_given(&spec->opts, DNVME_OPTION_WRITE_THROUGH))
 		d->write_flags = REQ_FUA;
 	d->hold_on_error = dnvme_option_given(&spec->opts, DNVME_OPTION_HOLD_ON_ERROR);
@@ -171,7 +196,7 @@ static struct dnvme *dnvme_alloc(struct dm_target *ti, const struct dnvme_spec *
 	return d;
 }
 
-static int dnvme_create(struct dm_target *ti, const struct dnvme_spec *spec)
+static int dnvme_create(struct dm_target *ti, struct dnvme_spec *spec)
 {
 	struct dnvme *d = dnvme_alloc(ti, spec);
 	int r;
@@ -209,6 +234,7 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 	r = dnvme_table_parse(spec, ti->len, argc, argv, &ti->error);
 	if (!r)
 		r = dnvme_create(ti, spec);
+	dnvme_options_free(&spec->opts);
 	kfree(spec);
 	return r;
 }
@@ -218,7 +244,7 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
  *
  * 1. called presuspend, so no bio is held or will be held;
  * 2. stopped mapping bios and waited for those in flight;
- * 3. called postsuspend, so no probe is in flight or will be sent.
+ * 3. called postsuspend, so no probe or preallocation is in flight or will start.
  *
  * The destructor then:
  *
@@ -253,13 +279,25 @@ static void dnvme_presuspend_undo(struct dm_target *ti)
 
 static void dnvme_postsuspend(struct dm_target *ti)
 {
-	dnvme_lease_stop(ti->private);
+	struct dnvme *d = ti->private;
+	struct dnvme_leg *leg;
+
+	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
+		dnvme_prealloc_stop(leg);
+		dnvme_thin_forget(leg);
+	}
+	dnvme_lease_stop(d);
 }
 
 static void dnvme_resume(struct dm_target *ti)
 {
-	dnvme_hold_resume(ti->private);
-	dnvme_lease_start(ti->private);
+	struct dnvme *d = ti->private;
+
+	dnvme_hold_resume(d);
+	dnvme_lease_start(d);
+	/* User space must restart the preallocation. */
+	if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE))
+		dnvme_event_raise(d);
 }
 
 /*
@@ -275,17 +313,23 @@ static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
 	if (READ_ONCE(d->leg[0].closed) || !dnvme_lease_valid(&d->leg[0]))
 		return -EAGAIN;
 	*bdev = d->leg[0].dev->bdev;
-	return d->leg[0].offset || ti->len != bdev_nr_sectors(*bdev);
+	return !d->is_linear || d->leg[0].offset || ti->len != bdev_nr_sectors(*bdev);
 }
 
 static int dnvme_iterate_devices(struct dm_target *ti, iterate_devices_callout_fn fn, void *data)
 {
 	struct dnvme *d = ti->private;
+	struct dnvme_extent extent;
+	sector_t sector;
 	unsigned int i;
 	int r = 0;
 
-	for (i = 0; i < d->geo.nr_legs && !r; i++)
-		r = fn(ti, d->leg[i].dev, d->leg[i].offset, d->geo.leg_len, data);
+	for (i = 0; i < d->geo.nr_legs && !r; i++) {
+		for (sector = 0; sector < d->geo.leg_len && !r; sector += extent.len) {
+			extent = dnvme_leg_extent(&d->leg[i], sector);
+			r = fn(ti, d->leg[i].dev, extent.start, extent.len, data);
+		}
+	}
 	return r;
 }
 
@@ -344,16 +388,23 @@ static int __init dnvme_init(void)
 	dnvme_wq = alloc_workqueue("dm-dnvme", WQ_MEM_RECLAIM, 0);
 	if (!dnvme_wq)
 		return -ENOMEM;
-	r = dnvme_unmap_init();
-	if (r)
+	/* Separate, because its work may wait for a bio that only dnvme_wq can release. */
+	r = -ENOMEM;
+	dnvme_thin_wq = alloc_workqueue("dm-dnvme-thin", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
+	if (!dnvme_thin_wq)
 		goto destroy_wq;
+	r = dnvme_prealloc_init();
+	if (r)
+		goto destroy_thin_wq;
 	r = dm_register_target(&dnvme_target);
 	if (r)
-		goto exit_unmap;
+		goto exit_prealloc;
 	return 0;
 
-exit_unmap:
-	dnvme_unmap_exit();
+exit_prealloc:
+	dnvme_prealloc_exit();
+destroy_thin_wq:
+	destroy_workqueue(dnvme_thin_wq);
 destroy_wq:
 	destroy_workqueue(dnvme_wq);
 	return r;
@@ -362,7 +413,8 @@ destroy_wq:
 static void __exit dnvme_exit(void)
 {
 	dm_unregister_target(&dnvme_target);
-	dnvme_unmap_exit();
+	dnvme_prealloc_exit();
+	destroy_workqueue(dnvme_thin_wq);
 	destroy_workqueue(dnvme_wq);
 }
 
@@ -374,5 +426,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target for striping and I/O fencing");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.8.0");
+MODULE_VERSION("1.9.0");
 MODULE_LICENSE("GPL");

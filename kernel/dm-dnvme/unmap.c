@@ -6,13 +6,11 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "thin.h"
 #include "unmap.h"
 
 /* Without memory the zeroes are written, so no allocation has to try hard. */
 #define DNVME_UNMAP_GFP (GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN)
-
-/* Not dnvme_wq: a worker here may wait for a bio that only a work item there can release. */
-static struct workqueue_struct *dnvme_unmap_wq;
 
 /* Sectors of a leg's device, from @start up to but excluding @end. */
 struct dnvme_range {
@@ -75,7 +73,7 @@ void dnvme_unmap_queue(struct dnvme_leg *leg, struct bio *bio)
 
 	spin_lock_irqsave(&leg->dnvme->lock, flags);
 	bio_list_add(&leg->zero_writes, bio);
-	queue_work(dnvme_unmap_wq, &leg->unmap_work);
+	queue_work(dnvme_thin_wq, &leg->unmap_work);
 	spin_unlock_irqrestore(&leg->dnvme->lock, flags);
 }
 
@@ -189,15 +187,4 @@ void dnvme_unmap_init_leg(struct dnvme_leg *leg)
 void dnvme_unmap_exit_leg(struct dnvme_leg *leg)
 {
 	cancel_work_sync(&leg->unmap_work);
-}
-
-int dnvme_unmap_init(void)
-{
-	dnvme_unmap_wq = alloc_workqueue("dm-dnvme-unmap", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
-	return dnvme_unmap_wq ? 0 : -ENOMEM;
-}
-
-void dnvme_unmap_exit(void)
-{
-	destroy_workqueue(dnvme_unmap_wq);
 }

@@ -39,8 +39,4 @@ void dnvme_unmap_init_leg(struct dnvme_leg *leg);
 /* Waits for the worker of @leg. No bio may be in flight. May sleep. */
 void dnvme_unmap_exit_leg(struct dnvme_leg *leg);
 
-/* Creates the workqueue. Returns 0 or -ENOMEM. */
-int dnvme_unmap_init(void);
-void dnvme_unmap_exit(void);
-
 #endif /* DNVME_UNMAP_H */

@@ -12,7 +12,7 @@
 
 /* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		8
+#define DNVME_VERSION_MINOR		9
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -40,6 +40,9 @@
 #define DNVME_OPT_IDLE_TIME		"idle_time"
 #define DNVME_OPT_BLOCK_SIZE		"block_size"	/* <bytes> */
 #define DNVME_OPT_UNMAP_ZEROES		"unmap_zeroes"
+#define DNVME_OPT_THIN_BLOCK		"thin_block"	/* <sectors> */
+#define DNVME_OPT_PREALLOCATE		"preallocate"
+#define DNVME_OPT_EXTENTS		"extents"	/* <#n> [<start> <offset>]{#n} */
 
 #define DNVME_MODE_HELD			"held"
 #define DNVME_MODE_LIVE			"live"
@@ -55,6 +58,10 @@
 #define DNVME_PROBES_MAX		64
 #define DNVME_BLOCK_SIZE_MIN		512
 #define DNVME_BLOCK_SIZE_MAX		4096
+#define DNVME_THIN_BLOCK_MIN		128
+#define DNVME_THIN_BLOCK_MAX		(1 << 21)
+#define DNVME_THIN_BLOCKS_MAX		(1 << 30)
+#define DNVME_EXTENTS_MAX		4096
 
 /*
  * Messages. fence and drain reply with one line. Future versions may append
@@ -73,6 +80,8 @@
 #define DNVME_MSG_HOLD_ON_ERROR		"hold_on_error"
 #define DNVME_MSG_LEG			"leg"		/* <i> <verb> */
 #define DNVME_MSG_LEG_FAIL		"fail"
+#define DNVME_MSG_PREALLOCATE		"preallocate"	/* <leg> <start sector> */
+#define DNVME_MSG_PREALLOCATED		"preallocated"	/* <leg> <sectors> */
 
 /*
  * I/O statistics since the table was loaded. The reply is one line:
@@ -91,11 +100,18 @@
  *
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
  *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
+ *         [preallocation <one letter for each leg>]
  */
 #define DNVME_STATE_LIVE		'L'
 #define DNVME_STATE_HELD		'H'
 #define DNVME_STATE_FENCED		'F'
 #define DNVME_STATE_EXPIRED		'E'
 #define DNVME_STATE_DEAD		'D'
+
+#define DNVME_STATUS_PREALLOCATION	"preallocation"
+#define DNVME_PREALLOCATION_IDLE	'-'
+#define DNVME_PREALLOCATION_RUNNING	'R'
+#define DNVME_PREALLOCATION_ENDED	'E'
+#define DNVME_PREALLOCATION_COMPLETE	'C'
 
 #endif /* _UAPI_LINUX_DM_DNVME_H */

@@ -324,7 +324,10 @@ void fixture_complete_probe(struct fixture *fx, blk_status_t status)
 
 static struct gendisk *dnvme_new_disk(struct kunit *test)
 {
-	struct queue_limits limits = { .features = BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA };
+	struct queue_limits limits = {
+		.features = BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA,
+		.max_hw_discard_sectors = LEG_SECTORS,
+	};
 	struct gendisk *disk = blk_alloc_disk(&limits, NUMA_NO_NODE);
 
 	KUNIT_ASSERT_FALSE(test, IS_ERR(disk));

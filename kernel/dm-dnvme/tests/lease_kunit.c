@@ -220,10 +220,17 @@ static void dnvme_test_traffic_does_not_renew_with_a_list(struct kunit *test)
 
 #define CONFIRMING LONG_LEASE " confirm_reads probe 1 DEV"
 
-static void dnvme_submit_read(struct fixture *fx, unsigned int number)
+static void dnvme_begin_read(struct fixture *fx, unsigned int number)
 {
 	fixture_submit_op(fx, number, REQ_OP_READ);
 	dnvme_run_lease_timer(fx);
+}
+
+/* A read that gets its data before any probe completes. */
+static void dnvme_submit_read(struct fixture *fx, unsigned int number)
+{
+	dnvme_begin_read(fx, number);
+	fixture_complete(fx, number, BLK_STS_OK);
 }
 
 /* Complete a probe and wait for the resulting release, which may send new probes. */
@@ -234,14 +241,25 @@ static void dnvme_complete_probe(struct fixture *fx, blk_status_t status)
 	dnvme_run_lease_timer(fx);
 }
 
-static void dnvme_test_trace_confirmed(struct kunit *test)
+static void dnvme_test_trace_probe_first(struct kunit *test)
+{
+	struct fixture *fx = dnvme_create_valid_gate(test, CONFIRMING);
+
+	dnvme_begin_read(fx, 1);
+	dnvme_complete_probe(fx, BLK_STS_OK);
+	fixture_complete(fx, 1, BLK_STS_OK);
+	fixture_expect_trace(fx, "P C A1 S1 P C C1");
+	KUNIT_EXPECT_EQ(test, fixture_probes(fx), 0);
+}
+
+static void dnvme_test_trace_data_first(struct kunit *test)
 {
 	struct fixture *fx = dnvme_create_valid_gate(test, CONFIRMING);
 
 	dnvme_submit_read(fx, 1);
 	fixture_submit(fx, 2);
 	dnvme_complete_probe(fx, BLK_STS_OK);
-	fixture_expect_trace(fx, "P C H1 A2 S2 P C S1");
+	fixture_expect_trace(fx, "P C A1 S1 H1 A2 S2 P C C1");
 	KUNIT_EXPECT_EQ(test, fixture_probes(fx), 0);
 }
 
@@ -249,12 +267,12 @@ static void dnvme_test_trace_in_rounds(struct kunit *test)
 {
 	struct fixture *fx = dnvme_create_valid_gate(test, CONFIRMING);
 
-	dnvme_submit_read(fx, 1);
+	dnvme_begin_read(fx, 1);
 	dnvme_submit_read(fx, 2);
-	dnvme_submit_read(fx, 3);
+	fixture_complete(fx, 1, BLK_STS_OK);
 	dnvme_complete_probe(fx, BLK_STS_OK);
 	dnvme_complete_probe(fx, BLK_STS_OK);
-	fixture_expect_trace(fx, "P C H1 H2 H3 P C S1 P C S2 S3");
+	fixture_expect_trace(fx, "P C A1 S1 A2 S2 H2 H1 P C C1 P C C2");
 }
 
 static void dnvme_test_trace_unconfirmed(struct kunit *test)
@@ -267,7 +285,7 @@ static void dnvme_test_trace_unconfirmed(struct kunit *test)
 	KUNIT_EXPECT_STREQ(test, fixture_status(fx), "1 L - 1 2 1 E 1 2 0");
 	dnvme_complete_probe(fx, BLK_STS_OK);
 	dnvme_complete_probe(fx, BLK_STS_OK);
-	fixture_expect_trace(fx, "P C H1 P E H2 P C S2 P C S1");
+	fixture_expect_trace(fx, "P C A1 S1 H1 P E H2 P C S2 P C C1");
 }
 
 static void dnvme_test_trace_fenced(struct kunit *test)
@@ -279,7 +297,34 @@ static void dnvme_test_trace_fenced(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, strstarts(fx->reply, "2 undrained 1 1 "));
 	dnvme_complete_probe(fx, BLK_STS_OK);
 	fixture_send(fx, "fail_held");
-	fixture_expect_trace(fx, "P C H1 fence 2 P C fail_held X1");
+	fixture_expect_trace(fx, "P C A1 S1 H1 fence 2 P C fail_held X1");
+}
+
+static void dnvme_test_read_gets_its_data_behind_a_fence(struct kunit *test)
+{
+	struct fixture *fx = dnvme_create_valid_gate(test, CONFIRMING " drain_ms 0");
+
+	dnvme_begin_read(fx, 1);
+	fixture_send(fx, "fence 2");
+	fixture_complete(fx, 1, BLK_STS_OK);
+	dnvme_complete_probe(fx, BLK_STS_OK);
+	KUNIT_EXPECT_EQ(test, fixture_send(fx, "open 3"), -EBUSY);
+	fixture_send(fx, "fail_held");
+	fixture_expect_trace(fx, "P C A1 S1 fence 2 H1 P C open 3=EBUSY fail_held X1");
+}
+
+static void dnvme_test_released_read_is_confirmed(struct kunit *test)
+{
+	struct fixture *fx = dnvme_create_valid_gate(test, CONFIRMING);
+
+	fixture_send(fx, "hold");
+	dnvme_begin_read(fx, 1);
+	fixture_send(fx, "release");
+	fixture_flush_release(fx);
+	dnvme_run_lease_timer(fx);
+	fixture_complete(fx, 1, BLK_STS_OK);
+	dnvme_complete_probe(fx, BLK_STS_OK);
+	fixture_expect_trace(fx, "P C hold H1 release S1 H1 P C C1");
 }
 
 static void dnvme_test_every_device_must_confirm(struct kunit *test)
@@ -294,7 +339,7 @@ static void dnvme_test_every_device_must_confirm(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fixture_probes(fx), 1);
 	dnvme_complete_probe(fx, BLK_STS_OK);
 	KUNIT_EXPECT_EQ(test, fixture_probes(fx), 2);
-	fixture_expect_trace(fx, "P C P C H1 P C H2 P C S1");
+	fixture_expect_trace(fx, "P C P C A1 S1 H1 P C A2 S2 H2 P C C1");
 	fixture_message(fx, "leg 0 fail");
 }
 
@@ -304,7 +349,7 @@ static void dnvme_test_read_that_waits_fails_with_its_leg(struct kunit *test)
 
 	dnvme_submit_read(fx, 1);
 	fixture_send(fx, "leg 0 fail");
-	fixture_expect_trace(fx, "P C H1 leg 0 fail X1");
+	fixture_expect_trace(fx, "P C A1 S1 H1 leg 0 fail X1");
 }
 
 static void dnvme_test_suspend_pushes_back_unconfirmed_reads(struct kunit *test)
@@ -314,7 +359,7 @@ static void dnvme_test_suspend_pushes_back_unconfirmed_reads(struct kunit *test)
 	dnvme_submit_read(fx, 1);
 	fixture_suspend(fx, true);
 	dnvme_complete_probe(fx, BLK_STS_IOERR);
-	fixture_expect_trace(fx, "P C H1 suspend(noflush) P E H1'");
+	fixture_expect_trace(fx, "P C A1 S1 H1 suspend(noflush) P E H1'");
 }
 
 /* ---- Idle time ----------------------------------------------------------- */
@@ -415,10 +460,13 @@ static struct kunit_case lease_cases[] = {
 	KUNIT_CASE(dnvme_test_no_probe_passes_a_gate_that_holds),
 	KUNIT_CASE(dnvme_test_every_listed_device_must_succeed),
 	KUNIT_CASE(dnvme_test_traffic_does_not_renew_with_a_list),
-	KUNIT_CASE(dnvme_test_trace_confirmed),
+	KUNIT_CASE(dnvme_test_trace_probe_first),
+	KUNIT_CASE(dnvme_test_trace_data_first),
 	KUNIT_CASE(dnvme_test_trace_in_rounds),
 	KUNIT_CASE(dnvme_test_trace_unconfirmed),
 	KUNIT_CASE(dnvme_test_trace_fenced),
+	KUNIT_CASE(dnvme_test_read_gets_its_data_behind_a_fence),
+	KUNIT_CASE(dnvme_test_released_read_is_confirmed),
 	KUNIT_CASE(dnvme_test_every_device_must_confirm),
 	KUNIT_CASE(dnvme_test_read_that_waits_fails_with_its_leg),
 	KUNIT_CASE(dnvme_test_suspend_pushes_back_unconfirmed_reads),

@@ -49,15 +49,16 @@ dmsetup remove g
 
 check "a gate that confirms reads" gate g /dev/nullb0 "${LEASE[@]}" confirm_reads "${MEMBERS[@]}"
 same "reads while all members answer" o "$(read_letter /dev/mapper/g 5)"
-same "but not what must not wait" EAGAIN "$(nowait g read)"
+same "also with RWF_NOWAIT" ok "$(nowait g read)"
 since=$(reads)
 check "a member answers no more" msg member hold
 check "a read waits for it" read_waits
-check "a write does not" write_block /dev/mapper/g 5 n
-same "the read was not sent" "$since" "$(reads)"
+check "although it was sent" wait_for is reads g $((since + 1))
+check "a write does not wait" write_block /dev/mapper/g 6 n
+same "the read has not ended" "" "$(cat "$TMP/read")"
 check "the member answers again" msg member release
 wait "$READER"
-same "and the read has what was written" n "$(cat "$TMP/read")"
+same "and the read ends" o "$(cat "$TMP/read")"
 
 check "a member answers no more" msg member hold
 check "another read waits for it" read_waits
@@ -65,9 +66,10 @@ check "its probe fails" msg member leg 0 fail
 check "the member's gate lets it go" msg member release
 check "the read is held" wait_for is held g 1
 same "since the lease is over" E "$(leg_letter g)"
+check "another owner writes meanwhile" write_block /dev/nullb0 5 n
 check "a table without that member" probe_instead probe 1 /dev/nullb0
 wait "$READER"
-same "and the read ends" n "$(cat "$TMP/read")"
+same "and the read is repeated" n "$(cat "$TMP/read")"
 
 check "the member is back" msg member leg 0 release
 check "and is probed" probe_instead "${MEMBERS[@]}"

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The option thin_block: rewrites of a thin device are sent without FUA.
+ *
+ * FUA makes dm-thin commit the mapping of a block, but it also hands the write
+ * to the pool's only worker. A write needs no FUA if its blocks are mapped,
+ * unshared and committed, and if the pool's data device writes through. Each
+ * leg has a bitmap of the blocks that are known to be in that state:
+ *
+ * - A successful FUA write sets its bits, unless it overlapped an unmap (a
+ *   discard, or a write for unmap.h) at any time while it was in flight.
+ * - An unmap clears its bits before dm-thin can see it.
+ * - A suspend clears all bits. A snapshot makes blocks shared, so it may be
+ *   taken only while this target is suspended.
+ *
+ * A rewrite can race with an unmap, and then create a mapping that nothing
+ * commits. Its bits are therefore tested again at completion. If they are
+ * clear, it is repeated with FUA before it is acknowledged (invariant 2).
+ *
+ * The two tests are all that a rewrite costs, and they take no lock. Other
+ * writes and unmaps are on a list of their leg from dnvme_thin_begin() to
+ * dnvme_thin_end(), including any time that they are held.
+ */
+#ifndef DNVME_THIN_H
+#define DNVME_THIN_H
+
+#include "dnvme.h"
+
+/* For work items that wait for the I/O of a thin leg. */
+extern struct workqueue_struct *dnvme_thin_wq;
+
+/*
+ * Start to track @bio, which is remapped to @leg but not yet admitted. @unmaps
+ * says that it may unmap blocks. Clears REQ_FUA if @bio is a rewrite.
+ *
+ * Returns false if @bio overlaps a locked range. dnvme_thin_unlock() then
+ * returns it, and the caller of that function must start again.
+ */
+bool dnvme_thin_begin(struct dnvme_leg *leg, struct bio *bio, bool unmaps);
+
+/*
+ * Stop tracking @bio, which has completed or is pushed back. Returns false if
+ * it has succeeded but must be repeated with FUA. Any context.
+ */
+bool dnvme_thin_end(struct bio *bio, bool succeeded);
+
+/* Submit the restored @bio again, with FUA. It stays in flight. Any context. */
+void dnvme_thin_repeat(struct dnvme_leg *leg, struct bio *bio);
+
+static inline bool dnvme_thin_is_committed(const struct dnvme_leg *leg, unsigned int block)
+{
+	return test_bit(block, leg->thin.committed);
+}
+
+/*
+ * Keep writes away from those of the blocks @first to @end - 1 that are not
+ * committed. Fails if such a write is in flight. A leg has at most one locked
+ * range, and must not have unmaps. Process context.
+ */
+bool dnvme_thin_trylock(struct dnvme_leg *leg, unsigned int first, unsigned int end);
+
+/* End the lock, and move the writes that have waited for it to @waiting. */
+void dnvme_thin_unlock(struct dnvme_leg *leg, struct bio_list *waiting);
+
+/* Record that @nr blocks are committed. The leg must not have unmaps. Process context. */
+void dnvme_thin_set_committed(struct dnvme_leg *leg, unsigned int first, unsigned int nr);
+
+/* Clear all bits. No bio may be in flight. */
+void dnvme_thin_forget(struct dnvme_leg *leg);
+
+/* Allocate the bitmap if the table has thin_block. Returns 0 or -ENOMEM. */
+int dnvme_thin_init_leg(struct dnvme_leg *leg);
+
+/* Safe to call if dnvme_thin_init_leg() failed or was never called. May sleep. */
+void dnvme_thin_exit_leg(struct dnvme_leg *leg);
+
+#endif /* DNVME_THIN_H */
