@@ -32,8 +32,8 @@ _dnvmectl_options() {
 	disk\ set) echo "--label --remove-label --dry-run" ;;
 	node\ list | disk\ list | volume\ list) echo "--label" ;;
 	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
-		--standby-nodes --lease-ms --thin --label --include --exclude --anti-affinity \
-		--preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
+		--standby-nodes --lease-ms --thin --preallocate --label --include --exclude \
+		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
 		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --dry-run" ;;
 	host\ create) echo "--nqn --dry-run" ;;

@@ -342,6 +342,16 @@ std::uint64_t thin_bytes(const v1::VolumeView& view) {
     return bytes;
 }
 
+void add_preallocation(Table& table, const v1::VolumeView& view) {
+    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    if (legs.empty() || !legs[0].preallocate()) {
+        return;
+    }
+    const std::uint64_t left = view.preallocation_left_bytes();
+    const std::string progress = left == 0 ? "complete" : format_size(left) + " left";
+    table.row({"preallocation", view.has_preallocation_left_bytes() ? progress : "unknown"});
+}
+
 /// The recorded lease applies only while the volume has a standby.
 void add_lease(Table& table, const v1::Volume& volume) {
     if (!volume.standbys().empty() && !volume.legs().empty() && volume.legs(0).has_lease_ms()) {
@@ -550,6 +560,7 @@ class TableFormatter final : public Formatter {
         if (const std::uint64_t taken = thin_bytes(view); taken != 0) {
             table.row({"thin", format_size(taken) + " allocated"});
         }
+        add_preallocation(table, view);
         table.row({"chunk", format_size(volume.chunk_bytes())})
             .row({"redundancy", redundancy_word(view)})
             .row({"health", health_cell(view)})

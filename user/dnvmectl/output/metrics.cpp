@@ -137,6 +137,13 @@ void add_volumes(const v1::VolumeList& volumes, Exposition& out) {
     each([&](const auto& view, const Labels& labels) {
         out.add(labels, view.volume().size_bytes());
     });
+    out.begin("volume_preallocation_left_bytes",
+              "Part of a preallocated volume whose blocks are not mapped yet.");
+    each([&](const v1::VolumeView& view, const Labels& labels) {
+        if (view.has_preallocation_left_bytes()) {
+            out.add(labels, view.preallocation_left_bytes());
+        }
+    });
     out.begin("volume_members", "Number of members of the volume, by sync state.");
     each([&](const v1::VolumeView& view, Labels labels) {
         for (const auto& [sync, count] : count_members(view.volume())) {

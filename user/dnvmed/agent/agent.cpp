@@ -13,6 +13,7 @@
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
 #include "model/names.h"
+#include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
 namespace dnvme::daemon {
@@ -384,7 +385,8 @@ void Agent::note_busy_ports(model::Cluster& cluster, const plan::KernelState& ke
 
 bool Agent::has_drifted(const Observation& seen) const {
     const auto name = [](const auto& entry) -> const std::string& { return entry.first; };
-    return seen.kernel.ports != seen_.kernel.ports ||
+    return plan::needs_preallocation_steps(seen.kernel) ||
+           seen.kernel.ports != seen_.kernel.ports ||
            seen.kernel.subsystems != seen_.kernel.subsystems ||
            !std::ranges::equal(seen.kernel.dm, seen_.kernel.dm, {}, name, name);
 }

@@ -158,7 +158,8 @@ class Agent {
     /// Whether most hosts of a volume have lost its open portal (plan/state/portals.h), or a local
     /// address was added or removed.
     [[nodiscard]] bool sees_hosts_move();
-    /// Whether other software has changed devices or exports since the last run.
+    /// Whether other software has changed devices or exports since the last run, or a preallocation
+    /// has missed a step.
     [[nodiscard]] bool has_drifted(const Observation& seen) const;
     /// Updates Cluster::busy_port_offsets for this node from @p kernel.
     void note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const;

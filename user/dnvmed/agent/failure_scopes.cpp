@@ -25,8 +25,9 @@ concept OneOf = (std::same_as<Action, Kinds> || ...);
 template <class A>
 concept OnDevice = OneOf<A, plan::CreateDm, plan::ReloadDm>;
 template <class A>
-concept OnDmUuid = OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence,
-                         plan::FailAll, plan::FailMember, plan::ReleaseMember, plan::HoldErrors>;
+concept OnDmUuid =
+    OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence, plan::FailAll,
+          plan::FailMember, plan::ReleaseMember, plan::HoldErrors, plan::Preallocate>;
 template <class A>
 concept OnSubsystem = OneOf<A, plan::CreateSubsystem, plan::RemoveSubsystem, plan::CreateNamespace,
                             plan::AnnounceSize, plan::RemoveNamespace, plan::AllowHost,

@@ -7,6 +7,7 @@
 
 #include "model/names.h"
 #include "model/topology.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "runtime/node_name.h"
@@ -21,10 +22,8 @@ constexpr const char* kStoreAdvice =
 
 bool has_slice_on(const plan::KernelState& kernel, const std::string& disk_uuid) {
     const std::string reference = plan::disk_reference(disk_uuid);
-    return std::ranges::any_of(kernel.dm, [&](const auto& entry) {
-        const auto& table = entry.second.table;
-        return !table.empty() && table[0].params.starts_with(reference);
-    });
+    return std::ranges::any_of(
+        kernel.dm, [&](const auto& entry) { return plan::leg_device(entry.second) == reference; });
 }
 
 /// A head exists only on the machine that its record names, which needs no node record.

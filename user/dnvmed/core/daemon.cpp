@@ -23,6 +23,7 @@
 #include "runtime/node_name.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
+#include "sys/nvme_host/initiator.h"
 #include "sys/os/thread_pool.h"
 
 namespace dnvme::daemon {
@@ -118,6 +119,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       dm_(thread, [this] { dm_changed(); }),
       hangup_watch_(thread),
       liveness_probe_(impatient_, thread, std::chrono::milliseconds(config.liveness_probe_ms)),
+      silent_nodes_(silent_nodes_backend()),
+      next_silent_nodes_(thread),
       scrubber_(impatient_, config.node, scrub_thread(simulated)),
       next_scrub_(thread),
       registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
@@ -335,6 +338,25 @@ void Daemon::connections_ended() {
     }
 }
 
+SilentNodes::Backend Daemon::silent_nodes_backend() {
+    return {
+        .activities = sys::peer_activities,
+        .is_offline = [this](const std::string& node) { return liveness_probe_.is_offline(node); },
+        .probe =
+            [this](const std::string& node) {
+                return config_.liveness_probe_ms == 0 ? Status() : liveness_probe_.call(node);
+            },
+        .abort = [](const plan::Connection& one) { return sys::fail_connection("/sys", one); }};
+}
+
+void Daemon::poll_silent_nodes() {
+    const auto next = silent_nodes_.poll(agent_.records().cluster, agent_.kernel());
+    auto set = next ? next_silent_nodes_.set(*next, [this] { poll_silent_nodes(); }) : Status();
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
 Result<v1::Info> Daemon::info() {
     const auto loaded = records();
     if (!loaded) {
@@ -457,6 +479,9 @@ void Daemon::after_run(const Outcome& outcome) {
     activations_.refresh();
     poll_for_io();
     poll_portals();
+    if (!simulated_ && !next_silent_nodes_.is_set()) {
+        poll_silent_nodes();
+    }
     update_scrubs();
     hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
                   is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());

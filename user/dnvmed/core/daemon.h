@@ -17,6 +17,7 @@
 #include "monitors/dm_watch.h"
 #include "monitors/heartbeat_monitor.h"
 #include "monitors/liveness_probe.h"
+#include "monitors/silent_nodes.h"
 #include "monitors/stall_watch.h"
 #include "operations/runner.h"
 #include "operations/waiting.h"
@@ -85,6 +86,8 @@ class Daemon {
     void dm_changed();
     Status watch_hangups();
     void connections_ended();
+    SilentNodes::Backend silent_nodes_backend();
+    void poll_silent_nodes();
 
     void after_run(const Outcome& outcome);
     void keep_name();
@@ -141,6 +144,8 @@ class Daemon {
     std::optional<sys::Hangups> hangups_;
     FdWatch hangup_watch_;
     LivenessProbe liveness_probe_;
+    SilentNodes silent_nodes_;
+    Alarm next_silent_nodes_;
     Scrubber scrubber_;
     Alarm next_scrub_;
     bool in_place_ = false;

@@ -13,6 +13,7 @@
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/topology.h"
+#include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
 namespace dnvme::daemon {
@@ -46,6 +47,9 @@ v1::VolumeStatus make_volume(const Observation& seen, const v1::Volume& volume) 
     const auto unreached = unreached_of(seen, volume);
     status.mutable_unreached()->Assign(unreached.begin(), unreached.end());
     status.set_size_bytes(served_bytes(seen, volume));
+    if (const auto left = plan::preallocation_left(seen.kernel, volume)) {
+        status.set_preallocation_left_bytes(*left);
+    }
     if (const auto opened = seen.resumptions.find(volume.uuid());
         opened != seen.resumptions.end()) {
         *status.mutable_resumption() = opened->second;

@@ -29,10 +29,17 @@ Status LivenessProbe::call(const std::string& node) {
     if (!revision) {
         return pass(revision.error());
     }
-    spdlog::info("the connections of node {} have closed: sending a liveness probe", node);
+    spdlog::info("the connections of node {} have closed or are silent: sending a liveness probe",
+                 node);
     return alarm.set(timeout_, [this, node, write, revision = *revision] {
         conclude(node, {.key = write.key, .mod_revision = revision}, write.lease);
     });
+}
+
+Result<bool> LivenessProbe::is_offline(const std::string& node) {
+    const std::string key = store::status_key(node);
+    return store_.list(key).map(
+        [&](const store::Snapshot& found) { return store::find_entry(found, key) == nullptr; });
 }
 
 /// If the store is unreachable, the probe has no result and the lease is left to expire normally.

@@ -23,6 +23,8 @@ class LivenessProbe {
     /// Starts a probe, unless @p node is offline or is already being probed. Errors: those of the
     /// store.
     Status call(const std::string& node);
+    /// Reads from the store whether the lease of @p node has ended. Errors: those of the store.
+    Result<bool> is_offline(const std::string& node);
 
   private:
     void conclude(const std::string& node, const store::Compare& request, store::LeaseId lease);

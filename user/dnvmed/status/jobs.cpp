@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/size.h"
 #include "ha/evacuation.h"
 #include "model/growth.h"
 #include "model/owner_change.h"
@@ -78,6 +79,7 @@ class JobFinder {
     void add_resyncs(const v1::Volume& volume, const VolumeState& state);
     void add_rebuilds(const v1::Volume& volume, const VolumeState& state);
     void add_resize(const v1::Volume& volume, const VolumeState& state);
+    void add_preallocation(const v1::Volume& volume, const VolumeState& state);
     void add_scrub(const v1::Volume& volume);
 
     const Observation& seen_;
@@ -157,7 +159,18 @@ void JobFinder::add(const v1::Volume& volume) {
     add_resyncs(volume, state);
     add_rebuilds(volume, state);
     add_resize(volume, state);
+    add_preallocation(volume, state);
     add_scrub(volume);
+}
+
+void JobFinder::add_preallocation(const v1::Volume& volume, const VolumeState& state) {
+    const std::uint64_t left = state.preallocation_left_bytes.value_or(0);
+    if (left == 0) {
+        return;
+    }
+    v1::Job& job = add(v1::Job::PREALLOCATE, "volume", volume.name(), format_size(left) + " left");
+    job.set_node(topology_.node_of(volume));
+    set_share_done(job, volume.size_bytes(), left);
 }
 
 void JobFinder::add_scrub(const v1::Volume& volume) {

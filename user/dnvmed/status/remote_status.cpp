@@ -24,6 +24,7 @@
 #include "model/parity.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "plan/policy/preallocation.h"
 
 namespace dnvme::daemon {
 
@@ -171,7 +172,8 @@ VolumeState state_here(const Observation& seen, const v1::Volume& volume) {
                       .problem = std::move(problem),
                       .since_unix_s = 0,
                       .rebuilds = rebuilds_of(seen, volume),
-                      .size_bytes = served_bytes(seen, volume)};
+                      .size_bytes = served_bytes(seen, volume),
+                      .preallocation_left_bytes = plan::preallocation_left(seen.kernel, volume)};
     if (const auto opened = seen.resumptions.find(volume.uuid());
         opened != seen.resumptions.end()) {
         state.resumption = opened->second;
@@ -210,7 +212,10 @@ VolumeState state_on(const Observation& seen, const std::string& node, const v1:
             .since_unix_s = reported->since_unix_s(),
             .rebuilds = {reported->rebuilds().begin(), reported->rebuilds().end()},
             .size_bytes = reported->size_bytes(),
-            .resumption = reported->resumption()};
+            .resumption = reported->resumption(),
+            .preallocation_left_bytes = reported->has_preallocation_left_bytes()
+                                            ? std::optional(reported->preallocation_left_bytes())
+                                            : std::nullopt};
 }
 
 /// The record may be newer than the owner's status. A volume is never reported as OK while a member

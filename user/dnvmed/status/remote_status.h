@@ -20,6 +20,7 @@ struct VolumeState {
     std::vector<v1::MemberProgress> rebuilds{};
     std::uint64_t size_bytes = 0;  ///< size exported to hosts; 0 if none or unknown
     v1::Resumption resumption{};
+    std::optional<std::uint64_t> preallocation_left_bytes{};  ///< see v1::VolumeStatus
 };
 VolumeState volume_state(const Observation& seen, const v1::Volume& volume);
 

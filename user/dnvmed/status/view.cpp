@@ -210,6 +210,14 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
         *view.add_legs() = view_volume(seen, *leg);
     }
+    if (state.preallocation_left_bytes) {
+        view.set_preallocation_left_bytes(*state.preallocation_left_bytes);
+    } else if (std::ranges::all_of(view.legs(), &v1::VolumeView::has_preallocation_left_bytes)) {
+        for (const v1::VolumeView& leg : view.legs()) {
+            view.set_preallocation_left_bytes(view.preallocation_left_bytes() +
+                                              leg.preallocation_left_bytes());
+        }
+    }
     return view;
 }
 

@@ -21,6 +21,9 @@ inline constexpr milliseconds kLeaderPeriod{1000};
 inline constexpr seconds kKeepAliveInterval{5};
 /// How late a heartbeat may be before the data path of a node counts as dead.
 inline constexpr milliseconds kHeartbeatGrace{500};
+/// How long a node may leave all TCP segments unacknowledged before it gets a liveness probe. If
+/// it is then offline, the connections to its members are closed.
+inline constexpr milliseconds kSilentNode{2000};
 /// How long a successful reachability probe is valid. I/O takes longer to fail after a disconnect.
 inline constexpr seconds kReachableFor{2};
 /// How long a failed reachability probe is valid.

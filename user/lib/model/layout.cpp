@@ -19,8 +19,13 @@ constexpr std::uint64_t kPoolMetadataPerBlock = 64;
 /// Of a thin leg.
 constexpr std::uint64_t kShares = 16;
 constexpr std::uint64_t kMinShare = 64 * kMiB;
-/// The smallest region of a write-intent bitmap that is worth its writes.
+/// A write to a clean region of the write-intent bitmap costs a bitmap write first. With this many
+/// regions, scattered writes keep nearly all of them dirty.
+/// Documentation/admin-guide/performance.md explains the trade-off.
+constexpr std::uint64_t kRegions = 512;
 constexpr std::uint64_t kMinRegion = 4 * kMiB;
+/// Limits the resync that a single write can cause.
+constexpr std::uint64_t kMaxRegion = kGiB;
 
 std::uint64_t divide_up(std::uint64_t value, std::uint64_t divisor) {
     return value / divisor + (value % divisor != 0 ? 1 : 0);
@@ -99,7 +104,8 @@ std::uint64_t raid_region(const v1::Leg& leg, v1::Redundancy redundancy) {
     // A thin leg will have all of its size one day.
     const std::uint64_t bytes =
         std::max(data, same ? leg.size_bytes() : leg.earlier(0).size_bytes());
-    return std::max(kMinRegion, std::bit_ceil(divide_up(bytes, kMaxRegions)));
+    return std::max(std::clamp(std::bit_ceil(divide_up(bytes, kRegions)), kMinRegion, kMaxRegion),
+                    std::bit_ceil(divide_up(bytes, kMaxRegions)));
 }
 
 Result<VolumeLayout> layout_volume(std::uint64_t size_bytes, std::uint32_t legs,

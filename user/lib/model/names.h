@@ -13,11 +13,11 @@
 namespace dnvme::model {
 
 /// The role of a dnvme device-mapper device. It is part of the device's name and uuid.
-enum class DmKind { ld, gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, frontend };
+enum class DmKind { gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, frontend };
 
 std::string_view to_string(DmKind kind);
 
-/// Returns "DNVME-<kind>-<uuid>". ld, gate, rmeta and rdata use the uuid of the logical disk. zero,
+/// Returns "DNVME-<kind>-<uuid>". gate, rmeta and rdata use the uuid of the logical disk. zero,
 /// raid, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the uuid of the
 /// controller, which is the volume's uuid for controller 0.
 std::string dm_uuid(DmKind kind, std::string_view uuid);

@@ -13,6 +13,7 @@
 
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/policy/preallocation.h"
 #include "plan/state/references.h"
 #include "sim/sim_rules.h"
 #include "sys/dm/dm_refs.h"
@@ -40,6 +41,9 @@ plan::KernelState Simulator::state() const {
         device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
         if (device.table[0].type != "dnvme")
             continue;
+        // Preallocation takes no time here.
+        device.preallocation.assign(plan::preallocated_thins(device).size(),
+                                    DNVME_PREALLOCATION_COMPLETE);
         const auto fenced = gates_fenced_.find(uuid);
         device.leg = fenced == gates_fenced_.end() ? DNVME_STATE_LIVE : fenced->second;
     }

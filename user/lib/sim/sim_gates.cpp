@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
-#include "plan/state/references.h"
+#include "plan/layers/gate_table.h"
 #include "sys/os/kernel_error.h"
 #include "sys/os/word_reader.h"
 
@@ -33,7 +33,7 @@ Result<DnvmeStatus> SimGates::status(const std::string& uuid) {
     }
     DnvmeStatus status;
     status.epoch = *epoch;
-    const bool standby = plan::dm_devices_below(kernel_.dm.at(uuid)).empty();
+    const bool standby = !plan::has_legs(kernel_.dm.at(uuid));
     status.state = standby ? DNVME_STATE_HELD : DNVME_STATE_LIVE;
     if (fenced_.contains(uuid)) {
         status.state = DNVME_STATE_FENCED;

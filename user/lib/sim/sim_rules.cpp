@@ -54,6 +54,7 @@ class Rules {
     Status operator()(const plan::ReleaseMember& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::HoldErrors& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateThin& a) const;
+    Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::CreateNvmetHost& a) const;
     Status operator()(const plan::RemoveNvmetHost& a) const;
     Status operator()(const plan::CreateSubsystem& a) const;

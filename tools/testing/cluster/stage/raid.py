@@ -15,8 +15,8 @@ BITMAP_OFFSET = 4096
 BITMAP_HEADER = 256
 BITMAP_BYTES = 4096 - BITMAP_HEADER
 REGION = 4 * MIB
-# For a shell on a node with members: the device of one.
-MEMBER = "/dev/mapper/$(dmsetup ls | grep -m 1 -o '^dnvme-ld-[^[:space:]]*')"
+# For a shell on a node with members: the gate of one.
+MEMBER = "/dev/mapper/$(dmsetup ls | grep -m 1 -o '^dnvme-gate-[^[:space:]]*')"
 
 
 @dataclass
@@ -42,9 +42,10 @@ def members_of(node: StorageNode, volume: str) -> list[Member]:
     run = node.machine.run
     found = []
     for record in node.record(volume)["legs"][0]["members"]:
-        words = run(f"dmsetup table dnvme-ld-{record['uuid']}").stdout.split()
-        serial = run(["cat", f"/sys/dev/block/{words[3]}/serial"]).stdout.strip()
-        found.append(Member(serial, int(words[4]), int(words[1])))
+        # <start> <length> dnvme <epoch> <chunk> 1 <disk> <offset> ...
+        words = run(f"dmsetup table dnvme-gate-{record['uuid']}").stdout.split()
+        serial = run(["cat", f"/sys/dev/block/{words[6]}/serial"]).stdout.strip()
+        found.append(Member(serial, int(words[7]), int(words[1])))
     return found
 
 

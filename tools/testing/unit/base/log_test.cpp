@@ -17,22 +17,23 @@ using testing::MatchesRegex;
 std::string format(LogStyle style, spdlog::level::level_enum level) {
     spdlog::memory_buf_t line;
     make_log_formatter(style)->format(
-        spdlog::details::log_msg("", level, "create dm device dnvme-ld-1"), line);
+        spdlog::details::log_msg("", level, "create dm device dnvme-gate-1"), line);
     return {line.data(), line.size()};
 }
 
 TEST(Log, SystemdLinesStartWithTheirPriority) {
     EXPECT_EQ(format(LogStyle::systemd, spdlog::level::critical),
-              "<2>create dm device dnvme-ld-1\n");
-    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::err), "<3>create dm device dnvme-ld-1\n");
-    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::warn), "<4>create dm device dnvme-ld-1\n");
-    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::info), "<6>create dm device dnvme-ld-1\n");
-    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::debug), "<7>create dm device dnvme-ld-1\n");
+              "<2>create dm device dnvme-gate-1\n");
+    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::err), "<3>create dm device dnvme-gate-1\n");
+    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::warn), "<4>create dm device dnvme-gate-1\n");
+    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::info), "<6>create dm device dnvme-gate-1\n");
+    EXPECT_EQ(format(LogStyle::systemd, spdlog::level::debug),
+              "<7>create dm device dnvme-gate-1\n");
 }
 
 TEST(Log, PlainLinesSayTimeAndLevel) {
     EXPECT_THAT(format(LogStyle::plain, spdlog::level::warn),
-                MatchesRegex("[0-9-]+ [0-9:.]+ warning: create dm device dnvme-ld-1\n"));
+                MatchesRegex("[0-9-]+ [0-9:.]+ warning: create dm device dnvme-gate-1\n"));
 }
 
 TEST(Log, StyleFollowsTheJournal) {

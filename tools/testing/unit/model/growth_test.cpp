@@ -169,7 +169,8 @@ TEST(Growth, HasLimitsThatAreSaid) {
 /// An array is never loaded with other regions than it was made with.
 TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
     const Shape shape{v1::REDUNDANCY_RAID1, 2};
-    v1::Volume volume = volume_of(1024 * kGiB, 1, shape);
+    v1::Volume volume = volume_of(kGiB, 1, shape);
+    volume.mutable_legs(0)->set_pool_block_bytes(kMiB);  // so that the pool is not the limit
     EXPECT_EQ(raid_region(volume.legs(0), shape.redundancy), 4 * kMiB);
     resize(volume, layout_grown(volume, 8000 * kGiB).value());
     EXPECT_EQ(raid_region(volume.legs(0), shape.redundancy), 4 * kMiB);
@@ -181,8 +182,9 @@ TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
 
 TEST(Growth, SpareBlocksHaveToFitIntoTheBitmapToo) {
     const Shape shape{v1::REDUNDANCY_RAID1, 2};
-    EXPECT_TRUE(layout_with_spare(volume_of(32760 * kGiB, 1, shape)));
-    EXPECT_FALSE(layout_with_spare(volume_of(32767 * kGiB, 1, shape)));
+    constexpr std::uint64_t kCovered = kMaxRegions * kGiB;
+    EXPECT_TRUE(layout_with_spare(volume_of(kCovered - 1024 * kGiB, 1, shape)));
+    EXPECT_FALSE(layout_with_spare(volume_of(kCovered - kGiB, 1, shape)));
 }
 
 TEST(Growth, AThinVolumeGetsNoSizeThatItCouldNotFill) {

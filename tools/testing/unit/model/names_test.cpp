@@ -14,12 +14,12 @@ using testing::HasSubstr;
 
 const std::string kUuid = "0b5bf8a4-6a2c-4a45-9d1e-8d3ae02a4c11";
 
-constexpr DmKind kAllKinds[] = {DmKind::ld,   DmKind::gate,    DmKind::rmeta, DmKind::rdata,
-                                DmKind::raid, DmKind::tmeta,   DmKind::tdata, DmKind::pool,
-                                DmKind::thin, DmKind::frontend};
+constexpr DmKind kAllKinds[] = {DmKind::gate, DmKind::rmeta, DmKind::rdata,
+                                DmKind::raid, DmKind::tmeta, DmKind::tdata,
+                                DmKind::pool, DmKind::thin,  DmKind::frontend};
 
 TEST(DmNames, SayWhatTheDeviceIsFor) {
-    EXPECT_EQ(dm_uuid(DmKind::ld, kUuid), "DNVME-ld-" + kUuid);
+    EXPECT_EQ(dm_uuid(DmKind::gate, kUuid), "DNVME-gate-" + kUuid);
     EXPECT_EQ(dm_name(DmKind::frontend, kUuid), "dnvme-frontend-" + kUuid);
 }
 
@@ -39,9 +39,10 @@ TEST(DmNames, LeadBackToKindAndUuid) {
 
 TEST(DmNames, OfOthersAreNotTaken) {
     for (const std::string& uuid :
-         {std::string(), std::string("DNVME-"), std::string("DNVME-ld"), std::string("DNVME-ld-"),
-          "LVM-" + kUuid, "DNVME-disk-" + kUuid, "dnvme-ld-" + kUuid, "DNVME-ld-" + kUuid + "x",
-          "xDNVME-ld-" + kUuid, "DNVME--" + kUuid, "DNVME-ld-real-" + kUuid})
+         {std::string(), std::string("DNVME-"), std::string("DNVME-gate"),
+          std::string("DNVME-gate-"), "LVM-" + kUuid, "DNVME-disk-" + kUuid, "dnvme-gate-" + kUuid,
+          "DNVME-gate-" + kUuid + "x", "xDNVME-gate-" + kUuid, "DNVME--" + kUuid,
+          "DNVME-gate-real-" + kUuid})
         EXPECT_FALSE(parse_dm_uuid(uuid)) << uuid;
 }
 

@@ -48,11 +48,10 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
                        ? Fate::waits
                        : send_below(machine, device);
         case DmKind::gate:
-            return machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos
-                       ? Fate::fails
-                       : send_below(machine, device);
-        case DmKind::ld:
-            return to_disk(machine, device);
+            if (machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos)
+                return Fate::fails;
+            return plan::dm_devices_below(device).empty() ? to_disk(machine, device)
+                                                          : send_below(machine, device);
         case DmKind::rmeta:
         case DmKind::rdata:
             return through_member_gate(machine, device);
@@ -78,10 +77,10 @@ DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& devi
     return fate;
 }
 
-DataPath::Fate DataPath::to_disk(Machine& machine, const plan::DmDevice& slice) {
-    if (machine.drives.size_of(sys::references_in(slice.table[0].params).at(0)) == 0)
+DataPath::Fate DataPath::to_disk(Machine& machine, const plan::DmDevice& gate) {
+    if (machine.drives.size_of(sys::references_in(gate.table[0].params).at(0)) == 0)
         return Fate::fails;
-    took_.insert(id_of(slice));
+    took_.insert(id_of(gate));
     return Fate::done;
 }
 

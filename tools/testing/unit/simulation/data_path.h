@@ -38,7 +38,7 @@ class DataPath {
     Fate enter(Machine& machine, const std::string& exported);
     Fate send(Machine& machine, const std::string& uuid);
     Fate send_below(Machine& machine, const plan::DmDevice& device);
-    Fate to_disk(Machine& machine, const plan::DmDevice& slice);
+    Fate to_disk(Machine& machine, const plan::DmDevice& gate);
     Fate to_remote(Machine& machine, const std::string& member);
     Fate through_head(Machine& machine, const std::string& member);
     static bool is_acknowledged(Machine& machine, const plan::Connection& path,

@@ -19,6 +19,7 @@ struct VolumeCreateOptions {
     std::uint64_t chunk_bytes = 0;   ///< 0: the daemon's default
     std::uint32_t sector_bytes = 0;  ///< 0: the daemon's default
     bool thin = false;
+    bool preallocate = false;
     std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 1;
     v1::Mode mode = v1::MODE_UNSPECIFIED;
@@ -44,6 +45,7 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_chunk_bytes(arguments.chunk_bytes);
     request.set_sector_bytes(arguments.sector_bytes);
     request.set_thin(arguments.thin);
+    request.set_preallocate(arguments.preallocate);
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
@@ -215,6 +217,10 @@ A thin volume starts with an eighth of its size (at least 128 MiB per leg) and
 grows in steps of a sixteenth. If it is full and cannot grow, writes to
 unallocated blocks wait for a minute and then fail.
 
+The first write to each block of a volume is several times slower than later
+writes. --preallocate does that work in the background, while the volume can
+already be used; see 'dnvmectl job list'. Such a volume ignores discards.
+
 In --include and --exclude, the key "node" matches the node name. Several
 --include values for one key are alternatives. With --preferred-site, the volume
 fails back once a node in that site has been healthy for a minute. That site is
@@ -259,6 +265,8 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
         ->type_name("BYTES");
     verb->add_flag("--thin", arguments->thin,
                    "Allocate disk space on demand (default: all at once)");
+    verb->add_flag("--preallocate", arguments->preallocate,
+                   "Map all blocks in the background (default: at their first write)");
     add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Set a label, such as app=db; repeatable");
     add_controllers(*verb, *arguments);

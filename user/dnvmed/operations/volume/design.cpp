@@ -367,6 +367,10 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     if (auto valid = check_labels(request.labels()); !valid) {
         return pass(valid.error());
     }
+    if (request.thin() && request.preallocate()) {
+        return fail(Code::invalid,
+                    "a volume cannot be both thin and preallocated: use --thin or --preallocate");
+    }
     auto layout = model::layout_volume(request.size_bytes(), wish->legs, wish->chunk, wish->shape);
     if (!layout) {
         return pass(layout.error());
@@ -387,6 +391,9 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     }
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        leg.set_preallocate(request.preallocate());
+    }
     record_rules(request, volume);
     if (auto possible = model::set_rebuild_rate(volume, request.rebuild_bytes_per_s()); !possible) {
         return pass(possible.error());

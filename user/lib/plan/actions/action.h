@@ -8,7 +8,7 @@
 namespace dnvme::plan {
 
 /// Formats an action as one imperative sentence for --dry-run, progress output and the log, such as
-/// "create dm device dnvme-gate-...: 0 2097152 dnvme 1 8 1 {dm:...} 0 2 drain_ms 3000".
+/// "create dm device dnvme-gate-...: 0 2097152 dnvme 1 8 1 {disk:...} 2048 2 drain_ms 3000".
 std::string describe(const Action& action);
 
 /// Applies the effect of a successful action to @p state. Pure. Applying a whole plan turns the

@@ -43,6 +43,11 @@ class Applier {
             device = as_assembled(std::move(device));
         }
     }
+    void operator()(const Preallocate& a) const {
+        if (std::string& states = state_.dm[a.uuid].preallocation; a.leg < states.size())
+            states[a.leg] =
+                a.is_complete ? DNVME_PREALLOCATION_COMPLETE : DNVME_PREALLOCATION_RUNNING;
+    }
     void operator()(const CreateNvmetHost& a) const { state_.hosts.insert(a.nqn); }
     void operator()(const RemoveNvmetHost& a) const { state_.hosts.erase(a.nqn); }
     void operator()(const CreateSubsystem& a) const {

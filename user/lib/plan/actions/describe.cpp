@@ -100,6 +100,12 @@ std::string sentence(const HoldErrors& a) {
                        name_of(a.uuid));
 }
 
+std::string sentence(const Preallocate& a) {
+    if (a.is_complete)
+        return fmt::format("mark leg {} of {} as preallocated", a.leg, name_of(a.uuid));
+    return fmt::format("preallocate leg {} of {} from sector {}", a.leg, name_of(a.uuid), a.sector);
+}
+
 std::string sentence(const CreateThin& a) {
     return fmt::format("create thin volume {} in dm device {}", a.thin_id, name_of(a.pool_uuid));
 }

@@ -2,37 +2,25 @@
 #include "plan/actions/slices.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
+#include <vector>
 
 #include "model/names.h"
+#include "plan/layers/gate_table.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 namespace {
 
-/// Of a disk, in sectors.
-struct Slice {
-    std::string_view disk;
-    std::uint64_t begin = 0;
-    std::uint64_t end = 0;
-};
-
-/// <disk> <offset>. A node has thousands, so nothing is copied.
-Slice slice_of(const DmTarget& linear) {
-    const std::string_view params = linear.params;
-    const std::size_t blank = params.find(' ');
-    Slice slice{.disk = params.substr(0, blank)};
-    std::from_chars(params.data() + blank + 1, params.data() + params.size(), slice.begin);
-    slice.end = slice.begin + linear.length_sectors;
-    return slice;
+/// The extents of @p gate if it is stacked on @p disk.
+std::vector<Extent> extents_on(std::string_view disk, const DmDevice& gate) {
+    return leg_device(gate) == disk ? extents_of(gate.table[0]) : std::vector<Extent>();
 }
 
-bool overlap(const DmDevice& one, const DmDevice& other) {
-    return std::ranges::any_of(one.table, [&](const DmTarget& target) {
-        const Slice mine = slice_of(target);
-        return std::ranges::any_of(other.table, [&](const DmTarget& others) {
-            const Slice theirs = slice_of(others);
-            return mine.disk == theirs.disk && mine.begin < theirs.end && theirs.begin < mine.end;
+bool overlap(const std::vector<Extent>& some, const std::vector<Extent>& others) {
+    return std::ranges::any_of(some, [&](const Extent& one) {
+        return std::ranges::any_of(others, [&](const Extent& other) {
+            return one.offset < other.end() && other.offset < one.end();
         });
     });
 }
@@ -40,13 +28,19 @@ bool overlap(const DmDevice& one, const DmDevice& other) {
 }  // namespace
 
 const DmDevice* slice_in_the_way(const Action& action, const KernelState& actual) {
-    const std::string prefix = model::dm_uuid(model::DmKind::ld, "");
-    const DmDevice* device = device_of(action);
-    if (device == nullptr || !device->uuid.starts_with(prefix))
+    const std::string prefix = model::dm_uuid(model::DmKind::gate, "");
+    const DmDevice* gate = device_of(action);
+    if (gate == nullptr || !gate->uuid.starts_with(prefix) || !is_disk_reference(leg_device(*gate)))
+        return nullptr;
+    const std::string_view disk = leg_device(*gate);
+    const std::vector<Extent> extents = extents_on(disk, *gate);
+    // A failover recreates gates over the same sectors, and need not wait for the scan below.
+    if (const auto old = actual.dm.find(gate->uuid);
+        old != actual.dm.end() && extents_on(disk, old->second) == extents)
         return nullptr;
     for (auto other = actual.dm.lower_bound(prefix);
          other != actual.dm.end() && other->first.starts_with(prefix); ++other) {
-        if (other->first != device->uuid && overlap(*device, other->second))
+        if (other->first != gate->uuid && overlap(extents, extents_on(disk, other->second)))
             return &other->second;
     }
     return nullptr;

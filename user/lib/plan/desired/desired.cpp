@@ -176,18 +176,16 @@ std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const
             member);
     if (const auto paths = reach_.paths_to(member))
         return {only_member_gate(leg, member, paths->reference())};
-    return {only_member_gate(leg, member, member_reference(member, remote)),
-            offered(leg, member).back()};
+    return {only_member_gate(leg, member, member_reference(member, remote)), offered(leg, member)};
 }
 
-/// What the owner of its volume gets of a member, through its gate.
-std::vector<DmDevice> DesiredBuilder::offered(const v1::Leg& leg,
-                                              const v1::LogicalDisk& member) const {
+/// The gate through which the volume's owner accesses a member on this node.
+DmDevice DesiredBuilder::offered(const v1::Leg& leg, const v1::LogicalDisk& member) const {
     if (const v1::Volume* served = topology().leg(member))
-        return {gate_over_frontend(
+        return gate_over_frontend(
             leg, member, model::dm_uuid(model::DmKind::frontend, model::owner_of(*served).uuid()),
-            settings_.drain_ms)};
-    return {ld_device(member), gate_device(leg, member, settings_.drain_ms)};
+            settings_.drain_ms);
+    return gate_device(leg, member, settings_.drain_ms);
 }
 
 /// Handles a volume whose owner is on another node or has no legs. The members belong to the
@@ -197,7 +195,7 @@ void DesiredBuilder::build_part(const v1::Volume& volume) {
     const std::string client = topology().node_with_legs(volume);
     if (!free && client == settings_.node && !volume.deleting() &&
         !model::is_multi_active(volume)) {
-        std::ranges::move(close_members(volume), std::back_inserter(desired_.own_receipts));
+        std::ranges::move(pending_receipts(volume), std::back_inserter(desired_.own_receipts));
         preconnect(volume);
     } else {
         build_exports(volume, client);
@@ -214,20 +212,18 @@ void DesiredBuilder::build_part(const v1::Volume& volume) {
 void DesiredBuilder::add_fences(const v1::Volume& volume) {
     if (!model::is_release_settled(volume))
         return;
-    for (const RecordReceipt& receipt : close_members(volume))
+    for (const RecordReceipt& receipt : pending_receipts(volume))
         desired_.fence[model::dm_uuid(model::DmKind::gate, receipt.member_uuid)] = receipt;
 }
 
-/// Of those here that have no receipt yet, nothing is wanted but the slice.
-std::vector<RecordReceipt> DesiredBuilder::close_members(const v1::Volume& volume) {
+/// The receipts that the members on this node have yet to provide.
+std::vector<RecordReceipt> DesiredBuilder::pending_receipts(const v1::Volume& volume) const {
     std::vector<RecordReceipt> receipts;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             if (topology().node_of(member) != settings_.node ||
                 model::is_fenced_off(volume, member) || !reach_.has(member))
                 continue;
-            if (!model::is_multi_active(volume))
-                add(ld_device(member));
             receipts.push_back({.volume_uuid = volume.uuid(),
                                 .epoch = volume.epoch(),
                                 .member_uuid = member.uuid(),

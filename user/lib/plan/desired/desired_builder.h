@@ -69,7 +69,7 @@ class DesiredBuilder {
     void build_part(const v1::Volume& volume);
     void build_exports(const v1::Volume& volume, const std::string& node);
     void add_fences(const v1::Volume& volume);
-    std::vector<RecordReceipt> close_members(const v1::Volume& volume);
+    [[nodiscard]] std::vector<RecordReceipt> pending_receipts(const v1::Volume& volume) const;
     void release(const v1::Volume& volume);
     void add_controllers(const v1::Volume& volume);
     void report_absent(const v1::Volume& volume);
@@ -90,8 +90,7 @@ class DesiredBuilder {
     [[nodiscard]] std::vector<DmDevice> devices_on(const v1::Volume& volume, const v1::Leg& leg,
                                                    const v1::LogicalDisk& member,
                                                    const RemoteMembers& remote) const;
-    [[nodiscard]] std::vector<DmDevice> offered(const v1::Leg& leg,
-                                                const v1::LogicalDisk& member) const;
+    [[nodiscard]] DmDevice offered(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
     void add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
                             const RemoteMembers& remote);
@@ -111,7 +110,8 @@ class DesiredBuilder {
     void keep(const v1::LogicalDisk& member);
     void lead_back(const v1::Volume& volume, const v1::Leg& leg);
     void add_controller(const v1::Volume& recorded, std::uint32_t number);
-    void add_member(const v1::Leg& leg, const v1::LogicalDisk& recorded, const v1::Node& client);
+    void add_member(const v1::Volume& volume, const v1::Leg& leg, const v1::LogicalDisk& recorded,
+                    const v1::Node& client);
     [[nodiscard]] std::uint64_t served_bytes(const v1::Volume& volume) const;
     void add_export(const Export& wanted);
     /// Returns the port for @p portal with this offset, without any subsystem.

@@ -66,7 +66,7 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
             else if (is_path)
                 export_path(leg, client->second);
             else
-                add_member(leg, member, client->second);
+                add_member(volume, leg, member, client->second);
         }
     }
     // The devices of a volume that is down are kept, so its release must not be recorded.
@@ -130,15 +130,24 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
                 .needs_rescan = is_shared});
 }
 
-/// Its gate is that of the only client which it has.
-void DesiredBuilder::add_member(const v1::Leg& leg, const v1::LogicalDisk& recorded,
-                                const v1::Node& client) {
+/// Adds the gate of a member, and its export to its only client.
+///
+/// Invariant 1: while a release is pending, the gate of a stale member may still be fenced from an
+/// earlier owner change. A reload would reopen it, so it keeps its table.
+void DesiredBuilder::add_member(const v1::Volume& volume, const v1::Leg& leg,
+                                const v1::LogicalDisk& recorded, const v1::Node& client) {
     need({"dm_dnvme"});
     v1::LogicalDisk member = recorded;
     if (topology().leg(member) != nullptr)
         member.set_size_bytes(reach_.size_there(member));
-    for (DmDevice& device : offered(leg, member))
-        add(std::move(device));
+    DmDevice gate = offered(leg, member);
+    const auto there = reach_.actual().dm.find(gate.uuid);
+    if (!model::is_release_settled(volume) && member.sync() == v1::LogicalDisk::STALE &&
+        there != reach_.actual().dm.end() && !there->second.table.empty()) {
+        gate.table = there->second.table;
+        member.set_size_bytes(gate.sectors() * model::kSector);
+    }
+    add(std::move(gate));
     if (client.name() != settings_.node)
         add_export(export_of(member, client));
 }

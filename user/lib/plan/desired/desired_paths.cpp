@@ -36,7 +36,7 @@ void DesiredBuilder::export_path(const v1::Leg& above, const v1::Node& client) {
         return;
     need({"dm_dnvme"});
     const bool serves = reach_.has(member);
-    add(serves ? offered(above, member).back() : standby_gate(above, member, settings_.drain_ms));
+    add(serves ? offered(above, member) : standby_gate(above, member, settings_.drain_ms));
     const std::string uuid = model::path_uuid(above, settings_.node);
     add_export({.uuid = uuid,
                 .nqn = model::logical_disk_nqn(uuid),

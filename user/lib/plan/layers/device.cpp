@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "model/layout.h"
+#include "plan/layers/gate_table.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -53,8 +54,10 @@ DmDevice linear_device(DmKind kind, const std::string& uuid, const std::string& 
 
 DmDevice cut_to(DmDevice device, std::uint64_t sectors) {
     std::erase_if(device.table, [&](const DmTarget& one) { return one.start_sectors >= sectors; });
-    for (DmTarget& target : device.table)
+    for (DmTarget& target : device.table) {
         target.length_sectors = std::min(target.length_sectors, sectors - target.start_sectors);
+        drop_unused_extents(target);
+    }
     return device;
 }
 

@@ -18,9 +18,8 @@ using Layers = std::vector<std::unique_ptr<Layer>>;
 const Layers& layers() {
     static const Layers kLayers = [] {
         Layers stack;
-        for (const auto make :
-             {make_slice_layer, make_disk_gate_layer, make_member_gate_layer, make_raid_layer,
-              make_thin_layer, make_lease_gate_layer, make_frontend_layer})
+        for (const auto make : {make_disk_gate_layer, make_member_gate_layer, make_raid_layer,
+                                make_thin_layer, make_lease_gate_layer, make_frontend_layer})
             stack.push_back(make(stack.empty() ? nullptr : stack.back().get()));
         return stack;
     }();

@@ -11,7 +11,6 @@
 #include "plan/layers/gate/gate.h"
 #include "plan/layers/layer.h"
 #include "plan/layers/raid/raid.h"
-#include "plan/layers/slice/slice.h"
 
 /// The stack of block layers of a volume (layer.h), as a whole. Pure.
 namespace dnvme::plan {

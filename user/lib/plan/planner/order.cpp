@@ -10,6 +10,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/orderer.h"
 #include "plan/state/references.h"
@@ -142,7 +143,7 @@ void Orderer::fence() {
     cut(/*of_undrained=*/true);
     for (const auto& [gate, receipt] : desired_.fence) {
         const auto there = actual_.dm.find(gate);
-        if (there != actual_.dm.end() && !dm_devices_below(there->second).empty())
+        if (there != actual_.dm.end() && has_legs(there->second))
             add(Fence{.uuid = gate, .epoch = receipt.epoch, .drain_ms = desired_.drain_ms});
     }
 }

@@ -5,7 +5,9 @@
 #include <linux/dm-dnvme.h>
 
 #include "model/controllers.h"
+#include "plan/layers/gate_table.h"
 #include "plan/planner/orderer.h"
+#include "plan/policy/preallocation.h"
 
 namespace dnvme::plan {
 
@@ -37,18 +39,39 @@ void Orderer::release() {
                 const bool goes =
                     model::is_multi_active(volume) &&
                     diff_.remove_dm.contains(model::dm_uuid(DmKind::rdata, member.uuid()));
-                if (decisions_.release.contains(member.uuid()) && !goes)
-                    release(member);
+                if (!decisions_.release.contains(member.uuid()) || goes)
+                    continue;
+                if (!model::is_multi_active(volume))
+                    follow_disk(leg, member);
+                release(member);
             }
         }
     }
 }
 
+/// Reloads the gate of a member whose disk has returned under another device number. This includes
+/// a gate that the plan removes, because a releasing owner must drain through it first. The gate
+/// keeps its epoch and its size.
+///
+/// Invariant 1: a reload would reopen a fenced gate. A gate is therefore skipped if it awaits a
+/// fence or has the epoch of a previous owner.
+void Orderer::follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member) {
+    const std::string uuid = model::dm_uuid(DmKind::gate, member.uuid());
+    const auto there = actual_.dm.find(uuid);
+    if (there == actual_.dm.end() || desired_.fence.contains(uuid) || !has_legs(there->second) ||
+        !there->second.table[0].params.starts_with(std::to_string(leg.epoch()) + " "))
+        return;
+    const DmDevice gate =
+        cut_to(gate_device(leg, member, desired_.drain_ms), there->second.sectors());
+    if (leg_device(gate) == leg_device(there->second))
+        return;
+    add(ReloadDm{.device = gate});
+    if (diff_.reload_dm.contains(uuid) && gate == diff_.wanted.dm.at(uuid))
+        devices_.moved.insert(uuid);
+}
+
 /// The I/O goes to the member's current device. A gate that gets a new table retries by itself.
 void Orderer::release(const v1::LogicalDisk& member) {
-    const std::string below = model::dm_uuid(DmKind::ld, member.uuid());
-    devices_.build(below);
-    devices_.moved.insert(below);
     for (const std::string& gate : member_gates(member)) {
         const auto there = actual_.dm.find(gate);
         if (there == actual_.dm.end() || diff_.reload_dm.contains(gate))
@@ -82,6 +105,17 @@ void Orderer::build(const v1::Volume& volume) {
         devices_.build(frontend);
         if (volume.has_owner_change())
             open_early(frontend);
+    }
+}
+
+/// A frontend that gets a table in this plan raises an event, which causes another run.
+void Orderer::preallocate() {
+    for (const auto& [uuid, device] : actual_.dm) {
+        if (device.preallocation.empty() || diff_.reload_dm.contains(uuid) ||
+            diff_.remove_dm.contains(uuid))
+            continue;
+        for (Preallocate& step : preallocation_steps(actual_, device))
+            add(std::move(step));
     }
 }
 

@@ -52,6 +52,7 @@ class Orderer {
         change_heads();
         disconnect();
         connect();
+        preallocate();
         forget();
         return std::move(plan_);
     }
@@ -87,6 +88,7 @@ class Orderer {
     void open_early(const std::string& frontend);
     void change_heads();
     void connect();
+    void preallocate();
     void forget();
 
     void connect_and_build(const v1::Volume& volume);
@@ -95,6 +97,7 @@ class Orderer {
     [[nodiscard]] std::set<std::string> nqns_of_connecting() const;
     void remove(const std::string& uuid);
     void build(const v1::Volume& volume);
+    void follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member);
     void release(const v1::LogicalDisk& member);
     [[nodiscard]] bool leads_to_a_standby(const std::string& uuid) const;
     [[nodiscard]] bool is_left_below(const std::string& nqn) const;

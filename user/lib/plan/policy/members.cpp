@@ -15,6 +15,7 @@
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
 #include "model/validity.h"
+#include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
 namespace dnvme::plan {
@@ -427,6 +428,8 @@ MemberSigns member_signs(const KernelState& actual) {
             signs[uuid] = "exhausted";
         else if (device.is_low)
             signs[uuid] = "low";
+        else if (!preallocation_steps(actual, device).empty())
+            signs[uuid] = device.preallocation;
     }
     return signs;
 }

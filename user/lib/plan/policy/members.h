@@ -88,8 +88,8 @@ struct MemberDecisions {
 MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
                                const Reach& reach, const MemberHistory& history);
 
-/// Warning signs by dm uuid: gates and arrays that report member faults, and thin pools that are
-/// running out of space.
+/// Warning signs by dm uuid: gates and arrays that report member faults, thin pools that are
+/// running out of space, and frontends whose preallocation needs a step.
 using MemberSigns = std::map<std::string, std::string>;
 MemberSigns member_signs(const KernelState& actual);
 

@@ -62,6 +62,10 @@ struct DmDevice {
     bool is_low = false;               ///< pools: free space is at or below the low-water mark
     bool is_exhausted = false;         ///< pools: a write found no free block
     bool is_damaged = false;           ///< pools: failed, or unable to allocate after an error
+    /// Frontends with the option preallocate: one DNVME_PREALLOCATION_* letter for each leg.
+    std::string preallocation{};
+    /// Thin devices whose preallocation is not complete. nullopt: not read, or no response.
+    std::optional<std::uint64_t> mapped_sectors{};
 
     [[nodiscard]] std::uint64_t sectors() const {
         return table.empty() ? 0 : table.back().start_sectors + table.back().length_sectors;

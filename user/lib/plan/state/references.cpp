@@ -11,6 +11,7 @@ namespace dnvme::plan {
 namespace {
 
 constexpr std::string_view kDmPrefix = "{dm:";
+constexpr std::string_view kDiskPrefix = "{disk:";
 constexpr std::string_view kNvmePrefix = "{nvme:";
 constexpr std::string_view kHeadPrefix = "{head:";
 
@@ -62,7 +63,7 @@ std::string dm_reference(std::string_view dm_uuid) {
 }
 
 std::string disk_reference(std::string_view disk_uuid) {
-    return concat({"{disk:", disk_uuid, "}"});
+    return concat({kDiskPrefix, disk_uuid, "}"});
 }
 
 std::string nvme_reference(std::string_view logical_disk_uuid) {
@@ -71,6 +72,10 @@ std::string nvme_reference(std::string_view logical_disk_uuid) {
 
 std::string head_reference(std::string_view member_uuid) {
     return concat({kHeadPrefix, member_uuid, "}"});
+}
+
+bool is_disk_reference(std::string_view word) {
+    return word.starts_with(kDiskPrefix);
 }
 
 std::set<std::string> dm_devices_below(const DmDevice& device) {

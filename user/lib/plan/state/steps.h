@@ -98,6 +98,17 @@ struct CreateThin {
     std::string pool_uuid;
     std::uint32_t thin_id = 0;
 };
+/// Makes a frontend map the blocks of one leg in the background, from @ref sector to the end. With
+/// @ref is_complete, declares instead that all @ref sector sectors of the leg are mapped and
+/// unshared, so that no write needs a commit of the pool.
+struct Preallocate {
+    std::string uuid;  ///< dm uuid of the frontend
+    std::uint32_t leg = 0;
+    std::uint64_t sector = 0;
+    bool is_complete = false;
+
+    bool operator==(const Preallocate&) const = default;
+};
 struct CreateNvmetHost {
     std::string nqn;
 };
@@ -338,13 +349,13 @@ struct ForgetHead {
 using Action =
     std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
                  WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
-                 CreateThin, CreateNvmetHost, RemoveNvmetHost, CreateSubsystem, RemoveSubsystem,
-                 CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost, DisallowHost,
-                 CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem, Connect,
-                 Disconnect, CreateHead, SetHead, EnableHead, DisableHead, RemoveHead, CreatePath,
-                 SetPriority, EnablePath, DisablePath, RemovePath, MarkFormatted, RecordMember,
-                 RecordReceipt, RecordRelease, RecordServed, RecordGrowth, GrowPools, RecordBoot,
-                 ForgetVolume, ForgetHost, ForgetHead>;
+                 CreateThin, Preallocate, CreateNvmetHost, RemoveNvmetHost, CreateSubsystem,
+                 RemoveSubsystem, CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost,
+                 DisallowHost, CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem,
+                 Connect, Disconnect, CreateHead, SetHead, EnableHead, DisableHead, RemoveHead,
+                 CreatePath, SetPriority, EnablePath, DisablePath, RemovePath, MarkFormatted,
+                 RecordMember, RecordReceipt, RecordRelease, RecordServed, RecordGrowth, GrowPools,
+                 RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 /// Returns the dm device as @p action leaves it. Null unless the action loads a table.
 inline const DmDevice* device_of(const Action& action) {

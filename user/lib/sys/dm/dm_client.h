@@ -56,8 +56,8 @@ class DmClient {
     Result<std::vector<plan::DmTarget>> status(const std::string& uuid);
     /// Returns the parsed status of a gate. Errors: not_found, invalid (the device is not a gate).
     Result<DnvmeStatus> gate_status(const std::string& uuid);
-    /// Returns the status of a thin pool. A pool does not respond during a commit, which blocks
-    /// while a gate below holds I/O. Errors: unavailable (the pool did not respond in time).
+    /// Returns the status of a thin pool or device. A pool does not respond during a commit, which
+    /// blocks while a gate below holds I/O. Errors: unavailable (the pool did not respond in time).
     Result<std::vector<plan::DmTarget>> pool_status(const std::string& uuid);
     /// Returns the current open count, or 0 if the device is gone. Holders whose removal is running
     /// in the background are not counted; they wait for the devices below them to be removed or to

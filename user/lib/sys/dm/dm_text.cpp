@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 
 #include "sys/os/word_reader.h"
 
@@ -59,6 +60,10 @@ Result<DnvmeStatus> parse_dnvme_status(std::string_view params) {
         leg.in_flight = words.number<uint64_t>();
         leg.held = words.number<uint64_t>();
         leg.errors = words.number<uint64_t>();
+    }
+    while (!words.at_end()) {
+        if (words.word() == DNVME_STATUS_PREALLOCATION)
+            status.preallocation = words.word();
     }
     return checked(words, std::move(status), "status of dnvme", params);
 }

@@ -37,7 +37,7 @@ struct DnvmeLegStatus {
 };
 
 /// "<epoch> <state> <receipt> <in-flight> <held> <#legs>
-///  [<leg-state> <in-flight> <held> <errors>]{#legs}"
+///  [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all] [preallocation <letters>]"
 struct DnvmeStatus {
     std::uint64_t epoch = 0;
     char state = 0;
@@ -45,6 +45,7 @@ struct DnvmeStatus {
     std::uint64_t in_flight = 0;
     std::uint64_t held = 0;
     std::vector<DnvmeLegStatus> legs;
+    std::string preallocation{};  ///< one letter for each leg; empty without that option
 };
 Result<DnvmeStatus> parse_dnvme_status(std::string_view params);
 

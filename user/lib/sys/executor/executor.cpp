@@ -97,6 +97,10 @@ struct LinuxKernel::Runner {
     Status operator()(const plan::CreateThin& a) const {
         return kernel.dm_.create_thin(a.pool_uuid, a.thin_id);
     }
+    Status operator()(const plan::Preallocate& a) const {
+        const char* verb = a.is_complete ? DNVME_MSG_PREALLOCATED : DNVME_MSG_PREALLOCATE;
+        return kernel.dm_.message(a.uuid, fmt::format("{} {} {}", verb, a.leg, a.sector));
+    }
     Status operator()(const plan::CreateNvmetHost& a) const {
         return kernel.nvmet_.create_host(a.nqn);
     }

@@ -77,6 +77,7 @@ class LinuxKernel final : public Kernel {
     Result<plan::DmDevice> read_device(const ListedDm& listed, const DeviceMap& devices);
     /// Reads the target's status if planning depends on it.
     Status read_status(plan::DmDevice& device, bool has_had_event);
+    void read_preallocation(plan::KernelState& state);
     Status check_raid(const std::string& uuid);
     [[nodiscard]] DeviceMap map_devices(const std::vector<ListedDm>& dm,
                                         const plan::KernelState& state) const;

@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "plan/layers/stack.h"
+#include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_names.h"
@@ -125,6 +126,31 @@ Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
     return {};
 }
 
+/// A thin device responds no sooner than its pool, so it is read only while that is needed.
+void LinuxKernel::read_preallocation(plan::KernelState& state) {
+    for (auto& [uuid, frontend] : state.dm) {
+        const std::vector<std::string> thins = plan::preallocated_thins(frontend);
+        if (thins.empty())
+            continue;
+        frontend.preallocation = dm_.gate_status(uuid).value_or(DnvmeStatus()).preallocation;
+        for (std::size_t leg = 0; leg < std::min(thins.size(), frontend.preallocation.size());
+             leg++) {
+            const auto thin = state.dm.find(thins[leg]);
+            if (thin == state.dm.end())
+                continue;
+            thin->second.mapped_sectors.reset();
+            if (frontend.preallocation[leg] == DNVME_PREALLOCATION_COMPLETE)
+                continue;
+            const auto targets = dm_.pool_status(thins[leg]);
+            if (!targets || targets->empty())
+                continue;
+            if (const auto status = parse_thin_status(targets->front().params);
+                status && !status->failed)
+                thin->second.mapped_sectors = status->mapped_sectors;
+        }
+    }
+}
+
 // A daemon that crashed between load and resume leaves a device with only an inactive table. That
 // table holds the devices below it, so it counts as the table of a suspended device. An abandoned
 // step resumes the device that it suspended. After a stuck thread of a dead daemon, the next run
@@ -163,6 +189,7 @@ Status LinuxKernel::probe_dm(plan::KernelState& state) {
             return read;
         state.dm[listed.info.uuid] = *std::move(device);
     }
+    read_preallocation(state);
     return {};
 }
 
@@ -236,6 +263,7 @@ void LinuxKernel::ask_members(plan::KernelState& state) {
     const std::set<std::string> eventful = with_events();
     for (auto& [uuid, device] : state.dm)  // what cannot be read is as it was
         (void)read_status(device, eventful.contains(device.name));
+    read_preallocation(state);
 }
 
 Result<plan::KernelState> LinuxKernel::probe_exports() {

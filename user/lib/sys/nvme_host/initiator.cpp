@@ -26,9 +26,8 @@ namespace {
 
 constexpr const char* kFabrics = "/dev/nvme-fabrics";
 /// Seconds. A peer that is silent is noticed within two keep-alive commands; its I/O fails
-/// kFastFail later.
+/// kFastIoFail later.
 constexpr int kKeepAlive = 5;
-constexpr int kFastFail = 4;
 /// Never give a connection up.
 constexpr int kForEver = -1;
 
@@ -86,7 +85,22 @@ std::string connect_options(const plan::Connection& connection) {
         "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}",
         connection.nqn, connection.address, connection.service, connection.host_nqn,
         model::uuid_in_nqn(connection.host_nqn).value_or(""), kKeepAlive, kReconnectDelay.count(),
-        kFastFail, kForEver);
+        kFastIoFail.count(), kForEver);
+}
+
+Status fail_connection(const Path& sys, const plan::Connection& connection) {
+    for (const auto& name :
+         ConfigFs::list(sys / "class/nvme").value_or(std::vector<std::string>())) {
+        const Path dir = sys / "class/nvme" / name;
+        if (text_of(dir / "subsysnqn") != connection.nqn || read_connection(dir) != connection ||
+            text_of(dir / "state") != "live")
+            continue;
+        return ConfigFs().write(dir / "fast_io_fail_tmo", "0").and_then([&] {
+            return abort_connections({.address = model::canonical_address(connection.address),
+                                      .service = connection.service});
+        });
+    }
+    return fail(Code::not_found, "the connection is not live");
 }
 
 /// This writes to the device itself. The retry policy and the error messages need the kernel's

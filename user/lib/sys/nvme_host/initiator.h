@@ -20,6 +20,13 @@ namespace dnvme::sys {
 
 /// The kernel's delay before each reconnect attempt. stalls.h may lengthen it.
 inline constexpr std::chrono::seconds kReconnectDelay{2};
+/// How long I/O waits for a reconnect before it fails.
+inline constexpr std::chrono::seconds kFastIoFail{4};
+
+/// Breaks the live @p connection and makes its I/O fail without waiting for kFastIoFail. The kernel
+/// keeps reconnecting, and stalls.h restores the timeout. @p sys is /sys except in tests. Errors:
+/// not_found (the connection is not live), and errors from the kernel.
+Status fail_connection(const Path& sys, const plan::Connection& connection);
 
 /// Returns the option string for /dev/nvme-fabrics. With these options the kernel reconnects
 /// indefinitely, and in-flight I/O fails a few seconds after the connection breaks. Pure.

@@ -35,6 +35,13 @@ Status set_delay(const Path& controller, bool is_long) {
     return ConfigFs().write(controller / "reconnect_delay", std::to_string(delay.count()));
 }
 
+/// Undoes fail_connection(). The kernel has started its timer as soon as the connection broke.
+void restore_fast_io_fail(const Path& controller, const std::string& host_nqn) {
+    if (text_of(controller / "fast_io_fail_tmo") == "0" && is_of(controller, host_nqn))
+        (void)ConfigFs().write(controller / "fast_io_fail_tmo",
+                               std::to_string(kFastIoFail.count()));
+}
+
 }  // namespace
 
 void Stalls::follow_waits(Disk& disk, const Path& block) {
@@ -82,6 +89,7 @@ std::set<std::string> Stalls::poll(const std::string& host_nqn) {
             continue;
         const Path block = sys_ / "block" / name;
         const Path controller = block / "device";
+        restore_fast_io_fail(controller, host_nqn);
         Disk& disk = disks_[name] = before[name];
         const bool delays = follow(disk, block, host_nqn);
         if (disk.is_delayed == delays)

@@ -42,9 +42,9 @@ class Stalls {
     explicit Stalls(Path sys) : sys_(std::move(sys)) {}
 
     /// Sets the long delay on the connections of @p host_nqn that stall repeatedly, and resets it
-    /// on all others, including those that a crashed daemon changed. Failed writes are retried in
-    /// the next call. Returns the addresses of the connections that got the long delay in this
-    /// call.
+    /// on all others, including those that a crashed daemon changed. Also restores kFastIoFail.
+    /// Failed writes are retried in the next call. Returns the addresses of the connections that
+    /// got the long delay in this call.
     std::set<std::string> poll(const std::string& host_nqn);
 
   private:

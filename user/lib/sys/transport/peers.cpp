@@ -96,6 +96,20 @@ int note_connecting(const nlmsghdr* header, void* data) {
     return MNL_CB_OK;
 }
 
+/// @p data: PeerActivities.
+int note_activity(const nlmsghdr* header, void* data) {
+    const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
+    if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
+        return MNL_CB_OK;
+    const tcp_info info = info_of(header);
+    auto& peers = *static_cast<PeerActivities*>(data);
+    PeerActivity& peer = peers[words_of(message->idiag_family, &message->id.idiag_dst[0])];
+    peer.idle_time = std::min({peer.idle_time, std::chrono::milliseconds(info.tcpi_last_ack_recv),
+                               std::chrono::milliseconds(info.tcpi_last_data_recv)});
+    peer.retransmits = std::max<unsigned>(peer.retransmits, info.tcpi_retransmits);
+    return MNL_CB_OK;
+}
+
 /// @p data: a bool, left as it is by other attributes.
 int read_v6_only(const nlattr* attribute, void* data) {
     if (mnl_attr_get_type(attribute) == INET_DIAG_SKV6ONLY)
@@ -229,6 +243,13 @@ Result<std::map<std::uint16_t, Connecting>> hosts_connecting() {
     if (Status done = ask_for_all({}, note_connecting, &ports); !done)
         return pass(done.error());
     return ports;
+}
+
+Result<PeerActivities> peer_activities() {
+    PeerActivities peers;
+    if (Status done = ask_for_all({}, note_activity, &peers); !done)
+        return pass(done.error());
+    return peers;
 }
 
 /// One may take the others with it.

@@ -36,6 +36,18 @@ struct Connecting {
 /// query for one port would cost the same. Errors: as connected_peers().
 Result<std::map<std::uint16_t, Connecting>> hosts_connecting();
 
+/// Summarizes all established TCP connections between this machine and one address.
+struct PeerActivity {
+    /// The time since the last data or acknowledgement on any connection.
+    std::chrono::milliseconds idle_time = std::chrono::milliseconds::max();
+    /// The highest number of consecutive retransmission timeouts on one connection.
+    unsigned retransmits = 0;
+};
+/// By remote address, in inet_ntop(3) form.
+using PeerActivities = std::map<std::string, PeerActivity>;
+/// Errors: as connected_peers().
+Result<PeerActivities> peer_activities();
+
 /// Aborts all TCP connections to @p there, including kernel sockets, as if the peer had reset them.
 /// Errors: as connected_peers().
 Status abort_connections(const plan::Endpoint& there);

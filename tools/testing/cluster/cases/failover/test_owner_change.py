@@ -245,11 +245,10 @@ class DaemonLossTest(MultiNode):
         self.delete_leaves_nothing(nqn)
 
 
-# Of a member's slice, which answers nothing but errors for a moment.
+# Makes the gate of a member fail all I/O for a second.
 FAIL_ONCE = """
-name=$(dmsetup ls | grep -o '^dnvme-ld-[^[:space:]]*') && table=$(dmsetup table $name) &&
-dmsetup load $name --table "${table%% linear*} error" && dmsetup resume $name && sleep 1 &&
-dmsetup load $name --table "$table" && dmsetup resume $name
+name=$(dmsetup ls | grep -o '^dnvme-gate-[^[:space:]]*') &&
+dmsetup message $name 0 leg 0 fail && sleep 1 && dmsetup message $name 0 leg 0 release
 """
 HOLDS = "dmsetup status --noflush | grep '^dnvme-rdata-.* H [0-9]* [1-9][0-9]* [0-9]*$'; true"
 

@@ -22,11 +22,11 @@ set -e
 for kind in {kinds}; do
     for device in $(dmsetup ls | grep -oE "^dnvme-$kind-[^[:space:]]*"); do
         dmsetup suspend $device
-        dmsetup table $device |
-            sed 's/ 4 \\(write_through .*\\) unmap_zeroes/ 3 \\1/
-                    s/ 3 write_through / 2 /; s/ 4 write_through / 3 /;
-                    s/ 2 hold_on_error write_through/ 1 hold_on_error/' |
-            dmsetup reload $device
+        dmsetup table $device | awk '
+            $3 == "dnvme" {{
+                $(7 + 2 * $6) -= gsub(/ (write_through|unmap_zeroes)/, "")
+                $(7 + 2 * $6) -= 2 * gsub(/ thin_block [0-9]+/, "")
+            }} 1' | dmsetup reload $device
         dmsetup resume $device
     done
 done

@@ -26,14 +26,6 @@ std::string export_of(const std::string& gate) {
                : "";
 }
 
-/// The gate on a slice of a disk; empty for any other device.
-std::string gate_on(const std::string& slice) {
-    const auto identity = model::parse_dm_uuid(slice);
-    return identity && identity->kind == model::DmKind::ld
-               ? model::dm_uuid(model::DmKind::gate, identity->uuid)
-               : "";
-}
-
 }  // namespace
 
 struct UnfencedKernel::Runner {
@@ -51,11 +43,7 @@ struct UnfencedKernel::Runner {
     Status operator()(const plan::FailAll& a) const {
         return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);
     }
-    /// What a gate that was left stands on stays, too.
     Status operator()(const plan::RemoveDm& a) const {
-        if (kernel.left_.contains(gate_on(a.uuid))) {
-            kernel.left_.insert(a.uuid);
-        }
         return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);
     }
     /// For the next owner, beside the one before.
@@ -97,8 +85,7 @@ std::vector<sys::FenceResult> UnfencedKernel::fence_all(const std::vector<plan::
 void UnfencedKernel::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {
     machine().count_opens(state, uuids);
     for (const std::string& uuid : uuids) {
-        const bool is_held = left_.contains(gate_on(uuid)) || exports_.contains(export_of(uuid));
-        if (is_held && state.dm.contains(uuid)) {
+        if (exports_.contains(export_of(uuid)) && state.dm.contains(uuid)) {
             --state.dm.at(uuid).opens;
         }
     }

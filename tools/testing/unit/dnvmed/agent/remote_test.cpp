@@ -140,10 +140,10 @@ TEST_F(Remote, AVolumeOfAnotherNodeIsExportedToItAndForgottenByIt) {
     ASSERT_DONE(create("n2"));
     const auto state = sim_.state();
     EXPECT_THAT(state.connections, IsEmpty());
-    EXPECT_EQ(state.dm.size(), 2U) << "a slice and its gate";
+    EXPECT_EQ(state.dm.size(), 1U) << "the gate of the member";
     EXPECT_EQ(state.ports.size(), 1U);
     EXPECT_FALSE(delete_volume("v1")) << "n2 has not released";
-    EXPECT_EQ(sim_.state().dm.size(), 2U);
+    EXPECT_EQ(sim_.state().dm.size(), 1U);
     const auto loaded = store::load(*store_).value();
     ASSERT_TRUE(store::Change(loaded)
                     .erase(store::key_of(loaded.cluster.volumes.at("v1")))

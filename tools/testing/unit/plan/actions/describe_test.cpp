@@ -10,20 +10,19 @@ namespace {
 const std::string kUuid = sample_uuid("ab", 1);
 
 DmDevice gate() {
-    return {
-        .uuid = "DNVME-gate-" + kUuid,
-        .name = "dnvme-gate-" + kUuid,
-        .table = {{0, 2097152, "dnvme", "1 8 1 {dm:DNVME-ld-" + kUuid + "} 0 2 drain_ms 3000"}}};
+    return {.uuid = "DNVME-gate-" + kUuid,
+            .name = "dnvme-gate-" + kUuid,
+            .table = {{0, 2097152, "dnvme", "1 8 1 {disk:" + kUuid + "} 0 2 drain_ms 3000"}}};
 }
 
 TEST(Describe, DeviceMapper) {
     const std::string device = "dnvme-gate-" + kUuid;
     EXPECT_EQ(describe(LoadModule{"dm_dnvme"}), "load module dm_dnvme");
     EXPECT_EQ(describe(CreateDm{gate()}), "create dm device " + device +
-                                              ": 0 2097152 dnvme 1 8 1 {dm:DNVME-ld-" + kUuid +
+                                              ": 0 2097152 dnvme 1 8 1 {disk:" + kUuid +
                                               "} 0 2 drain_ms 3000");
     EXPECT_EQ(describe(ReloadDm{gate()}), "reload dm device " + device +
-                                              ": 0 2097152 dnvme 1 8 1 {dm:DNVME-ld-" + kUuid +
+                                              ": 0 2097152 dnvme 1 8 1 {disk:" + kUuid +
                                               "} 0 2 drain_ms 3000");
     EXPECT_EQ(describe(ResumeDm{gate().uuid}), "resume dm device " + device);
     EXPECT_EQ(describe(RemoveDm{gate().uuid, device}), "remove dm device " + device);

@@ -150,11 +150,11 @@ struct RaidCase {
 /// In the words in which the kernel prints them back: see tools/testing/unit/sys/vm_test.cpp.
 TEST(Desired, EveryRedundancyHasItsRaidLine) {
     for (const RaidCase& c :
-         {RaidCase{v1::REDUNDANCY_RAID1, "raid1 3 0 region_size 8192 2 ", 1, "raid1"},
-          RaidCase{v1::REDUNDANCY_RAID5, "raid5_ls 3 128 region_size 8192 3 ", 2, "raid456"},
-          RaidCase{v1::REDUNDANCY_RAID6, "raid6_zr 3 128 region_size 8192 4 ", 2, "raid456"},
+         {RaidCase{v1::REDUNDANCY_RAID1, "raid1 3 0 region_size 65536 2 ", 1, "raid1"},
+          RaidCase{v1::REDUNDANCY_RAID5, "raid5_ls 3 128 region_size 65536 3 ", 2, "raid456"},
+          RaidCase{v1::REDUNDANCY_RAID6, "raid6_zr 3 128 region_size 65536 4 ", 2, "raid456"},
           RaidCase{v1::REDUNDANCY_RAID10,
-                   "raid10 7 128 region_size 8192 raid10_copies 2 raid10_format near 4 ", 2,
+                   "raid10 7 128 region_size 65536 raid10_copies 2 raid10_format near 4 ", 2,
                    "raid10"}}) {
         model::Cluster cluster = sample_cluster();
         const v1::Leg leg = add_volume(cluster, "v0", 1, c.redundancy).legs(0);
@@ -206,19 +206,18 @@ TEST(Desired, IsRightBeyond16TiB) {
 
     const Desired desired = desire(cluster);
     const v1::LogicalDisk& member = volume.legs(0).members(0);
-    EXPECT_EQ(line(desired, model::DmKind::ld, member.uuid()).length_sectors,
+    EXPECT_EQ(line(desired, model::DmKind::gate, member.uuid()).length_sectors,
               42949672960U + (164 + 4) * 2048);
     const DmTarget raid = line(desired, model::DmKind::raid, uuid);
     EXPECT_EQ(raid.length_sectors, 42949672960U + 164 * 2048);
-    // 2^15 sectors: 2^21 regions of 8 MiB would be 16 TiB, so 16 MiB it is.
-    EXPECT_THAT(raid.params, testing::StartsWith("raid1 3 0 region_size 32768 2 "));
+    EXPECT_THAT(raid.params, testing::StartsWith("raid1 3 0 region_size 2097152 2 "));
     EXPECT_THAT(line(desired, model::DmKind::tdata, uuid).params, testing::EndsWith(" 335872"));
     EXPECT_THAT(line(desired, model::DmKind::pool, uuid).params,
                 HasSubstr(" 16384 0 1 no_discard_passdown"));
     EXPECT_EQ(line(desired, model::DmKind::frontend, volume.uuid()).length_sectors, 42949672960U);
 }
 
-/// md's bitmap: a power of two, 4 MiB at least, at most 2^21 regions, no larger than needed.
+/// A leg has 256 to 512 regions of 4 MiB to 1 GiB. Larger ones only keep it within md's limit.
 TEST(Desired, KeepsRegionsWithinTheBitmap) {
     for (std::uint64_t size = 1ULL << 20; size <= 1ULL << 52; size = size * 3 / 2) {
         const auto layout = model::layout_volume(size, 1, model::kDefaultChunk, kTwoCopies);
@@ -236,7 +235,10 @@ TEST(Desired, KeepsRegionsWithinTheBitmap) {
         EXPECT_GE(region, 8192U);
         EXPECT_LE(region, raid.length_sectors) << "dm-raid refuses regions larger than the array";
         EXPECT_LE(raid.length_sectors / region, 1ULL << 21);
-        EXPECT_TRUE(region == 8192 || raid.length_sectors / region >= 1ULL << 20) << size;
+        const std::uint64_t regions = raid.length_sectors / region;
+        EXPECT_TRUE(region == 8192 || regions >= 256) << size;
+        EXPECT_TRUE(region >= 2097152 || regions <= 512) << size;
+        EXPECT_TRUE(region <= 2097152 || regions >= 1ULL << 20) << size;
     }
 }
 

@@ -38,10 +38,10 @@ std::string refusal(const std::vector<Action>& plan, const KernelState& actual) 
     return checked ? "taken" : checked.error().message();
 }
 
-DmDevice ld(const std::string& params) {
+DmDevice linear(const std::string& params) {
     const std::string uuid = sample_uuid("ab", 9);
-    return {.uuid = "DNVME-ld-" + uuid,
-            .name = "dnvme-ld-" + uuid,
+    return {.uuid = "DNVME-tdata-" + uuid,
+            .name = "dnvme-tdata-" + uuid,
             .table = {{0, 2048, "linear", params}}};
 }
 
@@ -111,22 +111,22 @@ TEST(Check, RefusesDevicesThatAreNotOurs) {
                 HasSubstr("vg-root does not belong to dnvme"));
     EXPECT_THAT(refusal({WipeDm{"LVM-abc", 0, 4096}}, {}),
                 HasSubstr("LVM-abc does not belong to dnvme"));
-    EXPECT_EQ(refusal({CreateDm{ld("{disk:x} 2048")}}, {}), "taken");
-    EXPECT_THAT(refusal({CreateDm{ld("8:16 2048")}}, {}),
+    EXPECT_EQ(refusal({CreateDm{linear("{disk:x} 2048")}}, {}), "taken");
+    EXPECT_THAT(refusal({CreateDm{linear("8:16 2048")}}, {}),
                 HasSubstr("device 8:16 does not belong to dnvme"));
-    EXPECT_THAT(refusal({ReloadDm{ld("{dm:LVM-abc} 0")}}, {}),
+    EXPECT_THAT(refusal({ReloadDm{linear("{dm:LVM-abc} 0")}}, {}),
                 HasSubstr("dm device LVM-abc does not belong to dnvme"));
-    DmDevice misnamed = ld("{disk:x} 2048");
+    DmDevice misnamed = linear("{disk:x} 2048");
     misnamed.name = "vg-root";
     EXPECT_THAT(refusal({CreateDm{misnamed}}, {}), HasSubstr("vg-root does not belong to dnvme"));
 }
 
 TEST(Check, RefusesToMakeWhatIsThere) {
     KernelState actual;
-    actual.dm[ld("").uuid] = ld("");
+    actual.dm[linear("").uuid] = linear("");
     actual.ports[1] = {.id = 1, .address = "192.0.2.1", .service = 4420, .subsystems = {}};
     actual.subsystems[kNqn] = {};
-    EXPECT_THAT(refusal({CreateDm{ld("{disk:x} 2048")}}, actual), HasSubstr("already exists"));
+    EXPECT_THAT(refusal({CreateDm{linear("{disk:x} 2048")}}, actual), HasSubstr("already exists"));
     EXPECT_THAT(refusal({CreatePort{actual.ports[1]}}, actual), HasSubstr("already exists"));
     EXPECT_THAT(refusal({CreateSubsystem{kNqn, "1"}}, actual), HasSubstr("already exists"));
     EXPECT_EQ(refusal({RemovePort{1}, CreatePort{actual.ports[1]}}, actual), "taken");

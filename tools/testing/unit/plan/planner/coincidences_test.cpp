@@ -194,8 +194,8 @@ TEST(WhileItGrows, ANodeThatHasGrownItsMemberBecomesTheOwner) {
         world.run(node);
     model::begin_growth(world.volume());
     grow(world.store, "v0", model::kGiB);
-    world.kernels["n2"].dm.at(model::dm_uuid(DmKind::ld, world.member(1).uuid())).table =
-        ld_device(world.member(1)).table;
+    world.kernels["n2"].dm.at(model::dm_uuid(DmKind::gate, world.member(1).uuid())).table =
+        gate_device(world.volume().legs(0), world.member(1), world.desire("n2").drain_ms).table;
     for (int i = 0; i < 4; i++)
         world.run("n2");
     EXPECT_TRUE(world.has_legs("n2", 1));

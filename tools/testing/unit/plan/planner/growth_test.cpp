@@ -11,6 +11,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/gate_table.h"
 #include "scheduler/cluster_inventory.h"
 #include "scheduler/grow_legs.h"
 #include "scheduler/place_legs.h"
@@ -52,8 +53,7 @@ TEST(Growth, GoesFromTheBottomUp) {
     EXPECT_THAT(
         Resized(v1::REDUNDANCY_RAID1).plan(),
         ElementsAre(
-            StartsWith("reload dm device dnvme-ld-"), StartsWith("reload dm device dnvme-gate-"),
-            StartsWith("reload dm device dnvme-ld-"), StartsWith("reload dm device dnvme-gate-"),
+            StartsWith("reload dm device dnvme-gate-"), StartsWith("reload dm device dnvme-gate-"),
             StartsWith("reload dm device dnvme-rdata-"),
             StartsWith("reload dm device dnvme-rdata-"), StartsWith("reload dm device dnvme-raid-"),
             StartsWith("reload dm device dnvme-tmeta-"),
@@ -66,9 +66,9 @@ TEST(Growth, GoesFromTheBottomUp) {
 TEST(Growth, HostsHearOfItWhenAllLegsHaveGrown) {
     Resized volume(v1::REDUNDANCY_NONE, 2);
     const auto plan = volume.plan();
-    ASSERT_EQ(plan.size(), 14U);
-    EXPECT_THAT(plan[12], StartsWith("reload dm device dnvme-frontend-"));
-    EXPECT_THAT(plan[13], testing::EndsWith(" has 21 GiB"));
+    ASSERT_EQ(plan.size(), 12U);
+    EXPECT_THAT(plan[10], StartsWith("reload dm device dnvme-frontend-"));
+    EXPECT_THAT(plan[11], testing::EndsWith(" has 21 GiB"));
 }
 
 /// Nobody is cut off: the frontend has the same legs under the same epoch.
@@ -108,13 +108,17 @@ TEST(Growth, TakesFurtherSlicesWhereAnotherVolumeIsInTheWay) {
     grow(cluster, "v0", kGiB);
     const v1::LogicalDisk member = cluster.volumes.at("v0").legs(0).members(0);
     ASSERT_EQ(member.further_slices_size(), 1);
-    const auto ld = table(built(cluster), DmKind::ld, member.uuid());
-    ASSERT_EQ(ld.size(), 2U);
-    EXPECT_EQ(ld[0].length_sectors, old.size_bytes() / model::kSector);
-    EXPECT_EQ(ld[1].start_sectors, ld[0].length_sectors);
+    const auto extents = [&] {
+        return extents_of(table(built(cluster), DmKind::gate, member.uuid()).at(0));
+    };
+    const v1::Slice& further = member.further_slices(0);
+    EXPECT_THAT(extents(), ElementsAre(Extent{old.offset_bytes() / model::kSector,
+                                              old.size_bytes() / model::kSector},
+                                       Extent{further.offset_bytes() / model::kSector,
+                                              further.size_bytes() / model::kSector}));
     // The next piece is behind that.
     grow(cluster, "v0", kGiB);
-    EXPECT_EQ(table(built(cluster), DmKind::ld, member.uuid()).size(), 2U);
+    EXPECT_EQ(extents().size(), 2U);
     std::uint64_t used = 0;
     for (const auto& [name, volume] : cluster.volumes) {
         for (const model::Piece& piece : model::slices_of(volume.legs(0).members(0)))
@@ -180,10 +184,9 @@ TEST(Growth, WaitsForMembersOnOtherNodesAndServesMeanwhile) {
                                  "waits until its members have grown: disk d1 on node "
                                  "n2")));
     EXPECT_THAT(sentences(world.plan("n2")),
-                ElementsAre(StartsWith("reload dm device dnvme-ld-"),
-                            StartsWith("reload dm device dnvme-gate-"), StartsWith("announce")));
+                ElementsAre(StartsWith("reload dm device dnvme-gate-"), StartsWith("announce")));
     // Not before the last step of the other node, which tells its size.
-    world.run("n2", 2);
+    world.run("n2", 1);
     EXPECT_THAT(world.plan("n1"), IsEmpty());
     world.run("n2");
     EXPECT_THAT(world.desire("n1").growing, IsEmpty());

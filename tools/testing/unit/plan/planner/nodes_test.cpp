@@ -43,9 +43,9 @@ TEST(Nodes, TheOtherNodeExportsItsMemberToTheVolumesNodeOnly) {
     const Desired desired = world.desire("n2");
     EXPECT_THAT(desired.down, IsEmpty());
     EXPECT_THAT(desired.unformatted, IsEmpty()) << "it would wipe what n1 uses";
-    EXPECT_EQ(desired.kernel.dm.size(), 2U);
+    EXPECT_EQ(desired.kernel.dm.size(), 1U);
     EXPECT_THAT(params(desired.kernel, DmKind::gate, world.member(1).uuid()),
-                testing::StartsWith("1 8 1 {dm:DNVME-ld-"));
+                testing::StartsWith("1 8 1 {disk:"));
     ASSERT_THAT(desired.kernel.subsystems, ElementsAre(Pair(world.nqn(), testing::_)));
     const NvmetSubsystem& subsystem = desired.kernel.subsystems.at(world.nqn());
     EXPECT_THAT(subsystem.allowed_hosts,

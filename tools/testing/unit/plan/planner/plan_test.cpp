@@ -119,7 +119,6 @@ TEST(Plan, DeleteGoesFromTheTopDownAndForgetsLast) {
                             "remove dm device " + device(model::DmKind::tdata, leg),
                             "remove dm device " + device(model::DmKind::tmeta, leg),
                             "remove dm device " + device(model::DmKind::gate, member),
-                            "remove dm device " + device(model::DmKind::ld, member),
                             "delete the record of volume v0"));
 }
 
@@ -154,7 +153,7 @@ TEST(Plan, LeftoversOfAVolumeThatNobodyKnowsGo) {
     const auto plan = plan_for(sample_cluster(), actual);
     EXPECT_EQ(plan.front(), "unlink nvmet subsystem " + kNqn + " from port 1");
     EXPECT_THAT(plan, Contains("remove nvmet host " + kHost0));
-    EXPECT_THAT(plan.back(), StartsWith("remove dm device dnvme-ld-"));
+    EXPECT_THAT(plan.back(), StartsWith("remove dm device dnvme-gate-"));
     KernelState left = actual;
     for (const Action& action : make_plan(sample_cluster(), desire(sample_cluster()), actual))
         apply_to(left, action);

@@ -63,8 +63,7 @@ class Members : public testing::Test {
     /// As when the leg starts, before there is an array.
     void stop_at_gates() {
         std::erase_if(kernel_.dm, [](const auto& entry) {
-            return !model::is_kind(entry.first,
-                                   {DmKind::ld, DmKind::gate, DmKind::rmeta, DmKind::rdata});
+            return !model::is_kind(entry.first, {DmKind::gate, DmKind::rmeta, DmKind::rdata});
         });
         for (auto& [uuid, device] : kernel_.dm) {
             if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata}))
@@ -253,7 +252,7 @@ TEST_F(Members, TheRecordComesBeforeTheGatesFailAndTheArrayLosesItsMember) {
     EXPECT_THAT(lines[3], testing::EndsWith(" - -"));
     carry_out();
     EXPECT_EQ(member(1).sync(), LogicalDisk::STALE);
-    EXPECT_FALSE(kernel_.dm.contains(model::dm_uuid(DmKind::ld, member(1).uuid())));
+    EXPECT_FALSE(kernel_.dm.contains(model::dm_uuid(DmKind::gate, member(1).uuid())));
     EXPECT_THAT(sentences(plan()), IsEmpty());
 }
 
@@ -359,10 +358,11 @@ TEST_F(Members, WhatIsHeldGoesToTheDeviceThatTheMemberIsNow) {
     member(0).set_sync(LogicalDisk::STALE);
     run();
     unplug(0);
-    kernel_.dm.at(model::dm_uuid(DmKind::ld, member(1).uuid())).table[0].params = "259:9 2048";
+    kernel_.dm.at(model::dm_uuid(DmKind::gate, member(1).uuid())).table[0].params =
+        "1 8 1 259:9 2048 0";
     gate(1).leg = 'H';
     EXPECT_THAT(sentences(plan()),
-                ElementsAre(StartsWith("reload dm device dnvme-ld-" + member(1).uuid()),
+                ElementsAre(StartsWith("reload dm device dnvme-gate-" + member(1).uuid()),
                             StartsWith("resubmit the I/O that member gate dnvme-rdata-")));
 }
 

@@ -107,9 +107,10 @@ TEST(Raid6, ItDoesNotGrowWithoutAMember) {
         first_of(0)->set_sync(sync);
         world.settle();
     }
-    EXPECT_EQ(
-        world.kernels["n1"].dm.at(model::dm_uuid(model::DmKind::ld, first_of(0)->uuid())).sectors(),
-        first_of(0)->size_bytes() / model::kSector);
+    EXPECT_EQ(world.kernels["n1"]
+                  .dm.at(model::dm_uuid(model::DmKind::gate, first_of(0)->uuid()))
+                  .sectors(),
+              first_of(0)->size_bytes() / model::kSector);
     first_of(0)->set_sync(v1::LogicalDisk::IN_SYNC);
     first_of(1)->set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();

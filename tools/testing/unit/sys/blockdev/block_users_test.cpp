@@ -85,7 +85,7 @@ TEST_F(BlockUsersTest, DisksThatMayCarryALabel) {
     put("sys/class/block/zram0/size", "1000");
     put("sys/class/block/ram0/size", "1000");
     put("sys/class/block/dm-0/size", "1000");
-    put("sys/class/block/dm-0/dm/uuid", "DNVME-ld-11111111-2222-3333-4444-555555555555");
+    put("sys/class/block/dm-0/dm/uuid", "DNVME-gate-11111111-2222-3333-4444-555555555555");
     put("sys/class/block/dm-1/size", "1000");
     put("sys/class/block/dm-1/dm/uuid", "LVM-abc");
     put("sys/class/block/dm-1/dm/suspended", "0");
@@ -108,7 +108,7 @@ TEST_F(BlockUsersTest, DisksThatMayCarryALabel) {
     put("sys/class/block/sdc/holders/dm-5/dm/uuid", "mpath-3600a0b8");
     put("sys/class/block/sdd/size", "1000");
     put("sys/class/block/sdd/holders/md0/size", "1000");
-    put("sys/class/block/nvme0n1/holders/dm-0/dm/uuid", "DNVME-ld-1");
+    put("sys/class/block/nvme0n1/holders/dm-0/dm/uuid", "DNVME-gate-1");
     EXPECT_EQ(label_candidates({}, root),
               (std::vector<std::string>{"dm-1", "nvme0n1", "sda", "sda1"}));
     EXPECT_EQ(label_candidates({"dm-1"}, root),

@@ -17,6 +17,16 @@ namespace dnvme::plan {
 using model::DmKind;
 using model::kSector;
 
+namespace {
+
+/// Writes without FUA are durable because every gate at a disk writes through (invariant 2).
+std::string thin_options(const v1::Leg& leg) {
+    return fmt::format(" {} {} {}", DNVME_OPT_THIN_BLOCK, leg.pool_block_bytes() / kSector,
+                       leg.preallocate() ? DNVME_OPT_PREALLOCATE : DNVME_OPT_UNMAP_ZEROES);
+}
+
+}  // namespace
+
 std::vector<std::string> frontend_parts(const v1::Volume& volume) {
     std::vector<std::string> parts;
     for (const v1::Controller& controller : model::controllers_of(volume))
@@ -34,10 +44,10 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
     for (int i = 0; owner && i < volume.legs_size(); i++)
         legs += fmt::format(" {} 0", reference_of(volume.legs(i)));
     const std::string uuid = model::controllers_of(volume).at(controller).uuid();
-    // Only a thin device in this kernel commits a discard when it is flushed.
-    const std::string options =
-        fmt::format("write_through drain_ms {}{}", drain_ms,
-                    owner && !model::is_multi_active(volume) ? " " DNVME_OPT_UNMAP_ZEROES : "");
+    std::string options = fmt::format("write_through drain_ms {}", drain_ms);
+    // Only a frontend directly above the thin devices sees all their writes and discards.
+    if (owner && !model::is_multi_active(volume))
+        options += thin_options(volume.legs(0));
     return make_device(DmKind::frontend, uuid, volume.size_bytes(), "dnvme",
                        fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
                                    legs, with_block_size(options, model::sector_of(volume))));

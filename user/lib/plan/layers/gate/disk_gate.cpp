@@ -9,6 +9,7 @@
 #include "model/sectors.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
+#include "plan/layers/gate_table.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -18,17 +19,40 @@ using model::kSector;
 
 namespace {
 
+std::string block_size_option(std::uint32_t sector_bytes) {
+    return sector_bytes == model::kSmallSector
+               ? ""
+               : fmt::format(" {} {}", DNVME_OPT_BLOCK_SIZE, sector_bytes);
+}
+
+std::string with_count(const std::string& options) {
+    return fmt::format("{} {}", split_words(options).size(), options);
+}
+
 /// The gate always writes through (invariant 2). A retried flush may reach a disk that has lost its
 /// cache since. Also, a device whose table was loaded over a device without a cache drops FUA and
 /// flushes, even after its leg has moved.
-DmDevice client_gate(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below,
-                     std::uint32_t drain_ms) {
-    const std::string legs = below.empty() ? "0" : fmt::format("1 {} 0", below);
-    const std::string options =
+DmDevice client_gate(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& legs,
+                     std::uint32_t drain_ms, const std::string& last_option = "") {
+    std::string options =
         fmt::format("{} drain_ms {} {}", DNVME_OPT_WRITE_THROUGH, drain_ms, DNVME_OPT_IDLE_TIME);
-    return make_device(DmKind::gate, member.uuid(), member.size_bytes(), "dnvme",
-                       fmt::format("{} {} {} {}", leg.epoch(), kGateChunkSectors, legs,
-                                   with_block_size(options, model::sector_of(leg))));
+    options += block_size_option(model::sector_of(leg)) + last_option;
+    return make_device(
+        DmKind::gate, member.uuid(), member.size_bytes(), "dnvme",
+        fmt::format("{} {} {} {}", leg.epoch(), kGateChunkSectors, legs, with_count(options)));
+}
+
+/// " extents <#n> [<start> <offset>]..." for all slices but the first; empty if there is only one.
+std::string extents_option(const std::vector<model::Piece>& slices) {
+    if (slices.size() == 1)
+        return "";
+    std::string option = fmt::format(" {} {}", DNVME_OPT_EXTENTS, slices.size() - 1);
+    std::uint64_t start = 0;
+    for (std::size_t i = 1; i < slices.size(); i++) {
+        start += slices[i - 1].size;
+        option += fmt::format(" {} {}", start / kSector, slices[i].offset / kSector);
+    }
+    return option;
 }
 
 class DiskGateLayer : public Layer {
@@ -56,6 +80,10 @@ class DiskGateLayer : public Layer {
     [[nodiscard]] std::vector<SizeRequirement> requirements(const DmTarget& target) const override {
         if (target.type != DNVME_TARGET_NAME)
             return {};
+        if (const std::string_view disk = leg_device(target); is_disk_reference(disk)) {
+            const Extent last = std::ranges::max(extents_of(target), {}, &Extent::end);
+            return {{.reference = std::string(disk), .sectors = last.end()}};
+        }
         auto legs = split_words(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
         std::erase_if(legs, [](const std::string& word) { return !word.starts_with('{'); });
         std::vector<SizeRequirement> sizes;
@@ -69,9 +97,8 @@ class DiskGateLayer : public Layer {
 }  // namespace
 
 std::string with_block_size(std::string options, std::uint32_t sector_bytes) {
-    if (sector_bytes != model::kSmallSector)
-        options += fmt::format(" {} {}", DNVME_OPT_BLOCK_SIZE, sector_bytes);
-    return fmt::format("{} {}", split_words(options).size(), options);
+    options += block_size_option(sector_bytes);
+    return with_count(options);
 }
 
 std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote) {
@@ -80,16 +107,19 @@ std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers&
 }
 
 DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms) {
-    return client_gate(leg, member, reference_to(DmKind::ld, member.uuid()), drain_ms);
+    const std::vector<model::Piece> slices = model::slices_of(member);
+    const std::string legs =
+        fmt::format("1 {} {}", disk_reference(member.disk_uuid()), slices[0].offset / kSector);
+    return client_gate(leg, member, legs, drain_ms, extents_option(slices));
 }
 
 DmDevice gate_over_frontend(const v1::Leg& leg, const v1::LogicalDisk& member,
                             const std::string& frontend, std::uint32_t drain_ms) {
-    return client_gate(leg, member, dm_reference(frontend), drain_ms);
+    return client_gate(leg, member, fmt::format("1 {} 0", dm_reference(frontend)), drain_ms);
 }
 
 DmDevice standby_gate(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms) {
-    return client_gate(leg, member, "", drain_ms);
+    return client_gate(leg, member, "0", drain_ms);
 }
 
 std::unique_ptr<Layer> make_disk_gate_layer(const Layer* lower) {

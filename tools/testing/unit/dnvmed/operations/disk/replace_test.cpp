@@ -232,7 +232,7 @@ TEST_F(ReplaceTest, ItNeedsRoom) {
 TEST_F(ReplaceTest, ItsSpaceIsNobodysUntilItsDeviceIsGone) {
     furnish_mirror();
     const std::string disk = disk_of(0);
-    const std::string old = model::dm_name(model::DmKind::ld, member(0).uuid());
+    const std::string old = model::dm_name(model::DmKind::gate, member(0).uuid());
     sim_.fail_matching(old, EBUSY);
     (void)replace(disk, "sim3");
     const Status early = create_on(disk);

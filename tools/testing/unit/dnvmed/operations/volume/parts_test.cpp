@@ -252,7 +252,7 @@ class OwnersTest : public testing::Test {
 };
 
 TEST_F(OwnersTest, EveryPartBelongsToItsVolume) {
-    EXPECT_EQ(of(create(model::DmKind::ld, kMember)), kVolume);
+    EXPECT_EQ(of(create(model::DmKind::gate, kMember)), kVolume);
     EXPECT_EQ(of(create(model::DmKind::pool, kLeg)), kVolume);
     EXPECT_EQ(of(create(model::DmKind::frontend, kVolume)), kVolume);
     EXPECT_EQ(of(plan::CreateThin{.pool_uuid = model::dm_uuid(model::DmKind::pool, kLeg)}),

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plan/policy/preallocation.h"
+
+#include <algorithm>
+
+#include <linux/dm-dnvme.h>
+
+#include "base/words.h"
+#include "model/controllers.h"
+#include "model/layout.h"
+#include "model/names.h"
+
+namespace dnvme::plan {
+namespace {
+
+using model::DmKind;
+
+const DmDevice* find_device(const KernelState& state, const std::string& uuid) {
+    const auto found = state.dm.find(uuid);
+    return found == state.dm.end() ? nullptr : &found->second;
+}
+
+/// The first pass starts where a sequential one would be by now, which is exact after a resize. The
+/// second pass finds what the first has skipped.
+std::optional<Preallocate> step_for(const DmDevice& frontend, std::uint32_t leg,
+                                    const DmDevice& thin) {
+    const char state = frontend.preallocation.at(leg);
+    if (state == DNVME_PREALLOCATION_COMPLETE || !thin.mapped_sectors ||
+        thin.sectors() * frontend.preallocation.size() != frontend.sectors())
+        return std::nullopt;
+    if (*thin.mapped_sectors >= thin.sectors())
+        return Preallocate{
+            .uuid = frontend.uuid, .leg = leg, .sector = thin.sectors(), .is_complete = true};
+    if (state == DNVME_PREALLOCATION_RUNNING)
+        return std::nullopt;
+    return Preallocate{.uuid = frontend.uuid,
+                       .leg = leg,
+                       .sector = state == DNVME_PREALLOCATION_IDLE ? *thin.mapped_sectors : 0};
+}
+
+}  // namespace
+
+/// A leg is its thin device or the lease gate on it. Both have the uuid of the leg.
+std::vector<std::string> preallocated_thins(const DmDevice& frontend) {
+    constexpr std::string_view kPrefix = "{dm:";
+    if (frontend.table.empty() ||
+        frontend.table[0].params.find(DNVME_OPT_PREALLOCATE) == std::string::npos)
+        return {};
+    std::vector<std::string> thins;
+    for (const std::string& word : split_words(frontend.table[0].params)) {
+        if (!word.starts_with(kPrefix))
+            continue;
+        if (const auto leg =
+                model::parse_dm_uuid(word.substr(kPrefix.size(), word.size() - kPrefix.size() - 1)))
+            thins.push_back(model::dm_uuid(DmKind::thin, leg->uuid));
+    }
+    return thins;
+}
+
+std::vector<Preallocate> preallocation_steps(const KernelState& actual, const DmDevice& frontend) {
+    if (frontend.preallocation.empty() || frontend.suspended || frontend.is_busy)
+        return {};
+    const std::vector<std::string> thins = preallocated_thins(frontend);
+    if (thins.size() != frontend.preallocation.size())
+        return {};
+    std::vector<Preallocate> steps;
+    for (std::uint32_t leg = 0; leg < thins.size(); leg++) {
+        const DmDevice* thin = find_device(actual, thins[leg]);
+        if (auto step = thin == nullptr ? std::nullopt : step_for(frontend, leg, *thin))
+            steps.push_back(*std::move(step));
+    }
+    return steps;
+}
+
+bool needs_preallocation_steps(const KernelState& actual) {
+    return std::ranges::any_of(actual.dm, [&](const auto& entry) {
+        return !preallocation_steps(actual, entry.second).empty();
+    });
+}
+
+/// A leg counts as finished only when the frontend knows it, because its writes are fast from then.
+std::optional<std::uint64_t> preallocation_left(const KernelState& actual,
+                                                const v1::Volume& volume) {
+    if (!model::has_controller(volume, volume.owner()))
+        return std::nullopt;
+    const DmDevice* frontend =
+        find_device(actual, model::dm_uuid(DmKind::frontend, model::owner_of(volume).uuid()));
+    if (frontend == nullptr || frontend->preallocation.empty() ||
+        std::ssize(frontend->preallocation) != volume.legs_size())
+        return std::nullopt;
+    const std::uint64_t exposed =
+        frontend->sectors() * model::kSector / frontend->preallocation.size();
+    std::uint64_t left = 0;
+    auto state = frontend->preallocation.begin();
+    for (const v1::Leg& leg : volume.legs()) {
+        if (*state++ == DNVME_PREALLOCATION_COMPLETE) {
+            left += leg.size_bytes() - std::min(leg.size_bytes(), exposed);
+            continue;
+        }
+        const DmDevice* thin = find_device(actual, model::dm_uuid(DmKind::thin, leg.uuid()));
+        if (thin == nullptr || !thin->mapped_sectors)
+            return std::nullopt;
+        left += leg.size_bytes() -
+                std::min(leg.size_bytes() - model::kSector, *thin->mapped_sectors * model::kSector);
+    }
+    return left;
+}
+
+}  // namespace dnvme::plan
