@@ -101,7 +101,7 @@ check: ## build everything and run the tests of CI (TIER=, TESTS=, FEATURE=, STE
 check-full: ## the same with TIER=full: adds the debug kernel, slow analyzers and more cluster tests
 	@$(crowded) tools/testing/run-check --tier full $(test-selection) $(STEPS)
 
-bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes ## what dnvme costs (KERNEL=)
+bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-volume ## what dnvme costs (KERNEL=)
 
 bench-kernel: modules ## count the instructions of a write (KERNEL=)
 	@tools/testing/bench/bench-kernel $(bench-options)
@@ -127,8 +127,11 @@ bench-losses: modules programs ## time what a host waits for an owner that is lo
 bench-reads: modules programs ## count reads with and without confirm_reads (KERNEL=)
 	@tools/testing/bench/bench-reads $(bench-options)
 
-bench-volumes: modules programs ## time a new volume beside many others (KERNEL=)
-	@$(crowded) tools/testing/bench/bench-volumes $(bench-options)
+bench-create: modules programs ## time a new volume beside many others (KERNEL=)
+	@$(crowded) tools/testing/bench/bench-create $(bench-options)
+
+bench-volume: modules programs ## count the I/O costs of a whole volume, and predict its IOPS (KERNEL=)
+	@tools/testing/bench/bench-volume --kernel $(KERNEL)
 
 bench-placement: configure-user ## time the placement of a volume among 100000
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_placement_bench
@@ -144,4 +147,4 @@ soak: modules user ## run what takes too long for check-full, and update the tab
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-volumes bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-volume bench-placement bench-request soak clean

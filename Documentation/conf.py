@@ -13,6 +13,8 @@ release = version = (Path(__file__).parent.parent / "VERSION").read_text().split
 extensions = ["myst_parser", "sphinx.ext.graphviz", "msc", "mdoc"]
 myst_enable_extensions = ["deflist"]
 myst_heading_anchors = 4
+# Benchmarks write these files, and other pages include them.
+exclude_patterns = ["generated/*.md"]
 
 # Typographic dashes would corrupt options such as --yes.
 smartquotes = False
