@@ -26,7 +26,7 @@ class SilentMemberTest(MultiNode):
         load, nqn = self.loaded_mirror()
         second.stop_daemon("KILL")
         wait_until("store2 is offline",
-                   lambda: first.ctl_json("node show store2")["registration"] == "offline")
+                   lambda: str(first.ctl_json("node show store2")["registration"]) == "offline")
         second.machine.stall_disk("disk2")
         time.sleep(STALL_S)
         second.machine.stall_disk("disk2", False)
