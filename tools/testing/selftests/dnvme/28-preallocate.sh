@@ -23,6 +23,7 @@ mapped() { dmsetup status --noflush "$1" | awk -v block="$BLOCK" '{ print $4 / b
 preallocation() { status "$1" 12; }
 contents() { dd if="$GATE" bs=1M iflag=direct status=none | md5sum; }
 writes_inside() { awk '{ print $2 }' "/sys/dev/block/$(major_minor "/dev/mapper/$1")/inflight"; }
+has_met_write() { (($(probes g) > 1 || $(held below) > 2)); }
 
 # pass START
 pass() {
@@ -38,6 +39,7 @@ flags_of_write() {
 
 begin
 modprobe dm-thin-pool || skip "the kernel has no dm-thin"
+modprobe dm-delay || skip "the kernel has no dm-delay"
 for i in 0 1; do leg "$i" 16; done
 dd if=/dev/urandom of="$DATA" bs=1M count=16 oflag=direct conv=nocreat status=none
 
@@ -83,8 +85,28 @@ check "a write to one of its blocks arrives" wait_for is writes_inside g 1
 msg below release
 check "and completes" writes_end_well
 check "the pass ends" wait_for is preallocation g E
-same "the write was not overwritten" h "$(read_letter "$GATE" 16)"
+same "its data is intact" h "$(read_letter "$GATE" 16)"
 check "remove the devices" remove_stack
+
+# Reads bypass the gate "below", so a batch would see zeroes while an earlier write waits there.
+# The block is mapped and all writes have FUA, so dm-thin keeps their order.
+check "a stack that holds only writes" new_stack
+dd if=/dev/zero of=/dev/mapper/thin bs=4096 seek=16 count=1 oflag=direct status=none
+dmsetup remove --retry g below
+gate below /dev/mapper/thin write_through
+create split "0 $LEN delay /dev/mapper/thin 0 0 /dev/mapper/below 0 0"
+gate g /dev/mapper/split write_through thin_block "$BLOCK" preallocate
+msg below hold
+write_block "$GATE" 16 h &
+WRITERS=($!)
+check "a write is in flight" wait_for is held below 1
+msg g preallocate 0 0
+check "a batch has given way, or has sent its writes" wait_for has_met_write
+msg below release
+check "the write completes" writes_end_well
+check "the pass ends" wait_for is preallocation g E
+same "the write was not overwritten" h "$(read_letter "$GATE" 16)"
+check "remove the devices" dmsetup remove --retry g split below thin pool
 
 check "a new stack" new_stack
 msg below hold && msg g preallocate 0 0
