@@ -23,6 +23,7 @@
 
 struct dnvme;
 struct dnvme_probe;
+struct pid;
 
 /* Kinds of I/O that are counted separately for each leg. */
 enum dnvme_io_kind {
@@ -56,6 +57,8 @@ struct dnvme_thin {
 
 	/* In another cache line, because every rewrite reads the two above. */
 	spinlock_t lock ____cacheline_aligned_in_smp;	/* protects all below */
+	unsigned long *mapped;		/* bitmap, with preallocate: committed before a pause */
+	unsigned int generation;	/* number of pauses; also written under dnvme->lock */
 	struct list_head writes;	/* of struct dnvme_thin_op; without rewrites */
 	struct list_head unmaps;	/* of struct dnvme_thin_op */
 	unsigned int locked_first;	/* the locked blocks; both 0: none */
@@ -73,7 +76,7 @@ struct dnvme_thin_op {
 	bool is_rewrite;		/* the next two are unused then */
 	enum {
 		DNVME_THIN_WRITE,
-		DNVME_THIN_RACED_WRITE,	/* has overlapped an unmap */
+		DNVME_THIN_RACED_WRITE,	/* has overlapped an unmap or a pause */
 		DNVME_THIN_UNMAP,
 	} kind;				/* this and the next: thin.lock */
 	struct list_head link;
@@ -91,6 +94,7 @@ enum dnvme_prealloc_state {
 struct dnvme_prealloc_pos {
 	enum dnvme_prealloc_state state;
 	unsigned int block;		/* start of the next batch */
+	unsigned int generation;	/* thin.generation when the state was set */
 };
 
 /*
@@ -154,6 +158,14 @@ struct dnvme_lease {
 	struct delayed_work work;
 };
 
+/* See pause.h. Protected by dnvme->lock, except for @work. */
+struct dnvme_pause {
+	struct pid *owner;	/* NULL: no pause; otherwise the state is held */
+	bool limited;		/* @deadline is valid */
+	unsigned long deadline;	/* in jiffies */
+	struct delayed_work work;
+};
+
 /* Result of the last fence. */
 enum dnvme_receipt_state {
 	DNVME_NO_RECEIPT,	/* not fenced */
@@ -202,6 +214,7 @@ struct dnvme {
 	unsigned long last_event;	/* in jiffies; written only by event_work */
 
 	struct dnvme_lease lease;
+	struct dnvme_pause pause;
 
 	unsigned int nr_all_legs;	/* including the placeholder leg; constant */
 	struct dnvme_leg leg[];

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 
 #include <linux/ktime.h>
+#include <linux/pid.h>
 
 #include "admission.h"
 #include "gate.h"
 #include "hold.h"
 #include "lease.h"
+#include "pause.h"
 #include "trace.h"
 
 static int dnvme_check_preconditions(const struct dnvme *d, const struct dnvme_rule *rule,
@@ -25,6 +27,18 @@ static int dnvme_check_preconditions(const struct dnvme *d, const struct dnvme_r
 	}
 	if ((rule->flags & DNVME_NEEDS_NONE_HELD) && dnvme_held(d)) {
 		*reason = "bios of an older epoch are held; send fail_held first";
+		return -EBUSY;
+	}
+	if ((rule->flags & DNVME_NEEDS_NO_PAUSE) && dnvme_is_paused(d)) {
+		*reason = "the gate is paused; wait for the pause to end";
+		return -EBUSY;
+	}
+	if ((rule->flags & DNVME_NEEDS_PAUSE) && !dnvme_is_paused(d)) {
+		*reason = DNVME_REASON_NO_PAUSE;
+		return -ETIMEDOUT;
+	}
+	if ((rule->flags & DNVME_NEEDS_NO_SUSPEND) && d->suspending != DNVME_KEEP) {
+		*reason = "the device is suspended or being suspended; resume it first";
 		return -EBUSY;
 	}
 	/* Interrupting a release now would leave held bios that block the suspend. */
@@ -93,6 +107,8 @@ static bool dnvme_enter_state(struct dnvme *d, enum dnvme_event event,
 		       fails_all != d->fails_all;
 
 	lockdep_assert_held(&d->lock);
+	if (dnvme_is_paused(d) && rule->next != DNVME_HELD)
+		dnvme_pause_end(d);
 	if (rule->flags & DNVME_DOES_CLOSE)
 		dnvme_close_legs(d);
 	if (rule->flags & DNVME_DOES_RAISE)
@@ -143,6 +159,12 @@ static void dnvme_reconcile(struct dnvme *d, struct dnvme_transition *trans)
 	dnvme_lease_kick(d);
 }
 
+static void dnvme_finish_transition(struct dnvme *d, struct dnvme_transition *trans)
+{
+	if (dnvme_held_complete(d, &trans->done) || trans->changed)
+		dnvme_event_raise(d);
+}
+
 static int dnvme_change_state(struct dnvme *d, enum dnvme_event event, u64 epoch,
 			      struct dnvme_receipt *receipt, const char **reason,
 			      struct dnvme_transition *trans)
@@ -180,8 +202,7 @@ int dnvme_gate_event(struct dnvme *d, enum dnvme_event event, u64 epoch,
 	if (r)
 		return r;
 
-	if (dnvme_held_complete(d, &trans.done) || trans.changed)
-		dnvme_event_raise(d);
+	dnvme_finish_transition(d, &trans);
 	if (trans.flags & DNVME_DOES_DRAIN)
 		dnvme_wait_drained(d, trans.opens, drain_ms, receipt);
 	receipt->usecs = ktime_us_delta(ktime_get(), start);
@@ -189,6 +210,80 @@ int dnvme_gate_event(struct dnvme *d, enum dnvme_event event, u64 epoch,
 	if (trans.flags & DNVME_DOES_DRAIN)
 		trace_dnvme_receipt(d, receipt);
 	return 0;
+}
+
+int dnvme_gate_pause(struct dnvme *d, u64 pid, const char **reason)
+{
+	struct dnvme_transition trans = { .done = DNVME_COMPLETIONS_INIT };
+	struct pid *owner = dnvme_pause_find_owner(pid);
+	struct dnvme_receipt unused;
+	int r;
+
+	if (!owner) {
+		*reason = "no running process has this pid";
+		return -ESRCH;
+	}
+	spin_lock_irq(&d->lock);
+	r = dnvme_change_state(d, DNVME_EV_PAUSE, 0, &unused, reason, &trans);
+	if (!r)
+		dnvme_pause_begin(d, owner);
+	spin_unlock_irq(&d->lock);
+	put_pid(owner);
+	dnvme_finish_transition(d, &trans);
+	return r;
+}
+
+int dnvme_gate_limit_pause(struct dnvme *d, unsigned int ms, const char **reason)
+{
+	int r;
+
+	spin_lock_irq(&d->lock);
+	if (dnvme_find_rule(d, DNVME_EV_UNPAUSE, 0, &r, reason))
+		dnvme_pause_limit(d, ms);
+	spin_unlock_irq(&d->lock);
+	return r;
+}
+
+/* Does nothing if there is no pause. */
+static void dnvme_unpause(struct dnvme *d, struct dnvme_transition *trans)
+{
+	struct dnvme_receipt unused;
+	const char *reason;
+
+	dnvme_change_state(d, DNVME_EV_UNPAUSE, 0, &unused, &reason, trans);
+}
+
+void dnvme_gate_pause_work(struct work_struct *work)
+{
+	struct dnvme *d = container_of(work, struct dnvme, pause.work.work);
+	struct dnvme_transition trans = { .done = DNVME_COMPLETIONS_INIT };
+	const char *cause;
+
+	spin_lock_irq(&d->lock);
+	cause = dnvme_is_paused(d) ? dnvme_pause_poll(d) : NULL;
+	if (cause)
+		dnvme_unpause(d, &trans);
+	spin_unlock_irq(&d->lock);
+	if (cause)
+		DMWARN_LIMIT("%s: the pause has ended because %s", dnvme_name(d), cause);
+	dnvme_finish_transition(d, &trans);
+}
+
+/*
+ * Both steps are under one lock. A pause that began between them would have its
+ * bios failed by the suspend.
+ */
+void dnvme_gate_suspend(struct dnvme *d, bool noflush)
+{
+	struct dnvme_transition trans = { .done = DNVME_COMPLETIONS_INIT };
+
+	spin_lock_irq(&d->lock);
+	dnvme_unpause(d, &trans);
+	dnvme_hold_suspend(d, noflush, &trans.done);
+	spin_unlock_irq(&d->lock);
+	dnvme_held_complete(d, &trans.done);
+	if (trans.changed)
+		dnvme_event_raise(d);
 }
 
 static int dnvme_check_leg_event(const struct dnvme_leg *leg, enum dnvme_leg_event event,
@@ -230,7 +325,6 @@ int dnvme_leg_event(struct dnvme_leg *leg, enum dnvme_leg_event event, const cha
 	if (r)
 		return r;
 
-	if (dnvme_held_complete(d, &trans.done) || trans.changed)
-		dnvme_event_raise(d);
+	dnvme_finish_transition(d, &trans);
 	return 0;
 }

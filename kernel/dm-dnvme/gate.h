@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * State changes of a gate: fence, drain, open, hold and release. This is the
- * implementation of invariant 1; see
+ * State changes of a gate: fence, drain, open, hold, release and pause. This is
+ * the implementation of invariant 1; see
  * Documentation/internals/write-ordering.rst.
  *
  * The traces below show the permitted order of events. Each has a KUnit case.
@@ -28,9 +28,10 @@
 #include "dnvme.h"
 
 /*
- * Apply @event to the target. Only fence and open use @epoch. Returns 0, or a
- * negative errno and a log message in *@reason. Events that drain may sleep and
- * fill in @receipt, which reports undrained if the wait exceeded @drain_ms.
+ * Apply @event, which is not a pause, to the target. Only fence and open use
+ * @epoch. Returns 0, or a negative errno and a log message in *@reason. Events
+ * that drain may sleep and fill in @receipt, which reports undrained if the wait
+ * exceeded @drain_ms.
  */
 int dnvme_gate_event(struct dnvme *d, enum dnvme_event event, u64 epoch,
 		     unsigned int drain_ms, struct dnvme_receipt *receipt,
@@ -41,5 +42,19 @@ int dnvme_gate_event(struct dnvme *d, enum dnvme_event event, u64 epoch,
  * message in *@reason.
  */
 int dnvme_leg_event(struct dnvme_leg *leg, enum dnvme_leg_event event, const char **reason);
+
+/*
+ * Begin a pause (pause.h) that belongs to the process @pid, or limit the current
+ * pause to @ms from now. Both return 0, or a negative errno and a log message
+ * in *@reason.
+ */
+int dnvme_gate_pause(struct dnvme *d, u64 pid, const char **reason);
+int dnvme_gate_limit_pause(struct dnvme *d, unsigned int ms, const char **reason);
+
+/* End the pause if it has lapsed. */
+void dnvme_gate_pause_work(struct work_struct *work);
+
+/* A suspend begins: end a pause, and then fail or push back what stays held. */
+void dnvme_gate_suspend(struct dnvme *d, bool noflush);
 
 #endif /* DNVME_GATE_H */

@@ -403,15 +403,11 @@ void dnvme_release_work(struct work_struct *work)
 		dnvme_release_leg(d, leg);
 }
 
-void dnvme_hold_suspend(struct dnvme *d, bool noflush)
+void dnvme_hold_suspend(struct dnvme *d, bool noflush, struct dnvme_completions *done)
 {
-	struct dnvme_completions done = DNVME_COMPLETIONS_INIT;
-
-	spin_lock_irq(&d->lock);
+	lockdep_assert_held(&d->lock);
 	d->suspending = noflush ? DNVME_PUSH_BACK : DNVME_FAIL;
-	dnvme_held_reconcile(d, &done);
-	spin_unlock_irq(&d->lock);
-	dnvme_held_complete(d, &done);
+	dnvme_held_reconcile(d, done);
 }
 
 void dnvme_hold_resume(struct dnvme *d)

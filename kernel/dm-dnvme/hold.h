@@ -86,8 +86,8 @@ unsigned int dnvme_held_complete(struct dnvme *d, struct dnvme_completions *done
  */
 void dnvme_release_work(struct work_struct *work);
 
-/* A suspend begins: fail or push back the held bios. */
-void dnvme_hold_suspend(struct dnvme *d, bool noflush);
+/* A suspend begins: move the held bios to @done. The caller holds dnvme->lock. */
+void dnvme_hold_suspend(struct dnvme *d, bool noflush, struct dnvme_completions *done);
 /* The suspend has ended or was aborted: hold bios again. */
 void dnvme_hold_resume(struct dnvme *d);
 

@@ -194,14 +194,30 @@ static noinline int dnvme_map_zero_write(struct dnvme *d, struct dnvme_leg *leg,
 	return DM_MAPIO_SUBMITTED;
 }
 
+/* With read_only. An empty flush is a write without sectors, and is not failed. */
+static noinline int dnvme_map_read_only(struct dnvme *d, struct dnvme_leg *leg, struct bio *bio)
+{
+	if (!op_is_write(bio_op(bio)) || !bio_sectors(bio))
+		return dnvme_submit_special(d, leg, bio, false);
+	dnvme_bio_io(bio)->leg = NULL;
+	bio_io_error(bio);
+	return DM_MAPIO_SUBMITTED;
+}
+
+/* These options exclude each other, and share one test so that neither adds a cost. */
+#define DNVME_WRITE_FILTERS (BIT(DNVME_OPTION_READ_ONLY) | BIT(DNVME_OPTION_UNMAP_ZEROES))
+
 static noinline int dnvme_map_special(struct dnvme *d, struct bio *bio)
 {
 	struct dnvme_leg *leg = dnvme_remap_special(d, bio);
 
 	dnvme_bio_io(bio)->thin.leg = NULL;
-	if (leg && dnvme_option_given(&d->spec.opts, DNVME_OPTION_UNMAP_ZEROES) && leg->dev &&
-	    dnvme_is_zero_write(bio))
-		return dnvme_map_zero_write(d, leg, bio);
+	if (leg && (d->spec.opts.given & DNVME_WRITE_FILTERS)) {
+		if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY))
+			return dnvme_map_read_only(d, leg, bio);
+		if (leg->dev && dnvme_is_zero_write(bio))
+			return dnvme_map_zero_write(d, leg, bio);
+	}
 	if (leg)
 		return dnvme_submit_special(d, leg, bio, dnvme_is_range_op(bio));
 	dnvme_bio_io(bio)->leg = NULL;
@@ -213,7 +229,9 @@ blk_opf_t dnvme_slow_path_flags(const struct dnvme *d)
 {
 	blk_opf_t slow_flags = REQ_PREFLUSH | REQ_INTEGRITY | (REQ_OP_MASK & ~REQ_OP_WRITE);
 
-	return d->write_flags ? slow_flags | REQ_OP_WRITE : slow_flags;
+	if (d->write_flags || dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY))
+		slow_flags |= REQ_OP_WRITE;
+	return slow_flags;
 }
 
 /*

@@ -12,7 +12,7 @@ struct dm_target;
 struct dnvme;
 struct dnvme_leg;
 
-/* Compute d->slow_flags. d->write_flags must already be set. */
+/* Compute d->slow_flags. d->spec and d->write_flags must already be set. */
 blk_opf_t dnvme_slow_path_flags(const struct dnvme *d);
 
 int dnvme_map(struct dm_target *ti, struct bio *bio);

@@ -163,6 +163,39 @@ static int dnvme_leg_message(struct dnvme *d, unsigned int argc, char **argv, co
 	return -EINVAL;
 }
 
+/* pause <pid> */
+static int dnvme_pause_message(struct dnvme *d, unsigned int argc, char **argv, const char **reason)
+{
+	u64 pid;
+
+	if (argc != 2) {
+		*reason = "wrong number of arguments";
+		return -EINVAL;
+	}
+	return dnvme_parse_number(argv[1], &pid, reason) ?: dnvme_gate_pause(d, pid, reason);
+}
+
+/* unpause [<ms>] */
+static int dnvme_unpause_message(struct dnvme *d, unsigned int argc, char **argv,
+				 const char **reason)
+{
+	struct dnvme_receipt unused;
+	u64 ms;
+
+	if (argc == 1)
+		return dnvme_gate_event(d, DNVME_EV_UNPAUSE, 0, 0, &unused, reason);
+	if (argc != 2) {
+		*reason = "wrong number of arguments";
+		return -EINVAL;
+	}
+	if (dnvme_parse_u64(argv[1], &ms) || ms < DNVME_UNPAUSE_MS_MIN ||
+	    ms > DNVME_UNPAUSE_MS_MAX) {
+		*reason = "the time limit must be 1 to 600000 ms";
+		return -EINVAL;
+	}
+	return dnvme_gate_limit_pause(d, ms, reason);
+}
+
 static int dnvme_hold_on_error_message(struct dnvme *d, unsigned int argc, const char **reason)
 {
 	if (argc != 1) {
@@ -196,6 +229,10 @@ int dnvme_message(struct dm_target *ti, unsigned int argc, char **argv,
 
 	if (!strcmp(argv[0], DNVME_MSG_LEG))
 		r = dnvme_leg_message(d, argc, argv, &reason);
+	else if (!strcmp(argv[0], DNVME_MSG_PAUSE))
+		r = dnvme_pause_message(d, argc, argv, &reason);
+	else if (!strcmp(argv[0], DNVME_MSG_UNPAUSE))
+		r = dnvme_unpause_message(d, argc, argv, &reason);
 	else if (!strcmp(argv[0], DNVME_MSG_HOLD_ON_ERROR))
 		r = dnvme_hold_on_error_message(d, argc, &reason);
 	else if (!strcmp(argv[0], DNVME_MSG_PREALLOCATE) ||

@@ -232,6 +232,7 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_HOLD_ON_ERROR_LATER] = { DNVME_OPT_HOLD_ON_ERROR_LATER, 0, dnvme_parse_flag },
 	[DNVME_OPTION_PASS_MEDIUM_ERRORS] = { DNVME_OPT_PASS_MEDIUM_ERRORS, 0, dnvme_parse_flag },
 	[DNVME_OPTION_WRITE_THROUGH] = { DNVME_OPT_WRITE_THROUGH, 0, dnvme_parse_flag },
+	[DNVME_OPTION_READ_ONLY] = { DNVME_OPT_READ_ONLY, 0, dnvme_parse_flag },
 	[DNVME_OPTION_LEASE_MS] = { DNVME_OPT_LEASE_MS, 1, dnvme_parse_ms, dnvme_emit_ms,
 		MS_RANGE(lease_ms, DNVME_LEASE_MS_MIN, DNVME_LEASE_MS_MAX) },
 	[DNVME_OPTION_PROBE] = { DNVME_OPT_PROBE, 1, dnvme_parse_probe, dnvme_emit_probe },
@@ -332,6 +333,12 @@ static int dnvme_check_thin(const struct dnvme_options *opts, unsigned int nr_le
 	bool write_through = dnvme_option_given(opts, DNVME_OPTION_WRITE_THROUGH);
 	bool unmap_zeroes = dnvme_option_given(opts, DNVME_OPTION_UNMAP_ZEROES);
 
+	if (dnvme_option_given(opts, DNVME_OPTION_READ_ONLY) &&
+	    (opts->thin_block || unmap_zeroes ||
+	     dnvme_option_given(opts, DNVME_OPTION_PREALLOCATE))) {
+		*error = "read_only conflicts with thin_block, unmap_zeroes and preallocate";
+		return -EINVAL;
+	}
 	if (unmap_zeroes && !write_through) {
 		*error = "unmap_zeroes needs write_through";
 		return -EINVAL;

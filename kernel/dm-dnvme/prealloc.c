@@ -25,6 +25,7 @@ static struct workqueue_struct *dnvme_prealloc_wq;
 
 struct dnvme_batch {
 	struct dnvme_leg *leg;
+	unsigned int generation;
 	unsigned int first;
 	unsigned int nr;
 	struct page *page[DNVME_BATCH_BLOCKS];	/* NULL: the block needs no I/O */
@@ -73,7 +74,7 @@ static int dnvme_batch_alloc(struct dnvme_batch *batch)
 	unsigned int i;
 
 	for (i = 0; i < batch->nr; i++) {
-		if (dnvme_thin_is_committed(batch->leg, batch->first + i))
+		if (dnvme_thin_is_mapped(batch->leg, batch->first + i))
 			continue;
 		batch->page[i] = alloc_page(GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN);
 		if (!batch->page[i])
@@ -100,14 +101,18 @@ static int dnvme_batch_map(struct dnvme_batch *batch)
 		return r;
 	for (i = 0; i < batch->nr; i++)
 		if (batch->page[i])
-			dnvme_thin_set_committed(batch->leg, batch->first + i, 1);
+			dnvme_thin_set_committed(batch->leg, batch->generation,
+						 batch->first + i, 1);
 	return 0;
 }
 
 /* Returns 0, -EBUSY if a write to these blocks is in flight, or the error of a step. */
-static int dnvme_prealloc_blocks(struct dnvme_leg *leg, unsigned int first, unsigned int nr)
+static int dnvme_prealloc_blocks(struct dnvme_leg *leg, unsigned int generation, unsigned int first,
+				 unsigned int nr)
 {
-	struct dnvme_batch batch = { .leg = leg, .first = first, .nr = nr };
+	struct dnvme_batch batch = {
+		.leg = leg, .generation = generation, .first = first, .nr = nr
+	};
 	struct bio_list waiting;
 	struct bio *bio;
 	unsigned int i;
@@ -137,12 +142,12 @@ static int dnvme_prealloc_step(struct dnvme_leg *leg, struct dnvme_prealloc_pos 
 		r = blkdev_issue_flush(leg->dev->bdev);
 		if (r)
 			return r;
-		dnvme_thin_set_committed(leg, 0, leg->thin.nr_blocks);
+		dnvme_thin_set_committed(leg, now->generation, 0, leg->thin.nr_blocks);
 		now->state = DNVME_PREALLOC_COMPLETE;
 		return 0;
 	}
 	nr = min(nr, left);
-	r = dnvme_prealloc_blocks(leg, now->block, nr);
+	r = dnvme_prealloc_blocks(leg, now->generation, now->block, nr);
 	if (r)
 		return r;
 	now->block += nr;
@@ -201,8 +206,9 @@ static void dnvme_prealloc_work(struct work_struct *work)
 		delay = dnvme_prealloc_try_step(leg, &now);
 
 	spin_lock_irq(&d->lock);
-	/* A message may have changed the state during the step. */
-	if (leg->prealloc.state == old.state && leg->prealloc.block == old.block)
+	/* A message or a pause may have changed the state during the step. */
+	if (leg->prealloc.state == old.state && leg->prealloc.block == old.block &&
+	    leg->prealloc.generation == old.generation)
 		leg->prealloc = now;
 	if (dnvme_prealloc_is_active(&leg->prealloc))
 		queue_delayed_work(dnvme_prealloc_wq, &leg->prealloc_work, delay);
@@ -226,7 +232,7 @@ static int dnvme_prealloc_set(struct dnvme_leg *leg, enum dnvme_prealloc_state s
 		*reason = "the device is being suspended; try again";
 		r = -EBUSY;
 	} else if (leg->prealloc.state != DNVME_PREALLOC_COMPLETE) {
-		leg->prealloc = (struct dnvme_prealloc_pos){ state, block };
+		leg->prealloc = (struct dnvme_prealloc_pos){ state, block, leg->thin.generation };
 		mod_delayed_work(dnvme_prealloc_wq, &leg->prealloc_work, 0);
 	}
 	spin_unlock_irq(&d->lock);
@@ -271,13 +277,19 @@ void dnvme_prealloc_init_leg(struct dnvme_leg *leg)
 	INIT_DELAYED_WORK(&leg->prealloc_work, dnvme_prealloc_work);
 }
 
+void dnvme_prealloc_reset(struct dnvme_leg *leg)
+{
+	lockdep_assert_held(&leg->dnvme->lock);
+	leg->prealloc = (struct dnvme_prealloc_pos){ DNVME_PREALLOC_IDLE };
+}
+
 void dnvme_prealloc_stop(struct dnvme_leg *leg)
 {
 	if (!dnvme_option_given(&leg->dnvme->spec.opts, DNVME_OPTION_PREALLOCATE))
 		return;
 	cancel_delayed_work_sync(&leg->prealloc_work);
 	spin_lock_irq(&leg->dnvme->lock);
-	leg->prealloc = (struct dnvme_prealloc_pos){ DNVME_PREALLOC_IDLE };
+	dnvme_prealloc_reset(leg);
 	spin_unlock_irq(&leg->dnvme->lock);
 }
 

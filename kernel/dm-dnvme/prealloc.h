@@ -7,14 +7,14 @@
  *
  * 1. enters the leg like a bio, so that a fence waits for the batch;
  * 2. locks the blocks against other writes (thin.h);
- * 3. reads the first page of each block that is not known to be committed;
+ * 3. reads the first page of each block that is not known to be mapped;
  * 4. writes those pages back that hold only zeroes, and flushes.
  *
  * A page with other data is in a mapped block. No step changes what the leg
  * reads as, so a batch can fail or be interrupted anywhere.
  *
- * A pass does not survive a suspend, and the target stores no progress. User
- * space learns the progress from the status of the thin device.
+ * A pass does not survive a suspend or a pause, and the target stores no
+ * progress. User space learns the progress from the status of the thin device.
  */
 #ifndef DNVME_PREALLOC_H
 #define DNVME_PREALLOC_H
@@ -32,6 +32,12 @@ int dnvme_prealloc_finish(struct dnvme_leg *leg, sector_t sectors, const char **
 char dnvme_prealloc_letter(const struct dnvme_leg *leg);
 
 void dnvme_prealloc_init_leg(struct dnvme_leg *leg);
+
+/*
+ * Return to the initial state without waiting for the current batch. The caller
+ * holds dnvme->lock.
+ */
+void dnvme_prealloc_reset(struct dnvme_leg *leg);
 
 /* Wait for the current batch and return to the initial state. May sleep. */
 void dnvme_prealloc_stop(struct dnvme_leg *leg);

@@ -24,6 +24,8 @@ enum dnvme_event {
 	DNVME_EV_FAIL_ALL,
 	DNVME_EV_FAIL_NONE,
 	DNVME_EV_DRAIN,
+	DNVME_EV_PAUSE,
+	DNVME_EV_UNPAUSE,
 	DNVME_NR_EVENTS
 };
 
@@ -32,6 +34,9 @@ enum dnvme_event {
 #define DNVME_NEEDS_NEW_EPOCH	BIT(1)	/* else -ESTALE */
 #define DNVME_NEEDS_DRAINED	BIT(2)	/* else -EBUSY */
 #define DNVME_NEEDS_NONE_HELD	BIT(3)	/* else -EBUSY */
+#define DNVME_NEEDS_NO_SUSPEND	BIT(4)	/* else -EBUSY */
+#define DNVME_NEEDS_NO_PAUSE	BIT(5)	/* else -EBUSY */
+#define DNVME_NEEDS_PAUSE	BIT(6)	/* else -ETIMEDOUT */
 
 /* Actions of a rule, in order of execution. */
 #define DNVME_DOES_CLOSE	BIT(8)	/* stop admitting bios */
@@ -41,6 +46,8 @@ enum dnvme_event {
 #define DNVME_DOES_FAIL_ALL	BIT(12)	/* fail instead of holding, until live */
 #define DNVME_DOES_FAIL_NONE	BIT(13)	/* hold bios again */
 #define DNVME_DOES_DRAIN	BIT(14)	/* wait for bios in flight, then reply */
+
+#define DNVME_REASON_NO_PAUSE "the gate is not paused; I/O may have been admitted"
 
 struct dnvme_rule {
 	int error;		/* if refused: a negative errno */

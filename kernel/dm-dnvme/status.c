@@ -2,6 +2,7 @@
 
 #include "admission.h"
 #include "hold.h"
+#include "pause.h"
 #include "prealloc.h"
 
 static const char * const receipts[] = {
@@ -33,6 +34,8 @@ static void dnvme_emit_info(struct dnvme *d, char *result, unsigned int maxlen)
 	}
 	if (d->fails_all)
 		DMEMIT(" " DNVME_MSG_FAIL_ALL);
+	if (dnvme_is_paused(d))
+		DMEMIT(" " DNVME_STATUS_PAUSED);
 	if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE)) {
 		DMEMIT(" " DNVME_STATUS_PREALLOCATION " ");
 		for (i = 0; i < d->geo.nr_legs; i++)
@@ -56,7 +59,7 @@ static void dnvme_emit_ima(const struct dnvme *d, char *result, unsigned int max
 /*
  * INFO
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
- *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
+ *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all] [paused]
  *         [preallocation <one letter for each leg>]
  *
  * TABLE

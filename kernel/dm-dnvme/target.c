@@ -11,9 +11,11 @@
 #include "../compat/limits.h"
 #include "admission.h"
 #include "break.h"
+#include "gate.h"
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "pause.h"
 #include "prealloc.h"
 #include "thin.h"
 #include "unmap.h"
@@ -156,6 +158,7 @@ static void dnvme_init_gate(struct dnvme *d)
 	struct dnvme_leg *leg;
 
 	INIT_WORK(&d->release_work, dnvme_release_work);
+	INIT_DELAYED_WORK(&d->pause.work, dnvme_gate_pause_work);
 	init_waitqueue_head(&d->drain_wait);
 	dnvme_event_init(d);
 
@@ -258,6 +261,7 @@ static void dnvme_dtr(struct dm_target *ti)
 	struct dnvme_leg *leg;
 
 	WARN_ON_ONCE(dnvme_held(d));
+	dnvme_pause_exit(d);
 	cancel_work_sync(&d->release_work);
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++)
 		dnvme_unmap_exit_leg(leg);
@@ -269,7 +273,7 @@ static void dnvme_dtr(struct dm_target *ti)
 
 static void dnvme_presuspend(struct dm_target *ti)
 {
-	dnvme_hold_suspend(ti->private, dm_noflush_suspending(ti));
+	dnvme_gate_suspend(ti->private, dm_noflush_suspending(ti));
 }
 
 static void dnvme_presuspend_undo(struct dm_target *ti)
@@ -302,13 +306,13 @@ static void dnvme_resume(struct dm_target *ti)
 
 /*
  * Passthrough ioctls are not bios, so the gate can neither hold nor drain them.
- * Only a live gate permits them.
+ * Only a live gate permits them, and not with read_only, because they can write.
  */
 static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
 {
 	struct dnvme *d = ti->private;
 
-	if (d->geo.nr_legs != 1)
+	if (d->geo.nr_legs != 1 || dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY))
 		return -EINVAL;
 	if (READ_ONCE(d->leg[0].closed) || !dnvme_lease_valid(&d->leg[0]))
 		return -EAGAIN;
@@ -426,5 +430,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_DESCRIPTION("device-mapper target for striping and I/O fencing");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.9.0");
+MODULE_VERSION("1.10.0");
 MODULE_LICENSE("GPL");

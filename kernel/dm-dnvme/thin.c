@@ -167,17 +167,54 @@ void dnvme_thin_unlock(struct dnvme_leg *leg, struct bio_list *waiting)
 	spin_unlock_irq(&thin->lock);
 }
 
-void dnvme_thin_set_committed(struct dnvme_leg *leg, unsigned int first, unsigned int nr)
+bool dnvme_thin_is_mapped(struct dnvme_leg *leg, unsigned int block)
+{
+	bool mapped;
+
+	spin_lock_irq(&leg->thin.lock);
+	mapped = dnvme_thin_is_committed(leg, block) || test_bit(block, leg->thin.mapped);
+	spin_unlock_irq(&leg->thin.lock);
+	return mapped;
+}
+
+void dnvme_thin_set_committed(struct dnvme_leg *leg, unsigned int generation, unsigned int first,
+			      unsigned int nr)
 {
 	spin_lock_irq(&leg->thin.lock);
-	bitmap_set(leg->thin.committed, first, nr);
+	if (leg->thin.generation == generation)
+		bitmap_set(leg->thin.committed, first, nr);
 	spin_unlock_irq(&leg->thin.lock);
+}
+
+/*
+ * A fence can end the pause while writes are in flight, and the owner of the
+ * pause can still take its snapshot after they have drained. These writes must
+ * therefore not set bits.
+ */
+void dnvme_thin_invalidate(struct dnvme_leg *leg)
+{
+	struct dnvme_thin *thin = &leg->thin;
+	struct dnvme_thin_op *write;
+
+	lockdep_assert_held(&leg->dnvme->lock);
+	if (!thin->committed)
+		return;
+	spin_lock(&thin->lock);
+	if (thin->mapped)
+		bitmap_or(thin->mapped, thin->mapped, thin->committed, thin->nr_blocks);
+	bitmap_zero(thin->committed, thin->nr_blocks);
+	list_for_each_entry(write, &thin->writes, link)
+		write->kind = DNVME_THIN_RACED_WRITE;
+	thin->generation++;
+	spin_unlock(&thin->lock);
 }
 
 void dnvme_thin_forget(struct dnvme_leg *leg)
 {
 	if (leg->thin.committed)
 		bitmap_zero(leg->thin.committed, leg->thin.nr_blocks);
+	if (leg->thin.mapped)
+		bitmap_zero(leg->thin.mapped, leg->thin.nr_blocks);
 }
 
 int dnvme_thin_init_leg(struct dnvme_leg *leg)
@@ -193,7 +230,12 @@ int dnvme_thin_init_leg(struct dnvme_leg *leg)
 	INIT_WORK(&thin->repeat_work, dnvme_thin_repeat_work);
 	thin->nr_blocks = ((d->geo.leg_len - 1) >> d->thin_shift) + 1;
 	thin->committed = kvcalloc(BITS_TO_LONGS(thin->nr_blocks), sizeof(long), GFP_KERNEL);
-	return thin->committed ? 0 : -ENOMEM;
+	if (!thin->committed)
+		return -ENOMEM;
+	if (!dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE))
+		return 0;
+	thin->mapped = kvcalloc(BITS_TO_LONGS(thin->nr_blocks), sizeof(long), GFP_KERNEL);
+	return thin->mapped ? 0 : -ENOMEM;
 }
 
 void dnvme_thin_exit_leg(struct dnvme_leg *leg)
@@ -202,4 +244,5 @@ void dnvme_thin_exit_leg(struct dnvme_leg *leg)
 		return;
 	cancel_work_sync(&leg->thin.repeat_work);
 	kvfree(leg->thin.committed);
+	kvfree(leg->thin.mapped);
 }

@@ -10,12 +10,16 @@
  * - A successful FUA write sets its bits, unless it overlapped an unmap (a
  *   discard, or a write for unmap.h) at any time while it was in flight.
  * - An unmap clears its bits before dm-thin can see it.
- * - A suspend clears all bits. A snapshot makes blocks shared, so it may be
- *   taken only while this target is suspended.
+ * - A suspend and the end of a pause clear all bits. A snapshot makes blocks
+ *   shared, so it may be taken only while this target is suspended, or paused
+ *   and drained. A write that began before the end of a pause sets no bits.
  *
  * A rewrite can race with an unmap, and then create a mapping that nothing
  * commits. Its bits are therefore tested again at completion. If they are
  * clear, it is repeated with FUA before it is acknowledged (invariant 2).
+ *
+ * The same test covers a rewrite that a pause has held. If it finds its bits
+ * set again, a FUA write has unshared and committed the blocks since the pause.
  *
  * The two tests are all that a rewrite costs, and they take no lock. Other
  * writes and unmaps are on a list of their leg from dnvme_thin_begin() to
@@ -62,13 +66,28 @@ bool dnvme_thin_trylock(struct dnvme_leg *leg, unsigned int first, unsigned int 
 /* End the lock, and move the writes that have waited for it to @waiting. */
 void dnvme_thin_unlock(struct dnvme_leg *leg, struct bio_list *waiting);
 
-/* Record that @nr blocks are committed. The leg must not have unmaps. Process context. */
-void dnvme_thin_set_committed(struct dnvme_leg *leg, unsigned int first, unsigned int nr);
+/*
+ * Return true if @block is committed, or was so before a pause. A rewrite may
+ * then be in flight, which dnvme_thin_trylock() does not exclude. Needs the
+ * option preallocate. Process context.
+ */
+bool dnvme_thin_is_mapped(struct dnvme_leg *leg, unsigned int block);
+
+/*
+ * Record that @nr blocks are committed, unless a pause has ended since
+ * leg->thin.generation was @generation. The leg must not have unmaps. Process
+ * context.
+ */
+void dnvme_thin_set_committed(struct dnvme_leg *leg, unsigned int generation, unsigned int first,
+			      unsigned int nr);
+
+/* A pause ends: any block may be shared now. The caller holds dnvme->lock. */
+void dnvme_thin_invalidate(struct dnvme_leg *leg);
 
 /* Clear all bits. No bio may be in flight. */
 void dnvme_thin_forget(struct dnvme_leg *leg);
 
-/* Allocate the bitmap if the table has thin_block. Returns 0 or -ENOMEM. */
+/* Allocate the bitmaps if the table has thin_block. Returns 0 or -ENOMEM. */
 int dnvme_thin_init_leg(struct dnvme_leg *leg);
 
 /* Safe to call if dnvme_thin_init_leg() failed or was never called. May sleep. */

@@ -12,7 +12,7 @@
 
 /* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		9
+#define DNVME_VERSION_MINOR		10
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -31,6 +31,7 @@
 #define DNVME_OPT_HOLD_ON_ERROR_LATER	"hold_on_error_later"
 #define DNVME_OPT_PASS_MEDIUM_ERRORS	"pass_medium_errors"
 #define DNVME_OPT_WRITE_THROUGH		"write_through"
+#define DNVME_OPT_READ_ONLY		"read_only"
 #define DNVME_OPT_LEASE_MS		"lease_ms"	/* <ms> */
 #define DNVME_OPT_PROBE			"probe"		/* <#n> <dev>... */
 #define DNVME_OPT_CONFIRM_READS		"confirm_reads"
@@ -62,6 +63,8 @@
 #define DNVME_THIN_BLOCK_MAX		(1 << 21)
 #define DNVME_THIN_BLOCKS_MAX		(1 << 30)
 #define DNVME_EXTENTS_MAX		4096
+#define DNVME_UNPAUSE_MS_MIN		1
+#define DNVME_UNPAUSE_MS_MAX		600000
 
 /*
  * Messages. fence and drain reply with one line. Future versions may append
@@ -77,6 +80,8 @@
 #define DNVME_MSG_FAIL_ALL		"fail_all"
 #define DNVME_MSG_FAIL_NONE		"fail_none"
 #define DNVME_MSG_DRAIN			"drain"		/* <ms> */
+#define DNVME_MSG_PAUSE			"pause"		/* <pid> */
+#define DNVME_MSG_UNPAUSE		"unpause"	/* [<ms>] */
 #define DNVME_MSG_HOLD_ON_ERROR		"hold_on_error"
 #define DNVME_MSG_LEG			"leg"		/* <i> <verb> */
 #define DNVME_MSG_LEG_FAIL		"fail"
@@ -99,7 +104,7 @@
  * Status line (INFO). Future versions may append fields to it.
  *
  * <epoch> <state> <receipt> <in-flight> <held> <#legs>
- *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all]
+ *         [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all] [paused]
  *         [preallocation <one letter for each leg>]
  */
 #define DNVME_STATE_LIVE		'L'
@@ -108,6 +113,7 @@
 #define DNVME_STATE_EXPIRED		'E'
 #define DNVME_STATE_DEAD		'D'
 
+#define DNVME_STATUS_PAUSED		"paused"
 #define DNVME_STATUS_PREALLOCATION	"preallocation"
 #define DNVME_PREALLOCATION_IDLE	'-'
 #define DNVME_PREALLOCATION_RUNNING	'R'

@@ -47,6 +47,8 @@ void fixture_trace_error(struct fixture *fx, int error)
 		return dnvme_trace_append(fx, "", "=EINVAL");
 	case -ENXIO:
 		return dnvme_trace_append(fx, "", "=ENXIO");
+	case -ETIMEDOUT:
+		return dnvme_trace_append(fx, "", "=ETIMEDOUT");
 	default:
 		return dnvme_trace_append(fx, "", "=?");
 	}

@@ -100,6 +100,7 @@ struct refusal {
 #define DRAIN_RANGE "drain_ms must be a number from 0 to 600000"
 #define LEASE_RANGE "lease_ms must be a number from 100 to 600000"
 #define PROBE_RANGE "probe needs a device count from 1 to 64"
+#define READ_ONLY_CONFLICT "read_only conflicts with thin_block, unmap_zeroes and preallocate"
 #define TTL_RANGE "write_ttl_ms must be a number from 1 to 600000"
 
 static const struct refusal refusals[] = {
@@ -140,6 +141,9 @@ static const struct refusal refusals[] = {
 	{ "hold_on_error_later hold_on_error", 1,
 	  "hold_on_error conflicts with hold_on_error_later" },
 	{ "mode live", 0, "mode live needs at least one leg" },
+	{ "write_through read_only thin_block 128", 1, READ_ONLY_CONFLICT },
+	{ "write_through read_only unmap_zeroes", 1, READ_ONLY_CONFLICT },
+	{ "write_through read_only preallocate", 1, READ_ONLY_CONFLICT },
 };
 
 static void dnvme_refusal_name(const struct refusal *refusal, char *name)
@@ -167,7 +171,7 @@ static void dnvme_test_refused_with_its_reason(struct kunit *test)
 static const enum dnvme_option free_options[] = {
 	DNVME_OPTION_HOLD_ON_ERROR, DNVME_OPTION_WRITE_THROUGH, DNVME_OPTION_LEASE_MS,
 	DNVME_OPTION_WRITE_TTL_MS, DNVME_OPTION_DRAIN_MS, DNVME_OPTION_MODE,
-	DNVME_OPTION_BLOCK_SIZE,
+	DNVME_OPTION_BLOCK_SIZE, DNVME_OPTION_READ_ONLY,
 };
 
 static const char * const modes[] = { "held", "live", "fenced" };
@@ -186,6 +190,9 @@ static unsigned int dnvme_add_option(char *line, enum dnvme_option option, struc
 		return 1;
 	case DNVME_OPTION_WRITE_THROUGH:
 		line_add(line, " write_through");
+		return 1;
+	case DNVME_OPTION_READ_ONLY:
+		line_add(line, " read_only");
 		return 1;
 	case DNVME_OPTION_LEASE_MS:
 		line_add(line, " lease_ms %u", 100 + dnvme_random_up_to(rnd, 599900));
