@@ -8,7 +8,8 @@ _dnvmectl_verbs() {
 	case $1 in
 	node) echo "create add list show set maintenance drain rebalance delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
-	volume) echo "create list show attach detach activate failover set rename resize scrub repair delete" ;;
+	volume) echo "create list show attach detach activate failover set rename resize revert scrub repair delete" ;;
+	snapshot) echo "create list show delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
@@ -30,8 +31,9 @@ _dnvmectl_options() {
 	node\ set) echo "--label --remove-label --portal --add-portal --remove-portal --move-busy-ports \
 		--force --dry-run" ;;
 	disk\ set) echo "--label --remove-label --dry-run" ;;
-	node\ list | disk\ list | volume\ list) echo "--label" ;;
-	volume\ create) echo "--size --legs --redundancy --chunk --actives --mode --standbys --node \
+	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
+	snapshot\ create) echo "--label --dry-run" ;;
+	volume\ create) echo "--size --from --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --preallocate --label --include --exclude \
 		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
@@ -56,7 +58,7 @@ _dnvmectl_options() {
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
 	volume\ delete) echo "--yes --force --dry-run" ;;
-	*\ delete | *\ remove | *\ migrate-store) echo "--yes --dry-run" ;;
+	*\ delete | *\ remove | *\ migrate-store | volume\ revert) echo "--yes --dry-run" ;;
 	volume\ attach) echo "--retries --dry-run" ;;
 	volume\ detach) echo "--force --dry-run" ;;
 	esac
@@ -68,10 +70,26 @@ _dnvmectl_names() {
 	dnvmectl -q "$1" list --timeout 2 "${socket[@]}" 2>/dev/null
 }
 
+_dnvmectl_volumes_and_snapshots() {
+	_dnvmectl_names volume
+	_dnvmectl_names snapshot
+}
+
+# Prints the names of the snapshots of one volume, without "VOLUME@".
+_dnvmectl_snapshots_of() {
+	local name
+	for name in $(_dnvmectl_names snapshot); do
+		[[ $name != "$1"@* ]] || echo "${name#*@}"
+	done
+}
+
 # Prints the candidates for an argument. $1 is "NOUN VERB"; $2 is the argument's index, from 0.
 _dnvmectl_arguments() {
 	case "$1 $2" in
-	*\ attach\ 0 | *\ detach\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
+	*\ attach\ 0 | *\ detach\ 0 | snapshot\ list\ *) _dnvmectl_volumes_and_snapshots ;;
+	snapshot\ create\ 0) compgen -P "${current%"${current##*,}"}" -W "$(_dnvmectl_names volume)" ;;
+	volume\ revert\ 1) _dnvmectl_snapshots_of "${words[2]}" ;;
+	volume\ revert\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
 		volume\ scrub\ 0 | volume\ repair\ 0 | \
 		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
@@ -81,7 +99,7 @@ _dnvmectl_arguments() {
 	path\ list\ * | path\ *\ 0) _dnvmectl_names head ;;
 	path\ create\ 1) ;;
 	path\ *\ 1) _dnvmectl_names path ;;
-	host\ connect\ * | host\ disconnect\ *) _dnvmectl_names volume ;;
+	host\ connect\ * | host\ disconnect\ *) _dnvmectl_volumes_and_snapshots ;;
 	cluster\ show\ * | job\ list\ *) ;;
 	cluster\ *\ 0) compgen -f -- "$current" ;;
 	*\ show\ 0 | *\ set\ 0 | *\ delete\ 0 | *\ remove\ 0 | *\ list\ *) _dnvmectl_names "${1%% *}" ;;
@@ -99,6 +117,7 @@ _dnvmectl_values() {
 	--mode) echo "active-standby active-active" ;;
 	--retries) echo "ask at-once" ;;
 	--node) _dnvmectl_names node ;;
+	--from) _dnvmectl_volumes_and_snapshots ;;
 	--disk) _dnvmectl_names disk ;;
 	--socket | --device) compgen -f -- "$current" ;;
 	esac
@@ -114,7 +133,7 @@ _dnvmectl_takes_value() {
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
 		--add-portal | --remove-portal | \
-		--rebuild-rate | --rate | --every | --disk) return 0 ;;
+		--rebuild-rate | --rate | --every | --disk | --from) return 0 ;;
 	esac
 	return 1
 }
@@ -138,7 +157,7 @@ _dnvmectl() {
 		offered=$(_dnvmectl_options "${words[*]:0:2}")
 	else
 		case ${#words[@]} in
-		0) offered="node disk volume host head path leg failover job cluster status events metrics info" ;;
+		0) offered="node disk volume snapshot host head path leg failover job cluster status events metrics info" ;;
 		1) offered=$(_dnvmectl_verbs "${words[0]}") ;;
 		*) offered=$(_dnvmectl_arguments "${words[*]:0:2}" $((${#words[@]} - 2))) ;;
 		esac

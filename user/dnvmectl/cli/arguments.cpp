@@ -106,6 +106,18 @@ void add_name(CLI::App& verb, std::string& name, const std::string& description)
     verb.add_option("NAME", name, description)->type_name("")->required();
 }
 
+void require_snapshot_name(CLI::App& verb) {
+    verb.get_option("NAME")
+        ->description("Name of the snapshot, as VOLUME@NAME")
+        ->check([](const std::string& name) {
+            return is_snapshot_name(name)
+                       ? ""
+                       : fmt::format(
+                             "'{}' is not a valid snapshot: use VOLUME@NAME, such as v1@monday",
+                             name);
+        });
+}
+
 void add_dry_run(CLI::App& verb, const std::function<void()>& set) {
     verb.add_flag_callback("--dry-run", set, "Print the planned actions and change nothing");
 }
@@ -115,7 +127,8 @@ void add_dry_run(CLI::App& verb, bool& dry_run) {
 }
 
 void add_attachment(CLI::App& verb, v1::AttachRequest& request) {
-    verb.add_option("VOLUME", *request.mutable_volume(), "Name of the volume")
+    verb.add_option("VOLUME", *request.mutable_volume(),
+                    "Name of the volume, or VOLUME@NAME for a snapshot")
         ->type_name("")
         ->required();
     verb.add_option("HOST", *request.mutable_host(), "Name of the host")->type_name("")->required();

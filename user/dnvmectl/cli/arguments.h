@@ -71,6 +71,8 @@ CLI::Option* add_remove_labels(CLI::App& verb, std::vector<std::string>& keys);
 CLI::Option* add_standby_nodes(CLI::App& verb, std::vector<std::string>& nodes,
                                const std::string& description);
 void add_name(CLI::App& verb, std::string& name, const std::string& description);
+/// Restricts the argument NAME of @p verb to the form VOLUME@NAME.
+void require_snapshot_name(CLI::App& verb);
 void add_dry_run(CLI::App& verb, const std::function<void()>& set);
 void add_dry_run(CLI::App& verb, bool& dry_run);
 template <class Request>

@@ -40,6 +40,16 @@ struct VolumeNoun {
     static constexpr auto question = "Delete volume {} and all data on it?";
 };
 
+struct SnapshotNoun {
+    static constexpr auto word = "snapshot";
+    static constexpr bool has_labels = true;
+    using List = v1::SnapshotList;
+    static constexpr auto list_rpc = &Client::Stub::ListSnapshots;
+    static constexpr auto delete_rpc = &Client::Stub::DeleteSnapshot;
+    static const auto& views(const List& list) { return list.snapshots(); }
+    static constexpr auto question = "Delete snapshot {}?";
+};
+
 struct HostNoun {
     static constexpr auto word = "host";
     static constexpr bool has_labels = false;

@@ -44,6 +44,14 @@ void print_warnings(const Session& session, const v1::Plan& plan) {
     }
 }
 
+void print_notes(const Session& session, const v1::Plan& plan) {
+    for (const std::string& note : plan.notes()) {
+        if (!session.options.quiet) {
+            session.streams.err << printable(note) << '\n';
+        }
+    }
+}
+
 Status confirm(const Session& session, const std::string& question) {
     if (!session.streams.in_is_terminal) {
         return fail(Code::invalid,

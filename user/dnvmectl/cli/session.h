@@ -46,6 +46,9 @@ class EventSink {
 /// Prints to standard error, in every output format.
 void print_warnings(const Session& session, const v1::Plan& plan);
 
+/// Prints to standard error, unless --quiet is set.
+void print_notes(const Session& session, const v1::Plan& plan);
+
 template <class Request>
 Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc,
                            const Request& request) {

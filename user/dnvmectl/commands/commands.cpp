@@ -106,6 +106,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_node_create(*app.get_subcommand("node"), line);
     add_disk_create(*app.get_subcommand("disk"), line);
     add_volume_create(*app.get_subcommand("volume"), line);
+    add_snapshot_create(*app.get_subcommand("snapshot"), line);
     add_host_create(*app.get_subcommand("host"), line);
     add_list(app, line);
     add_show(app, line);
@@ -122,6 +123,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_set(*app.get_subcommand("volume"), line);
     add_volume_rename(*app.get_subcommand("volume"), line);
     add_volume_resize(*app.get_subcommand("volume"), line);
+    add_volume_revert(*app.get_subcommand("volume"), line);
     add_volume_scrub(*app.get_subcommand("volume"), line);
     add_volume_repair(*app.get_subcommand("volume"), line);
     add_head_set(*app.get_subcommand("head"), line);
@@ -157,6 +159,8 @@ void build(CLI::App& app, CommandLine& line) {
     add_noun(app, "disk", "Physical disks that store volume data", "list");
     add_noun(app, "volume", "Block devices exported to hosts over NVMe-oF",
              "create v1 --size 100Gi");
+    add_noun(app, "snapshot", "Read-only copies of volumes at one point in time",
+             "create v1 monday");
     add_noun(app, "host", "NVMe-oF initiators that use volumes", "connect --all");
     add_noun(app, "head", "Multipath block devices (nvme-mpath-ext)", "list");
     add_noun(app, "path", "Paths of heads", "list m1");

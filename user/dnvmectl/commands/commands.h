@@ -14,7 +14,7 @@ void add_status(CLI::App& app, CommandLine& line);
 void add_events(CLI::App& app, CommandLine& line);
 void add_metrics(CLI::App& app, CommandLine& line);
 
-/// These add their verb to each of the nouns node, disk, volume, host and head.
+/// These add their verb to each of the nouns node, disk, volume, snapshot, host and head.
 void add_list(CLI::App& app, CommandLine& line);
 void add_show(CLI::App& app, CommandLine& line);
 void add_delete(CLI::App& app, CommandLine& line);
@@ -61,5 +61,8 @@ void add_volume_rename(CLI::App& volume, CommandLine& line);
 void add_volume_resize(CLI::App& volume, CommandLine& line);
 void add_volume_scrub(CLI::App& volume, CommandLine& line);
 void add_volume_repair(CLI::App& volume, CommandLine& line);
+void add_volume_revert(CLI::App& volume, CommandLine& line);
+
+void add_snapshot_create(CLI::App& snapshot, CommandLine& line);
 
 }  // namespace dnvme::ctl

@@ -31,11 +31,11 @@ Status delete_object(Session& session, const DeleteOptions& arguments) {
     request.set_name(arguments.name);
     request.set_force(arguments.force);
     request.set_dry_run(arguments.dry_run);
-    return run_and_show(session, Noun::delete_rpc, request,
-                        [&](const Outcome& /*outcome*/) -> Status {
-                            session.formatter.deleted(Noun::word, arguments.name);
-                            return {};
-                        });
+    return run_and_show(session, Noun::delete_rpc, request, [&](const Outcome& outcome) -> Status {
+        print_notes(session, outcome.plan);
+        session.formatter.deleted(Noun::word, arguments.name);
+        return {};
+    });
 }
 
 template <class Noun>
@@ -48,6 +48,9 @@ CLI::App* add_delete_of(CLI::App& app, CommandLine& line, const std::string& des
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask for confirmation");
     if constexpr (std::is_same_v<Noun, VolumeNoun>) {
         verb->add_flag("--force", arguments->force, "Delete even if the owner's node is offline");
+    }
+    if constexpr (std::is_same_v<Noun, SnapshotNoun>) {
+        require_snapshot_name(*verb);
     }
     add_dry_run(*verb, arguments->dry_run);
     return verb;
@@ -69,12 +72,23 @@ constexpr auto kVolumeDeleteHelp =
     R"(Detach all hosts first. Offline nodes remove their parts of the volume when they
 return, but the owner's node must be online.
 
+Snapshots and clones of the volume are kept. While they need its pools, the
+volume is listed as NAME~ID, without its data. It disappears with the last of
+them, and only then is the disk space released.
+
 If the owner's node is lost, --force deletes the volume immediately, even with
 attached hosts, unless another controller still serves them. It also deletes a
 leftover leg or frontend by name.
 
 Example:
   dnvmectl volume delete v1)";
+
+constexpr auto kSnapshotDeleteHelp =
+    R"(Detach all hosts first. Clones and other snapshots are not affected. The blocks
+that only this snapshot holds become free in the pools, which do not shrink.
+
+Example:
+  dnvmectl snapshot delete v1@monday --yes)";
 
 constexpr auto kHostDeleteHelp =
     R"(Example:
@@ -96,6 +110,7 @@ void add_delete(CLI::App& app, CommandLine& line) {
         ->footer(kDiskDeleteHelp)
         ->alias("remove");
     add_delete_of<VolumeNoun>(app, line, "Delete a volume and its data")->footer(kVolumeDeleteHelp);
+    add_delete_of<SnapshotNoun>(app, line, "Delete a snapshot")->footer(kSnapshotDeleteHelp);
     add_delete_of<HostNoun>(app, line, "Delete a host that has no attached volumes")
         ->footer(kHostDeleteHelp);
     add_delete_of<HeadNoun>(app, line, "Delete a head, its block device and its paths")

@@ -28,13 +28,14 @@ Status list(Session& session, const ListOptions& arguments) {
 }
 
 template <class Noun>
-void add_list_of(CLI::App& app, CommandLine& line, const char* help) {
+void add_list_of(CLI::App& app, CommandLine& line, const char* help,
+                 const char* names = "Names to list (default: all)") {
     const auto arguments = std::make_shared<ListOptions>();
     CLI::App* verb =
         add_verb(*app.get_subcommand(Noun::word), line, "list", fmt::format("List {}s", Noun::word),
                  [arguments](Session& session) { return list<Noun>(session, *arguments); });
     verb->footer(help);
-    verb->add_option("NAME", arguments->names, "Names to list (default: all)")->type_name("");
+    verb->add_option("NAME", arguments->names, names)->type_name("");
     if (Noun::has_labels) {
         add_labels(*verb, arguments->labels)
             ->description("List only objects with this label; repeatable");
@@ -49,7 +50,13 @@ Example:
   dnvmectl node list --label site=a)";
 
 constexpr auto kDiskListHelp =
-    R"(A line that starts with "!" describes a problem.
+    R"(A line that starts with "!" describes a problem. The space columns include
+copies and parity:
+
+  PROVISIONED  what the volumes need when all of them are full
+  ALLOCATED    what is reserved for them now
+  USED         the part that holds data; "-" if it is unknown
+  FREE         what is left for new volumes and for the growth of pools
 
 Example:
   dnvmectl disk list)";
@@ -63,9 +70,21 @@ constexpr auto kVolumeListHelp =
   unknown   a node of the volume is offline or has not reported its state
   deleting  being deleted
 
+A volume named NAME~ID was deleted, but its snapshots or clones still need its
+pools. It disappears with the last of them.
+
 Examples:
   dnvmectl volume list
   dnvmectl -o json volume list --label app=db)";
+
+constexpr auto kSnapshotListHelp =
+    R"(The oldest snapshot comes first. USED is the data that a snapshot holds, and
+EXCLUSIVE is the part that deleting it would free. Both are "-" while they are
+unknown.
+
+Examples:
+  dnvmectl snapshot list v1
+  dnvmectl -q snapshot list --label schedule=daily)";
 
 constexpr auto kHostListHelp =
     R"(Example:
@@ -81,6 +100,8 @@ void add_list(CLI::App& app, CommandLine& line) {
     add_list_of<NodeNoun>(app, line, kNodeListHelp);
     add_list_of<DiskNoun>(app, line, kDiskListHelp);
     add_list_of<VolumeNoun>(app, line, kVolumeListHelp);
+    add_list_of<SnapshotNoun>(app, line, kSnapshotListHelp,
+                              "Volumes, or snapshots as VOLUME@NAME (default: all)");
     add_list_of<HostNoun>(app, line, kHostListHelp);
     add_list_of<HeadNoun>(app, line, kHeadListHelp);
 }

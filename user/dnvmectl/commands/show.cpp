@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <type_traits>
+
 #include <fmt/format.h>
 
 #include "dnvmectl/cli/arguments.h"
@@ -38,6 +40,9 @@ void add_show_of(CLI::App& app, CommandLine& line, const char* help) {
                               [name](Session& session) { return show<Noun>(session, *name); });
     verb->footer(help);
     add_name(*verb, *name, fmt::format("Name of the {}", Noun::word));
+    if constexpr (std::is_same_v<Noun, SnapshotNoun>) {
+        require_snapshot_name(*verb);
+    }
 }
 
 constexpr auto kNodeShowHelp =
@@ -52,8 +57,18 @@ constexpr auto kVolumeShowHelp =
     R"(The output includes the members and controllers. A member is in-sync, stale (it
 has missed writes and is not read) or rebuilding.
 
+"used" is the data of the volume, including blocks that it shares. "pools" is
+the space of the volume together with its snapshots and clones, without copies
+and parity: provisioned to hosts, allocated on disks, and used for data.
+
 Example:
   dnvmectl volume show v1)";
+
+constexpr auto kSnapshotShowHelp =
+    R"(Snapshots with the same group show the same point in time.
+
+Example:
+  dnvmectl snapshot show v1@monday)";
 
 constexpr auto kHostShowHelp =
     R"(Example:
@@ -71,6 +86,7 @@ void add_show(CLI::App& app, CommandLine& line) {
     add_show_of<NodeNoun>(app, line, kNodeShowHelp);
     add_show_of<DiskNoun>(app, line, kDiskShowHelp);
     add_show_of<VolumeNoun>(app, line, kVolumeShowHelp);
+    add_show_of<SnapshotNoun>(app, line, kSnapshotShowHelp);
     add_show_of<HostNoun>(app, line, kHostShowHelp);
     add_show_of<HeadNoun>(app, line, kHeadShowHelp);
 }

@@ -131,10 +131,13 @@ Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
     for (const std::string& name : names) {
         if (std::ranges::none_of(volumes.volumes(),
                                  [&](const auto& view) { return view.volume().name() == name; })) {
-            return fail(Code::not_found,
-                        fmt::format("volume '{}' does not exist: if it was deleted, find its NQN "
-                                    "with 'nvme list-subsys' and run 'nvme disconnect -n NQN'",
-                                    name));
+            return fail(
+                Code::not_found,
+                fmt::format(
+                    "{}, find its NQN with 'nvme list-subsys' and run 'nvme disconnect -n NQN'",
+                    is_snapshot_name(name)
+                        ? fmt::format("snapshot '{}' is not attached: if it was detached", name)
+                        : fmt::format("volume '{}' does not exist: if it was deleted", name)));
         }
     }
     if (!names.empty()) {

@@ -70,6 +70,7 @@ class JsonFormatter final : public Formatter {
     void list(const v1::NodeList& nodes) override { print(to_json(nodes)); }
     void list(const v1::DiskList& disks) override { print(to_json(disks)); }
     void list(const v1::VolumeList& volumes) override { print(to_json(volumes)); }
+    void list(const v1::SnapshotList& snapshots) override { print(to_json(snapshots)); }
     void list(const v1::HostList& hosts) override { print(to_json(hosts)); }
     void list(const v1::HeadList& heads) override { print(to_json(heads)); }
     void list_paths(const v1::HeadList& heads) override {
@@ -87,6 +88,7 @@ class JsonFormatter final : public Formatter {
     void show(const v1::VolumeView& view, const DisksByUuid& /*disks*/) override {
         print(to_json(view));
     }
+    void show(const v1::SnapshotView& view) override { print(to_json(view)); }
     void show(const v1::HostView& view) override { print(to_json(view)); }
     void show(const v1::HeadView& view) override { print(to_json(view)); }
     void show_path(const v1::HeadView& view, const v1::PathView& path) override {
@@ -98,6 +100,7 @@ class JsonFormatter final : public Formatter {
     void created(const v1::NodeView& view) override { print(to_json(view)); }
     void created(const v1::DiskView& view) override { print(to_json(view)); }
     void created(const v1::VolumeView& view) override { print(to_json(view)); }
+    void created(const v1::SnapshotList& group) override { print(to_json(group)); }
     void created(const v1::HostView& view) override { print(to_json(view)); }
     void created(const v1::HeadView& view) override { print(to_json(view)); }
     void changed(const v1::NodeView& view) override { print(to_json(view)); }
@@ -133,6 +136,14 @@ class JsonFormatter final : public Formatter {
 
     void detached(const v1::VolumeView& volume, const std::string& /*host*/) override {
         print(to_json(volume));
+    }
+
+    void snapshot_detached(const std::string& snapshot, const std::string& host) override {
+        print({{"detached", {{"snapshot", snapshot}, {"host", host}}}});
+    }
+
+    void reverted(const v1::VolumeView& view, const std::string& /*snapshot*/) override {
+        print(to_json(view));
     }
 
     void activated(const v1::VolumeView& view) override { print(to_json(view)); }

@@ -221,7 +221,7 @@ std::vector<std::string> volume_headers(bool owners) {
 std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners) {
     const v1::Volume& volume = view.volume();
     std::vector<Cell> row{volume.name(),
-                          format_size(volume.size_bytes()),
+                          volume.retained() ? "-" : format_size(volume.size_bytes()),
                           std::to_string(volume.legs_size()),
                           redundancy_word(view),
                           health_cell(view),
@@ -330,16 +330,47 @@ std::string settings_text(const v1::HeadSettings& settings) {
 const std::vector<std::string> path_headers{"HEAD",     "PATH",   "DEVICE",  "STATE",
                                             "PRIORITY", "ERRORS", "IDENTITY"};
 
-/// Returns the space allocated to a thin volume, or 0 if the volume is not thin.
-std::uint64_t thin_bytes(const v1::VolumeView& view) {
-    std::uint64_t bytes = 0;
-    for (const v1::Leg& leg : view.volume().legs()) {
-        bytes += leg.pool_data_bytes();
+constexpr auto kRetained = "deleted, but its pools still hold snapshots or clones";
+
+/// The used space of a volume, a snapshot or a v1::Space, or @p unknown.
+template <class Measured>
+std::string used_text(const Measured& of, const char* unknown) {
+    return of.has_used_bytes() ? format_size(of.used_bytes()) : unknown;
+}
+
+std::string exclusive_text(const v1::SnapshotView& view, const char* unknown) {
+    return view.has_exclusive_bytes() ? format_size(view.exclusive_bytes()) : unknown;
+}
+
+Cell state_cell(const v1::SnapshotView& view) {
+    return view.ready() ? Cell("ready", Tone::good) : Cell("creating", Tone::warning);
+}
+
+std::string created_text(const v1::Snapshot& snapshot) {
+    return time_words(snapshot.created_unix_ms() / 1000);
+}
+
+/// The space of a volume, and its relatives in the same pools.
+void add_space(Table& table, const v1::VolumeView& view) {
+    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    const v1::Space& pools = view.pool_space();
+    table.row({"used", used_text(view, "unknown")})
+        .row(
+            {"pools", fmt::format("{} provisioned, {} allocated, {} used{}",
+                                  format_size(pools.provisioned_bytes()),
+                                  format_size(pools.allocated_bytes()), used_text(pools, "unknown"),
+                                  !legs.empty() && legs[0].thin() ? " (thin)" : "")});
+    if (!view.shares_pools_with().empty()) {
+        table.row({"shared with", joined(view.shares_pools_with())});
     }
-    for (const v1::VolumeView& leg : view.legs()) {
-        bytes += thin_bytes(leg);
+    if (view.volume().read_only()) {
+        table.row({"access", "read-only"});
+        return;
     }
-    return bytes;
+    if (!view.volume().source().empty()) {
+        table.row({"clone of", view.volume().source()});
+    }
+    table.row({"snapshots", std::to_string(view.snapshot_count())});
 }
 
 void add_preallocation(Table& table, const v1::VolumeView& view) {
@@ -472,12 +503,15 @@ class TableFormatter final : public Formatter {
     }
 
     void list(const v1::DiskList& disks) override {
-        Table table({"NAME", "NODE", "SIZE", "FREE", "HEALTH", "PATH"});
+        Table table(
+            {"NAME", "NODE", "SIZE", "PROVISIONED", "ALLOCATED", "USED", "FREE", "HEALTH", "PATH"});
         for (const v1::DiskView& view : disks.disks()) {
             const v1::Disk& disk = view.disk();
             list_row(
                 table,
                 {disk.name(), disk.node(), format_size(disk.size_bytes()),
+                 format_size(view.space().provisioned_bytes()),
+                 format_size(view.space().allocated_bytes()), used_text(view.space(), "-"),
                  format_size(view.free_bytes()), health_cell(view.health()), device_path(view)},
                 view.problem());
         }
@@ -490,6 +524,21 @@ class TableFormatter final : public Formatter {
         Table table(volume_headers(owners));
         for (const v1::VolumeView& view : views) {
             list_row(table, volume_row(view, owners), view.problem());
+            if (view.volume().retained() && !quiet_) {
+                table.note(fmt::format("  {}: {}", view.volume().name(), kRetained));
+            }
+        }
+        print(table);
+    }
+
+    void list(const v1::SnapshotList& snapshots) override {
+        Table table({"NAME", "CREATED", "SIZE", "STATE", "USED", "EXCLUSIVE", "HOSTS"});
+        for (const v1::SnapshotView& view : snapshots.snapshots()) {
+            const v1::Snapshot& snapshot = view.snapshot();
+            list_row(table,
+                     {snapshot.name(), created_text(snapshot), format_size(snapshot.size_bytes()),
+                      state_cell(view), used_text(view, "-"), exclusive_text(view, "-"),
+                      joined(view.hosts())});
         }
         print(table);
     }
@@ -536,11 +585,15 @@ class TableFormatter final : public Formatter {
 
     void show(const v1::DiskView& view) override {
         const v1::Disk& disk = view.disk();
+        const v1::Space& space = view.space();
         Table table;
         table.row({"name", disk.name()})
             .row({"uuid", disk.uuid()})
             .row({"node", disk.node()})
             .row({"size", exact_size(disk.size_bytes())})
+            .row({"provisioned", exact_size(space.provisioned_bytes())})
+            .row({"allocated", exact_size(space.allocated_bytes())})
+            .row({"used", space.has_used_bytes() ? exact_size(space.used_bytes()) : "unknown"})
             .row({"free", exact_size(view.free_bytes())})
             .row({"health", health_cell(view.health())})
             .row({"path", device_path(view)})
@@ -556,10 +609,9 @@ class TableFormatter final : public Formatter {
         Table table;
         table.row({"name", volume.name()})
             .row({"uuid", volume.uuid()})
-            .row({"size", exact_size(volume.size_bytes())});
-        if (const std::uint64_t taken = thin_bytes(view); taken != 0) {
-            table.row({"thin", format_size(taken) + " allocated"});
-        }
+            .row(volume.retained() ? std::vector<Cell>{"state", kRetained}
+                                   : std::vector<Cell>{"size", exact_size(volume.size_bytes())});
+        add_space(table, view);
         add_preallocation(table, view);
         table.row({"chunk", format_size(volume.chunk_bytes())})
             .row({"redundancy", redundancy_word(view)})
@@ -596,6 +648,23 @@ class TableFormatter final : public Formatter {
             out_ << '\n';
             print(controller_table(view));
         }
+    }
+
+    void show(const v1::SnapshotView& view) override {
+        const v1::Snapshot& snapshot = view.snapshot();
+        Table table;
+        table.row({"name", snapshot.name()})
+            .row({"uuid", snapshot.uuid()})
+            .row({"volume", or_dash(view.volume())})
+            .row({"created", created_text(snapshot)})
+            .row({"group", snapshot.group()})
+            .row({"state", state_cell(view)})
+            .row({"size", exact_size(snapshot.size_bytes())})
+            .row({"used", used_text(view, "unknown")})
+            .row({"exclusive", exclusive_text(view, "unknown")})
+            .row({"hosts", joined(view.hosts())})
+            .row({"labels", label_list(snapshot)});
+        print(table);
     }
 
     void show(const v1::HostView& view) override {
@@ -667,10 +736,17 @@ class TableFormatter final : public Formatter {
 
     void created(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
-        say("volume {} created: {}, {} {}, redundancy {}{}{}", volume.name(),
+        say("volume {} created{}: {}, {} {}, redundancy {}{}{}", volume.name(),
+            volume.source().empty() ? "" : " from " + volume.source(),
             format_size(volume.size_bytes()), volume.legs_size(),
             volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view), and_standbys(view),
             and_sectors(sector_bytes(volume)));
+    }
+
+    void created(const v1::SnapshotList& group) override {
+        for (const v1::SnapshotView& view : group.snapshots()) {
+            say("snapshot {} created", view.snapshot().name());
+        }
     }
 
     void created(const v1::HostView& view) override {
@@ -745,6 +821,14 @@ class TableFormatter final : public Formatter {
 
     void detached(const v1::VolumeView& volume, const std::string& host) override {
         say("volume {} detached from host {}", volume.volume().name(), host);
+    }
+
+    void snapshot_detached(const std::string& snapshot, const std::string& host) override {
+        say("snapshot {} detached from host {}", snapshot, host);
+    }
+
+    void reverted(const v1::VolumeView& view, const std::string& snapshot) override {
+        say("volume {} reverted to {}", view.volume().name(), snapshot);
     }
 
     void activated(const v1::VolumeView& view) override {

@@ -45,6 +45,7 @@ class Formatter {
     virtual void list(const v1::NodeList& nodes) = 0;
     virtual void list(const v1::DiskList& disks) = 0;
     virtual void list(const v1::VolumeList& volumes) = 0;
+    virtual void list(const v1::SnapshotList& snapshots) = 0;
     virtual void list(const v1::HostList& hosts) = 0;
     virtual void list(const v1::HeadList& heads) = 0;
     /// The paths of all these heads.
@@ -53,6 +54,7 @@ class Formatter {
     virtual void show(const v1::NodeView& view) = 0;
     virtual void show(const v1::DiskView& view) = 0;
     virtual void show(const v1::VolumeView& view, const DisksByUuid& disks) = 0;
+    virtual void show(const v1::SnapshotView& view) = 0;
     virtual void show(const v1::HostView& view) = 0;
     virtual void show(const v1::HeadView& view) = 0;
     virtual void show_path(const v1::HeadView& view, const v1::PathView& path) = 0;
@@ -63,6 +65,7 @@ class Formatter {
     virtual void created(const v1::NodeView& view) = 0;
     virtual void created(const v1::DiskView& view) = 0;
     virtual void created(const v1::VolumeView& view) = 0;
+    virtual void created(const v1::SnapshotList& group) = 0;
     virtual void created(const v1::HostView& view) = 0;
     virtual void created(const v1::HeadView& view) = 0;
     /// Labels were changed.
@@ -81,6 +84,9 @@ class Formatter {
     virtual void deleted(const std::string& noun, const std::string& name) = 0;
     virtual void attached(const Attachment& attachment) = 0;
     virtual void detached(const v1::VolumeView& volume, const std::string& host) = 0;
+    virtual void snapshot_detached(const std::string& snapshot, const std::string& host) = 0;
+    /// A volume has the contents of @p snapshot again.
+    virtual void reverted(const v1::VolumeView& view, const std::string& snapshot) = 0;
     /// The owner of a volume was changed.
     virtual void activated(const v1::VolumeView& view) = 0;
     /// Prints the timeline of @p failover, an element of failovers_of().

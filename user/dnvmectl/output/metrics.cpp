@@ -81,6 +81,21 @@ void add_disks(const v1::DiskList& disks, Exposition& out) {
         [&](const auto& view, const Labels& labels) { out.add(labels, view.disk().size_bytes()); });
     out.begin("disk_free_bytes", "Unallocated space on the disk.");
     each([&](const auto& view, const Labels& labels) { out.add(labels, view.free_bytes()); });
+    out.begin("disk_provisioned_bytes",
+              "Space that the members on the disk need when their volumes are full.");
+    each([&](const auto& view, const Labels& labels) {
+        out.add(labels, view.space().provisioned_bytes());
+    });
+    out.begin("disk_allocated_bytes", "Space that is reserved for the members on the disk.");
+    each([&](const auto& view, const Labels& labels) {
+        out.add(labels, view.space().allocated_bytes());
+    });
+    out.begin("disk_used_bytes", "Allocated space on the disk that holds data.");
+    each([&](const v1::DiskView& view, const Labels& labels) {
+        if (view.space().has_used_bytes()) {
+            out.add(labels, view.space().used_bytes());
+        }
+    });
 }
 
 /// Counts the members of a volume by their recorded sync state.
@@ -137,6 +152,14 @@ void add_volumes(const v1::VolumeList& volumes, Exposition& out) {
     each([&](const auto& view, const Labels& labels) {
         out.add(labels, view.volume().size_bytes());
     });
+    out.begin("volume_used_bytes", "Data of the volume, including blocks that it shares.");
+    each([&](const v1::VolumeView& view, const Labels& labels) {
+        if (view.has_used_bytes()) {
+            out.add(labels, view.used_bytes());
+        }
+    });
+    out.begin("volume_snapshots", "Number of snapshots of the volume.");
+    each([&](const auto& view, const Labels& labels) { out.add(labels, view.snapshot_count()); });
     out.begin("volume_preallocation_left_bytes",
               "Part of a preallocated volume whose blocks are not mapped yet.");
     each([&](const v1::VolumeView& view, const Labels& labels) {
@@ -159,6 +182,62 @@ void add_volumes(const v1::VolumeList& volumes, Exposition& out) {
         for (const auto& [step, seconds] : steps(view)) {
             labels["step"] = step;
             out.add(labels, seconds);
+        }
+    });
+}
+
+/// Shared pools are reported once, under the volume for which they were created, so that the
+/// samples can be summed.
+void add_pools(const v1::VolumeList& volumes, Exposition& out) {
+    const auto each = [&](const auto& number) {
+        for (const v1::VolumeView& view : volumes.volumes()) {
+            if ((view.legs().empty() ? view : view.legs(0)).volume().leg_set().empty()) {
+                number(view.pool_space(), Labels{{"volume", view.volume().name()}});
+            }
+        }
+    };
+    out.begin("pool_provisioned_bytes", "Total size of the volume and of the clones in its pools.");
+    each([&](const v1::Space& space, const Labels& labels) {
+        out.add(labels, space.provisioned_bytes());
+    });
+    out.begin("pool_allocated_bytes", "Data space of the volume's pools, without redundancy.");
+    each([&](const v1::Space& space, const Labels& labels) {
+        out.add(labels, space.allocated_bytes());
+    });
+    out.begin("pool_used_bytes", "Data in the volume's pools, including snapshots and clones.");
+    each([&](const v1::Space& space, const Labels& labels) {
+        if (space.has_used_bytes()) {
+            out.add(labels, space.used_bytes());
+        }
+    });
+}
+
+void add_snapshots(const v1::SnapshotList& snapshots, Exposition& out) {
+    const auto each = [&](const auto& number) {
+        for (const v1::SnapshotView& view : snapshots.snapshots()) {
+            number(view, Labels{{"snapshot", view.snapshot().name()}, {"volume", view.volume()}});
+        }
+    };
+    out.begin("snapshot_ready", "Whether the snapshot is complete.");
+    each([&](const auto& view, const Labels& labels) { out.add(labels, view.ready() ? 1 : 0); });
+    out.begin("snapshot_created_timestamp_seconds", "Time at which the snapshot was requested.");
+    each([&](const auto& view, const Labels& labels) {
+        out.add(labels, view.snapshot().created_unix_ms() / 1000);
+    });
+    out.begin("snapshot_size_bytes", "Size of the snapshot.");
+    each([&](const auto& view, const Labels& labels) {
+        out.add(labels, view.snapshot().size_bytes());
+    });
+    out.begin("snapshot_used_bytes", "Data of the snapshot, including blocks that it shares.");
+    each([&](const v1::SnapshotView& view, const Labels& labels) {
+        if (view.has_used_bytes()) {
+            out.add(labels, view.used_bytes());
+        }
+    });
+    out.begin("snapshot_exclusive_bytes", "Space that deleting the snapshot would free.");
+    each([&](const v1::SnapshotView& view, const Labels& labels) {
+        if (view.has_exclusive_bytes()) {
+            out.add(labels, view.exclusive_bytes());
         }
     });
 }
@@ -202,6 +281,8 @@ std::string metrics(const Readings& readings) {
     add_problems(readings.status, out);
     add_disks(readings.disks, out);
     add_volumes(readings.volumes, out);
+    add_pools(readings.volumes, out);
+    add_snapshots(readings.snapshots, out);
     add_scrubs(readings.volumes, out);
     add_jobs(readings.jobs, out);
     return std::move(out).text();

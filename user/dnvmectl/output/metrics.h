@@ -12,6 +12,7 @@ struct Readings {
     v1::ClusterStatus status;
     v1::DiskList disks;
     v1::VolumeList volumes;
+    v1::SnapshotList snapshots;
     v1::JobList jobs;
 };
 

@@ -55,6 +55,11 @@ Result<std::map<std::string, std::string>> parse_labels(const std::vector<std::s
 std::string connect_command(const v1::Portal& portal, const std::string& subsystem_nqn,
                             const std::string& host_nqn);
 
+/// Whether @p name has the form VOLUME@NAME.
+inline bool is_snapshot_name(const std::string& name) {
+    return name.find('@') != std::string::npos;
+}
+
 /// Parses an unsigned decimal number.
 std::optional<std::uint32_t> parse_number(const std::string& text);
 

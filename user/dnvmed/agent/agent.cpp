@@ -12,8 +12,10 @@
 #include "agent/identity_check.h"
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
+#include "model/leg_sets.h"
 #include "model/names.h"
 #include "plan/policy/preallocation.h"
+#include "plan/policy/snapshots.h"
 #include "plan/state/portals.h"
 
 namespace dnvme::daemon {
@@ -95,6 +97,15 @@ bool has_outdated_connection(const plan::KernelState& desired, const plan::Kerne
     });
 }
 
+/// The volumes on a leg set have the failure scope of their base volume.
+void share_failures(const model::Cluster& cluster, Outcome& outcome) {
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (!model::is_base(volume) && outcome.failed.contains(volume.leg_set())) {
+            outcome.failed.emplace(volume.uuid(), outcome.failed.at(volume.leg_set()));
+        }
+    }
+}
+
 void warn_ambiguous(const FoundDisks& found) {
     for (const auto& [uuid, where] : found.ambiguous) {
         spdlog::warn("disk label {} was found on {}: none of them is used", uuid, where);
@@ -135,6 +146,7 @@ Status Agent::work_out(Round& round) {
 }
 
 Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
+    end_stale_pauses();
     auto round = std::make_shared<Round>();
     round->progress = &progress;
     round->recent = recent;
@@ -203,6 +215,7 @@ Result<DryRun> Agent::simulate(store::Loaded records) {
         dry_run_.reset();
         return pass(ran.error());
     }
+    share_failures(dry_run_->cluster, dry_run_->outcome);
     DryRun simulated{.plan = {}, .outcome = dry_run_->outcome};
     std::ranges::transform(dry_run_->plan, std::back_inserter(simulated.plan), plan::describe);
     return simulated;
@@ -247,6 +260,11 @@ Result<Observation> Agent::observe_round(Round& round) {
         !ran) {
         return pass(ran.error());
     }
+    // A failover must not wait for this.
+    if (!last_.has_served && !plan::holds_io(round.actual) &&
+        !is_in_owner_change(settings_.node, round.cluster, unix_now_ms())) {
+        space_.refresh(round.actual);
+    }
     return show(round);
 }
 
@@ -267,6 +285,7 @@ Result<Observation> Agent::show(Round& round) {
                        .resumptions = resumptions_.all(),
                        .lapsed = members_.lapsed(),
                        .spared = members_.spared(),
+                       .space = space_.all(),
                        .last = last_};
 }
 
@@ -445,6 +464,12 @@ Status Agent::make_plan(Round& round) {
     round.plan =
         plan::make_plan(round.decided(), std::move(round.desired), round.actual, round.decisions);
     round.note_fenced_legs();
+    for (plan::Action& action : round.plan) {
+        auto* abort = std::get_if<plan::AbortSnapshots>(&action);
+        if (abort != nullptr && last_.failed.contains(abort->group)) {
+            abort->reason = last_.failed.at(abort->group).message();
+        }
+    }
     return {};
 }
 
@@ -488,7 +513,10 @@ std::optional<std::chrono::milliseconds> Agent::next_poll(const Round& round) co
 
 Status Agent::record(Round& round) {
     round.outcome.again = next_poll(round);
-    if (round.awaits_portal_change) {
+    const bool takes_snapshot = plan::has_snapshot_in_progress(round.cluster, settings_.node);
+    // A snapshot waits for a run that leaves the devices of its volume unchanged.
+    round.outcome.goes_on |= takes_snapshot && !round.done.empty();
+    if (round.awaits_portal_change || takes_snapshot) {
         round.outcome.again = std::min(round.outcome.again.value_or(kPollSoon), kPollSoon);
     }
     round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
@@ -503,7 +531,8 @@ Status Agent::record(Round& round) {
         const bool may_pass = error.code() == Code::conflict;
         spdlog::log(may_pass ? spdlog::level::warn : spdlog::level::err, "{}", error.message());
     }
-    for (const auto& [name, volume] : round.cluster.volumes) {
+    share_failures(round.cluster, round.outcome);
+    for (const auto& [name, volume] : model::base_volumes(round.cluster)) {
         if (const auto why = round.outcome.down.find(volume.uuid());
             why != round.outcome.down.end()) {
             spdlog::warn("volume {}: {}", name, why->second);

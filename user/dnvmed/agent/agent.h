@@ -16,6 +16,7 @@
 #include "agent/isolation.h"
 #include "agent/member_watch.h"
 #include "agent/resumptions.h"
+#include "agent/space_meter.h"
 #include "agent/watch_filter.h"
 #include "base/result.h"
 #include "plan/planner/planner.h"
@@ -106,6 +107,7 @@ struct Observation {
     std::map<std::string, v1::Resumption> resumptions{};  ///< by volume uuid
     std::set<std::string> lapsed{};                       ///< see MemberWatch::lapsed()
     std::set<std::string> spared{};                       ///< see MemberWatch::spared()
+    std::map<std::string, v1::PoolSpace> space{};         ///< see SpaceMeter::all()
     Outcome last;                                         ///< result of the last run
 };
 
@@ -120,7 +122,8 @@ class Agent {
           clock_(std::move(clock)),
           members_(settings_.timeout, settings_.retry, clock_),
           isolation_(settings_.node, std::bind_front(&sys::Kernel::reaches_any, &kernel), clock_),
-          resumptions_(kernel, clock_) {}
+          resumptions_(kernel, clock_),
+          space_(kernel, clock_) {}
 
     [[nodiscard]] const std::string& node() const { return settings_.node; }
     [[nodiscard]] const plan::Settings& settings() const { return settings_; }
@@ -215,6 +218,8 @@ class Agent {
     void take_alone(Round& round, const std::string& owner, std::size_t number);
     void note_resumption(const Round& round, const plan::Action& action);
     void note_access(const Round& round, const plan::Action& action);
+    void note_failed_snapshots(Round& round);
+    void end_stale_pauses();
     void keep(Round& round);
     Result<Observation> observe_round(Round& round);
     Result<Observation> show(Round& round);
@@ -227,6 +232,9 @@ class Agent {
     Isolation isolation_;
     FailoverClock failover_clock_;
     Resumptions resumptions_;
+    SpaceMeter space_;
+    std::set<std::string>
+        stale_pauses_;  ///< dm uuids of frontends that failed snapshots left paused
     std::function<void(const Outcome&)> listener_;
     Outcome last_;
     bool was_member_ = false;                        ///< see identity_mismatch()

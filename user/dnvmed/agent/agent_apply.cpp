@@ -14,6 +14,7 @@
 #include "agent/store_actions.h"
 #include "base/unix_time.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/redundancy.h"
@@ -33,7 +34,8 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
         return device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD;
     }
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
-        return model::is_multi_active(cluster.volumes.at(forgotten->name));
+        const v1::Volume& volume = cluster.volumes.at(forgotten->name);
+        return model::is_multi_active(volume) || !model::is_base(volume);
     }
     if (const auto* connect = std::get_if<plan::Connect>(&action)) {
         return connect->new_volume.empty();
@@ -48,6 +50,9 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
            std::holds_alternative<plan::RecordRelease>(action) ||
            std::holds_alternative<plan::RecordGrowth>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||
+           std::holds_alternative<plan::MarkCloned>(action) ||
+           std::holds_alternative<plan::RecordSnapshot>(action) ||
+           std::holds_alternative<plan::AbortSnapshots>(action) ||
            std::holds_alternative<plan::RecordBoot>(action);
 }
 
@@ -75,6 +80,22 @@ bool extends_export(const plan::Action& action) {
            std::holds_alternative<plan::AllowHost>(action) ||
            std::holds_alternative<plan::CreatePort>(action) ||
            std::holds_alternative<plan::LinkSubsystem>(action);
+}
+
+/// A pool that does not respond counts as full.
+void measure_pools(sys::Kernel& kernel, plan::RecordSnapshot& record) {
+    std::uint64_t data = 0;
+    std::uint64_t metadata = 0;
+    for (const std::string& pool : record.pools) {
+        const auto used = kernel.space_used(pool);
+        if (!used) {
+            return;
+        }
+        data = std::max(data, used->data_bytes());
+        metadata = std::max(metadata, used->metadata_bytes());
+    }
+    record.used_data_bytes = data;
+    record.used_metadata_bytes = metadata;
 }
 
 /// Whether device-mapper targets of @p type need @p module.
@@ -119,8 +140,8 @@ void Agent::Round::note_fenced_legs() {
     }
     for (const auto& [name, volume] : cluster.volumes) {
         for (const v1::Volume* leg : model::legs_of(cluster, volume)) {
-            if (fenced.contains(leg->uuid())) {
-                stand_on_fenced.emplace(leg->uuid(), volume.uuid());
+            if (fenced.contains(model::leg_set_of(*leg))) {
+                stand_on_fenced.emplace(model::leg_set_of(*leg), volume.uuid());
             }
         }
     }
@@ -221,7 +242,29 @@ Status Agent::apply(Round& round) {
         }
     }
     round.outcome.goes_on |= round.has_made_room();
+    note_failed_snapshots(round);
     return {};
+}
+
+/// The next run discards these snapshots. Their I/O must not wait for that, or for the store.
+void Agent::note_failed_snapshots(Round& round) {
+    for (const plan::Action& action : round.plan) {
+        const auto* unpause = std::get_if<plan::Unpause>(&action);
+        if (unpause != nullptr &&
+            (round.outcome.failed.contains(round.owners->of(action)) ||
+             std::ranges::count(round.done,
+                                static_cast<std::size_t>(&action - round.plan.data())) == 0)) {
+            stale_pauses_.insert(unpause->uuid);
+            round.outcome.goes_on |= !unpause->group.empty();
+        }
+    }
+    end_stale_pauses();
+}
+
+void Agent::end_stale_pauses() {
+    std::erase_if(stale_pauses_, [this](const std::string& frontend) {
+        return kernel_.run(plan::Unpause{.uuid = frontend}).has_value();
+    });
 }
 
 void Agent::take_alone(Round& round, const std::string& owner, std::size_t number) {
@@ -366,6 +409,11 @@ std::size_t Agent::write(Round& round, const FailureScopes& owners, std::size_t 
     while (end < round.plan.size() && is_store_action(round.plan[end]) &&
            round.may_go_on(owners.of(round.plan[end]))) {
         ++end;
+    }
+    for (std::size_t i = first; i < end; ++i) {
+        if (auto* record = std::get_if<plan::RecordSnapshot>(&round.plan[i])) {
+            measure_pools(kernel_, *record);
+        }
     }
     const Recorded recorded =
         run_store_actions(store_, std::exchange(round.has_written, true) ? nullptr : &round.records,

@@ -12,6 +12,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/layer.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -19,8 +20,7 @@ namespace dnvme::daemon {
 
 namespace {
 
-template <class Action, class... Kinds>
-concept OneOf = (std::same_as<Action, Kinds> || ...);
+using plan::OneOf;
 
 template <class A>
 concept OnDevice = OneOf<A, plan::CreateDm, plan::ReloadDm>;
@@ -133,7 +133,20 @@ void FailureScopes::add_exports(const plan::KernelState& state) {
     }
 }
 
+/// All volumes on a leg set share its scope: the legs are released only after all have drained.
 void FailureScopes::add(const v1::Volume& volume, const plan::KernelState& actual) {
+    if (!model::is_base(volume)) {
+        for (const auto& controller : model::controllers_of(volume)) {
+            volumes_[controller.uuid()] = volume.leg_set();
+            if (volume.leg_of().empty()) {
+                volumes_[model::exported_nqn(volume, controller)] = volume.leg_set();
+            }
+        }
+        for (const auto& leg : volume.legs()) {
+            volumes_[plan::thin_uuid(volume, leg)] = volume.leg_set();
+        }
+        return;
+    }
     for (const auto& controller : model::controllers_of(volume)) {
         volumes_[controller.uuid()] = volume.uuid();
         // All frontends of a volume export the namespace of that volume.
@@ -202,6 +215,10 @@ std::string FailureScopes::of_busy_port(const std::string& nqn) {
     return "port of " + nqn;
 }
 
+std::string FailureScopes::of_pool_growth(const std::string& leg_set) {
+    return "growth of " + leg_set;
+}
+
 std::string FailureScopes::of(const plan::Action& action) const {
     return std::visit(
         [this]<class A>(const A& a) -> std::string {
@@ -214,7 +231,16 @@ std::string FailureScopes::of(const plan::Action& action) const {
             } else if constexpr (OnHost<A>) {
                 return a.nqn;
             } else if constexpr (std::same_as<A, plan::CreateThin>) {
+                return a.is_live() ? a.group : device(a.pool_uuid);
+            } else if constexpr (std::same_as<A, plan::DeleteThin>) {
                 return device(a.pool_uuid);
+            } else if constexpr (std::same_as<A, plan::Pause>) {
+                return a.group.empty() ? device(a.uuid) : a.group;
+            } else if constexpr (std::same_as<A, plan::Unpause>) {
+                // If it fails, it waits for a decision about a member, which must not be blocked.
+                return a.group.empty() ? "pause of " + a.uuid : a.group;
+            } else if constexpr (OneOf<A, plan::RecordSnapshot, plan::AbortSnapshots>) {
+                return a.group;
             } else if constexpr (std::same_as<A, plan::ResyncDirty> ||
                                  std::same_as<A, plan::TrustParity>) {
                 return device(a.rmeta_uuid);
@@ -229,10 +255,12 @@ std::string FailureScopes::of(const plan::Action& action) const {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
             } else if constexpr (OneOf<A, plan::MarkFormatted, plan::RecordMember,
                                        plan::RecordRelease, plan::RecordServed, plan::RecordGrowth,
-                                       plan::GrowPools, plan::RecordBoot>) {
-                return a.volume_uuid;
+                                       plan::MarkCloned, plan::ForgetThins, plan::RecordBoot>) {
+                return volume_of(a.volume_uuid);
+            } else if constexpr (std::same_as<A, plan::GrowPools>) {
+                return of_pool_growth(volume_of(a.volume_uuid));
             } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {
-                return a.uuid;
+                return volume_of(a.uuid);
             } else if constexpr (std::same_as<A, plan::ForgetHead>) {
                 return model::head_dir(a.uuid);
             } else if constexpr (OnPath<A>) {

@@ -32,6 +32,9 @@ class FailureScopes {
     /// The scope of a busy TCP port of subsystem @p nqn. The port does not block the rest of the
     /// volume.
     [[nodiscard]] static std::string of_busy_port(const std::string& nqn);
+    /// The scope of the growth of the pools in @p leg_set. A full disk must not block the deletions
+    /// that free space in these pools, or any other change of their volumes.
+    [[nodiscard]] static std::string of_pool_growth(const std::string& leg_set);
 
   private:
     void add(const v1::Volume& volume, const plan::KernelState& actual);

@@ -9,6 +9,7 @@
 
 #include "model/find_uuid.h"
 #include "model/layout.h"
+#include "model/leg_sets.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
@@ -91,7 +92,7 @@ void Scrubber::update(const model::Cluster& cluster, const FoundDisks& disks,
                       const plan::KernelState& kernel) {
     std::map<std::string, Task> before = std::exchange(tasks_, {});
     std::optional<model::Topology> topology;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if ((!volume.scrub().has_current() && volume.scrub().interval_s() == 0) ||
             !is_scrubbed_by(topology ? *topology : topology.emplace(cluster), volume, node_)) {
             continue;

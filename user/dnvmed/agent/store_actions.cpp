@@ -9,7 +9,11 @@
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
 #include "model/growth.h"
+#include "model/leg_sets.h"
+#include "model/multi_active.h"
 #include "model/owner_change.h"
+#include "model/pool_layout.h"
+#include "model/snapshots.h"
 #include "model/tie_breaker.h"
 #include "plan/policy/members.h"
 #include "scheduler/grow_legs.h"
@@ -34,57 +38,67 @@ class Draft {
                                          std::int64_t unix_ms = unix_now_ms()) const {
         return unix_ms == 0 ? 0 : unix_ms + clock_.offset_ms(volume.uuid());
     }
-    [[nodiscard]] const model::Cluster& cluster() const { return loaded_.cluster; }
-    /// The volume with the changes so far, or null.
+    /// The records with the changes so far.
+    [[nodiscard]] const model::Cluster& cluster() const {
+        return changed_ ? *changed_ : loaded_.cluster;
+    }
+    /// Null if there is none.
     [[nodiscard]] const v1::Volume* volume(const std::string& uuid) const {
-        const auto changed = volumes_.find(uuid);
-        return changed == volumes_.end() ? model::find_uuid(cluster().volumes, uuid)
-                                         : &changed->second;
+        return model::find_uuid(cluster().volumes, uuid);
     }
-    /// All records with the changes so far.
-    [[nodiscard]] model::Cluster all() const {
-        model::Cluster cluster = loaded_.cluster;
-        for (const auto& [uuid, volume] : volumes_) {
-            cluster.volumes[volume.name()] = volume;
+    void put(const v1::Volume& volume) {
+        if (keys_.insert(store::key_of(volume)).second) {
+            bytes_ += volume.ByteSizeLong();
         }
-        return cluster;
+        volumes_.insert(volume.uuid());
+        model::put(edit(), volume);
     }
-    void put(v1::Volume volume) {
-        v1::Volume& drafted = volumes_[volume.uuid()];
-        bytes_ += volume.ByteSizeLong() - drafted.ByteSizeLong();
-        drafted = std::move(volume);
+    void put(const v1::Snapshot& snapshot) {
+        keys_.insert(store::key_of(snapshot));
+        change_.put(snapshot);
+        edit().snapshots[snapshot.name()] = snapshot;
     }
-    void erase(const std::string& key) { erased_.push_back(key); }
+    void erase(v1::Volume volume) {
+        keys_.insert(store::key_of(volume));
+        change_.erase(volume);
+        edit().volumes.erase(volume.name());
+    }
+    void erase(v1::Snapshot snapshot) {
+        erase(store::key_of(snapshot));
+        edit().snapshots.erase(snapshot.name());
+    }
+    void erase(const std::string& key) {
+        keys_.insert(key);
+        change_.erase(key);
+    }
     /// Whether the transaction has reached its size limit.
     [[nodiscard]] bool is_full() const {
-        return volumes_.size() + erased_.size() >= store::kEtcdLimits.writes ||
+        return std::max(keys_.size(), volumes_.size()) >= store::kVolumesPerTransaction ||
                bytes_ >= store::kEtcdLimits.bytes;
     }
-
     /// Commits atomically. Returns the revision, or 0 if there was nothing to write.
-    Result<std::int64_t> commit(store::Store& store) const {
-        if (volumes_.empty() && erased_.empty()) {
+    Result<std::int64_t> commit(store::Store& store) {
+        if (keys_.empty()) {
             return 0;
         }
-        store::Change change(loaded_);
-        for (const auto& [uuid, volume] : volumes_) {
-            change.put(volume);
+        for (const auto& [name, volume] : cluster().volumes) {
+            if (volumes_.contains(volume.uuid())) {
+                change_.put(volume);
+            }
         }
-        for (const std::string& key : erased_) {
-            change.erase(key);
-        }
-        if (auto written = change.commit(store); !written) {
-            return pass(written.error());
-        }
-        return change.revision();
+        return change_.commit(store).map([this] { return change_.revision(); });
     }
 
   private:
+    model::Cluster& edit() { return changed_ ? *changed_ : changed_.emplace(loaded_.cluster); }
+
     const store::Loaded& loaded_;
     const FailoverClock& clock_;
-    std::map<std::string, v1::Volume> volumes_;  ///< by uuid
-    std::vector<std::string> erased_;            ///< keys
-    std::size_t bytes_ = 0;                      ///< encoded size of volumes_
+    store::Change change_{loaded_};
+    std::optional<model::Cluster> changed_;
+    std::set<std::string> volumes_;  ///< uuids of the changed volumes
+    std::set<std::string> keys_;     ///< of their leg sets, and of other changed records
+    std::size_t bytes_ = 0;          ///< encoded size of these leg sets
 };
 
 /// The owners of different legs write different records, so their writes do not conflict. An owner
@@ -99,7 +113,7 @@ Status win_race(Draft& draft, const v1::Volume& leg, const std::string& rival) {
     }
     if (const v1::Volume* top = draft.volume(leg.leg_of());
         top != nullptr && winner.is_undecided()) {
-        draft.put(*top);
+        draft.put(v1::Volume(*top));
     }
     return {};
 }
@@ -109,14 +123,14 @@ Status run(Draft& draft, const plan::RecordMember& action) {
     if (found == nullptr || !plan::may_record(*found, action)) {
         return fail(Code::conflict, "its record has changed: dnvmed will retry");
     }
+    v1::Volume volume = *found;
     if (!action.rival.empty()) {
-        if (auto won = win_race(draft, *found, action.rival); !won) {
+        if (auto won = win_race(draft, volume, action.rival); !won) {
             return won;
         }
     }
-    v1::Volume volume = *found;
     plan::record_member(volume, action, unix_now());
-    draft.put(std::move(volume));
+    draft.put(volume);
     return {};
 }
 
@@ -132,7 +146,7 @@ Status take_step(Draft& draft, const std::string& uuid, std::uint64_t epoch,
     }
     v1::Volume volume = *found;
     step(volume);
-    draft.put(std::move(volume));
+    draft.put(volume);
     return {};
 }
 
@@ -167,26 +181,126 @@ Status run(Draft& draft, const plan::RecordServed& action) {
 Status run(Draft& draft, const plan::RecordGrowth& action) {
     return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
         if (action.controller) {
-            model::record_frontend_grown(volume, *action.controller, action.resizes);
+            model::record_frontend_grown(volume, *action.controller, action.size_bytes);
         } else {
-            model::record_legs_grown(volume, action.resizes);
+            model::record_legs_grown(volume, action.size_bytes);
         }
     });
 }
 
 Status run(Draft& draft, const plan::GrowPools& action) {
     const v1::Volume* found = draft.volume(action.volume_uuid);
-    if (found == nullptr || model::resizes_of(*found) != action.resizes) {
+    if (found == nullptr || found->legs(0).pool_data_bytes() != action.data_bytes) {
         return {};
     }
     if (found->epoch() != action.epoch) {
         return fail(Code::conflict, kOwnerChanged);
     }
-    auto grown = plan::grow_pools(draft.all(), *found, action.spare);
+    auto grown = plan::refill_pools(draft.cluster(), *found);
     if (!grown) {
         return pass(grown.error());
     }
-    draft.put(*std::move(grown));
+    draft.put(*grown);
+    return {};
+}
+
+Status run(Draft& draft, const plan::MarkCloned& action) {
+    const v1::Volume* found = draft.volume(action.volume_uuid);
+    if (found != nullptr && found->thin_id() == action.thin_id) {
+        v1::Volume volume = *found;
+        volume.clear_pending_thin();
+        draft.put(volume);
+    }
+    return {};
+}
+
+Status run(Draft& draft, const plan::ForgetThins& action) {
+    if (const v1::Volume* found = draft.volume(action.volume_uuid)) {
+        v1::Volume volume = *found;
+        auto& ids = *volume.mutable_deleted_thin_ids();
+        const auto is_deleted = [&](auto id) {
+            return std::ranges::count(action.thin_ids, id) != 0;
+        };
+        ids.erase(std::remove_if(ids.begin(), ids.end(), is_deleted), ids.end());
+        draft.put(volume);
+    }
+    return {};
+}
+
+/// Returns the part in @p leg_set, or null unless it is in @p state.
+v1::Snapshot::Part* part_in(v1::Snapshot& snapshot, const std::string& leg_set,
+                            v1::Snapshot::Part::State state) {
+    auto& parts = *snapshot.mutable_parts();
+    const auto part = std::ranges::find(parts, leg_set, &v1::Snapshot::Part::leg_set);
+    return part == parts.end() || part->state() != state ? nullptr : &*part;
+}
+
+/// Grows the pools of @p source by what its volumes need beside the new snapshot.
+Status reserve_space(Draft& draft, v1::Volume source, const plan::RecordSnapshot& action) {
+    v1::PoolSpace used;
+    used.set_data_bytes(std::min(action.used_data_bytes, source.legs(0).pool_data_bytes()));
+    used.set_metadata_bytes(
+        std::min(action.used_metadata_bytes, source.legs(0).pool_metadata_bytes()));
+    model::note_snapshot_space(draft.cluster(), source, used);
+    return plan::fit_pools(draft.cluster(), source, /*is_generous=*/true)
+        .map([&](const auto& grown) { draft.put(grown.volume); });
+}
+
+/// The thin devices of a complete snapshot become those of its clone.
+void hand_to_clone(Draft& draft, const v1::Snapshot& snapshot) {
+    std::vector<v1::Volume> parts;
+    for (const auto& [name, volume] : draft.cluster().volumes) {
+        if (model::record_uuid(volume) == snapshot.clone_uuid() && volume.has_pending_thin()) {
+            parts.emplace_back(volume).clear_pending_thin();
+        }
+    }
+    for (const v1::Volume& part : parts) {
+        draft.put(part);
+    }
+    draft.erase(snapshot);
+}
+
+Status run(Draft& draft, const plan::RecordSnapshot& action) {
+    const v1::Volume* source = draft.volume(action.volume_uuid);
+    const v1::Snapshot* found = model::find_uuid(draft.cluster().snapshots, action.snapshot_uuid);
+    if (source == nullptr || found == nullptr) {
+        return fail(Code::conflict, "the snapshot was discarded");
+    }
+    v1::Snapshot snapshot = *found;
+    v1::Snapshot::Part* part = part_in(snapshot, model::leg_set_of(*source), action.from);
+    if (part == nullptr || source->epoch() != action.epoch) {
+        return fail(Code::conflict, "the owner of the volume has changed");
+    }
+    part->set_state(action.to);
+    if (!snapshot.clone_uuid().empty() && model::is_complete(snapshot)) {
+        hand_to_clone(draft, snapshot);
+        return {};
+    }
+    if (snapshot.clone_uuid().empty() && action.to == v1::Snapshot::Part::COMPLETE) {
+        if (Status reserved = reserve_space(draft, *source, action); !reserved) {
+            return reserved;
+        }
+    } else {
+        draft.put(v1::Volume(*source));  // the write fails if the owner changes meanwhile
+    }
+    draft.put(snapshot);
+    return {};
+}
+
+Status run(Draft& draft, const plan::AbortSnapshots& action) {
+    const v1::Snapshot* found = model::find_uuid(draft.cluster().snapshots, action.snapshot_uuid);
+    v1::Snapshot snapshot = found == nullptr ? v1::Snapshot() : *found;
+    if (part_in(snapshot, action.leg_set, action.state) == nullptr) {
+        return {};
+    }
+    const model::Cluster before = draft.cluster();
+    const auto group = model::snapshot_group(before, action.group);
+    for (const v1::Volume& volume : model::discard_snapshots(before, group, action.reason)) {
+        draft.put(volume);
+    }
+    for (const v1::Snapshot* one : group) {
+        draft.erase(*one);
+    }
     return {};
 }
 
@@ -209,7 +323,16 @@ Status forget(Draft& draft, const Record* record) {
 }
 
 Status run(Draft& draft, const plan::ForgetVolume& action) {
-    return forget(draft, model::find_uuid(draft.cluster().volumes, action.uuid));
+    const v1::Volume* found = draft.volume(action.uuid);
+    if (found == nullptr) {
+        return {};
+    }
+    const v1::Volume volume = *found;
+    draft.erase(volume);
+    if (const auto base = model::without_clone(draft.cluster(), volume)) {
+        draft.put(*base);
+    }
+    return {};
 }
 
 Status run(Draft& draft, const plan::ForgetHost& action) {
@@ -259,17 +382,7 @@ Result<Recorded> run_once(store::Store& store, std::span<const plan::Action> act
 }  // namespace
 
 bool is_store_action(const plan::Action& action) {
-    return std::holds_alternative<plan::MarkFormatted>(action) ||
-           std::holds_alternative<plan::RecordMember>(action) ||
-           std::holds_alternative<plan::RecordReceipt>(action) ||
-           std::holds_alternative<plan::RecordRelease>(action) ||
-           std::holds_alternative<plan::RecordServed>(action) ||
-           std::holds_alternative<plan::RecordGrowth>(action) ||
-           std::holds_alternative<plan::GrowPools>(action) ||
-           std::holds_alternative<plan::RecordBoot>(action) ||
-           std::holds_alternative<plan::ForgetVolume>(action) ||
-           std::holds_alternative<plan::ForgetHost>(action) ||
-           std::holds_alternative<plan::ForgetHead>(action);
+    return std::visit([]<class Step>(const Step&) { return plan::StoreStep<Step>; }, action);
 }
 
 /// Retries after a conflict, because another node may have made the same change concurrently. If

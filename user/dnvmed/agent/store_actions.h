@@ -14,7 +14,7 @@
 
 namespace dnvme::daemon {
 
-/// Whether @p action changes the store (MarkFormatted, GrowPools, Record*, Forget*) instead of the
+/// Whether @p action changes the store (plan::StoreStep) instead of the
 /// kernel.
 bool is_store_action(const plan::Action& action);
 

@@ -8,8 +8,11 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include "model/controllers.h"
+#include "model/find_uuid.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "store/codec.h"
 
@@ -46,10 +49,21 @@ class Moment {
     Moment(const std::string& node, const model::Cluster& cluster)
         : node_(node), cluster_(cluster), topology_(cluster) {}
 
+    /// The volume with the uuid that ends @p key. For a leg set, this is its base volume.
     [[nodiscard]] const v1::Volume* volume(const std::string& key) const {
-        const auto found =
-            cluster_.volumes.find(key.substr(std::string_view(store::kVolumePrefix).size()));
-        return found == cluster_.volumes.end() ? nullptr : &found->second;
+        return model::find_uuid(cluster_.volumes, key.substr(key.rfind('/') + 1));
+    }
+    /// Whether this node owns a leg set of the snapshot behind @p key.
+    [[nodiscard]] bool holds_snapshot(const std::string& key) const {
+        const auto* snapshot = model::find_uuid(cluster_.snapshots, key.substr(key.rfind('/') + 1));
+        const auto is_here = [this](const v1::Snapshot::Part& part) {
+            const v1::Volume* base = model::find_uuid(cluster_.volumes, part.leg_set());
+            return base != nullptr && topology_.is_served_by(*base, node_);
+        };
+        return snapshot != nullptr &&
+               std::ranges::any_of(
+                   model::snapshot_group(cluster_, snapshot->group()),
+                   [&](const auto* one) { return std::ranges::any_of(one->parts(), is_here); });
     }
     [[nodiscard]] bool is_for_node(const v1::Volume* volume) const {
         return volume != nullptr &&
@@ -79,7 +93,11 @@ bool is_note(const v1::Volume& old, const v1::Volume& current) {
 }
 
 Relevance relevance_at(const std::string& key, const Moment& before, const Moment& now) {
-    if (!key.starts_with(store::kVolumePrefix)) {
+    if (key.starts_with(store::kSnapshotPrefix)) {
+        return before.holds_snapshot(key) || now.holds_snapshot(key) ? Relevance::change
+                                                                     : Relevance::none;
+    }
+    if (!key.starts_with(store::kVolumePrefix) && !key.starts_with(store::kLegSetPrefix)) {
         return Relevance::change;
     }
     const v1::Volume* old = before.volume(key);

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "model/snapshots.h"
 #include "operations/intent.h"
+#include "status/space.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -75,8 +77,8 @@ Result<v1::DiskList> list_disks(const Observation& seen, const v1::ListRequest& 
 Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListRequest& request) {
     v1::VolumeList list;
     auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
-        // Legs are shown with their volume, unless the request names them.
-        if (model::is_part(volume) && request.names().empty()) {
+        // Legs are shown with their volume, and attached snapshots among the snapshots.
+        if ((model::is_part(volume) || volume.read_only()) && request.names().empty()) {
             return;
         }
         *list.add_volumes() = view_volume(seen, volume);
@@ -85,6 +87,39 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
         }
     });
     return listed.map([&] { return list; });
+}
+
+Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListRequest& request) {
+    const model::Cluster& cluster = seen.cluster;
+    std::vector<const v1::Snapshot*> all;
+    for (const auto& [name, snapshot] : cluster.snapshots) {
+        if (has_labels(snapshot, request)) {
+            all.push_back(&snapshot);
+        }
+    }
+    std::ranges::stable_sort(all, {}, &v1::Snapshot::created_unix_ms);
+    const auto matches = [](const v1::Snapshot* snapshot, const std::string& name) {
+        return snapshot->name() == name ||
+               snapshot->name().starts_with(model::snapshot_name(name, ""));
+    };
+    for (const std::string& name : request.names()) {
+        if (std::ranges::none_of(cluster.snapshots,
+                                 [&](const auto& one) { return matches(&one.second, name); }) &&
+            (model::is_snapshot_name(name) || !cluster.volumes.contains(name))) {
+            return fail(Code::not_found,
+                        (model::is_snapshot_name(name) ? "snapshot '" : "volume '") + name +
+                            "' does not exist");
+        }
+    }
+    v1::SnapshotList list;
+    for (const v1::Snapshot* snapshot : all) {
+        if (request.names().empty() || std::ranges::any_of(request.names(), [&](const auto& name) {
+                return matches(snapshot, name);
+            })) {
+            *list.add_snapshots() = view_snapshot(seen, *snapshot);
+        }
+    }
+    return list;
 }
 
 Result<v1::HeadList> list_heads(const Observation& seen, const v1::ListRequest& request) {

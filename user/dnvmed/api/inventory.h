@@ -11,6 +11,7 @@ namespace dnvme::daemon {
 Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& request);
 Result<v1::DiskList> list_disks(const Observation& seen, const v1::ListRequest& request);
 Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListRequest& request);
+Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListRequest& request);
 Result<v1::HeadList> list_heads(const Observation& seen, const v1::ListRequest& request);
 Result<v1::HostList> list_hosts(const model::Cluster& cluster, const v1::ListRequest& request);
 

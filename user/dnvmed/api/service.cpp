@@ -150,6 +150,26 @@ grpc::Status Service::DeleteVolume(Context* /*context*/, const v1::DeleteRequest
     return change(delete_volume, *request, *events);
 }
 
+grpc::Status Service::RevertVolume(Context* /*context*/, const v1::RevertVolumeRequest* request,
+                                   Events* events) {
+    return change(revert_volume, *request, *events);
+}
+
+grpc::Status Service::CreateSnapshot(Context* /*context*/, const v1::CreateSnapshotRequest* request,
+                                     Events* events) {
+    return change(create_snapshot, *request, *events);
+}
+
+grpc::Status Service::ListSnapshots(Context* /*context*/, const v1::ListRequest* request,
+                                    v1::SnapshotList* snapshots) {
+    return list(list_snapshots, *request, *snapshots);
+}
+
+grpc::Status Service::DeleteSnapshot(Context* /*context*/, const v1::DeleteRequest* request,
+                                     Events* events) {
+    return change(delete_snapshot, *request, *events);
+}
+
 grpc::Status Service::CreateHost(Context* /*context*/, const v1::CreateHostRequest* request,
                                  Events* events) {
     return change(create_host, *request, *events);

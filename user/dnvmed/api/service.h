@@ -50,6 +50,14 @@ class Service final : public v1::Dnvme::Service {
                               Events* events) override;
     grpc::Status DeleteVolume(Context* context, const v1::DeleteRequest* request,
                               Events* events) override;
+    grpc::Status RevertVolume(Context* context, const v1::RevertVolumeRequest* request,
+                              Events* events) override;
+    grpc::Status CreateSnapshot(Context* context, const v1::CreateSnapshotRequest* request,
+                                Events* events) override;
+    grpc::Status ListSnapshots(Context* context, const v1::ListRequest* request,
+                               v1::SnapshotList* list) override;
+    grpc::Status DeleteSnapshot(Context* context, const v1::DeleteRequest* request,
+                                Events* events) override;
     grpc::Status CreateHost(Context* context, const v1::CreateHostRequest* request,
                             Events* events) override;
     grpc::Status DeleteHost(Context* context, const v1::DeleteRequest* request,

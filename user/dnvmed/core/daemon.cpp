@@ -207,6 +207,9 @@ void Daemon::refuse(const Error& why) {
 void Daemon::records_changed(std::int64_t revision) {
     const store::Loaded* records = note_events(revision);
     update_scrubs();
+    if (records != nullptr && waiting_.follows_records()) {
+        waiting_.poll(records);
+    }
     if (!in_place_ || agent_.knows(revision)) {
         return;
     }

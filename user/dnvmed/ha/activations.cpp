@@ -254,7 +254,10 @@ void Activations::take_up(const std::vector<Received>& commands, std::vector<Gro
         }
         groups.back().add(received, verdict.changes, records_);
         for (const v1::Volume& volume : verdict.changes) {
-            ready.busy.insert(volume.uuid());
+            for (const v1::Volume* one :
+                 model::volumes_on(records_.cluster, model::leg_set_of(volume))) {
+                ready.busy.insert(one->uuid());
+            }
         }
     }
 }

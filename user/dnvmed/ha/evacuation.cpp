@@ -11,6 +11,7 @@
 #include "ha/switchover.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
@@ -185,7 +186,7 @@ std::vector<Prospect> prospects(const model::Cluster& cluster, HealthReport heal
                                 const std::string& node) {
     const NodeEvacuation node_evacuation(cluster, health, node);
     std::vector<Prospect> found;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (auto prospect = node_evacuation.prospect_of(volume)) {
             found.push_back(std::move(*prospect));
         }

@@ -5,6 +5,7 @@
 
 #include "ha/standby_choice.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
@@ -204,7 +205,7 @@ std::vector<Takeover> takeovers(const model::Cluster& cluster, HealthReport heal
                                 std::optional<std::int64_t> given_up_unix_s) {
     std::vector<Takeover> found;
     const model::Topology topology(cluster);
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (auto takeover = FailoverDecision(topology, health, volume, given_up_unix_s).decide()) {
             found.push_back(std::move(*takeover));
         }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "health/node_status.h"
+#include "model/leg_sets.h"
 
 namespace dnvme::daemon {
 
@@ -56,7 +57,7 @@ std::optional<int> HealthReport::count_hosts(const std::string& node,
         return std::nullopt;
     }
     for (const v1::ConnectedHosts& hosts : status->second.connected()) {
-        if (std::ranges::count(hosts.volumes(), volume.uuid()) != 0) {
+        if (std::ranges::count(hosts.volumes(), model::leg_set_of(volume)) != 0) {
             return hosts.addresses_size();
         }
     }

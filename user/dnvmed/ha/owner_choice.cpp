@@ -12,6 +12,7 @@
 #include "ha/switchover.h"
 #include "model/controllers.h"
 #include "model/failover_timers.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
@@ -129,7 +130,7 @@ bool PolicyPass::is_preferred_owner_eligible(const v1::Volume& volume) const {
         return false;
     }
     const Reached all = reached(volume);
-    return volume.hosts().empty() ||
+    return !topology_.has_hosts(volume) ||
            (all.contains(volume.owner()) && all.contains(volume.preferred_owner()) &&
             std::ranges::includes(all.at(volume.preferred_owner()), all.at(volume.owner())));
 }
@@ -163,7 +164,7 @@ std::vector<std::uint32_t> PolicyPass::open_to_hosts(const v1::Volume& volume) c
     const Reached all = reached(volume);
     std::vector<std::uint32_t> numbers;
     for (std::uint32_t number = 0; model::has_controller(volume, number); ++number) {
-        if (volume.hosts().empty() || (all.contains(number) && !all.at(number).empty())) {
+        if (!topology_.has_hosts(volume) || (all.contains(number) && !all.at(number).empty())) {
             numbers.push_back(number);
         }
     }
@@ -489,7 +490,7 @@ std::vector<v1::Volume> OwnerChoice::moves(const model::Cluster& cluster, Health
     const PolicyPass policy(cluster, health, failback_, timeout_, now, now_unix_ms);
     auto before = std::exchange(views_, {});
     std::vector<v1::Volume> moved;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (!model::is_multi_node(volume)) {
             continue;
         }

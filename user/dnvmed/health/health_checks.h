@@ -45,6 +45,7 @@ inline constexpr Check kNodeActionFailed{"NODE_ACTION_FAILED", kWarning, "node"}
 inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
 
 inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
+inline constexpr Check kDiskNearlyFull{"DISK_NEARLY_FULL", kWarning, "disk"};
 inline constexpr Check kDiskGrown{"DISK_GROWN", kNotice, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
@@ -55,6 +56,8 @@ inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};
 inline constexpr Check kVolumeDeleting{"VOLUME_DELETING", kNotice, "volume"};
 inline constexpr Check kVolumeNoRedundancy{"VOLUME_NO_REDUNDANCY", kNotice, "volume"};
 inline constexpr Check kVolumeNoStandby{"VOLUME_NO_STANDBY", kNotice, "volume"};
+inline constexpr Check kPoolFull{"POOL_FULL", kError, "volume"};
+inline constexpr Check kPoolNearlyFull{"POOL_NEARLY_FULL", kWarning, "volume"};
 inline constexpr Check kFailoverBlocked{"FAILOVER_BLOCKED", kWarning, "volume"};
 inline constexpr Check kHostNoActivePath{"HOST_NO_ACTIVE_PATH", kError, "volume"};
 inline constexpr Check kHostNotConnected{"HOST_NOT_CONNECTED", kWarning, "volume"};

@@ -7,6 +7,7 @@
 
 #include "base/unix_time.h"
 #include "health/host_paths.h"
+#include "health/usage.h"
 #include "health/volume_health.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
@@ -49,6 +50,12 @@ v1::VolumeStatus make_volume(const Observation& seen, const v1::Volume& volume) 
     status.set_size_bytes(served_bytes(seen, volume));
     if (const auto left = plan::preallocation_left(seen.kernel, volume)) {
         status.set_preallocation_left_bytes(*left);
+    }
+    if (const auto used = mapped_bytes(seen, volume)) {
+        status.set_used_bytes(*used);
+    }
+    if (auto pools = pool_usage(seen, volume)) {
+        *status.mutable_pools() = *std::move(pools);
     }
     if (const auto opened = seen.resumptions.find(volume.uuid());
         opened != seen.resumptions.end()) {
@@ -130,14 +137,18 @@ void add_connected(const Observation& seen, v1::NodeStatus& status) {
         return;
     }
     const model::Topology topology(seen.cluster);
-    std::map<std::set<std::string>, std::vector<std::string>> volumes;
+    std::map<std::string, std::set<std::string>> by_leg_set;
     for (const auto& [name, volume] : seen.cluster.volumes) {
         if (model::is_multi_node(volume) &&
             !model::first_frontend(seen.cluster, volume).hosts().empty() &&
             model::has_controller(volume, volume.owner()) &&
             topology.has_controller_on(volume, seen.node)) {
-            volumes[connected_hosts(seen.kernel, volume)].push_back(volume.uuid());
+            by_leg_set[model::leg_set_of(volume)].merge(connected_hosts(seen.kernel, volume));
         }
+    }
+    std::map<std::set<std::string>, std::vector<std::string>> volumes;
+    for (const auto& [uuid, addresses] : by_leg_set) {
+        volumes[addresses].push_back(uuid);
     }
     for (const auto& [addresses, uuids] : volumes) {
         v1::ConnectedHosts& hosts = *status.add_connected();

@@ -7,15 +7,18 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
+#include "agent/failure_scopes.h"
 #include "base/size.h"
 #include "base/unix_time.h"
 #include "health/node_status.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
 #include "model/validity.h"
+#include "plan/layers/layer.h"
 #include "plan/policy/leg_paths.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_text.h"
@@ -64,7 +67,7 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
 
 bool has_lapsed(const Observation& seen, const v1::Volume& volume) {
     return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return seen.lapsed.contains(model::dm_uuid(DmKind::leg, leg.uuid()));
+        return seen.lapsed.contains(model::dm_uuid(DmKind::leg, plan::thin_uuid(volume, leg)));
     });
 }
 
@@ -95,7 +98,7 @@ bool is_live(const plan::KernelState& kernel, DmKind kind, const std::string& uu
 bool is_leg_live(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
     return model::is_multi_active(volume)
                ? is_live(seen.kernel, DmKind::rdata, leg.members(0).uuid())
-               : is_live(seen.kernel, DmKind::thin, leg.uuid());
+               : is_live(seen.kernel, DmKind::thin, plan::thin_uuid(volume, leg));
 }
 
 /// A frontend without legs is a standby and holds I/O. One whose epoch differs from the record is
@@ -257,7 +260,9 @@ std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& l
 
 /// The problem of a volume that serves I/O, but that the last run of the agent could not complete.
 std::optional<std::string> unfinished(const Observation& seen, const v1::Volume& volume) {
-    if (auto failed = seen.last.of({volume.uuid(), model::namespace_of(volume)}); !failed) {
+    if (auto failed = seen.last.of({volume.uuid(), model::namespace_of(volume),
+                                    FailureScopes::of_pool_growth(model::leg_set_of(volume))});
+        !failed) {
         return failed.error().message();
     }
     if (const auto why = seen.growing.find(volume.uuid()); why != seen.growing.end()) {

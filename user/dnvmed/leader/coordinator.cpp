@@ -330,7 +330,7 @@ Status Coordinator::erase_frontends(const store::Election& election,
     cut_to_fit(frontends);
     store::Change change = as_leader(records_, election);
     for (const v1::Volume& frontend : frontends) {
-        change.erase(store::key_of(frontend));
+        change.erase(frontend);
     }
     if (auto recorded = change.commit(store_); !recorded) {
         return recorded;

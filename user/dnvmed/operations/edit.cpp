@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "operations/edit.h"
 
+#include "model/leg_sets.h"
+
 namespace dnvme::daemon {
 
 namespace {
@@ -19,6 +21,18 @@ auto& records(model::Cluster& cluster, const v1::Host& /*kind*/) {
 }
 auto& records(model::Cluster& cluster, const v1::Head& /*kind*/) {
     return cluster.heads;
+}
+
+auto& records(model::Cluster& cluster, const v1::Snapshot& /*kind*/) {
+    return cluster.snapshots;
+}
+
+void edit_model(model::Cluster& cluster, const v1::Volume& volume) {
+    model::put(cluster, volume);
+}
+
+void edit_store(store::Change& change, const Erase<v1::Volume>& erase) {
+    change.erase(erase.record);
 }
 
 template <class Record>

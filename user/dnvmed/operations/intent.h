@@ -56,6 +56,8 @@ struct Intent {
     /// Polled while the request waits. An error means that a later decision has superseded the
     /// request, and ends it.
     std::function<Status(const model::Cluster&)> check_stands{};
+    /// If set, the request also waits until this is true: the owners record when they are done.
+    std::function<bool(const model::Cluster&)> is_recorded{};
     /// Checks that the request took effect, and returns the view of the object. Returns no event
     /// after a delete.
     std::function<Result<std::optional<v1::Event>>(const Observation&)> finish;
@@ -146,6 +148,11 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
 Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeRequest& request);
 Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest& request);
 Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request);
+Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeRequest& request);
+
+Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotRequest& request);
+Result<Intent> delete_snapshot(const Context& context, const v1::DeleteRequest& request);
+
 Result<Intent> create_head(const Context& context, const v1::CreateHeadRequest& request);
 Result<Intent> set_head(const Context& context, const v1::SetHeadRequest& request);
 Result<Intent> delete_head(const Context& context, const v1::DeleteRequest& request);

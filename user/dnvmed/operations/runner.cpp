@@ -202,7 +202,7 @@ Result<std::optional<Pending>> Operations::carry_out(Prepared prepared, std::int
     if (auto reconciled = reconcile(intent, revision, events); !reconciled) {
         return pass(undo(intent, prepared.others, reconciled.error()), intent.what);
     }
-    if (!prepared.others.empty() || intent.is_awaited) {
+    if (!prepared.others.empty() || intent.is_awaited || intent.is_recorded) {
         return Pending{.intent = std::move(intent),
                        .nodes = std::move(prepared.others),
                        .revision = revision,
@@ -240,6 +240,9 @@ std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& e
         }
     }
     auto heard = heard_from(pending.nodes, recent->statuses, pending.revision, intent.owners);
+    if (heard && *heard && intent.is_recorded && !intent.is_recorded(recent->cluster)) {
+        heard.reset();
+    }
     if (!heard && late) {
         heard = tl::unexpected(overdue(pending.nodes, recent->statuses, pending.revision));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <list>
@@ -33,6 +34,11 @@ class Waiting {
     /// Ends all waiting requests with an error. Their changes stay recorded.
     void give_up();
     [[nodiscard]] bool is_empty() const { return requests_.empty(); }
+    /// Whether a request can end through a change of the records alone. See Intent::is_recorded.
+    [[nodiscard]] bool follows_records() const {
+        return std::ranges::any_of(
+            requests_, [](const Request& one) { return bool(one.pending.intent.is_recorded); });
+    }
 
   private:
     using Clock = std::chrono::steady_clock;

@@ -9,6 +9,7 @@
 
 #include "base/unix_time.h"
 #include "health/node_status.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
@@ -138,7 +139,7 @@ std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
     std::vector<Step> found;
     // Failed attempts count too, because failovers wait for this thread.
     int attempts = kMostRebuilds - count_rebuilds(recorded, statuses);
-    for (const auto& [name, volume] : recorded.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(recorded)) {
         const auto lost = needs_rebuild(topology, statuses, volume)
                               ? find_lost_member(topology, volume, unusable, is_due)
                               : std::nullopt;

@@ -13,6 +13,7 @@
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
+#include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
@@ -84,10 +85,9 @@ class Drain {
 };
 
 Result<std::optional<Step>> Drain::next(const std::string& name) {
-    v1::Volume& volume = cluster_.volumes.at(name);
-    auto step = find(volume);
+    auto step = find(cluster_.volumes.at(name));
     if (step && *step) {
-        volume = (*step)->volume;
+        model::put(cluster_, (*step)->volume);
     }
     return step;
 }
@@ -367,7 +367,7 @@ store::Statuses with_hosts_everywhere(store::Statuses statuses) {
 std::vector<Step> forget_deleted_nodes(const model::Cluster& cluster,
                                        const store::Statuses& statuses) {
     std::vector<Step> steps;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         const auto gone = std::ranges::find_if(volume.unreleased(), [&](const auto& node) {
             return !cluster.nodes.contains(node) && !statuses.online.contains(node);
         });
@@ -411,7 +411,7 @@ std::vector<Step> next_steps(const model::Cluster& recorded, const store::Status
             continue;
         }
         Drain drain(cluster, statuses, node);
-        for (const auto& [name, volume] : cluster.volumes) {
+        for (const auto& [name, volume] : model::base_volumes(cluster)) {
             auto step = changed.contains(name) ? std::optional<Step>()
                                                : drain.next(name).value_or(std::nullopt);
             if (!step || (step->rebuilds && rebuilds >= kMostRebuilds)) {
@@ -429,7 +429,7 @@ Remains remains_on(const model::Cluster& cluster, const v1::Node& node) {
     const model::Topology topology(cluster);
     const bool for_good = node.evacuation().kind() == v1::Evacuation::DRAIN;
     Remains remains;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         const bool owns = topology.node_of(volume) == node.name() && !volume.fenced();
         const std::uint32_t parts =
             (owns ? 1 : 0) + (for_good ? count_parts(topology, volume, node.name()) : 0);
@@ -449,7 +449,7 @@ std::vector<std::string> obstacles(model::Cluster cluster, const store::Statuses
                                    const std::string& node) {
     std::vector<std::string> found;
     Drain drain(cluster, statuses, node);
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (const auto step = drain.next(name); !step) {
             found.push_back(fmt::format("volume {}: {}", name, step.error().message()));
         }
@@ -464,7 +464,7 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
     const store::Statuses connected = with_hosts_everywhere(statuses);
     Drain drain(cluster, connected, node);
     std::vector<std::string> names;
-    std::ranges::transform(cluster.volumes, std::back_inserter(names),
+    std::ranges::transform(model::base_volumes(cluster), std::back_inserter(names),
                            [](const auto& entry) { return entry.first; });
     // A multi-active volume can move only after the data of its legs has moved.
     std::stable_partition(names.begin(), names.end(), [&](const auto& name) {
@@ -473,12 +473,12 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
     for (const std::string& name : names) {
         v1::Volume& volume = cluster.volumes.at(name);
         if (volume.redundancy() == v1::REDUNDANCY_NONE) {
-            volume = finished(volume);  // a copy may be in progress
+            model::put(cluster, finished(volume));  // a copy may be in progress
         }
         auto step = drain.next(name);
         while (step && *step) {
             words.insert(words.end(), (*step)->words.begin(), (*step)->words.end());
-            volume = finished(volume);
+            model::put(cluster, finished(volume));
             step = drain.next(name);
         }
         if (!step) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "health/node_status.h"
+#include "model/leg_sets.h"
 #include "model/topology.h"
 
 namespace dnvme::daemon {
@@ -38,7 +39,7 @@ int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuse
         return is_due(member) && disk != nullptr && !absent.contains(disk->name());
     };
     int count = 0;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (!statuses.online.contains(topology.node_of(volume))) {
             continue;
         }

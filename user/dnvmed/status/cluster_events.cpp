@@ -15,6 +15,7 @@
 #include "health/node_status.h"
 #include "model/controllers.h"
 #include "model/portal_list.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "status/scrub_report.h"
 #include "store/records.h"
@@ -108,6 +109,7 @@ class Comparison {
         compare("node", &model::Cluster::nodes);
         compare("disk", &model::Cluster::disks);
         compare("volume", &model::Cluster::volumes);
+        compare_snapshots();
         compare("host", &model::Cluster::hosts);
         compare("head", &model::Cluster::heads);
         compare_registrations();
@@ -145,21 +147,36 @@ class Comparison {
         const auto current = written(now_.cluster.*records);
         for (const auto& [uuid, record] : old) {
             if (!current.contains(uuid)) {
-                add(noun, record->name(), "was deleted");
+                report_gone(noun, *record);
             }
         }
         for (const auto& [uuid, record] : current) {
             if (const auto was = old.find(uuid); was == old.end()) {
-                add(noun, record->name(), "was created");
+                report_new(noun, *record);
             } else {
                 if (was->second->name() != record->name()) {
-                    add(noun, record->name(),
-                        fmt::format("was renamed from '{}'", was->second->name()));
+                    report_renamed(noun, *was->second, *record);
                 }
                 compare_records(*was->second, *record);
             }
         }
     }
+
+    template <class Record>
+    void report_new(const char* noun, const Record& record) {
+        add(noun, record.name(), "was created");
+    }
+    template <class Record>
+    void report_gone(const char* noun, const Record& record) {
+        add(noun, record.name(), "was deleted");
+    }
+    template <class Record>
+    void report_renamed(const char* noun, const Record& old, const Record& record) {
+        add(noun, record.name(), fmt::format("was renamed from '{}'", old.name()));
+    }
+    void report_new(const char* noun, const v1::Volume& record);
+    void report_gone(const char* noun, const v1::Volume& record);
+    void report_renamed(const char* noun, const v1::Volume& old, const v1::Volume& record);
 
     template <class Record>
     void compare_records(const Record& /*old*/, const Record& /*record*/) {}
@@ -169,6 +186,7 @@ class Comparison {
     void compare_owner_changes(const v1::Volume& old, const v1::Volume& record);
     void compare_registrations();
     void compare_disks();
+    void compare_snapshots();
     void compare_health();
     [[nodiscard]] std::string name_of_disk(const std::string& uuid) const;
 
@@ -179,6 +197,36 @@ class Comparison {
     const std::int64_t now_unix_s_;
     std::vector<v1::ClusterEvent> events_;
 };
+
+/// The volume of a snapshot begins with the first attach and ends with the last detach.
+void Comparison::report_new(const char* noun, const v1::Volume& record) {
+    if (!record.read_only()) {
+        report_new<v1::Volume>(noun, record);
+        return;
+    }
+    for (const std::string& host : record.hosts()) {
+        add(noun, record.name(), fmt::format("was attached to host '{}'", host));
+    }
+}
+
+void Comparison::report_gone(const char* noun, const v1::Volume& record) {
+    if (!record.read_only()) {
+        report_gone<v1::Volume>(noun, record);
+        return;
+    }
+    for (const std::string& host : record.hosts()) {
+        add(noun, record.name(), fmt::format("was detached from host '{}'", host));
+    }
+}
+
+void Comparison::report_renamed(const char* noun, const v1::Volume& old, const v1::Volume& record) {
+    if (record.retained()) {
+        add(noun, old.name(),
+            fmt::format("was deleted; its pools are kept as '{}'", record.name()));
+    } else {
+        report_renamed<v1::Volume>(noun, old, record);
+    }
+}
 
 void Comparison::compare_records(const v1::Node& old, const v1::Node& record) {
     if (const std::string now = model::portal_list(record); now != model::portal_list(old)) {
@@ -221,7 +269,7 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
         add("volume", record.name(),
             fmt::format("was resized to {} bytes (was {})", record.size_bytes(), old.size_bytes()));
     }
-    if (!old.deleting() && record.deleting()) {
+    if (!old.deleting() && record.deleting() && !record.read_only()) {
         add("volume", record.name(), "is being deleted");
     }
     compare_members(old, record);
@@ -291,6 +339,24 @@ void Comparison::compare_registrations() {
     const std::string& leader = now_.statuses.leader;
     if (!leader.empty() && leader != before_.statuses.leader) {
         add("node", leader, "is the cluster leader");
+    }
+}
+
+/// A snapshot exists from the moment at which it is ready.
+void Comparison::compare_snapshots() {
+    const auto old = written(before_.cluster.snapshots);
+    const auto current = written(now_.cluster.snapshots);
+    for (const auto& [uuid, snapshot] : old) {
+        if (!current.contains(uuid) && snapshot->clone_uuid().empty()) {
+            add("snapshot", snapshot->name(),
+                model::is_complete(*snapshot) ? "was deleted" : "could not be taken");
+        }
+    }
+    for (const auto& [uuid, snapshot] : current) {
+        if (model::is_complete(*snapshot) &&
+            (!old.contains(uuid) || !model::is_complete(*old.at(uuid)))) {
+            add("snapshot", snapshot->name(), "was created");
+        }
     }
 }
 

@@ -18,6 +18,7 @@
 #include "model/validity.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
+#include "status/space.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -167,7 +168,8 @@ void add_volume_views(const Observation& seen, bool current, StatusBuilder& repo
         if (model::is_part(volume)) {
             continue;
         }
-        status.set_volume_count(status.volume_count() + 1);
+        status.set_volume_count(status.volume_count() +
+                                (volume.retained() || volume.read_only() ? 0 : 1));
         if (!current && !topology.takes_part(volume, seen.node)) {
             continue;
         }
@@ -251,6 +253,10 @@ void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) 
         }
     }
     add_volume_views(seen, current, report, status);
+    if (current) {
+        const health::Problems found = space_problems(seen);
+        status.mutable_problems()->Add(found.begin(), found.end());
+    }
     std::ranges::stable_sort(*status.mutable_problems(), std::greater(), &v1::Problem::severity);
 }
 

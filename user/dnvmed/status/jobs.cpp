@@ -8,6 +8,7 @@
 #include "base/size.h"
 #include "ha/evacuation.h"
 #include "model/growth.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
@@ -106,7 +107,7 @@ void JobFinder::add_evacuation(const v1::Node& node) {
 /// Counts the members on the disks of @p node that are not in sync.
 std::size_t JobFinder::count_not_in_sync(const v1::Node& node) const {
     std::ptrdiff_t count = 0;
-    for (const auto& [name, volume] : seen_.cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(seen_.cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             count += std::ranges::count_if(leg.members(), [&](const v1::LogicalDisk& member) {
                 return member.sync() != v1::LogicalDisk::IN_SYNC &&
@@ -140,6 +141,10 @@ void JobFinder::add(const v1::Volume& volume) {
         return;
     }
     if (model::is_invalid(topology_, volume)) {
+        return;
+    }
+    if (!model::is_base(volume)) {  // all other jobs concern its leg set
+        add_resize(volume, state);
         return;
     }
     if (const auto made = std::ranges::count(volume.legs(), true, &v1::Leg::formatted);
@@ -222,7 +227,7 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
 
 /// No job is shown for a volume that is down, because its exported size is unknown.
 void JobFinder::add_resize(const v1::Volume& volume, const VolumeState& state) {
-    if (model::resizes_of(volume) == 0 || state.size_bytes == 0 ||
+    if (!model::was_resized(volume) || state.size_bytes == 0 ||
         (state.size_bytes >= volume.size_bytes() && !volume.has_growth())) {
         return;
     }

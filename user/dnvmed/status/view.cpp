@@ -15,6 +15,7 @@
 #include "scheduler/cluster_inventory.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
+#include "status/space.h"
 
 namespace dnvme::daemon {
 
@@ -166,6 +167,7 @@ v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
     v1::DiskView view;
     *view.mutable_disk() = disk;
     view.set_free_bytes(plan::free_bytes(seen.cluster, disk));
+    *view.mutable_space() = disk_space(seen, disk);
     if (disk.node() != seen.node) {
         view_remote_disk(seen, disk, view);
         return view;
@@ -200,6 +202,7 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
         *view.mutable_scrub() = std::move(*summary);
     }
     add_controllers(seen.cluster, volume, view);
+    add_space(seen, volume, view);
     view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
     for (const v1::ControllerView& controller : view.controllers()) {
         if (controller.role() == v1::ROLE_ACTIVE) {

@@ -92,7 +92,7 @@ Result<std::vector<v1::Volume>> move_busy_controllers(Cluster& cluster,
 
 Result<std::vector<v1::Volume>> move_busy_members(Cluster& cluster) {
     return assign_free_ports(cluster, [&](const Topology& topology, v1::Volume& volume) {
-        return busy_members(cluster, topology, volume);
+        return is_base(volume) ? busy_members(cluster, topology, volume) : Setters();
     });
 }
 

@@ -10,7 +10,8 @@
 
 namespace dnvme::model {
 
-/// A snapshot of all records at one store revision, keyed by name. A plain value type.
+/// All records at one store revision, keyed by name. A plain value type. Volumes are joined with
+/// their leg sets; see leg_sets.h.
 struct Cluster {
     v1::Cluster self;
     std::map<std::string, v1::Node> nodes;
@@ -18,6 +19,7 @@ struct Cluster {
     std::map<std::string, v1::Volume> volumes;
     std::map<std::string, v1::Host> hosts;
     std::map<std::string, v1::Head> heads;
+    std::map<std::string, v1::Snapshot> snapshots{};  ///< by "VOLUME@NAME"
     /// Names of the nodes that report v1::NodeStatus::isolated. Not from a record.
     std::set<std::string> isolated{};
     /// v1::NodeStatus::busy_port_offsets by node name. Not from a record.

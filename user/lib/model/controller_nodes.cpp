@@ -11,6 +11,7 @@
 
 #include "model/controllers.h"
 #include "model/frontends.h"
+#include "model/leg_sets.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
 
@@ -77,7 +78,7 @@ Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
             nodes_[topology_.node_of(member)].members++;
     }
     const std::string& key = volume.placement().anti_affinity();
-    for (const auto& [name, other] : cluster.volumes) {
+    for (const auto& [name, other] : base_volumes(cluster)) {
         if (!other.deleting())
             count(other, !key.empty() && other.placement().anti_affinity() == key);
     }

@@ -75,4 +75,10 @@ inline constexpr seconds kTimeToServe{60};
 /// second.
 inline constexpr seconds kReinstateDelay{10};
 
+// During a snapshot.
+
+/// How long a paused frontend waits for its in-flight I/O, and then for the other nodes. Both
+/// together stay below the I/O timeout of a host, 30 seconds.
+inline constexpr milliseconds kSnapshotPause{10000};
+
 }  // namespace dnvme::timers

@@ -62,8 +62,8 @@ LegLayout layout_leg(std::uint64_t leg_bytes, const Shape& shape, std::uint64_t 
     leg.size = leg_bytes;
     leg.pool_block = pool_block == 0 ? pool_block_for(leg_bytes) : pool_block;
     const std::uint64_t blocks = divide_up(leg_bytes, leg.pool_block);
-    leg.pool_metadata = round_up(kPoolMetadataBase + blocks * kPoolMetadataPerBlock, kMiB);
-    leg.pool_data = blocks * leg.pool_block;
+    leg.pool_metadata = pool_metadata_for(blocks);
+    leg.pool_data = leg.pool_demand = blocks * leg.pool_block;
     leg.member = member_bytes(leg, shape);
     return leg;
 }
@@ -95,15 +95,17 @@ std::uint64_t raid_bytes(std::uint64_t member_bytes, const Shape& shape) {
     return (member_bytes - kRaidMetadata) * data_members(shape);
 }
 
-std::uint64_t raid_region(const v1::Leg& leg, v1::Redundancy redundancy) {
-    const bool same = leg.earlier().empty();
-    const std::uint64_t member = same ? leg.members(0).size_bytes() : leg.earlier(0).member_bytes();
-    const std::uint64_t data = raid_bytes(
-        member,
-        {.redundancy = redundancy, .members = static_cast<std::uint32_t>(leg.members_size())});
+std::uint64_t mapping_bytes(std::uint64_t blocks) {
+    return blocks * kPoolMetadataPerBlock;
+}
+
+std::uint64_t pool_metadata_for(std::uint64_t blocks, std::uint64_t held_bytes) {
+    return round_up(kPoolMetadataBase + mapping_bytes(blocks) + held_bytes, kMiB);
+}
+
+std::uint64_t raid_region(const LegLayout& leg, const Shape& shape) {
     // A thin leg will have all of its size one day.
-    const std::uint64_t bytes =
-        std::max(data, same ? leg.size_bytes() : leg.earlier(0).size_bytes());
+    const std::uint64_t bytes = std::max(raid_bytes(leg.member, shape), leg.size);
     return std::max(std::clamp(std::bit_ceil(divide_up(bytes, kRegions)), kMinRegion, kMaxRegion),
                     std::bit_ceil(divide_up(bytes, kMaxRegions)));
 }

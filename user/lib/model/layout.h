@@ -27,8 +27,6 @@ inline constexpr std::uint64_t kMinChunk = 4096;
 inline constexpr std::uint64_t kMaxChunk = kGiB;
 inline constexpr std::uint64_t kDefaultChunk = 65536;
 
-/// Device id of the only thin volume in a pool.
-inline constexpr std::uint32_t kThinId = 0;
 /// Limits of the dm-thin block size and of the number of blocks in a new leg.
 inline constexpr std::uint64_t kMinPoolBlock = 65536;
 inline constexpr std::uint64_t kMaxPoolBlock = kGiB;
@@ -46,10 +44,11 @@ struct LegLayout {
     std::uint64_t size;           ///< thin volume
     std::uint64_t pool_block;     ///< power of two, at least 64 KiB
     std::uint64_t pool_metadata;  ///< multiple of 1 MiB
-    std::uint64_t pool_data;      ///< whole blocks; covers the thin volume unless `thin` is set
+    std::uint64_t pool_data;      ///< whole blocks; covers pool_demand unless `thin` is set
     bool thin;                    ///< pool_data starts smaller and grows on demand
     std::uint64_t member;  ///< size of each logical disk, including RAID metadata and redundancy
-    std::uint64_t pool_spare = 0;  ///< whole blocks beyond pool_data that replace leaked blocks
+    std::uint64_t pool_spare = 0;   ///< whole blocks beyond pool_data that replace leaked blocks
+    std::uint64_t pool_demand = 0;  ///< see v1::Leg.pool_demand_bytes
 };
 
 struct VolumeLayout {
@@ -76,9 +75,14 @@ std::uint64_t whole_blocks(std::uint64_t bytes, std::uint64_t block);
 std::uint64_t member_bytes(const LegLayout& leg, const Shape& shape);
 /// Returns the usable capacity of a RAID array with members of this size.
 std::uint64_t raid_bytes(std::uint64_t member_bytes, const Shape& shape);
-/// Returns the region size of the write-intent bitmap in bytes. It is fixed when the leg is
-/// created.
-std::uint64_t raid_region(const v1::Leg& leg, v1::Redundancy redundancy);
+/// Returns the region size of the write-intent bitmap for a new leg, in bytes.
+std::uint64_t raid_region(const LegLayout& leg, const Shape& shape);
+
+/// Returns the most pool metadata that the mappings of @p blocks blocks can take.
+std::uint64_t mapping_bytes(std::uint64_t blocks);
+
+/// Returns the size of a metadata area for @p blocks mappings, beside @p held_bytes of metadata.
+std::uint64_t pool_metadata_for(std::uint64_t blocks, std::uint64_t held_bytes = 0);
 
 /// Returns the port offsets of the volume's controllers and exported members.
 std::set<std::uint32_t> port_offsets_of(const v1::Volume& volume);

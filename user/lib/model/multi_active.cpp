@@ -13,6 +13,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 
 namespace dnvme::model {
@@ -79,10 +80,10 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
     for (const v1::Volume* frontend : frontends_of(cluster, volume)) {
         v1::Volume& top = all.emplace_back(*frontend);
         begin_growth(top);
+        note_resize(top, grown.legs(0).size_bytes());
         top.set_size_bytes(grown.size_bytes());
         for (int i = 0; i < grown.legs_size(); i++) {
             v1::Leg& above = *top.mutable_legs(i);
-            *above.add_earlier() = sizes_of(above).back();
             above.set_size_bytes(grown.legs(i).size_bytes());
             above.mutable_members(0)->set_size_bytes(grown.legs(i).size_bytes());
         }
@@ -90,6 +91,7 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
     for (int i = 0; i < grown.legs_size(); i++) {
         v1::Volume& leg = all.emplace_back(*legs.at(static_cast<std::size_t>(i)));
         begin_growth(leg);
+        note_resize(leg, grown.legs(i).members(0).size_bytes());
         *leg.mutable_legs(0) = grown.legs(i);
         leg.set_size_bytes(grown.legs(i).size_bytes());
     }
@@ -101,10 +103,12 @@ std::string path_uuid(const v1::Leg& above, const std::string& node) {
 }
 
 bool is_ready_as_leg(const v1::Volume& leg) {
-    return std::ranges::all_of(leg.legs(), &v1::Leg::formatted) && has_served(leg);
+    return std::ranges::all_of(leg.legs(), &v1::Leg::formatted) && has_served(leg) &&
+           !leg.has_pending_thin();
 }
 
 void end_parts(Cluster& cluster) {
+    end_unused(cluster);
     std::set<std::string> there;
     std::set<std::string> staying;
     for (const auto& [name, volume] : cluster.volumes) {

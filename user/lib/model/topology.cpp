@@ -37,6 +37,8 @@ Topology::Topology(const Cluster& cluster) : isolated_(cluster.isolated) {
             legs_[volume.uuid()] = &volume;
         if (is_multi_active(volume) && !volume.deleting())
             above_[namespace_of(volume)].push_back(&volume);
+        if (volume.last_thin_id() != 0 && !volume.hosts().empty())
+            attached_.insert(leg_set_of(volume));
     }
     // Whatever the records say, the way down from a volume has an end.
     std::erase_if(legs_,

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "model/cluster.h"
+#include "model/leg_sets.h"
 
 /// Maps the parts of a volume to nodes. Pure.
 ///
@@ -78,6 +79,10 @@ class Topology {
     [[nodiscard]] bool is_isolated(const std::string& node) const {
         return isolated_.contains(node);
     }
+    /// Whether a host is attached to any volume on the leg set of @p volume.
+    [[nodiscard]] bool has_hosts(const v1::Volume& volume) const {
+        return !volume.hosts().empty() || attached_.contains(leg_set_of(volume));
+    }
     /// Returns the node's `site` label, or an empty string.
     [[nodiscard]] std::string site_of(const std::string& node) const;
     /// The `site` and `rack` labels of a node. Rack names are unique only within a site.
@@ -93,6 +98,7 @@ class Topology {
     std::map<std::string, const v1::Volume*> legs_;  ///< leg volumes by uuid
     /// Frontends, keyed by the uuid of frontend 0.
     std::map<std::string, std::vector<const v1::Volume*>> above_;
+    std::set<std::string> attached_;            ///< uuids of shared leg sets with hosts
     std::set<std::string> evacuating_;          ///< node names
     std::set<std::string> isolated_;            ///< node names
     std::map<std::string, std::string> sites_;  ///< by node name

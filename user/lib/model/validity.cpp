@@ -15,13 +15,15 @@
 namespace dnvme::model {
 namespace {
 
+/// Whether every size that the volume may expose divides into its legs.
 bool do_resizes_agree(const v1::Volume& volume) {
-    const int resizes = resizes_of(volume);
-    const auto was_made = [&](std::int64_t resize) { return resize <= resizes; };
-    return std::ranges::count(volume.legs(), resizes, &v1::Leg::earlier_size) ==
-               volume.legs_size() &&
-           was_made(volume.growth().legs()) &&
-           std::ranges::all_of(volume.growth().frontends(), was_made);
+    const auto is_possible = [&](std::uint64_t bytes) {
+        return bytes <= volume.size_bytes() &&
+               bytes % static_cast<std::uint64_t>(volume.legs_size()) == 0;
+    };
+    return is_possible(volume.growth().legs_bytes()) &&
+           std::ranges::all_of(volume.growth().frontends_bytes(), is_possible) &&
+           std::ranges::all_of(volume.earlier_sizes(), is_possible, &v1::EarlierSize::size_bytes);
 }
 
 std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1::Leg& leg,
@@ -63,7 +65,7 @@ std::string why_invalid(const Topology& topology, const v1::Volume& volume) {
     if (volume.uuid().empty())
         return "its record has no uuid";
     if (!do_resizes_agree(volume))
-        return "its record has inconsistent resize counts";
+        return "its record has inconsistent sizes";
     for (const v1::Leg& leg : volume.legs()) {
         const std::string flaw = flaw_of(topology, volume, leg, static_cast<int>(shape->members));
         if (!flaw.empty())

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "model/growth.h"
+#include "model/leg_sets.h"
 #include "model/sectors.h"
 
 namespace dnvme::plan {
@@ -38,7 +39,7 @@ using Names = std::map<std::string, std::string>;
 /// The slices on disks of @p names. Those of volumes being deleted still hold data.
 std::vector<placement::Slice> slices_on(const model::Cluster& cluster, const Names& names) {
     std::vector<placement::Slice> slices;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 const auto disk = names.find(member.disk_uuid());

@@ -6,9 +6,11 @@
 #include <optional>
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 
 #include "base/size.h"
 #include "model/growth.h"
+#include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
 #include "scheduler/place_legs.h"
@@ -44,22 +46,35 @@ class Grower {
         placement::FreeSpace& space = space_of(*disk);
         const model::Piece last = model::slices_of(member).back();
         const std::uint64_t end = last.offset + last.size;
-        const bool behind = space.take({end, end + more});
-        const auto offset = behind ? std::optional(end) : space.take_first(more);
-        if (!offset)
-            return fail(
-                Code::no_space,
-                fmt::format(
-                    "{} needs {} more contiguous space on disk {} of node {}, but the largest free "
-                    "extent has {}: free space on that disk, or choose a smaller size",
-                    name, format_size(more), disk->name(), disk->node(),
-                    format_size(space.largest())));
-        model::add_slice(member, *offset, more);
+        if (space.total() < more)
+            return fail(Code::no_space,
+                        fmt::format("{} needs {} more on disk {} of node {}, which has {} free: "
+                                    "free space on that disk, or move the member with 'dnvmectl "
+                                    "disk replace'",
+                                    name, format_size(more), disk->name(), disk->node(),
+                                    format_size(space.total())));
         member.set_bitmap_covers(false);  // made for an array of another size
-        notes.push_back(fmt::format(
-            "{} grows by {} on disk {} of node {}, {}", name, format_size(more), disk->name(),
-            disk->node(),
-            behind ? "directly after its current extent" : "at offset " + format_size(*offset)));
+        const std::string grows = fmt::format("{} grows by {} on disk {} of node {}", name,
+                                              format_size(more), disk->name(), disk->node());
+        if (space.take({end, end + more})) {
+            model::add_slice(member, end, more);
+            notes.push_back(grows + ", directly after its current extent");
+            return {};
+        }
+        std::vector<std::string> offsets;
+        for (std::uint64_t left = more; left != 0;) {
+            const std::uint64_t bytes = std::min(left, space.largest());
+            const auto offset = bytes == 0 ? std::nullopt : space.take_first(bytes);
+            if (!offset || member.further_slices_size() == DNVME_EXTENTS_MAX)
+                return fail(Code::no_space,
+                            fmt::format("{} cannot use the fragmented free space of disk {}: move "
+                                        "the member with 'dnvmectl disk replace'",
+                                        name, disk->name()));
+            model::add_slice(member, *offset, bytes);
+            offsets.push_back(format_size(*offset));
+            left -= bytes;
+        }
+        notes.push_back(fmt::format("{}, at offset {}", grows, fmt::join(offsets, " and ")));
         return {};
     }
 
@@ -75,15 +90,6 @@ class Grower {
     std::map<std::string, placement::FreeSpace> spaces_;  ///< by uuid of the disk
 };
 
-/// Whatever it takes from now on; what it takes now becomes the last of the earlier ones.
-void set_sizes(v1::Leg& leg, const model::LegLayout& layout) {
-    *leg.add_earlier() = model::sizes_of(leg).back();
-    leg.set_size_bytes(layout.size);
-    leg.set_pool_metadata_bytes(layout.pool_metadata);
-    leg.set_pool_data_bytes(layout.thin ? layout.pool_data : 0);
-    leg.set_pool_spare_bytes(layout.pool_spare);
-}
-
 /// An array does not change its size in the middle of one: they begin anew when it has.
 void end_rebuilds(v1::Volume& volume) {
     for (v1::Leg& leg : *volume.mutable_legs()) {
@@ -96,30 +102,51 @@ void end_rebuilds(v1::Volume& volume) {
 
 }  // namespace
 
-Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
-                              const model::VolumeLayout& layout) {
+Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
+                               const model::LegLayout& layout) {
+    const bool grows = std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return leg.members(0).size_bytes() < layout.member;
+    });
+    if (Status whole = check_whole(volume);
+        grows && !whole && model::has_parity(volume.redundancy()))
+        return pass(whole.error(), "its pools cannot grow");
+    if (grows)
+        end_rebuilds(volume);
     Grower grower(cluster);
     for (int i = 0; i < volume.legs_size(); i++) {
         v1::Leg& leg = *volume.mutable_legs(i);
-        set_sizes(leg, layout.leg);
-        if (Status grown = grower.grow(leg, std::to_string(i), layout.leg.member); !grown)
+        model::set_pool_sizes(leg, layout);
+        if (Status grown = grower.grow(leg, std::to_string(i), layout.member); !grown)
             return pass(grown.error());
     }
-    volume.set_size_bytes(layout.size);
     return GrownVolume{.volume = std::move(volume), .notes = std::move(grower.notes)};
 }
 
-Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume, bool spare) {
-    if (Status whole = check_whole(volume); !whole && model::has_parity(volume.redundancy()))
-        return pass(whole.error());
-    end_rebuilds(volume);
-    const auto layout = spare ? model::layout_with_spare(volume) : model::layout_filled(volume);
-    if (!layout)
-        return pass(layout.error());
-    auto grown = grow_legs(cluster, std::move(volume), *layout);
-    if (!grown)
-        return pass(grown.error());
-    return std::move(grown->volume);
+Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
+                              const model::VolumeLayout& layout) {
+    model::note_resize(volume, layout.leg.member);
+    return grow_pools(cluster, model::with_size(std::move(volume), layout.size), layout.leg);
+}
+
+Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& volume,
+                              bool is_generous) {
+    auto grown =
+        model::layout_needed(cluster, volume, is_generous).and_then([&](const auto& layout) {
+            return grow_pools(cluster, volume, layout);
+        });
+    return !grown && is_generous ? fit_pools(cluster, volume) : grown;
+}
+
+Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume) {
+    constexpr std::uint64_t kLeast = 4 * model::kMiB;
+    const bool is_spare = model::has_all_blocks(volume.legs(0));
+    for (std::uint64_t bytes = model::pool_increment(volume.legs(0));; bytes /= 2) {
+        auto grown =
+            (is_spare ? model::layout_with_spare(volume) : model::layout_filled(volume, bytes))
+                .and_then([&](const auto& layout) { return grow_pools(cluster, volume, layout); });
+        if (grown || is_spare || grown.error().code() != Code::no_space || bytes <= kLeast)
+            return grown.map(&GrownVolume::volume);
+    }
 }
 
 Status check_whole(const v1::Volume& volume) {

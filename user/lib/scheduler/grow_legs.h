@@ -16,17 +16,26 @@ struct GrownVolume {
     std::vector<std::string> notes;
 };
 
-/// Returns @p volume, a volume of @p cluster, grown to @p layout. Each member is extended on its
-/// own disk: in place if the following space is free, otherwise by one contiguous slice. Errors:
-/// no_space (names the member, the disk and the missing amount), precondition (a member's disk has
-/// no record).
+/// Returns @p volume, a volume of @p cluster, with the pools of @p layout. Each member is extended
+/// on its own disk: in place if the following space is free, otherwise by as few slices as
+/// possible. Members that were rebuilding become stale. Errors: no_space (names the member, the
+/// disk and the missing amount), precondition (a member's disk has no record; a member of a parity
+/// leg is not in-sync).
+Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
+                               const model::LegLayout& layout);
+
+/// Like grow_pools(), and also resizes the volume.
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
                               const model::VolumeLayout& layout);
 
-/// Returns a thin volume with its pools grown by one increment or, with @p spare, any volume with
-/// more spare blocks. Members that were rebuilding become stale. Errors: as grow_legs();
-/// precondition (a member of a parity leg is not in-sync).
-Result<v1::Volume> grow_pools(const model::Cluster& cluster, v1::Volume volume, bool spare = false);
+/// Grows the pools to model::layout_needed(), if they are smaller. With @p is_generous, adds some
+/// space for later if the disks have it. Errors: as these two functions.
+Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& volume,
+                              bool is_generous = false);
+
+/// Grows pools that are running out of space. A thin pool gets one increment, or the part of it
+/// that the disks have. A pool that covers its demand gets spare blocks. Errors: as grow_pools().
+Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume);
 
 /// Checks that all members are in-sync, which is required for new space to be consistent on all of
 /// them. Errors: precondition.

@@ -8,6 +8,7 @@
 
 #include "base/size.h"
 #include "base/uuid.h"
+#include "model/pool_layout.h"
 #include "placement/place.h"
 #include "scheduler/cluster_inventory.h"
 
@@ -38,9 +39,8 @@ v1::Leg make_leg(const model::Cluster& cluster, const LegsWanted& wanted,
     leg.set_uuid(make_uuid());
     leg.set_epoch(1);
     leg.set_size_bytes(layout.size);
-    leg.set_pool_metadata_bytes(layout.pool_metadata);
-    leg.set_pool_data_bytes(layout.thin ? layout.pool_data : 0);
-    leg.set_pool_block_bytes(layout.pool_block);
+    model::set_pool_sizes(leg, layout);
+    leg.set_region_bytes(model::raid_region(layout, wanted.shape));
     leg.set_sector_bytes(wanted.sector_bytes);
     for (const placement::Member& place : placed.members) {
         v1::LogicalDisk* member = leg.add_members();

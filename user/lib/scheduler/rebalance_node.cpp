@@ -5,6 +5,7 @@
 #include <map>
 
 #include "model/growth.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
@@ -102,7 +103,7 @@ Result<std::vector<MemberMove>> rebalance_node(const model::Cluster& cluster,
         return pass(inventory.error());
     const model::Topology topology(cluster);
     Legs legs(cluster, absent);
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (model::is_multi_active(volume))
             continue;  // its legs are volumes, too
         if (model::is_invalid(topology, volume))

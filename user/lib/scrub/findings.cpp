@@ -46,7 +46,7 @@ std::uint32_t percent_done(const v1::Volume& volume) {
     const v1::Leg& leg = volume.legs(static_cast<int>(current.leg()));
     const std::uint64_t size = model::has_parity(volume.redundancy()) && !leg.members().empty()
                                    ? leg.members(0).size_bytes() - model::kRaidMetadata
-                                   : leg.size_bytes();
+                                   : leg.pool_data_bytes();
     const double share =
         current.in_data() && current.position_bytes() < size
             ? static_cast<double>(current.position_bytes()) / static_cast<double>(size)

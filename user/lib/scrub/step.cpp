@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -32,6 +33,7 @@ struct Extent {
     std::uint64_t offset = 0;  ///< from the start of each member
     std::size_t size = 0;
     std::optional<std::uint64_t> metadata_block;  ///< given for one block of pool metadata
+    std::optional<std::uint64_t> data_block{};    ///< given for a part of a block of pool data
 };
 
 /// A faulty block, with hashes of what each member held.
@@ -93,6 +95,7 @@ class LegScan {
     Status scan_allocations(const Allocations& allocations);
     Status check(const Extent& extent);
     Status confirm_suspects();
+    Status drop_unmapped_suspects();
     Status reread(Suspect& suspect);
     Result<Symptoms> examine(const Extent& extent);
     Result<Content> read_member(std::size_t member, const Extent& extent);
@@ -132,7 +135,7 @@ Status LegScan::scan_pool() {
     while (pass_.leg() == step_.pass.leg() && has_budget()) {
         const std::uint64_t position = pass_.position_bytes();
         const auto allocations = pass_.in_data()
-                                     ? mapped_data(read, position / step_.leg.pool_block_bytes())
+                                     ? used_data(read, position / step_.leg.pool_block_bytes())
                                      : used_metadata(read, position / kBlock);
         if (Status scanned =
                 allocations.and_then(std::bind_front(&LegScan::scan_allocations, this));
@@ -146,11 +149,12 @@ Status LegScan::scan_pool() {
 Status LegScan::scan_allocations(const Allocations& allocations) {
     const std::uint64_t block_size = pass_.in_data() ? step_.leg.pool_block_bytes() : kBlock;
     const std::uint64_t from = pass_.position_bytes();
-    for (const auto& [key, block] : allocations.entries) {
-        for (std::uint64_t at = std::max(from, key * block_size); at < (key + 1) * block_size;) {
+    for (const std::uint64_t block : allocations.blocks) {
+        for (std::uint64_t at = std::max(from, block * block_size);
+             at < (block + 1) * block_size;) {
             if (pass_.position_bytes() != from && !has_budget())
                 return {};
-            const auto extent = pool_extent(pass_.in_data(), block * block_size + at % block_size);
+            const auto extent = pool_extent(pass_.in_data(), at);
             if (Status checked = extent.and_then(std::bind_front(&LegScan::check, this)); !checked)
                 return checked;
             at += extent->size;
@@ -177,6 +181,8 @@ Result<Extent> LegScan::pool_extent(bool is_data, std::uint64_t offset) const {
                   .offset = *in_array,
                   .size = is_data ? kRaidChunk : kBlock,
                   .metadata_block = is_data ? std::nullopt : std::optional(offset / kBlock)};
+    if (is_data)
+        extent.data_block = offset / step_.leg.pool_block_bytes();
     if (step_.redundancy == v1::REDUNDANCY_RAID10) {
         const std::uint64_t pairs = step_.members.size() / 2;
         const std::uint64_t chunk = *in_array / kRaidChunk;
@@ -276,14 +282,34 @@ Status LegScan::reread(Suspect& suspect) {
     });
 }
 
+/// The members may differ in a block that was allocated but not written yet, or was leaked in that
+/// state by a crash. This precedes the drained reads, which notice a first write since then.
+Status LegScan::drop_unmapped_suspects() {
+    std::set<std::uint64_t> blocks;
+    for (const Suspect& suspect : suspects_) {
+        if (suspect.extent.data_block)
+            blocks.insert(*suspect.extent.data_block);
+    }
+    if (blocks.empty())
+        return {};
+    return unmapped_data(std::bind_front(&LegScan::read_metadata, this), std::move(blocks))
+        .map([this](const std::set<std::uint64_t>& unmapped) {
+            std::erase_if(suspects_, [&](const Suspect& suspect) {
+                return suspect.extent.data_block && unmapped.contains(*suspect.extent.data_block);
+            });
+        });
+}
+
 Status LegScan::confirm_suspects() {
     for (int round = 0; round < kPlainRereads + kDrainedRereads && !suspects_.empty(); round++) {
         Status done = round < kPlainRereads ? Status() : io_.drain();
         for (Suspect& suspect : suspects_)
             done = done.and_then([&] { return reread(suspect); });
+        std::erase_if(suspects_, [](const Suspect& suspect) { return suspect.symptoms.empty(); });
+        if (round + 1 == kPlainRereads)
+            done = done.and_then([this] { return drop_unmapped_suspects(); });
         if (!done)
             return done;
-        std::erase_if(suspects_, [](const Suspect& suspect) { return suspect.symptoms.empty(); });
     }
     return {};
 }
@@ -321,7 +347,7 @@ Result<Progress> run_simulated_step(const Step& step) {
     progress.pass.set_in_data(true);
     progress.pass.set_position_bytes(step.pass.position_bytes() + step.budget_bytes);
     progress.pass.set_checked_bytes(step.pass.checked_bytes() + step.budget_bytes);
-    if (progress.pass.position_bytes() >= step.leg.size_bytes())
+    if (progress.pass.position_bytes() >= step.leg.pool_data_bytes())
         advance_to_next_leg(progress.pass);
     return progress;
 }

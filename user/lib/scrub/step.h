@@ -37,7 +37,7 @@ struct Step {
     v1::Leg leg;                        ///< the leg with index `pass.leg()`; all members in sync
     std::vector<MemberDevice> members;  ///< in member order
     v1::ScrubPass pass;                 ///< the state before the step
-    std::uint64_t budget_bytes = 0;     ///< maximum amount to read from one member
+    std::uint64_t budget_bytes = 0;     ///< amount to read from one member, unless it finds faults
 };
 
 struct Progress {

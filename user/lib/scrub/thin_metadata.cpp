@@ -7,8 +7,6 @@
 
 #include <isa-l/crc.h>
 
-#include "model/layout.h"
-
 namespace dnvme::scrub {
 namespace {
 
@@ -20,11 +18,14 @@ constexpr std::uint32_t kNodeSalt = 121107;
 
 /// Byte offsets in all blocks, and in the superblock.
 constexpr std::size_t kNumberAt = 8;
+constexpr std::size_t kDataBlocksAt = 64;
+constexpr std::size_t kDataIndexAt = 80;
 constexpr std::size_t kMetadataBlocksAt = 192;
 constexpr std::size_t kMetadataIndexAt = 208;
 constexpr std::size_t kMappingRootAt = 320;
 
-/// The space map: an index of bitmaps, which have a reference count of two bits for each block.
+/// A space map: an index of bitmaps, which have a reference count of two bits for each block. The
+/// index is one block for the metadata device, and a B-tree for the data device.
 constexpr std::size_t kSpaceMapHeader = 16;
 constexpr std::size_t kIndexEntry = 16;
 constexpr std::uint64_t kBitmapsPerIndex = (kBlock - kSpaceMapHeader) / kIndexEntry;
@@ -73,107 +74,188 @@ Result<std::string> read_child(const ReadMetadata& read, const Result<std::strin
     return read_typed(read, little_endian<std::uint64_t>(*parent, at), salt);
 }
 
-Result<Allocations> look_up_used(const ReadMetadata& read, std::uint64_t from) {
+/// Parses the bitmap that covers block @p from of a device with @p blocks blocks.
+Allocations parse_bitmap(std::string_view bitmap, std::uint64_t from, std::uint64_t blocks) {
+    const std::uint64_t end = std::min(blocks, (from / kCountsPerBitmap + 1) * kCountsPerBitmap);
+    Allocations used{.blocks = {},
+                     .next = end < blocks ? std::optional(end) : std::nullopt,
+                     .damaged = bitmap.empty()};
+    for (std::uint64_t block = from; block < end && !used.damaged; block++) {
+        const std::uint64_t slot = block % kCountsPerBitmap;
+        const unsigned counts =
+            static_cast<unsigned char>(bitmap[kSpaceMapHeader + slot / kCountsPerByte]);
+        if (((counts >> (2 * (slot % kCountsPerByte))) & 3U) != 0)
+            used.blocks.push_back(block);
+    }
+    return used;
+}
+
+/// Zero if the superblock is damaged.
+std::uint64_t field_of(std::string_view superblock, std::size_t at) {
+    return superblock.empty() ? 0 : little_endian<std::uint64_t>(superblock, at);
+}
+
+Result<Allocations> look_up_metadata(const ReadMetadata& read, std::uint64_t from) {
     const std::uint64_t bitmap_number = from / kCountsPerBitmap;
     if (bitmap_number >= kBitmapsPerIndex)
         return Allocations();
     const auto superblock = read_typed(read, 0, kSuperblockSalt);
     const auto index = read_child(read, superblock, kMetadataIndexAt, kIndexSalt);
-    const auto bitmap =
-        read_child(read, index, kSpaceMapHeader + bitmap_number * kIndexEntry, kBitmapSalt);
-    if (!bitmap)
-        return pass(bitmap.error());
-    if (bitmap->empty())
-        return Allocations{.entries = {}, .next = {}, .damaged = true};
-    const auto blocks = little_endian<std::uint64_t>(*superblock, kMetadataBlocksAt);
-    const std::uint64_t end = std::min(blocks, (bitmap_number + 1) * kCountsPerBitmap);
-    Allocations used{.entries = {}, .next = end < blocks ? std::optional(end) : std::nullopt};
-    for (std::uint64_t block = from; block < end; block++) {
-        const std::uint64_t slot = block % kCountsPerBitmap;
-        const unsigned counts =
-            static_cast<unsigned char>((*bitmap)[kSpaceMapHeader + slot / kCountsPerByte]);
-        if (((counts >> (2 * (slot % kCountsPerByte))) & 3U) != 0)
-            used.entries.push_back({.key = block, .block = block});
-    }
-    return used;
+    return read_child(read, index, kSpaceMapHeader + bitmap_number * kIndexEntry, kBitmapSalt)
+        .map([&](const std::string& bitmap) {
+            return parse_bitmap(bitmap, from, field_of(*superblock, kMetadataBlocksAt));
+        });
 }
 
-struct Node {
-    bool is_leaf = false;
-    std::vector<Allocations::Entry> entries;
+/// A reference to a B-tree node, with the range of keys that the node may contain.
+struct Subtree {
+    std::uint64_t root = 0;
+    std::uint64_t low = 0;
+    std::uint64_t end = UINT64_MAX;
 };
 
-/// Not set if @p block is no node of a mapping tree.
-std::optional<Node> parse_node(std::string_view block) {
+struct Node {
+    struct Entry {
+        std::uint64_t key = 0;
+        std::uint64_t value = 0;  ///< its first word
+    };
+    bool is_leaf = false;
+    std::vector<Entry> entries;
+
+    /// The child at @p index of an inner node, which is the root of @p parent.
+    [[nodiscard]] Subtree child(std::size_t index, const Subtree& parent) const {
+        return {.root = entries[index].value,
+                .low = entries[index].key,
+                .end = index + 1 < entries.size() ? entries[index + 1].key : parent.end};
+    }
+};
+
+/// Not set if @p block is no node of a tree whose leaves have values of @p leaf_value_size bytes.
+std::optional<Node> parse_node(std::string_view block, std::size_t leaf_value_size) {
     if (block.empty())
-        return std::nullopt;
-    const std::size_t count = little_endian<std::uint32_t>(block, kNodeEntriesAt);
-    const std::size_t capacity = little_endian<std::uint32_t>(block, kNodeCapacityAt);
-    if (little_endian<std::uint32_t>(block, kNodeValueSizeAt) != kWord || count > capacity ||
-        kNodeHeader + 2 * capacity * kWord > kBlock)
         return std::nullopt;
     Node node{.is_leaf = (little_endian<std::uint32_t>(block, kNodeFlagsAt) & kLeafFlag) != 0,
               .entries = {}};
+    const std::size_t count = little_endian<std::uint32_t>(block, kNodeEntriesAt);
+    const std::size_t capacity = little_endian<std::uint32_t>(block, kNodeCapacityAt);
+    const std::size_t value_size = node.is_leaf ? leaf_value_size : kWord;
+    if (little_endian<std::uint32_t>(block, kNodeValueSizeAt) != value_size || count > capacity ||
+        kNodeHeader + capacity * (kWord + value_size) > kBlock)
+        return std::nullopt;
+    const std::size_t values_at = kNodeHeader + capacity * kWord;
     for (std::size_t i = 0; i < count; i++)
         node.entries.push_back(
             {.key = little_endian<std::uint64_t>(block, kNodeHeader + i * kWord),
-             .block = little_endian<std::uint64_t>(block, kNodeHeader + (capacity + i) * kWord)});
+             .value = little_endian<std::uint64_t>(block, values_at + i * value_size)});
     return node;
 }
 
-/// Whether the keys of @p node are in the range that its parent gives to it.
-bool is_in_range(const Node& node, std::uint64_t low, std::optional<std::uint64_t> end) {
+bool is_in_range(const Node& node, const Subtree& tree) {
     if (node.entries.empty())
         return node.is_leaf;
-    return node.entries.front().key >= low && (!end || node.entries.back().key < *end);
+    return node.entries.front().key >= tree.low && node.entries.back().key < tree.end;
 }
 
-/// The entries from key @p from to the end of the leaf that covers this key.
-Result<Allocations> search_tree(const ReadMetadata& read, std::uint64_t root, std::uint64_t from) {
-    Allocations found;
-    Allocations::Entry child{.key = 0, .block = root};
-    for (int depth = 0; depth < kMaxDepth; depth++) {
-        const auto block = read_typed(read, child.block, kNodeSalt);
-        if (!block)
-            return pass(block.error());
-        auto node = parse_node(*block);
-        if (!node || !is_in_range(*node, child.key, found.next))
-            break;
-        if (node->is_leaf) {
-            found.entries = std::move(node->entries);
-            std::erase_if(found.entries, [from](const auto& entry) { return entry.key < from; });
-            return found;
-        }
-        const auto after = std::find_if(node->entries.begin() + 1, node->entries.end(),
-                                        [from](const auto& entry) { return entry.key > from; });
-        child = *(after - 1);
-        if (after != node->entries.end())
-            found.next = after->key;
-    }
-    found.damaged = true;
-    return found;
-}
-
-/// The first tree has the root of a second one for each thin volume.
-Result<Allocations> look_up_mapped(const ReadMetadata& read, std::uint64_t from) {
-    const Allocations lost{.entries = {}, .next = {}, .damaged = true};
-    const auto superblock = read_typed(read, 0, kSuperblockSalt);
-    if (!superblock)
-        return pass(superblock.error());
-    if (superblock->empty())
-        return lost;
-    const auto volumes = search_tree(
-        read, little_endian<std::uint64_t>(*superblock, kMappingRootAt), model::kThinId);
-    if (!volumes)
-        return volumes;
-    if (volumes->entries.empty() || volumes->entries.front().key != model::kThinId)
-        return lost;
-    return search_tree(read, volumes->entries.front().block, from).map([](Allocations mapped) {
-        for (Allocations::Entry& entry : mapped.entries)
-            entry.block >>= kTimeBits;
-        return mapped;
+/// Not set if the root of @p tree is damaged, or belongs elsewhere.
+Result<std::optional<Node>> read_node(const ReadMetadata& read, const Subtree& tree,
+                                      std::size_t leaf_value_size) {
+    return read_typed(read, tree.root, kNodeSalt).map([&](const std::string& block) {
+        const auto node = parse_node(block, leaf_value_size);
+        return node && is_in_range(*node, tree) ? node : std::nullopt;
     });
 }
+
+/// Reads a bitmap of the data space map. Empty if the bitmap or the path to it is damaged.
+Result<std::string> read_data_bitmap(const ReadMetadata& read, Subtree index,
+                                     std::uint64_t number) {
+    for (int depth = 0; depth < kMaxDepth; depth++) {
+        const auto found = read_node(read, index, kIndexEntry);
+        if (!found)
+            return pass(found.error());
+        if (!*found)
+            break;
+        const Node& node = **found;
+        const auto after = std::ranges::upper_bound(node.entries, number, {}, &Node::Entry::key);
+        if (after == node.entries.begin())
+            break;
+        const auto at = static_cast<std::size_t>(after - node.entries.begin()) - 1;
+        if (node.is_leaf)
+            return node.entries[at].key == number
+                       ? read_typed(read, node.entries[at].value, kBitmapSalt)
+                       : std::string();
+        index = node.child(at, index);
+    }
+    return std::string();
+}
+
+Result<Allocations> look_up_data(const ReadMetadata& read, std::uint64_t from) {
+    return read_typed(read, 0, kSuperblockSalt)
+        .and_then([&](const std::string& superblock) -> Result<Allocations> {
+            const std::uint64_t blocks = field_of(superblock, kDataBlocksAt);
+            // The committed size can be behind that of the pool, which has just grown.
+            if (from >= blocks)
+                return Allocations{.blocks = {}, .next = {}, .damaged = superblock.empty()};
+            return read_data_bitmap(read, {.root = field_of(superblock, kDataIndexAt)},
+                                    from / kCountsPerBitmap)
+                .map([&](const std::string& bitmap) { return parse_bitmap(bitmap, from, blocks); });
+        });
+}
+
+/// Searches the mapping trees of all thin devices for a set of data blocks.
+class MappingSearch {
+  public:
+    MappingSearch(const ReadMetadata& read, std::set<std::uint64_t> blocks)
+        : read_(read), missing_(std::move(blocks)) {}
+
+    Result<std::set<std::uint64_t>> run() {
+        for (int attempt = 0; attempt < kLookupAttempts; attempt++) {
+            const auto is_intact =
+                read_typed(read_, 0, kSuperblockSalt)
+                    .and_then([this](const std::string& superblock) {
+                        return superblock.empty()
+                                   ? Result<bool>(false)
+                                   : visit({.root = field_of(superblock, kMappingRootAt)}, true, 0);
+                    });
+            if (!is_intact)
+                return pass(is_intact.error());
+            if (*is_intact)
+                return missing_;
+        }
+        return std::set<std::uint64_t>();
+    }
+
+  private:
+    /// Returns false if a node is damaged. The leaves of the top tree have the roots of the others.
+    Result<bool> visit(const Subtree& tree, bool is_top, int depth) {
+        if (missing_.empty() || searched_.contains({tree.root, tree.low}))
+            return true;
+        const auto found = read_node(read_, tree, kWord);
+        if (!found || !*found || depth == kMaxDepth)
+            return found.map([](const auto& /*node*/) { return false; });
+        const Node& node = **found;
+        bool is_intact = true;
+        for (std::size_t i = 0; i < node.entries.size(); i++) {
+            if (node.is_leaf && !is_top) {
+                missing_.erase(node.entries[i].value >> kTimeBits);
+                continue;
+            }
+            const auto below = node.is_leaf ? visit({.root = node.entries[i].value}, false, 0)
+                                            : visit(node.child(i, tree), is_top, depth + 1);
+            if (!below)
+                return pass(below.error());
+            is_intact = is_intact && *below;
+        }
+        if (is_intact)
+            searched_.emplace(tree.root, tree.low);
+        return is_intact;
+    }
+
+    const ReadMetadata& read_;
+    std::set<std::uint64_t> missing_;
+    /// Root and lowest key of each subtree that is done. Neither a snapshot that shares it nor a
+    /// further attempt reads it again.
+    std::set<std::pair<std::uint64_t, std::uint64_t>> searched_;
+};
 
 Result<Allocations> with_retries(Result<Allocations> (*look_up)(const ReadMetadata&, std::uint64_t),
                                  const ReadMetadata& read, std::uint64_t from) {
@@ -198,11 +280,16 @@ bool is_valid_metadata(std::string_view block, std::uint64_t number) {
 }
 
 Result<Allocations> used_metadata(const ReadMetadata& read, std::uint64_t from) {
-    return with_retries(look_up_used, read, from);
+    return with_retries(look_up_metadata, read, from);
 }
 
-Result<Allocations> mapped_data(const ReadMetadata& read, std::uint64_t from) {
-    return with_retries(look_up_mapped, read, from);
+Result<Allocations> used_data(const ReadMetadata& read, std::uint64_t from) {
+    return with_retries(look_up_data, read, from);
+}
+
+Result<std::set<std::uint64_t>> unmapped_data(const ReadMetadata& read,
+                                              std::set<std::uint64_t> blocks) {
+    return MappingSearch(read, std::move(blocks)).run();
 }
 
 }  // namespace dnvme::scrub

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,19 +28,20 @@ using ReadMetadata = std::function<Result<std::string>(std::uint64_t number)>;
 
 /// The allocations that one metadata block describes.
 struct Allocations {
-    struct Entry {
-        std::uint64_t key = 0;    ///< block of the thin volume, or of the metadata device
-        std::uint64_t block = 0;  ///< block of the data device, or of the metadata device
-    };
-    std::vector<Entry> entries;         ///< sorted by key
-    std::optional<std::uint64_t> next;  ///< the key to continue with; not set at the end
-    bool damaged = false;               ///< the keys before `next` could not be looked up
+    std::vector<std::uint64_t> blocks;  ///< sorted
+    std::optional<std::uint64_t> next;  ///< the block to continue with; not set at the end
+    bool damaged = false;               ///< the blocks before `next` could not be looked up
 };
 
 /// Returns the metadata blocks in use, starting at block @p from. Errors: those of @p read.
 Result<Allocations> used_metadata(const ReadMetadata& read, std::uint64_t from);
-/// Returns the mapped blocks of the thin volume, starting at block @p from. Errors: those of @p
-/// read.
-Result<Allocations> mapped_data(const ReadMetadata& read, std::uint64_t from);
+/// Returns the data blocks in use by any thin device, starting at block @p from. They include
+/// blocks that were allocated but never written; see unmapped_data(). Errors: those of @p read.
+Result<Allocations> used_data(const ReadMetadata& read, std::uint64_t from);
+
+/// Returns those of the data @p blocks that no thin device maps, or none if a mapping tree is
+/// damaged. This may read all mapping trees. Errors: those of @p read.
+Result<std::set<std::uint64_t>> unmapped_data(const ReadMetadata& read,
+                                              std::set<std::uint64_t> blocks);
 
 }  // namespace dnvme::scrub

@@ -132,8 +132,10 @@ std::vector<FenceResult> Simulator::fence_all(const std::vector<plan::Fence>& fe
         const std::string description = plan::describe(fence);
         const Status fault = injected_fault(description);
         results.push_back(fault ? sys::fence_all(gates_, {fence})[0] : pass(fault.error()));
-        if (results.back())
-            history_.push_back(description);
+        if (!results.back())
+            continue;
+        kernel_.dm.at(fence.uuid).is_paused = false;
+        history_.push_back(description);
     }
     return results;
 }
@@ -141,6 +143,8 @@ std::vector<FenceResult> Simulator::fence_all(const std::vector<plan::Fence>& fe
 void Simulator::apply(const plan::Action& action) {
     if (const auto* thin = std::get_if<plan::CreateThin>(&action))
         thins_[pool_metadata(kernel_, thin->pool_uuid)].insert(thin->thin_id);
+    if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
+        thins_[pool_metadata(kernel_, thin->pool_uuid)].erase(thin->thin_id);
     if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
         thins_.erase(plan::dm_reference(wipe->uuid));
     if (const auto* reload = std::get_if<plan::ReloadDm>(&action))
@@ -184,6 +188,19 @@ Result<CommandDevice> Simulator::open_commands() {
         return refused(errno, "create a socket pair");
     module_end_ = Fd(ends[0]);
     return CommandDevice(Fd(ends[1]));
+}
+
+Result<v1::PoolSpace> Simulator::space_used(const std::string& dm_uuid) {
+    if (!kernel_.dm.contains(dm_uuid))
+        return refused(ENXIO, "dm device " + dm_uuid);
+    v1::PoolSpace space;
+    space.set_data_bytes(used_[dm_uuid]);
+    return space;
+}
+
+void Simulator::end_pauses() {
+    for (auto& [uuid, device] : kernel_.dm)
+        device.is_paused = false;
 }
 
 void Simulator::reboot() {

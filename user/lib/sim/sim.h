@@ -34,6 +34,8 @@ class Simulator final : public Kernel {
 
     /// Returns the number of do_io() calls for the device.
     std::uint64_t ios_done(const std::string& dm_uuid) override { return ios_[dm_uuid]; }
+    /// Returns the amount of use_space(); 0 by default.
+    Result<v1::PoolSpace> space_used(const std::string& dm_uuid) override;
     /// Errors: unavailable (the module is not loaded).
     Result<CommandDevice> open_commands() override;
 
@@ -76,8 +78,11 @@ class Simulator final : public Kernel {
     /// Thin volume ids, keyed by the metadata device of their pool.
     using Thins = std::map<std::string, std::set<std::uint32_t>>;
     [[nodiscard]] const Thins& thins() const { return thins_; }
-    /// Adds thin volumes that another machine has created on members that this one may take over.
-    void find_thins(const Thins& thins) { thins_.insert(thins.begin(), thins.end()); }
+    /// Sets the thin volumes of pools that another machine has changed and this one may take over.
+    void find_thins(const Thins& thins) {
+        for (const auto& [metadata, ids] : thins)
+            thins_[metadata] = ids;
+    }
     /// Puts a thin pool at its low-water mark for as long as it has its current size.
     void fill_pool(const std::string& dm_uuid) {
         filled_[dm_uuid] = kernel_.dm.at(dm_uuid).sectors();
@@ -86,6 +91,10 @@ class Simulator final : public Kernel {
     void exhaust_pool(const std::string& dm_uuid) {
         exhausted_[dm_uuid] = kernel_.dm.at(dm_uuid).sectors();
     }
+    /// Sets the data that a pool or a thin device has in use.
+    void use_space(const std::string& dm_uuid, std::uint64_t bytes) { used_[dm_uuid] = bytes; }
+    /// Ends all pauses, as the kernel does when their time limit passes or their daemon exits.
+    void end_pauses();
     /// Counts one completed I/O on the device.
     void do_io(const std::string& dm_uuid) { ios_[dm_uuid]++; }
     /// Simulates an I/O error on a member, which makes its gates hold.
@@ -148,6 +157,7 @@ class Simulator final : public Kernel {
     std::map<std::string, std::uint64_t> filled_;     ///< dm uuid -> pool size at that time
     std::map<std::string, std::uint64_t> exhausted_;  ///< likewise
     std::map<std::string, std::uint64_t> ios_;        ///< by dm uuid
+    std::map<std::string, std::uint64_t> used_;       ///< by dm uuid
     std::map<std::string, char> gates_fenced_;        ///< dm uuid -> H, E or D
     std::map<std::string, int> foreign_opens_;        ///< by dm uuid
     std::vector<std::string> history_;

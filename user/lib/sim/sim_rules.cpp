@@ -54,6 +54,9 @@ class Rules {
     Status operator()(const plan::ReleaseMember& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::HoldErrors& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateThin& a) const;
+    Status operator()(const plan::DeleteThin& a) const;
+    Status operator()(const plan::Pause& a) const;
+    Status operator()(const plan::Unpause& a) const;
     Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::CreateNvmetHost& a) const;
     Status operator()(const plan::RemoveNvmetHost& a) const;
@@ -81,17 +84,7 @@ class Rules {
     Status operator()(const plan::EnablePath& a) const;
     Status operator()(const plan::DisablePath& a) const { return path_exists(a.head, a.path); }
     Status operator()(const plan::RemovePath& a) const { return path_exists(a.head, a.path); }
-    Status operator()(const plan::ForgetHead&) const { return not_mine(); }
-    Status operator()(const plan::MarkFormatted&) const { return not_mine(); }
-    Status operator()(const plan::RecordMember&) const { return not_mine(); }
-    Status operator()(const plan::RecordReceipt&) const { return not_mine(); }
-    Status operator()(const plan::RecordRelease&) const { return not_mine(); }
-    Status operator()(const plan::RecordServed&) const { return not_mine(); }
-    Status operator()(const plan::RecordGrowth&) const { return not_mine(); }
-    Status operator()(const plan::GrowPools&) const { return not_mine(); }
-    Status operator()(const plan::RecordBoot&) const { return not_mine(); }
-    Status operator()(const plan::ForgetVolume&) const { return not_mine(); }
-    Status operator()(const plan::ForgetHost&) const { return not_mine(); }
+    Status operator()(const plan::StoreStep auto&) const { return not_mine(); }
 
   private:
     static Status not_mine() {
@@ -105,6 +98,9 @@ class Rules {
     [[nodiscard]] Status linear_fits(const plan::DmTarget& target) const;
     [[nodiscard]] Status parts_fit(const plan::DmTarget& target) const;
     [[nodiscard]] Status thin_exists(const plan::DmTarget& target) const;
+    [[nodiscard]] const plan::DmDevice* device_of_thin(const std::string& pool_uuid,
+                                                       std::uint32_t id) const;
+    [[nodiscard]] bool takes_writes(const std::string& uuid) const;
     [[nodiscard]] std::uint64_t size_of(const std::string& reference) const;
     [[nodiscard]] Status head_exists(const std::string& head) const;
     [[nodiscard]] Status path_exists(const std::string& head, const std::string& path) const;
@@ -260,10 +256,64 @@ Status Rules::operator()(const plan::Disconnect& a) const {
     return {};
 }
 
+/// The dm device of a thin volume, or null.
+const plan::DmDevice* Rules::device_of_thin(const std::string& pool_uuid, std::uint32_t id) const {
+    const std::string params = fmt::format("{} {}", plan::dm_reference(pool_uuid), id);
+    for (const auto* thin : plan::devices_above(kernel_, model::DmKind::thin, pool_uuid)) {
+        if (thin->table[0].params == params)
+            return thin;
+    }
+    return nullptr;
+}
+
+/// Whether a frontend that is not paused can write to the device.
+bool Rules::takes_writes(const std::string& uuid) const {
+    const auto leases = plan::devices_above(kernel_, model::DmKind::leg, uuid);
+    return std::ranges::any_of(plan::devices_above(kernel_, model::DmKind::frontend, uuid),
+                               [](const auto* frontend) { return !frontend->is_paused; }) ||
+           std::ranges::any_of(leases,
+                               [this](const auto* gate) { return takes_writes(gate->uuid); });
+}
+
+/// The kernel does not refuse the snapshot of a device in use, but would corrupt that device.
 Status Rules::operator()(const plan::CreateThin& a) const {
+    const std::string metadata = pool_metadata(kernel_, a.pool_uuid);
+    if (metadata.empty())
+        return refused(ENXIO, "thin pool " + a.pool_uuid);
+    const auto has = [&](std::uint32_t id) {
+        return view_.thins.contains(metadata) && view_.thins.at(metadata).contains(id);
+    };
+    if (has(a.thin_id))
+        return a.is_live() ? refused(EEXIST, "thin volume") : Status();
+    if (!a.origin_id)
+        return {};
+    if (!has(*a.origin_id))
+        return refused(ENODATA, "origin of the thin volume");
+    const plan::DmDevice* origin = device_of_thin(a.pool_uuid, *a.origin_id);
+    return origin != nullptr && takes_writes(origin->uuid) ? refused(EBUSY, "the origin is in use")
+                                                           : Status();
+}
+
+Status Rules::operator()(const plan::DeleteThin& a) const {
     if (pool_metadata(kernel_, a.pool_uuid).empty())
         return refused(ENXIO, "thin pool " + a.pool_uuid);
-    return {};
+    return device_of_thin(a.pool_uuid, a.thin_id) != nullptr ? refused(EBUSY, "thin volume")
+                                                             : Status();
+}
+
+Status Rules::operator()(const plan::Pause& a) const {
+    if (Status exists = gate_exists(a.uuid); !exists)
+        return exists;
+    const plan::DmDevice& frontend = kernel_.dm.at(a.uuid);
+    return frontend.is_paused || plan::dm_devices_below(frontend).empty() ? refused(EBUSY, a.uuid)
+                                                                          : Status();
+}
+
+Status Rules::operator()(const plan::Unpause& a) const {
+    const auto frontend = kernel_.dm.find(a.uuid);
+    return a.group.empty() || (frontend != kernel_.dm.end() && frontend->second.is_paused)
+               ? Status()
+               : refused(ETIMEDOUT, a.uuid);
 }
 
 Status Rules::nvmet_loaded() const {

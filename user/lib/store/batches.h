@@ -22,6 +22,9 @@ inline constexpr Limits kEtcdLimits{.writes = 100, .bytes = 1U << 20U};
 inline constexpr Limits kNoLimits{.writes = std::numeric_limits<std::size_t>::max(),
                                   .bytes = std::numeric_limits<std::size_t>::max()};
 
+/// The change of a volume can take two writes: its record and its leg set.
+inline constexpr std::size_t kVolumesPerTransaction = 60;
+
 /// A write, and the revision that its key must have beforehand.
 struct Step {
     Write write;
@@ -37,7 +40,7 @@ template <class Items, class RecordIn>
 std::size_t count_fitting(const Items& items, const RecordIn& record_in) {
     std::size_t count = 0;
     std::size_t bytes = 0;
-    while (count < std::min(items.size(), kEtcdLimits.writes) && bytes < kEtcdLimits.bytes) {
+    while (count < std::min(items.size(), kVolumesPerTransaction) && bytes < kEtcdLimits.bytes) {
         bytes += record_in(items[count++]).ByteSizeLong();
     }
     return count;

@@ -3,103 +3,18 @@
 
 #include <fmt/format.h>
 
-#include "model/controllers.h"
-#include "model/growth.h"
-#include "model/moves.h"
-#include "model/owner_change.h"
-#include "model/redundancy.h"
-#include "model/sectors.h"
+#include "model/leg_sets.h"
+#include "model/snapshots.h"
 #include "store/records.h"
 
 namespace dnvme::store {
 
 namespace {
 
-/// What every reader understands.
-constexpr std::uint32_t kFirstVersion = 1;
-/// Volumes with standbys, and heads.
-constexpr std::uint32_t kSecondVersion = 2;
-/// Volumes that say how many members a leg has, and those on more than one node.
-constexpr std::uint32_t kThirdVersion = 3;
-/// Volumes that were resized.
-constexpr std::uint32_t kFourthVersion = 4;
-/// Volumes with controllers on several nodes, and those that some kernel has through the network.
-constexpr std::uint32_t kFifthVersion = 5;
-/// Volumes with controllers on several nodes that are being resized.
-constexpr std::uint32_t kSixthVersion = 6;
-/// Volumes whose legs have owners of their own, and these legs.
-constexpr std::uint32_t kSeventhVersion = 7;
-/// Volumes that several controllers serve, and each of their frontends.
-constexpr std::uint32_t kEighthVersion = 8;
-/// Thin volumes.
-constexpr std::uint32_t kNinthVersion = 9;
-/// Volumes whose legs say how long their lease is.
-constexpr std::uint32_t kTenthVersion = 10;
-/// Volumes with pending releases from earlier owner changes.
-constexpr std::uint32_t kEleventhVersion = 11;
-/// Volumes whose owner has yet to build the gates with a lease.
-constexpr std::uint32_t kTwelfthVersion = 12;
-/// Volumes with a leg that moves.
-constexpr std::uint32_t kThirteenthVersion = 13;
-/// Disks and volumes with large sectors.
-constexpr std::uint32_t kFourteenthVersion = 14;
-/// Volumes whose pools have spare blocks.
-constexpr std::uint32_t kFifteenthVersion = 15;
-/// Frontends that retire.
-constexpr std::uint32_t kSixteenthVersion = 16;
-
-v1::Record empty_record(std::uint32_t version = kFirstVersion) {
+v1::Record empty_record() {
     v1::Record record;
-    record.set_schema_version(version);
+    record.set_schema_version(kSchemaVersion);
     return record;
-}
-
-/// A member with a port is on another node than its volume, which then says where that is.
-std::uint32_t version_of(const v1::Volume& volume) {
-    if (volume.retires()) {
-        return kSixteenthVersion;
-    }
-    if (!volume.legs().empty() && volume.legs(0).pool_spare_bytes() != 0) {
-        return kFifteenthVersion;
-    }
-    if (model::sector_of(volume) != model::kSmallSector) {
-        return kFourteenthVersion;
-    }
-    if (std::ranges::any_of(volume.legs(),
-                            [&](const v1::Leg& leg) { return model::is_moving(volume, leg); })) {
-        return kThirteenthVersion;
-    }
-    if (model::lacks_lease(volume)) {
-        return kTwelfthVersion;
-    }
-    if (!volume.unreleased().empty()) {
-        return kEleventhVersion;
-    }
-    if (!volume.legs().empty() && volume.legs(0).has_lease_ms()) {
-        return kTenthVersion;
-    }
-    if (!volume.legs().empty() && model::is_thin(volume)) {
-        return kNinthVersion;
-    }
-    if (model::is_active_active(volume)) {
-        return kEighthVersion;
-    }
-    if (model::is_multi_active(volume) || !volume.leg_of().empty()) {
-        return kSeventhVersion;
-    }
-    if (volume.has_growth()) {
-        return kSixthVersion;
-    }
-    if (model::is_multi_node(volume) || volume.has_owner_change() || !volume.boot().empty()) {
-        return kFifthVersion;
-    }
-    if (!volume.legs().empty() && !volume.legs(0).earlier().empty()) {
-        return kFourthVersion;
-    }
-    if (volume.members() != 0 || !volume.node().empty()) {
-        return kThirdVersion;
-    }
-    return volume.standbys().empty() ? kFirstVersion : kSecondVersion;
 }
 
 /// The key that a record belongs behind; empty for a record without a body.
@@ -112,7 +27,11 @@ std::string key_of(const v1::Record& record) {
         case v1::Record::kDisk:
             return store::key_of(record.disk());
         case v1::Record::kVolume:
-            return store::key_of(record.volume());
+            return kVolumePrefix + record.volume().uuid();
+        case v1::Record::kLegSet:
+            return kLegSetPrefix + record.leg_set().uuid();
+        case v1::Record::kSnapshot:
+            return store::key_of(record.snapshot());
         case v1::Record::kHost:
             return store::key_of(record.host());
         case v1::Record::kHead:
@@ -143,7 +62,11 @@ std::string key_of(const v1::Disk& disk) {
 }
 
 std::string key_of(const v1::Volume& volume) {
-    return kVolumePrefix + volume.name();
+    return kLegSetPrefix + model::leg_set_of(volume);
+}
+
+std::string key_of(const v1::Snapshot& snapshot) {
+    return kSnapshotPrefix + snapshot.uuid();
 }
 
 std::string key_of(const v1::Host& host) {
@@ -167,14 +90,26 @@ std::string encode(const v1::Node& node) {
 }
 
 std::string encode(const v1::Disk& disk) {
-    const bool is_small = model::sector_of(disk) == model::kSmallSector;
-    v1::Record record = empty_record(is_small ? kFirstVersion : kFourteenthVersion);
+    v1::Record record = empty_record();
     *record.mutable_disk() = disk;
     return record.SerializeAsString();
 }
 
-std::string encode(const v1::Volume& volume) {
-    v1::Record record = empty_record(version_of(volume));
+std::string encode(const v1::LegSet& leg_set) {
+    v1::Record record = empty_record();
+    *record.mutable_leg_set() = leg_set;
+    return record.SerializeAsString();
+}
+
+std::string encode(const v1::Snapshot& snapshot) {
+    v1::Record record = empty_record();
+    *record.mutable_snapshot() = snapshot;
+    record.mutable_snapshot()->set_name(model::short_name(snapshot.name()));
+    return record.SerializeAsString();
+}
+
+std::string encode(const v1::VolumeRecord& volume) {
+    v1::Record record = empty_record();
     *record.mutable_volume() = volume;
     return record.SerializeAsString();
 }
@@ -186,7 +121,7 @@ std::string encode(const v1::Host& host) {
 }
 
 std::string encode(const v1::Head& head) {
-    v1::Record record = empty_record(kSecondVersion);
+    v1::Record record = empty_record();
     *record.mutable_head() = head;
     return record.SerializeAsString();
 }

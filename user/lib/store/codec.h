@@ -15,11 +15,15 @@ inline constexpr const char* kClusterKey = "/dnvme/cluster";
 inline constexpr const char* kNodePrefix = "/dnvme/nodes/";
 inline constexpr const char* kDiskPrefix = "/dnvme/disks/";
 inline constexpr const char* kVolumePrefix = "/dnvme/volumes/";
+inline constexpr const char* kLegSetPrefix = "/dnvme/legsets/";
+inline constexpr const char* kSnapshotPrefix = "/dnvme/snapshots/";
 
 std::string encode(const v1::Cluster& cluster);
 std::string encode(const v1::Node& node);
 std::string encode(const v1::Disk& disk);
-std::string encode(const v1::Volume& volume);
+std::string encode(const v1::VolumeRecord& volume);
+std::string encode(const v1::LegSet& leg_set);
+std::string encode(const v1::Snapshot& snapshot);
 std::string encode(const v1::Host& host);
 std::string encode(const v1::Head& head);
 

@@ -6,10 +6,15 @@
 #include <tuple>
 #include <utility>
 
+#include <google/protobuf/util/message_differencer.h>
+
 #include "base/uuid.h"
 #include "model/controllers.h"
+#include "model/find_uuid.h"
 #include "model/growth.h"
+#include "model/leg_sets.h"
 #include "model/multi_active.h"
+#include "model/snapshots.h"
 #include "store/codec.h"
 #include "store/notes.h"
 
@@ -61,10 +66,70 @@ std::set<Claim> claims_of(const v1::Volume& volume) {
     return claims;
 }
 
+/// A new name counts, too: records are keyed by uuid, so nothing else keeps names unique.
 bool takes_more(const model::Cluster& cluster, const v1::Volume& volume) {
     const auto before = cluster.volumes.find(volume.name());
     return before == cluster.volumes.end() ||
            !std::ranges::includes(claims_of(before->second), claims_of(volume));
+}
+
+/// Collects the records that depend on each other, and joins them when all are known.
+class Joiner {
+  public:
+    void take(v1::Record& record) {
+        if (record.has_volume()) {
+            volumes_.push_back(std::move(*record.mutable_volume()));
+        } else if (record.has_leg_set()) {
+            const std::string uuid = record.leg_set().uuid();
+            leg_sets_[uuid] = std::move(*record.mutable_leg_set());
+        } else if (record.has_snapshot()) {
+            snapshots_.push_back(std::move(*record.mutable_snapshot()));
+        }
+    }
+
+    /// A volume without its leg set has no legs. It is invalid, so its devices are left alone.
+    void join_into(model::Cluster& cluster) {
+        std::map<std::string, std::string> names;
+        for (const v1::VolumeRecord& record : volumes_) {
+            names[record.uuid()] = record.name();
+            for (const v1::VolumeRecord::Device& device : record.devices()) {
+                insert(cluster.volumes, model::join(record, device, leg_sets_[device.leg_set()]));
+            }
+        }
+        for (v1::Snapshot& snapshot : snapshots_) {
+            snapshot.set_name(model::snapshot_name(names[snapshot.volume_uuid()], snapshot.name()));
+            insert(cluster.snapshots, std::move(snapshot));
+        }
+    }
+
+  private:
+    /// Only a damaged store has a name twice. No record may get lost even then.
+    template <class Record>
+    static void insert(std::map<std::string, Record>& records, Record record) {
+        if (records.contains(record.name())) {
+            record.set_name(record.name() + "~" + record.uuid());
+        }
+        const std::string name = record.name();
+        records.emplace(name, std::move(record));
+    }
+
+    std::vector<v1::VolumeRecord> volumes_;
+    std::map<std::string, v1::LegSet> leg_sets_;
+    std::vector<v1::Snapshot> snapshots_;
+};
+
+v1::VolumeRecord record_of(const std::map<std::string, const v1::Volume*>& devices) {
+    v1::VolumeRecord record;
+    for (const auto& [uuid, volume] : devices) {
+        model::add_device(record, *volume);
+    }
+    return record;
+}
+
+bool changes_leg_set(const model::Cluster& cluster, const v1::Volume& volume) {
+    const v1::Volume* base = model::find_uuid(cluster.volumes, model::leg_set_of(volume));
+    return base == nullptr || !google::protobuf::util::MessageDifferencer::Equals(
+                                  model::split_leg_set(*base), model::split_leg_set(volume));
 }
 
 }  // namespace
@@ -94,23 +159,25 @@ void put(model::Cluster& cluster, v1::Record record) {
         case v1::Record::kDisk:
             take_into(cluster.disks, *record.mutable_disk());
             break;
-        case v1::Record::kVolume:
-            take_into(cluster.volumes, *record.mutable_volume());
-            break;
+
         case v1::Record::kHost:
             take_into(cluster.hosts, *record.mutable_host());
             break;
         case v1::Record::kHead:
             take_into(cluster.heads, *record.mutable_head());
             break;
+        case v1::Record::kVolume:
+        case v1::Record::kLegSet:
+        case v1::Record::kSnapshot:
         case v1::Record::BODY_NOT_SET:
-            break;  // decode() refuses it
+            break;
     }
 }
 
 Result<Loaded> decode_all(const Snapshot& snapshot) {
     Loaded loaded;
     loaded.revision = snapshot.revision;
+    Joiner joiner;
     for (const Entry& entry : snapshot.entries) {
         if (entry.key == kAllocationKey) {
             loaded.allocation_revision = entry.mod_revision;
@@ -126,9 +193,11 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
         if (!record) {
             return pass(record.error());
         }
+        joiner.take(*record);
         put(loaded.cluster, std::move(*record));
         loaded.revisions[entry.key] = entry.mod_revision;
     }
+    joiner.join_into(loaded.cluster);
     for (const auto& [node, status] : loaded.statuses.online) {
         if (status.isolated()) {
             loaded.cluster.isolated.insert(node);
@@ -185,8 +254,57 @@ Change& Change::put(const v1::Disk& disk) {
 
 Change& Change::put(const v1::Volume& volume) {
     changes_allocation_ = changes_allocation_ || takes_more(loaded_.cluster, volume);
-    write(key_of(volume), encode(volume));
+    volumes_[volume.uuid()] = volume;
+    volume_records_.insert(model::record_uuid(volume));
+    const std::string key = key_of(volume);
+    const auto earlier = std::ranges::find(writes_, key, &Write::key);
+    if (earlier == writes_.end() || !earlier->value || changes_leg_set(loaded_.cluster, volume)) {
+        write(key, encode(model::split_leg_set(volume)));
+    }
     return *this;
+}
+
+Change& Change::put(const v1::Snapshot& snapshot) {
+    write(key_of(snapshot), encode(snapshot));
+    return *this;
+}
+
+Change& Change::erase(const v1::Volume& volume) {
+    volumes_[volume.uuid()] = std::nullopt;
+    volume_records_.insert(model::record_uuid(volume));
+    if (model::is_base(volume)) {
+        write(key_of(volume), std::nullopt);
+    }
+    return *this;
+}
+
+/// A record that is unchanged is not written, so an owner change takes one write.
+void Change::write_volume_records() {
+    using Devices = std::map<std::string, const v1::Volume*>;
+    std::map<std::string, Devices> before;
+    for (const auto& [name, volume] : loaded_.cluster.volumes) {
+        if (volume_records_.contains(model::record_uuid(volume))) {
+            before[model::record_uuid(volume)][volume.uuid()] = &volume;
+        }
+    }
+    std::map<std::string, Devices> after = before;
+    for (auto& [record, devices] : after) {
+        std::erase_if(devices, [this](const auto& one) { return volumes_.contains(one.first); });
+    }
+    for (const auto& [uuid, volume] : volumes_) {
+        if (volume) {
+            after[model::record_uuid(*volume)][uuid] = &*volume;
+        }
+    }
+    for (const auto& [uuid, devices] : after) {
+        const v1::VolumeRecord record = record_of(devices);
+        if (devices.empty()) {
+            write(kVolumePrefix + uuid, std::nullopt);
+        } else if (!google::protobuf::util::MessageDifferencer::Equals(record,
+                                                                       record_of(before[uuid]))) {
+            write(kVolumePrefix + uuid, encode(record));
+        }
+    }
 }
 
 Change& Change::put(const v1::Host& host) {
@@ -213,6 +331,9 @@ Change& Change::require(Compare condition) {
 }
 
 Status Change::commit(Store& store) {
+    if (!volumes_.empty()) {
+        write_volume_records();
+    }
     if (std::exchange(changes_allocation_, false)) {
         compares_.push_back({.key = kAllocationKey, .mod_revision = loaded_.allocation_revision});
         writes_.push_back({.key = kAllocationKey, .value = ""});
@@ -226,6 +347,11 @@ Status Change::commit(Store& store) {
 }
 
 void Change::write(const std::string& key, std::optional<std::string> value) {
+    if (const auto earlier = std::ranges::find(writes_, key, &Write::key);
+        earlier != writes_.end()) {
+        earlier->value = std::move(value);
+        return;
+    }
     const auto known = loaded_.revisions.find(key);
     const std::int64_t revision = known == loaded_.revisions.end() ? 0 : known->second;
     compares_.push_back({.key = key, .mod_revision = revision});

@@ -10,12 +10,13 @@
 #include "store/statuses.h"
 #include "store/store.h"
 
-/// Loads and writes records. They are protobuf messages under the keys "/dnvme/<kind>s/<name>" and
-/// "/dnvme/cluster".
+/// Loads and writes records. They are protobuf messages under the keys "/dnvme/<kind>s/<id>" and
+/// "/dnvme/cluster". Volumes are joined with their leg sets when they are loaded, and split when
+/// they are written (model/leg_sets.h).
 namespace dnvme::store {
 
 /// The highest schema version that this build reads and writes. See v1::Record.
-inline constexpr std::uint32_t kSchemaVersion = 16;
+inline constexpr std::uint32_t kSchemaVersion = 1;
 
 /// All records, their revisions for compare-and-swap, and the node statuses.
 struct Loaded {
@@ -37,12 +38,14 @@ Result<Loaded> decode_all(const Snapshot& snapshot);
 std::set<std::string> written_between(const Loaded& before, const Loaded& now);
 /// Returns the names of the nodes whose daemons are not running. Pure.
 std::set<std::string> offline_nodes(const model::Cluster& cluster, const Statuses& statuses);
-/// Inserts a record into the matching map of @p cluster. Pure.
+/// Inserts a node, disk, host, head or cluster record into @p cluster, and ignores others. Pure.
 void put(model::Cluster& cluster, v1::Record record);
 
 std::string key_of(const v1::Node& node);
 std::string key_of(const v1::Disk& disk);
+/// The key of the volume's leg set, which every change of the volume writes.
 std::string key_of(const v1::Volume& volume);
+std::string key_of(const v1::Snapshot& snapshot);
 std::string key_of(const v1::Host& host);
 std::string key_of(const v1::Head& head);
 
@@ -54,10 +57,17 @@ class Change {
     explicit Change(const Loaded& loaded) : loaded_(loaded) {}
     Change& put(const v1::Node& node);
     Change& put(const v1::Disk& disk);
+    /// If several volumes of one leg set are put, the last one that has changed the leg set decides
+    /// about it.
     Change& put(const v1::Volume& volume);
+    /// The caller must also put a volume of each leg set if the snapshot is new.
+    Change& put(const v1::Snapshot& snapshot);
     Change& put(const v1::Host& host);
     Change& put(const v1::Head& head);
+    /// For all records except volumes.
     Change& erase(const std::string& key);
+    /// Erasing a base volume also erases its leg set.
+    Change& erase(const v1::Volume& volume);
     /// Adds a condition on a key that is not a record.
     Change& require(Compare condition);
     /// Errors: as Store::transact().
@@ -68,9 +78,13 @@ class Change {
   private:
     void write(const std::string& key, std::optional<std::string> value);
 
+    void write_volume_records();
+
     const Loaded& loaded_;
+    std::map<std::string, std::optional<v1::Volume>> volumes_;  ///< by uuid; nullopt: erased
+    std::set<std::string> volume_records_;                      ///< uuids of their records
     std::vector<Compare> compares_;
-    std::vector<Write> writes_;
+    std::vector<Write> writes_;  ///< at most one for each key
     bool changes_allocation_ = false;
     std::int64_t revision_ = 0;
 };

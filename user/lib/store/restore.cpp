@@ -2,11 +2,13 @@
 #include "store/restore.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include <fmt/format.h>
 
 #include "model/controllers.h"
 #include "model/find_uuid.h"
+#include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "store/codec.h"
@@ -91,8 +93,16 @@ Status check_force(const Known& known, const Backup& backup, Place place, bool f
 /// unless it has them still, they are fenced off before they are used.
 constexpr const char* kUnknownBoot = "unknown";
 
-/// Raises the epochs above all that were ever used, and leaves no leg unformatted.
-v1::Volume made_safe(v1::Volume volume, const RollbackGuard& seen) {
+/// More snapshots and clones than a leg set gets between two backups.
+constexpr std::uint32_t kUnknownThinIds = 1U << 16U;
+
+/// Raises the epochs and thin ids above all that were ever used, and leaves no leg unformatted.
+v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
+    v1::VolumeRecord::Device base;
+    base.set_uuid(leg_set.uuid());
+    base.set_leg_set(leg_set.uuid());
+    v1::Volume volume = model::join({}, base, leg_set);
+    volume.set_last_thin_id(volume.last_thin_id() + kUnknownThinIds);
     const auto above = [&](const std::string& uuid, std::uint64_t epoch) {
         const auto reported = seen.epochs.find(uuid);
         return model::next_epoch(std::max(
@@ -110,7 +120,7 @@ v1::Volume made_safe(v1::Volume volume, const RollbackGuard& seen) {
     if (!volume.node().empty()) {
         model::record_boot(volume, kUnknownBoot);
     }
-    return volume;
+    return model::split_leg_set(volume);
 }
 
 std::vector<Entry> safe_records(const Known& known, const Backup& backup) {
@@ -120,40 +130,61 @@ std::vector<Entry> safe_records(const Known& known, const Backup& backup) {
     }
     for (Entry& entry : records) {
         const auto record = decode(entry);
-        if (record && record->has_volume()) {
-            entry.value = encode(made_safe(record->volume(), known.seen));
+        if (record && record->has_leg_set()) {
+            entry.value = encode(made_safe(record->leg_set(), known.seen));
         }
     }
     return records;
 }
 
-/// "volume v1" for "/dnvme/volumes/v1".
-std::string words_of(const std::string& key) {
-    if (key == kClusterKey) {
-        return "the cluster's record";
+/// The records of a backup, and the cluster that they describe.
+struct Contents {
+    std::vector<Entry> records;
+    model::Cluster cluster;
+
+    /// Such as "volume v1".
+    [[nodiscard]] std::string words_of(const std::string& key) const {
+        if (key == kClusterKey) {
+            return "the cluster's record";
+        }
+        const std::string rest = key.substr(std::string_view(kRoot).size());
+        const auto slash = rest.find('/');
+        std::string name = rest.substr(slash + 1);
+        if (const v1::Volume* volume = volume_at(key)) {
+            name = volume->name();
+        } else if (key.starts_with(kSnapshotPrefix)) {
+            name = model::find_uuid(cluster.snapshots, name)->name();
+        }
+        return fmt::format("{} {}", rest.substr(0, slash - 1), name);
     }
-    const std::string rest = key.substr(std::string_view(kRoot).size());
-    const auto slash = rest.find('/');
-    return fmt::format("{} {}", rest.substr(0, slash - 1), rest.substr(slash + 1));
-}
 
-std::string sentence(const char* verb, const Entry& record) {
-    const auto decoded = decode(record);
-    const bool is_volume = decoded && decoded->has_volume();
-    return fmt::format("{} {}{}", verb, words_of(record.key),
-                       is_volume ? fmt::format(", epoch {}", decoded->volume().epoch()) : "");
-}
+    [[nodiscard]] const v1::Volume* volume_at(const std::string& key) const {
+        return key.starts_with(kVolumePrefix)
+                   ? model::find_uuid(cluster.volumes, key.substr(std::strlen(kVolumePrefix)))
+                   : nullptr;
+    }
 
-void add(const Entry& record, Restoration& restoration) {
-    restoration.steps.push_back({.write = {.key = record.key, .value = record.value}});
-    restoration.actions.push_back(sentence("add", record));
-    ++restoration.added;
-}
+    /// Leg sets are not reported: to the user they are a part of their volumes.
+    void add(const Entry& record, Restoration& restoration, std::int64_t revision = 0) const {
+        restoration.steps.push_back(
+            {.write = {.key = record.key, .value = record.value}, .mod_revision = revision});
+        if (record.key.starts_with(kLegSetPrefix)) {
+            return;
+        }
+        const v1::Volume* volume = volume_at(record.key);
+        restoration.actions.push_back(
+            fmt::format("add {}{}", words_of(record.key),
+                        volume == nullptr ? "" : fmt::format(", epoch {}", volume->epoch())));
+        ++restoration.added;
+    }
 
-void keep(const Entry& record, Restoration& restoration) {
-    restoration.actions.push_back(fmt::format("keep {}", words_of(record.key)));
-    ++restoration.kept;
-}
+    void keep(const Entry& record, Restoration& restoration) const {
+        if (!record.key.starts_with(kLegSetPrefix)) {
+            restoration.actions.push_back(fmt::format("keep {}", words_of(record.key)));
+            ++restoration.kept;
+        }
+    }
+};
 
 void write_base(const Known& known, const Backup& backup, Restoration& restoration) {
     const std::int64_t base = std::max(revision_of(backup), newest_known(known, backup));
@@ -163,13 +194,12 @@ void write_base(const Known& known, const Backup& backup, Restoration& restorati
 }
 
 /// What a restore that was interrupted has written already must be the same.
-Result<Restoration> fill(const Known& known, const Backup& backup,
-                         const std::vector<Entry>& records) {
+Result<Restoration> fill(const Known& known, const Backup& backup, const Contents& contents) {
     Restoration restoration;
-    for (const Entry& record : records) {
+    for (const Entry& record : contents.records) {
         const Entry* there = find_entry(known.now, record.key);
         if (there != nullptr && there->value == record.value) {
-            keep(record, restoration);
+            contents.keep(record, restoration);
             continue;
         }
         if (there != nullptr) {
@@ -180,7 +210,7 @@ Result<Restoration> fill(const Known& known, const Backup& backup,
                     "restore with the same file, or start again with an empty store",
                     record.key));
         }
-        add(record, restoration);
+        contents.add(record, restoration);
     }
     write_base(known, backup, restoration);
     return restoration;
@@ -188,11 +218,11 @@ Result<Restoration> fill(const Known& known, const Backup& backup,
 
 /// Where there is more than one transaction, the record that a daemon made for want of another goes
 /// first, so that what is interrupted is no cluster yet.
-Result<Restoration> replace(Known known, const Backup& backup, const std::vector<Entry>& records,
+Result<Restoration> replace(Known known, const Backup& backup, const Contents& contents,
                             Limits limits) {
     const Entry self = *find_entry(known.now, kClusterKey);
     std::erase_if(known.now.entries, [](const Entry& e) { return e.key == kClusterKey; });
-    auto restoration = fill(known, backup, records);
+    auto restoration = fill(known, backup, contents);
     if (!restoration) {
         return restoration;
     }
@@ -206,35 +236,87 @@ Result<Restoration> replace(Known known, const Backup& backup, const std::vector
     return restoration;
 }
 
-Result<Restoration> merge(const Known& known, const std::vector<Entry>& records) {
+/// The uuids of the leg sets in which a volume or a snapshot has devices.
+std::vector<std::string> leg_sets_in(const v1::Record& record) {
+    std::vector<std::string> uuids;
+    for (const v1::VolumeRecord::Device& device : record.volume().devices()) {
+        uuids.push_back(device.leg_set());
+    }
+    for (const v1::Snapshot::Part& part : record.snapshot().parts()) {
+        uuids.push_back(part.leg_set());
+    }
+    return uuids;
+}
+
+/// Adds a volume to @p cluster if it fits. The caller adds the record itself.
+Status merge_volume(const Known& known, const Contents& contents, const v1::VolumeRecord& record,
+                    model::Cluster& cluster, Restoration& restoration) {
+    for (const auto& [name, volume] : contents.cluster.volumes) {
+        if (model::record_uuid(volume) != record.uuid()) {
+            continue;
+        }
+        if (auto fits = check_fits(cluster, volume); !fits) {
+            return fits;
+        }
+        cluster.volumes[name] = volume;
+        // An interrupted restore may have written the leg set already.
+        const auto leg_set =
+            std::ranges::find(contents.records, store::key_of(volume), &Entry::key);
+        if (model::is_base(volume) && leg_set != contents.records.end()) {
+            contents.add(*leg_set, restoration, revision_in(known.now, leg_set->key));
+        }
+    }
+    return {};
+}
+
+/// Once a base volume exists, its missing snapshots and clones count as deleted. They are therefore
+/// written before it, so that an interrupted restore can be repeated.
+std::vector<Entry> dependents_first(std::vector<Entry> records) {
+    std::ranges::stable_partition(records, [](const Entry& entry) {
+        const v1::Record record = decode(entry).value();
+        const auto is_clone = [](const auto& device) { return device.leg_set() != device.uuid(); };
+        return record.has_volume() ? std::ranges::any_of(record.volume().devices(), is_clone)
+                                   : !record.has_cluster();
+    });
+    return records;
+}
+
+Result<Restoration> merge(const Known& known, const Contents& contents) {
     const auto loaded = decode_all(known.now);
     if (!loaded) {
         return pass(loaded.error());
     }
     Restoration restoration;
     model::Cluster cluster = loaded->cluster;
-    for (const Entry& record : records) {
-        const auto decoded = decode(record);
-        if (!decoded) {
-            return pass(decoded.error());
-        }
-        if (is_there(cluster, *decoded)) {
-            keep(record, restoration);
+    const auto is_live = [&](const std::string& leg_set) {
+        return model::find_uuid(loaded->cluster.volumes, leg_set) != nullptr;
+    };
+    for (const Entry& record : dependents_first(contents.records)) {
+        const v1::Record decoded = decode(record).value();
+        const std::string words = contents.words_of(record.key);
+        if (decoded.has_leg_set()) {
             continue;
         }
-        // How many frontends a volume has that is there, the store knows better.
-        if (const v1::Volume* whole =
-                model::find_uuid(loaded->cluster.volumes, decoded->volume().frontend_of())) {
+        const bool is_keyed_by_uuid = decoded.has_volume() || decoded.has_snapshot();
+        if (is_keyed_by_uuid ? loaded->revisions.contains(record.key)
+                             : is_there(cluster, decoded)) {
+            contents.keep(record, restoration);
+            continue;
+        }
+        if (std::ranges::any_of(leg_sets_in(decoded), is_live)) {
             restoration.actions.push_back(
-                fmt::format("skip {}: add a controller with 'dnvmectl volume set {} --controllers'",
-                            words_of(record.key), whole->name()));
+                fmt::format("skip {}: it was deleted from its pools after the backup", words));
             continue;
         }
-        if (auto fits = check_fits(cluster, *decoded); !fits) {
-            return pass(fits.error(), fmt::format("add {}", words_of(record.key)));
+        const Status fits = decoded.has_volume() ? merge_volume(known, contents, decoded.volume(),
+                                                                cluster, restoration)
+                            : decoded.has_snapshot() ? Status()
+                                                     : check_fits(cluster, decoded);
+        if (!fits) {
+            return pass(fits.error(), "add " + words);
         }
-        put(cluster, *decoded);
-        add(record, restoration);
+        put(cluster, decoded);
+        contents.add(record, restoration);
     }
     if (restoration.added != 0) {
         // Ensures that its resources have not been allocated in the meantime.
@@ -259,14 +341,21 @@ Result<Restoration> plan_restore(const Known& known, const Backup& backup,
     if (auto wanted = check_force(known, backup, place, options.force); !wanted) {
         return pass(wanted.error());
     }
-    const std::vector<Entry> records = safe_records(known, backup);
+    Snapshot safe;
+    safe.entries = safe_records(known, backup);
+    auto described = decode_all(safe);
+    if (!described) {
+        return pass(described.error());
+    }
+    const Contents contents{.records = std::move(safe.entries),
+                            .cluster = std::move(described->cluster)};
     switch (place) {
         case Place::empty:
-            return fill(known, backup, records);
+            return fill(known, backup, contents);
         case Place::fresh:
-            return replace(known, backup, records, options.limits);
+            return replace(known, backup, contents, options.limits);
         case Place::live:
-            return merge(known, records);
+            return merge(known, contents);
     }
     return fail(Code::internal, "unknown kind of record");
 }

@@ -8,6 +8,7 @@
 #include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/layout.h"
+#include "model/leg_sets.h"
 #include "model/redundancy.h"
 
 namespace dnvme::store {
@@ -26,8 +27,7 @@ auto with_kind(const model::Cluster& cluster, const v1::Record& record, Visitor 
             return visit(cluster.nodes, record.node());
         case v1::Record::kDisk:
             return visit(cluster.disks, record.disk());
-        case v1::Record::kVolume:
-            return visit(cluster.volumes, record.volume());
+
         case v1::Record::kHost:
             return visit(cluster.hosts, record.host());
         default:
@@ -35,13 +35,12 @@ auto with_kind(const model::Cluster& cluster, const v1::Record& record, Visitor 
     }
 }
 
-Status check_name_free(const model::Cluster& cluster, const v1::Record& record) {
-    const bool taken = with_kind(cluster, record, [](const auto& things, const auto& thing) {
-        return things.contains(thing.name());
-    });
-    return taken ? in_the_way(
-                       "its name is now in use: delete or rename the object with that name first")
-                 : Status();
+template <class Record>
+Status check_name_free(const std::map<std::string, Record>& records, const Record& record) {
+    return records.contains(record.name())
+               ? in_the_way(
+                     "its name is now in use: delete or rename the object with that name first")
+               : Status();
 }
 
 bool overlap(const model::Piece& a, const model::Piece& b) {
@@ -115,6 +114,9 @@ Status check_volume(const model::Cluster& cluster, const v1::Volume& volume) {
         return hosts;
     }
     for (const auto& [name, other] : cluster.volumes) {
+        if (model::leg_set_of(other) == model::leg_set_of(volume)) {
+            continue;
+        }
         if (share_space(volume, other)) {
             return in_the_way(fmt::format("volume '{}' now uses its space on a disk", name));
         }
@@ -165,13 +167,17 @@ bool is_there(const model::Cluster& cluster, const v1::Record& record) {
 }
 
 Status check_fits(const model::Cluster& cluster, const v1::Record& record) {
-    if (auto free = check_name_free(cluster, record); !free) {
+    const auto is_free = [](const auto& all, const auto& one) { return check_name_free(all, one); };
+    if (auto free = with_kind(cluster, record, is_free); !free) {
         return free;
     }
-    if (record.has_host()) {
-        return check_host(cluster, record.host());
-    }
-    return record.has_volume() ? check_volume(cluster, record.volume()) : Status();
+    return record.has_host() ? check_host(cluster, record.host()) : Status();
+}
+
+Status check_fits(const model::Cluster& cluster, const v1::Volume& volume) {
+    return check_name_free(cluster.volumes, volume).and_then([&] {
+        return check_volume(cluster, volume);
+    });
 }
 
 }  // namespace dnvme::store

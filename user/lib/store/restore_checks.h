@@ -18,5 +18,6 @@ bool is_there(const model::Cluster& cluster, const v1::Record& record);
 /// Checks that a missing object can be restored: no other object uses its name, disks, slices, TCP
 /// ports or NQN. Errors: precondition.
 Status check_fits(const model::Cluster& cluster, const v1::Record& record);
+Status check_fits(const model::Cluster& cluster, const v1::Volume& volume);
 
 }  // namespace dnvme::store

@@ -38,9 +38,9 @@ Testimony::Reported Testimony::reported_by(const Entry& entry, std::int64_t writ
     const auto record = decode(entry);
     if (record && record->has_cluster()) {
         reported.cluster_uuid = record->cluster().uuid();
-    } else if (record && record->has_volume()) {
-        reported.epochs[record->volume().uuid()] = record->volume().epoch();
-        for (const auto& leg : record->volume().legs()) {
+    } else if (record && record->has_leg_set()) {
+        reported.epochs[record->leg_set().uuid()] = record->leg_set().epoch();
+        for (const auto& leg : record->leg_set().legs()) {
             reported.epochs[leg.uuid()] = leg.epoch();
         }
     }

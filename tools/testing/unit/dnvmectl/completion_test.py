@@ -26,6 +26,7 @@ printf '%s\\n' "${COMPREPLY[@]}"
 
 # A fake dnvmectl that lists two object names and logs its arguments.
 FAKE = """#!/bin/bash
+[ "$2" = snapshot ] && echo volume-1@a && echo volume-2@b && exit
 [ "$1" = -q ] && echo "$2-1" && echo "$2-2" && echo "$*" >>"$FAKE_LOG"
 """
 
@@ -73,10 +74,21 @@ class Completion(unittest.TestCase):
         for verb in ("show", "delete", "list"):
             self.assertEqual(self.complete(f"dnvmectl volume {verb} "), {"volume-1", "volume-2"})
         self.assertEqual(self.complete("dnvmectl disk remove d"), {"disk-1", "disk-2"})
-        self.assertEqual(self.complete("dnvmectl volume attach "), {"volume-1", "volume-2"})
         self.assertEqual(self.complete("dnvmectl volume attach volume-1 "), {"host-1", "host-2"})
-        self.assertEqual(self.complete("dnvmectl host connect v1 "), {"volume-1", "volume-2"})
         self.assertEqual(self.complete("dnvmectl disk create /dev/x --node "), {"node-1", "node-2"})
+
+    def test_snapshots(self) -> None:
+        volumes, snapshots = {"volume-1", "volume-2"}, {"volume-1@a", "volume-2@b"}
+        self.assertEqual(self.complete("dnvmectl snapshot create "), volumes)
+        self.assertEqual(self.complete("dnvmectl snapshot create v1,volume-2"), {"v1,volume-2"})
+        self.assertEqual(self.complete("dnvmectl snapshot create v1 "), set())
+        self.assertEqual(self.complete("dnvmectl snapshot delete "), snapshots)
+        self.assertEqual(self.complete("dnvmectl snapshot show volume-1@"), {"volume-1@a"})
+        self.assertEqual(self.complete("dnvmectl volume revert "), volumes)
+        self.assertEqual(self.complete("dnvmectl volume revert volume-2 "), {"b"})
+        for line in ("snapshot list", "volume attach", "volume detach", "host connect v1",
+                     "volume create c1 --from"):
+            self.assertEqual(self.complete(f"dnvmectl {line} "), volumes | snapshots, line)
 
     def test_heads_and_paths(self) -> None:
         self.assertEqual(self.complete("dnvmectl path list "), {"head-1", "head-2"})

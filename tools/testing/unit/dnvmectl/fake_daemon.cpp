@@ -81,9 +81,11 @@ grpc::Status FakeDaemon::ListHosts(grpc::ServerContext* context, const v1::ListR
     return finish(context);
 }
 
-grpc::Status FakeDaemon::ListVolumes(grpc::ServerContext* context,
-                                     const v1::ListRequest* /*request*/, v1::VolumeList* answer) {
-    *answer->add_volumes() = volume;
+grpc::Status FakeDaemon::ListVolumes(grpc::ServerContext* context, const v1::ListRequest* request,
+                                     v1::VolumeList* answer) {
+    const bool is_snapshot =
+        request->names_size() == 1 && request->names(0) == snapshot.volume().name();
+    *answer->add_volumes() = is_snapshot ? snapshot : volume;
     return finish(context);
 }
 

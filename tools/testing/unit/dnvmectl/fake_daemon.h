@@ -23,6 +23,8 @@ class FakeDaemon final : public v1::Dnvme::Service {
     bool hang = false;
     v1::HostList hosts;
     v1::VolumeView volume;
+    /// An attached snapshot, which is listed only by name.
+    v1::VolumeView snapshot;
     /// The request of the last change.
     v1::AttachRequest attach_request;
     v1::DeleteRequest delete_request;

@@ -36,21 +36,18 @@ SETUP = "$ (" + " && ".join(f"dnvmectl {command}" for command in (
 CONSOLE = re.compile(r"(?<=^```console\n).*?(?=^```$)", re.MULTILINE | re.DOTALL)
 EXAMPLE = re.compile(r"^\w+# (dnvmectl [^|>\n]*)", re.MULTILINE)
 PROMPT = "n1# "
+EXAMPLE_TIME = "2027-01-04 09:30:00 UTC"
 EXIT_USAGE = 1
 
 
 def to_script(page: str) -> str:
     """Converts the console blocks of a page to the format of replay.py."""
     lines = []
-    mark = ">"
     for line in "".join(CONSOLE.findall(page)).splitlines():
         if line.startswith(PROMPT):
             lines.append("$ " + line.removeprefix(PROMPT))
-            mark = ">"
-            continue
-        if line.startswith("dnvmectl: "):
-            mark = "!"
-        lines.append(f"{mark} {line}".rstrip())
+        else:
+            lines.append(f"> {line}".rstrip())
     return "".join(line + "\n" for line in lines)
 
 
@@ -58,7 +55,8 @@ def with_output(page: str, script: str, normaliser: Normaliser) -> str:
     """Returns the page with the output from a replayed script. Existing UUIDs are kept."""
     shown = {placeholder: original for original, placeholder in normaliser.uuids.items()}
     script = UUID.sub(lambda m: shown.get(m[0], str(uuid.uuid5(uuid.NAMESPACE_OID, m[0]))), script)
-    outputs = (re.sub(r"(?m)^[>!] ?", "", output)
+    script = re.sub(r"(?<=  )TIME(?=  \S|$)", EXAMPLE_TIME, script, flags=re.MULTILINE)
+    outputs = (re.sub(r"(?m)^> ?", "", output)
                for output in re.split(r"(?m)^\$ .*\n", script)[1:])
 
     def rewrite(block: re.Match[str]) -> str:
@@ -79,6 +77,7 @@ def check_output(path: Path, programs: Path) -> bool:
         return True
     setup = "" if path == QUICK_START else SETUP
     actual = replay_on_daemon(setup + expected, programs).removeprefix(setup)
+    actual = re.sub(r"(?m)^!", ">", actual)  # a page shows both streams alike
     if os.environ.get("UPDATE_GOLDEN") == "1" and not re.search(r"(?m)^= \d+$", actual):
         path.write_text(with_output(page, actual, normaliser))
         return True

@@ -4,9 +4,10 @@
 A script contains commands and their expected output. A shell runs each line "$ dnvmectl ...". The
 following lines are its standard output ("> "), standard error ("! ") and non-zero exit code
 ("= 2"). All other lines are comments. Values that vary between runs are normalised: UUIDs, serial
-numbers, times, revisions, the directory and the version.
+numbers, times, revisions, the IDs of retained volumes, the directory and the version.
 """
 
+import json
 import re
 import socket
 import subprocess
@@ -19,14 +20,17 @@ from pathlib import Path
 START_TIMEOUT_S = 60
 STOP_TIMEOUT_S = 60
 COMMAND_TIMEOUT_S = 300
+MEASURE_TIMEOUT_S = 30
 
 UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 SERIAL = re.compile(r"(?<=serial number )[0-9a-f]{20}")
+RETAINED = re.compile(r"(?<=~)[0-9a-f]{8}\b")
 DATE = re.compile(r"\b20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC")
 REVISION = re.compile(r'(\brevision"?:? +)\d+')
 SECONDS = re.compile(r'(?<="since_unix_s": )\d+')
 VERSION = re.compile(r"(?<![\d.])\d+\.\d+\.\d+(?![\d.])")
+SHOWS_SPACE = re.compile(r"disk (list|show)|volume show|metrics|json volume")
 EXPECTATION = ("> ", ">", "! ", "!", "= ")
 
 
@@ -46,6 +50,7 @@ class Normaliser:
         text = text.replace(self.directory, "DIR")
         text = UUID.sub(self.number_uuid, text)
         text = SERIAL.sub("0" * 20, text)
+        text = RETAINED.sub("5d41c0a7", text)
         text = DATE.sub("2026-01-31T23:59:59Z", text)
         text = REVISION.sub(r"\g<1>12", text)
         text = SECONDS.sub("0", TIME.sub("TIME", text))
@@ -87,9 +92,23 @@ def marked(mark: str, text: str) -> list[str]:
     return [f"{mark} {line}".rstrip() for line in text.splitlines()]
 
 
+def wait_until_measured(environment: dict[str, str]) -> None:
+    """The daemon measures used space in the background, so a new volume may not have it yet."""
+    deadline = time.monotonic() + MEASURE_TIMEOUT_S
+    while time.monotonic() < deadline:
+        done = subprocess.run(["dnvmectl", "-o", "json", "volume", "list"], env=environment,
+                              capture_output=True, timeout=COMMAND_TIMEOUT_S, check=False)
+        if done.returncode != 0 or all("used_bytes" in view and "used_bytes" in view["pool_space"]
+                                       for view in json.loads(done.stdout)["volumes"]):
+            return
+        time.sleep(0.02)
+
+
 def run_command(command: str, environment: dict[str, str],
                 normalise: Callable[[str], str]) -> list[str]:
     """Runs one command line; returns its result as script lines."""
+    if SHOWS_SPACE.search(command):
+        wait_until_measured(environment)
     done = subprocess.run(["/bin/bash", "-c", command], env=environment, text=True,
                           capture_output=True, stdin=subprocess.DEVNULL, cwd=environment["DIR"],
                           timeout=COMMAND_TIMEOUT_S, check=False)

@@ -26,6 +26,8 @@ inline v1::VolumeView make_volume_view() {
         member.set_sync(v1::LogicalDisk::IN_SYNC);
     }
     view.set_health(v1::HEALTH_OK);
+    view.mutable_pool_space()->set_provisioned_bytes(10ULL << 30);
+    view.mutable_pool_space()->set_allocated_bytes(11ULL << 30);
     view.set_subsystem_nqn("nqn.v1");
     *view.add_portals() = *parse_portal("192.0.2.1:4420");
     *view.add_portals() = *parse_portal("[2001:db8::1]:4420");
@@ -50,6 +52,9 @@ inline v1::DiskView make_disk_view() {
     view.mutable_disk()->set_path("/dev/disk/by-id/x");
     view.mutable_disk()->set_size_bytes(32ULL << 40);
     view.set_free_bytes(1ULL << 20);
+    view.mutable_space()->set_provisioned_bytes(8ULL << 30);
+    view.mutable_space()->set_allocated_bytes(2ULL << 30);
+    view.mutable_space()->set_used_bytes(1ULL << 30);
     view.set_current_path("/dev/nvme0n1");
     view.set_health(v1::HEALTH_OK);
     return view;

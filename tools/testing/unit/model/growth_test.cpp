@@ -4,15 +4,22 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/leg_sets.h"
+#include "model/pool_layout.h"
+
 namespace dnvme::model {
 namespace {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-v1::Volume volume_of(std::uint64_t size, std::uint32_t legs, Shape shape) {
-    const auto layout = layout_volume(size, legs, kDefaultChunk, shape);
+v1::Volume volume_of(std::uint64_t size, std::uint32_t legs, Shape shape, bool thin = false) {
+    auto layout = layout_volume(size, legs, kDefaultChunk, shape);
+    if (thin)
+        layout->leg = thin_layout(layout->leg, shape);
     v1::Volume volume;
+    volume.set_uuid("base");
+    volume.set_name("base");
     volume.set_size_bytes(layout->size);
     volume.set_chunk_bytes(kDefaultChunk);
     volume.set_redundancy(shape.redundancy);
@@ -20,8 +27,8 @@ v1::Volume volume_of(std::uint64_t size, std::uint32_t legs, Shape shape) {
     for (std::uint32_t l = 0; l < legs; l++) {
         v1::Leg& leg = *volume.add_legs();
         leg.set_size_bytes(layout->leg.size);
-        leg.set_pool_metadata_bytes(layout->leg.pool_metadata);
-        leg.set_pool_block_bytes(layout->leg.pool_block);
+        set_pool_sizes(leg, layout->leg);
+        leg.set_region_bytes(raid_region(layout->leg, shape));
         for (std::uint32_t m = 0; m < shape.members; m++) {
             v1::LogicalDisk& member = *leg.add_members();
             member.set_offset_bytes(kMiB);
@@ -32,17 +39,25 @@ v1::Volume volume_of(std::uint64_t size, std::uint32_t legs, Shape shape) {
 }
 
 /// As if there were room directly behind every member.
-void resize(v1::Volume& volume, const VolumeLayout& layout) {
+void extend(v1::Volume& volume, const LegLayout& layout) {
     for (v1::Leg& leg : *volume.mutable_legs()) {
-        *leg.add_earlier() = sizes_of(leg).back();
-        leg.set_size_bytes(layout.leg.size);
-        leg.set_pool_metadata_bytes(layout.leg.pool_metadata);
+        set_pool_sizes(leg, layout);
         for (v1::LogicalDisk& member : *leg.mutable_members()) {
             const Piece last = slices_of(member).back();
-            add_slice(member, last.offset + last.size, layout.leg.member - member.size_bytes());
+            add_slice(member, last.offset + last.size, layout.member - member.size_bytes());
         }
     }
-    volume.set_size_bytes(layout.size);
+}
+
+void resize(v1::Volume& volume, const VolumeLayout& layout) {
+    note_resize(volume, layout.leg.member);
+    volume = with_size(volume, layout.size);
+    extend(volume, layout.leg);
+}
+
+/// For a volume without snapshots and clones.
+Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_bytes) {
+    return model::layout_grown(Cluster(), volume, size_bytes);
 }
 
 TEST(Growth, SlicesJoinWhereTheyTouch) {
@@ -60,21 +75,22 @@ TEST(Growth, SlicesJoinWhereTheyTouch) {
 }
 
 TEST(Growth, AThinVolumeFillsInSteps) {
-    v1::Volume volume = volume_of(kGiB * 16, 1, {v1::REDUNDANCY_RAID1, 2});
-    EXPECT_FALSE(is_thin(volume));
-    EXPECT_EQ(pool_data_bytes(volume.legs(0)), 16 * kGiB);
-    EXPECT_FALSE(layout_filled(volume)) << "it has all of its size";
-    volume.mutable_legs(0)->set_pool_data_bytes(2 * kGiB);
+    const Shape shape{v1::REDUNDANCY_RAID1, 2};
+    const v1::Volume full = volume_of(kGiB * 16, 1, shape);
+    EXPECT_FALSE(is_thin(full));
+    EXPECT_EQ(full.legs(0).pool_data_bytes(), 16 * kGiB);
+    EXPECT_FALSE(layout_filled(full, kGiB)) << "it has all of its size";
+    const v1::Volume volume = volume_of(kGiB * 16, 1, shape, true);
     EXPECT_TRUE(is_thin(volume));
-    const auto layout = layout_filled(volume);
+    const auto layout = layout_filled(volume, pool_increment(volume.legs(0)));
     ASSERT_TRUE(layout) << layout.error().message();
     EXPECT_EQ(layout->size, volume.size_bytes());
-    EXPECT_EQ(layout->leg.pool_data, 3 * kGiB);
-    EXPECT_EQ(layout->leg.pool_metadata, volume.legs(0).pool_metadata_bytes());
+    EXPECT_EQ(layout->pool_data, 3 * kGiB);
+    EXPECT_EQ(layout->pool_metadata, volume.legs(0).pool_metadata_bytes());
 }
 
 /// However it is cut, what is left is the beginning of what was there.
-TEST(Growth, AVolumeAsOfAnEarlierTimeIsTheOneThatWasThere) {
+TEST(Growth, AVolumeOnItsEarlierMembersIsTheOneThatWasThere) {
     v1::Volume volume = volume_of(10 * kGiB, 2, {v1::REDUNDANCY_RAID1, 2});
     std::vector<v1::Volume> history{volume};
     for (int i = 0; i < 5; i++) {
@@ -89,11 +105,14 @@ TEST(Growth, AVolumeAsOfAnEarlierTimeIsTheOneThatWasThere) {
         }
         history.push_back(volume);
     }
-    ASSERT_EQ(resizes_of(volume), 5);
-    for (int i = 0; i <= 5; i++) {
-        EXPECT_EQ(as_of(volume, i).SerializeAsString(),
-                  history[static_cast<std::size_t>(i)].SerializeAsString())
-            << i;
+    for (const v1::Volume& then : history) {
+        const v1::Volume cut = on_members_of(volume, then.legs(0).members(0).size_bytes());
+        EXPECT_EQ(cut.size_bytes(), then.size_bytes());
+        for (int i = 0; i < then.legs_size(); i++) {
+            v1::Leg leg = cut.legs(i);
+            leg.set_pool_demand_bytes(then.legs(i).pool_demand_bytes());
+            EXPECT_EQ(leg.DebugString(), then.legs(i).DebugString());
+        }
     }
 }
 
@@ -159,11 +178,48 @@ TEST(Growth, HasLimitsThatAreSaid) {
     const auto blocks = layout_grown(volume, 4096 * kGiB + 1);
     ASSERT_FALSE(blocks);
     EXPECT_THAT(blocks.error().message(), HasSubstr("hold 4 TiB each at most"));
-    for (int i = 0; i < 100; i++)
-        resize(volume, layout_grown(volume, volume.size_bytes() + kMiB).value());
-    const auto often = layout_grown(volume, volume.size_bytes() + kMiB);
-    ASSERT_FALSE(often);
-    EXPECT_THAT(often.error().message(), HasSubstr("it was resized 100 times"));
+}
+
+/// Every byte of @p before is at the same place in @p after.
+void expect_prefix(const std::vector<Piece>& before, const std::vector<Piece>& after) {
+    ASSERT_LE(before.size(), after.size());
+    for (std::size_t i = 0; i < before.size(); i++) {
+        ASSERT_EQ(after[i].offset, before[i].offset);
+        ASSERT_TRUE(after[i].size == before[i].size ||
+                    (i + 1 == before.size() && after[i].size > before[i].size));
+    }
+}
+
+std::size_t stored_bytes(const v1::Volume& volume) {
+    v1::VolumeRecord record;
+    add_device(record, volume);
+    return record.ByteSizeLong() + split_leg_set(volume).ByteSizeLong();
+}
+
+TEST(Growth, AThousandResizesMoveNothingAndKeepTheRecordsSmall) {
+    v1::Volume volume = volume_of(kGiB, 1, {v1::REDUNDANCY_RAID5, 3});
+    for (int i = 0; i < 1000; i++) {
+        const PoolAreas before = pool_areas(volume.legs(0));
+        resize(volume, layout_grown(volume, volume.size_bytes() + kGiB).value());
+        expect_prefix(before.metadata, pool_areas(volume.legs(0)).metadata);
+        expect_prefix(before.data, pool_areas(volume.legs(0)).data);
+    }
+    EXPECT_EQ(volume.legs(0).pool_data_bytes(), 1001 * kGiB);
+    EXPECT_LE(pool_areas(volume.legs(0)).metadata.size(), 25U);
+    EXPECT_LE(pool_areas(volume.legs(0)).data.size(), 25U);
+    EXPECT_LE(stored_bytes(volume), 1024U);
+}
+
+TEST(Growth, AThousandPoolGrowthsAddNoExtent) {
+    v1::Volume volume = volume_of(100 * kGiB, 1, {v1::REDUNDANCY_RAID1, 2}, true);
+    const std::uint64_t data = volume.legs(0).pool_data_bytes();
+    const std::size_t stored = stored_bytes(volume);
+    for (int i = 0; i < 1000; i++)
+        extend(volume, layout_filled(volume, 64 * kMiB).value());
+    EXPECT_THAT(pool_areas(volume.legs(0)).data,
+                ElementsAre(Piece{volume.legs(0).pool_metadata_bytes(), data + 64000 * kMiB}));
+    EXPECT_FALSE(was_resized(volume));
+    EXPECT_LE(stored_bytes(volume), stored + 8);
 }
 
 /// An array is never loaded with other regions than it was made with.
@@ -171,9 +227,9 @@ TEST(Growth, KeepsTheRegionsOfTheWriteIntentBitmap) {
     const Shape shape{v1::REDUNDANCY_RAID1, 2};
     v1::Volume volume = volume_of(kGiB, 1, shape);
     volume.mutable_legs(0)->set_pool_block_bytes(kMiB);  // so that the pool is not the limit
-    EXPECT_EQ(raid_region(volume.legs(0), shape.redundancy), 4 * kMiB);
+    EXPECT_EQ(volume.legs(0).region_bytes(), 4 * kMiB);
     resize(volume, layout_grown(volume, 8000 * kGiB).value());
-    EXPECT_EQ(raid_region(volume.legs(0), shape.redundancy), 4 * kMiB);
+    EXPECT_EQ(volume.legs(0).region_bytes(), 4 * kMiB);
     const auto more = layout_grown(volume, 8192 * kGiB);
     ASSERT_FALSE(more);
     EXPECT_THAT(more.error().message(),
@@ -187,20 +243,98 @@ TEST(Growth, SpareBlocksHaveToFitIntoTheBitmapToo) {
     EXPECT_FALSE(layout_with_spare(volume_of(kCovered - kGiB, 1, shape)));
 }
 
-TEST(Growth, AThinVolumeGetsNoSizeThatItCouldNotFill) {
-    v1::Volume volume = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_NONE, 1});
-    v1::Leg& leg = *volume.mutable_legs(0);
-    leg.set_pool_data_bytes(64 * kMiB);
-    for (int i = 0; i < 84; i++)
+TEST(Growth, AThinVolumeCanBeFilledAfterAnyNumberOfResizes) {
+    v1::Volume volume = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_NONE, 1}, true);
+    const std::uint64_t data = volume.legs(0).pool_data_bytes();
+    for (int i = 0; i < 200; i++)
         resize(volume, layout_grown(volume, volume.size_bytes() + kGiB).value());
-    const auto often = layout_grown(volume, volume.size_bytes() + kGiB);
-    ASSERT_FALSE(often);
-    EXPECT_THAT(often.error().message(), HasSubstr("too often to allocate its full size"));
-    while (const auto more = layout_filled(volume)) {
-        resize(volume, *more);
-        leg.set_pool_data_bytes(more->leg.pool_data);
+    EXPECT_EQ(volume.legs(0).pool_data_bytes(), data);
+    while (const auto more = layout_filled(volume, pool_increment(volume.legs(0))))
+        extend(volume, *more);
+    EXPECT_EQ(volume.legs(0).pool_data_bytes(), volume.size_bytes());
+}
+
+/// A volume of 10 GiB, and what is added to its pool.
+class PoolDemand : public testing::Test {
+  protected:
+    PoolDemand() { base() = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_RAID1, 2}); }
+
+    v1::Volume& base() { return cluster_.volumes["base"]; }
+    v1::Volume& add_clone(const std::string& name, std::uint64_t size) {
+        v1::Volume& clone = cluster_.volumes[name] = with_size(base(), size);
+        clone.set_uuid(name);
+        clone.set_name(name);
+        clone.set_leg_set("base");
+        return clone;
     }
-    EXPECT_EQ(pool_data_bytes(leg), volume.size_bytes());
+    /// Completes a snapshot at a time when the pool has this much in use.
+    void take_snapshot(const std::string& name, std::uint64_t data, std::uint64_t metadata = 0) {
+        v1::Snapshot::Part& part = *cluster_.snapshots[name].add_parts();
+        part.set_leg_set("base");
+        v1::PoolSpace used;
+        used.set_data_bytes(data);
+        used.set_metadata_bytes(metadata);
+        note_snapshot_space(cluster_, base(), used);
+        part.set_state(v1::Snapshot::Part::COMPLETE);
+    }
+    LegLayout needed() { return layout_needed(cluster_, base()).value(); }
+
+    Cluster cluster_;
+};
+
+TEST_F(PoolDemand, CountsEachWritableVolumeInFull) {
+    EXPECT_EQ(needed().member, base().legs(0).members(0).size_bytes());
+    const v1::Volume& clone = add_clone("clone", 12 * kGiB);
+    add_clone("attached", 10 * kGiB).set_read_only(true);
+    EXPECT_EQ(needed().pool_demand, 22 * kGiB);
+    EXPECT_EQ(needed().pool_data, 22 * kGiB);
+    EXPECT_GE(needed().pool_metadata, pool_metadata_for(22 * kGiB / kMinPoolBlock));
+    EXPECT_EQ(layout_needed(cluster_, clone)->pool_demand, 22 * kGiB);
+    EXPECT_EQ(model::layout_grown(cluster_, clone, 15 * kGiB)->leg.pool_data, 25 * kGiB);
+    base().set_retained(true);
+    EXPECT_EQ(needed().pool_demand, 12 * kGiB);
+}
+
+TEST_F(PoolDemand, CountsWhatSnapshotsMayHoldOnce) {
+    take_snapshot("a", 3 * kGiB, 20 * kMiB);
+    EXPECT_EQ(needed().pool_data, 13 * kGiB);
+    EXPECT_GE(needed().pool_metadata,
+              base().legs(0).pool_metadata_bytes() + mapping_bytes(10 * kGiB / kMinPoolBlock));
+    take_snapshot("b", 3 * kGiB);
+    EXPECT_EQ(needed().pool_data, 13 * kGiB) << "nothing was written in between";
+    take_snapshot("c", 5 * kGiB);
+    EXPECT_EQ(needed().pool_data, 15 * kGiB);
+}
+
+TEST_F(PoolDemand, ASnapshotAddsAtMostItsOwnSize) {
+    add_clone("clone", 50 * kGiB);
+    take_snapshot("a", 55 * kGiB);
+    EXPECT_EQ(needed().pool_demand, 70 * kGiB);
+    take_snapshot("b", 55 * kGiB);
+    EXPECT_EQ(needed().pool_demand, 80 * kGiB);
+}
+
+TEST_F(PoolDemand, FallsWithTheLastSnapshotAndThePoolIsReused) {
+    take_snapshot("a", 8 * kGiB);
+    extend(base(), needed());
+    cluster_.snapshots.clear();
+    EXPECT_EQ(needed().pool_demand, 10 * kGiB);
+    EXPECT_EQ(needed().pool_data, 18 * kGiB);
+    take_snapshot("b", 2 * kGiB);
+    EXPECT_EQ(needed().pool_demand, 12 * kGiB);
+    EXPECT_EQ(needed().member, base().legs(0).members(0).size_bytes());
+}
+
+TEST_F(PoolDemand, OnlyRaisesTheLimitOfAThinPool) {
+    base() = volume_of(10 * kGiB, 1, {v1::REDUNDANCY_RAID1, 2}, true);
+    add_clone("clone", 10 * kGiB);
+    take_snapshot("a", kGiB);
+    EXPECT_EQ(needed().pool_data, base().legs(0).pool_data_bytes());
+    extend(base(), needed());
+    EXPECT_FALSE(has_all_blocks(base().legs(0)));
+    extend(base(), layout_filled(base(), 100 * kGiB).value());
+    EXPECT_EQ(base().legs(0).pool_data_bytes(), 21 * kGiB);
+    EXPECT_TRUE(has_all_blocks(base().legs(0)));
 }
 
 }  // namespace

@@ -30,17 +30,18 @@ void put(std::string& block, std::size_t at, Number number) {
 }
 
 /// A mirror on disks a and b, which hold different garbage. Its pool has 1 MiB of metadata, of
-/// which blocks 0 to 6 are used, and maps four blocks through a tree with two leaves.
+/// which blocks 0 to 11 are used. Thin device 7 maps four blocks through a tree with two leaves.
+/// Its snapshot 8 shares one of these leaves, and maps one more block.
 class MirrorScrub : public testing::Test, public LegIo {
   protected:
     static constexpr std::uint64_t kMetadata = model::kRaidMetadata;
     static constexpr std::uint64_t kData = kMetadata + kMiB;
-    static constexpr std::uint64_t kAllocated = 7 * kBlock + 4 * kRaidChunk;
+    static constexpr std::uint64_t kAllocated = 12 * kBlock + 5 * kRaidChunk;
 
     MirrorScrub() {
         step_.redundancy = v1::REDUNDANCY_RAID1;
         step_.budget_bytes = 1;
-        step_.leg.set_size_bytes(kMiB);
+        step_.leg.set_pool_data_bytes(kMiB);
         step_.leg.set_pool_metadata_bytes(kMiB);
         step_.leg.set_pool_block_bytes(kRaidChunk);
         add_member("a");
@@ -62,35 +63,56 @@ class MirrorScrub : public testing::Test, public LegIo {
         write(kMetadata + number * kBlock, block);
     }
     void write_node(std::uint64_t number, bool is_leaf,
-                    const std::map<std::uint64_t, std::uint64_t>& entries) {
+                    const std::map<std::uint64_t, std::uint64_t>& entries,
+                    std::uint32_t value_size = 8) {
+        const std::uint32_t capacity = value_size == 8 ? 252 : 168;
         std::string block(kBlock, '\0');
         put<std::uint32_t>(block, 4, is_leaf ? 2 : 1);
         put(block, 16, static_cast<std::uint32_t>(entries.size()));
-        put<std::uint32_t>(block, 20, 252);
-        put<std::uint32_t>(block, 24, 8);
-        std::size_t at = 32;
+        put(block, 20, capacity);
+        put(block, 24, value_size);
+        std::size_t index = 0;
         for (const auto& [key, value] : entries) {
-            put(block, at, key);
-            put(block, at + std::size_t{252} * 8, value);
-            at += 8;
+            put(block, 32 + index * 8, key);
+            put(block, 32 + std::size_t{capacity} * 8 + index * value_size, value);
+            index++;
         }
         write_metadata(number, 121107, block);
     }
-    void format_pool() {
+    /// @p counts maps the blocks that the bitmap covers to their two bits.
+    void write_bitmap(std::uint64_t number, const std::map<std::size_t, unsigned>& counts) {
         std::string block(kBlock, '\0');
-        put<std::uint64_t>(block, 16, 2);
-        write_metadata(1, 160478, block);
-        put<std::uint64_t>(block, 16, 0x2aaa);
-        write_metadata(2, 240779, block);
+        for (const auto& [slot, count] : counts)
+            block[16 + slot / 4] = static_cast<char>(
+                static_cast<unsigned char>(block[16 + slot / 4]) | count << (2 * (slot % 4)));
+        write_metadata(number, 240779, block);
+    }
+    void write_superblock(std::uint64_t data_blocks) {
+        std::string block(kBlock, '\0');
+        put(block, 64, data_blocks);
+        put<std::uint64_t>(block, 80, 9);
         put<std::uint64_t>(block, 192, kMiB / kBlock);
         put<std::uint64_t>(block, 208, 1);
         put<std::uint64_t>(block, 320, 3);
         write_metadata(0, 160774, block);
-        write_node(3, true, {{0, 4}});
+    }
+    void format_pool() {
+        write_superblock(kMiB / kRaidChunk);
+        std::string block(kBlock, '\0');
+        put<std::uint64_t>(block, 16, 2);
+        write_metadata(1, 160478, block);
+        put<std::uint64_t>(block, 16, 0xaaaaaa);
+        write_metadata(2, 240779, block);
+        write_node(3, true, {{7, 4}, {8, 7}});
         write_node(4, false, {{1, 5}, {8, 6}});
         write_node(5, true, {{1, 3 << 24}, {2, 0 << 24}});
         write_node(6, true, {{9, 1 << 24}, {15, 5 << 24}});
-        for (const std::uint64_t mapped : {0, 1, 3, 5})
+        write_node(7, false, {{1, 5}, {8, 8}});
+        write_node(8, true, {{9, 1 << 24}, {15, 4 << 24}});
+        write_node(9, false, {{0, 10}});
+        write_node(10, true, {{0, 11}}, 16);
+        write_bitmap(11, {{0, 2}, {1, 1}, {3, 3}, {4, 2}, {5, 2}});
+        for (const std::uint64_t mapped : {0, 1, 3, 4, 5})
             write(kData + mapped * kRaidChunk, std::string(kRaidChunk, 'x'));
     }
 
@@ -143,7 +165,7 @@ TEST_F(MirrorScrub, ResumesWithinALargePoolBlock) {
     write(kData, std::string(12 * kRaidChunk, 'x'));
     members_[0][kData + 11 * kRaidChunk] ^= 1;
     EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
-    EXPECT_EQ(step_.pass.checked_bytes(), 2 * (kAllocated + 4 * kRaidChunk));
+    EXPECT_EQ(step_.pass.checked_bytes(), 2 * (kAllocated + 5 * kRaidChunk));
 }
 
 TEST_F(MirrorScrub, FindsOneBitAndReportsItsDiskOffsets) {
@@ -174,21 +196,91 @@ TEST_F(MirrorScrub, BusyBlockIsNoMismatchAndDoesNotHideItsNeighbour) {
 
 TEST_F(MirrorScrub, DamagedMetadataIsReadFromTheOtherCopy) {
     members_[0][kMetadata + 100] ^= 1;
-    members_[0][kMetadata + 5 * kBlock + 100] ^= 1;
+    members_[0][kMetadata + 10 * kBlock + 100] ^= 1;
     EXPECT_THAT(findings(), ElementsAre(StartsWith("8 KiB are corrupt on disk a ")));
     EXPECT_EQ(step_.pass.checked_bytes(), 2 * kAllocated);
 }
 
-TEST_F(MirrorScrub, LostLeafIsReportedAndTheRestIsChecked) {
+TEST_F(MirrorScrub, FindsAFaultInABlockThatOnlyASnapshotMaps) {
+    members_[1][kData + 4 * kRaidChunk] ^= 1;
+    EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
+}
+
+TEST_F(MirrorScrub, CountsAFaultInASharedBlockOnce) {
+    members_[1][kData + 3 * kRaidChunk] ^= 1;
+    EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
+}
+
+/// A crash leaves such blocks if their first write was in flight.
+TEST_F(MirrorScrub, BlockThatWasAllocatedButNeverWrittenIsNoMismatch) {
+    write_bitmap(11, {{0, 2}, {2, 2}});
+    EXPECT_THAT(findings(), IsEmpty());
+    EXPECT_EQ(drains_, 0);
+    step_.budget_bytes = 100 * kMiB;
+    members_[0][kData] ^= 1;
+    EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
+}
+
+TEST_F(MirrorScrub, SearchForAMappingReadsSharedNodesOnce) {
+    std::multiset<std::uint64_t> numbers;
+    const auto read = [&](std::uint64_t number) -> Result<std::string> {
+        numbers.insert(number);
+        return members_[0].substr(kMetadata + number * kBlock, kBlock);
+    };
+    EXPECT_THAT(unmapped_data(read, {0, 2, 4}).value(), ElementsAre(2));
+    EXPECT_THAT(numbers, ElementsAre(0, 3, 4, 5, 6, 7, 8));
+}
+
+TEST_F(MirrorScrub, LostMappingsHideNoFault) {
     write(kMetadata + 5 * kBlock, "garbage");
-    EXPECT_THAT(findings(), ElementsAre(HasSubstr("corrupt on disks a, b"),
-                                        HasSubstr("not all data was checked")));
-    EXPECT_EQ(step_.pass.checked_bytes(), 2 * (kAllocated - 2 * kRaidChunk));
+    members_[0][kData] ^= 1;
+    EXPECT_THAT(findings(),
+                ElementsAre(HasSubstr("corrupt on disks a, b"), StartsWith("4 KiB differ")));
+    EXPECT_EQ(step_.pass.checked_bytes(), 2 * kAllocated);
 }
 
 TEST_F(MirrorScrub, NodeThatBelongsElsewhereIsNotFollowed) {
     write_node(5, true, {{9, 7 << 24}});
+    members_[0][kData] ^= 1;
+    EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
+    write_node(10, true, {{0, 11}});
     EXPECT_THAT(findings(), ElementsAre(HasSubstr("not all data was checked")));
+}
+
+TEST_F(MirrorScrub, LostBitmapIsReported) {
+    write(kMetadata + 11 * kBlock, "garbage");
+    EXPECT_THAT(findings(), ElementsAre(HasSubstr("corrupt on disks a, b"),
+                                        HasSubstr("not all data was checked")));
+}
+
+TEST_F(MirrorScrub, DataSpaceMapContinuesAfterALostBitmap) {
+    constexpr std::uint64_t kPerBitmap = 16320;
+    write_superblock(2 * kPerBitmap + 10);
+    write_node(9, false, {{0, 10}, {2, 12}});
+    write_node(10, true, {{0, 13}, {1, 14}}, 16);
+    write_node(12, true, {{2, 11}}, 16);
+    write_bitmap(14, {{0, 2}, {kPerBitmap - 1, 2}});
+    const auto read = [&](std::uint64_t number) -> Result<std::string> {
+        return members_[0].substr(kMetadata + number * kBlock, kBlock);
+    };
+    const Allocations lost = used_data(read, 0).value();
+    EXPECT_TRUE(lost.damaged);
+    const Allocations second = used_data(read, lost.next.value()).value();
+    EXPECT_THAT(second.blocks, ElementsAre(kPerBitmap, 2 * kPerBitmap - 1));
+    const Allocations last = used_data(read, second.next.value() + 4).value();
+    EXPECT_THAT(last.blocks, ElementsAre(2 * kPerBitmap + 4, 2 * kPerBitmap + 5));
+    EXPECT_FALSE(last.next || last.damaged);
+}
+
+TEST_F(MirrorScrub, ProgressIsRelativeToTheDataArea) {
+    step_.leg.set_size_bytes(kMiB / 4);
+    step_.budget_bytes = kMiB / 2;
+    v1::Volume volume;
+    *volume.add_legs() = step_.leg;
+    *volume.mutable_scrub()->mutable_current() = step_.pass = run_simulated_step(step_)->pass;
+    EXPECT_EQ(percent_done(volume), 50U);
+    *volume.mutable_scrub()->mutable_current() = run_simulated_step(step_)->pass;
+    EXPECT_EQ(percent_done(volume), 100U);
 }
 
 TEST_F(MirrorScrub, UnreadableSectorCountsOnlyWhereAllocated) {

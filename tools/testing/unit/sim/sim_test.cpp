@@ -149,6 +149,30 @@ TEST_F(SimTest, ThinVolumesStandInThePoolsMetadata) {
     expect_refused(plan::CreateDm{thin}, ENODATA);
 }
 
+TEST_F(SimTest, ThinVolumeInUseIsCopiedOnlyDuringAPauseAndIsNotDeleted) {
+    make_slice();
+    expect_ok(plan::CreateDm{device("tdata", "linear", "{disk:disk1} 2048")});
+    expect_ok(plan::CreateDm{device("pool", "thin-pool", "{dm:ld} {dm:tdata} 128 0 0")});
+    expect_ok(plan::CreateThin{"pool", 0});
+    const std::string uuid = "00000000-0000-4000-8000-000000000000";
+    const std::string thin = "DNVME-thin-" + uuid;
+    const std::string frontend = "DNVME-frontend-" + uuid;
+    expect_ok(plan::CreateDm{device(thin, "thin", "{dm:pool} 0")});
+    expect_ok(plan::CreateDm{device(frontend, "dnvme", "1 128 1 {dm:" + thin + "} 0 0")});
+
+    const plan::CreateThin snapshot{"pool", 1, 0, "group"};
+    expect_refused(snapshot, EBUSY);
+    expect_ok(plan::Pause{frontend});
+    expect_ok(snapshot);
+    expect_refused(snapshot, EEXIST);
+    sim.end_pauses();
+    expect_refused(plan::Unpause{frontend, "group"}, ETIMEDOUT);
+
+    expect_refused(plan::DeleteThin{"pool", 0}, EBUSY);
+    expect_ok(plan::DeleteThin{"pool", 1});
+    expect_refused(plan::CreateThin{"pool", 2, 1}, ENODATA);
+}
+
 TEST_F(SimTest, NvmetNeedsItsModule) {
     expect_refused(plan::CreateNvmetHost{kHost}, ENOENT);
     expect_refused(plan::CreateSubsystem{kNqn, "s"}, ENOENT);

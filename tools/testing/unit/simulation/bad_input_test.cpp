@@ -19,6 +19,7 @@
 #include "data_path.h"
 #include "ha/failover.h"
 #include "ha/owner_choice.h"
+#include "model/leg_sets.h"
 #include "model/topology.h"
 #include "rebalance/node_rebalance.h"
 #include "requests.h"
@@ -35,9 +36,9 @@ namespace {
 /// Of so many of a message the first is in the sample.
 constexpr unsigned kSampled = 47;
 /// And these.
-constexpr std::array kOnceHarmful{"legs is missing",         "legs has its last twice",
-                                  "legs.members is missing", "owner = 3",
-                                  "redundancy = 6",          "uuid = ''"};
+constexpr std::array kOnceHarmful{
+    "legs is missing",    "legs has its last twice", "legs.members is missing", "owner = 3",
+    "devices is missing", "parts is missing",        "redundancy = 6",          "uuid = ''"};
 constexpr unsigned kSecondsOfOne = 120;
 constexpr int kRoundsToSettle = 12;
 
@@ -134,7 +135,8 @@ class BadInput : public testing::TestWithParam<Design> {
         const daemon::Observation seen = asked().observe();
         const auto all = parsed<v1::ListRequest>("with_parts: true");
         EXPECT_TRUE(daemon::list_nodes(seen, all) && daemon::list_disks(seen, all) &&
-                    daemon::list_volumes(seen, all) && daemon::list_heads(seen, all));
+                    daemon::list_volumes(seen, all) && daemon::list_heads(seen, all) &&
+                    daemon::list_snapshots(seen, all));
         v1::ClusterStatus status;
         daemon::add_seen(seen, true, status);
         daemon::list_jobs(seen);
@@ -172,6 +174,20 @@ class BadInput : public testing::TestWithParam<Design> {
         run_all();
         return true;
     }
+    bool is_taken(const v1::Volume& volume) {
+        const store::Loaded loaded = store::load(cluster_.store()).value();
+        EXPECT_TRUE(store::Change(loaded).put(volume).commit(cluster_.store()));
+        const std::string key = store::key_of(volume);
+        return is_taken(key, store::encode(model::split_leg_set(volume)));
+    }
+    /// The records under @p prefix, as they are stored.
+    std::vector<v1::Record> stored(const std::string& prefix) {
+        std::vector<v1::Record> records;
+        const store::Snapshot listed = cluster_.store().list(prefix).value();
+        for (const store::Entry& entry : listed.entries)
+            records.push_back(store::decode(entry).value());
+        return records;
+    }
     void lose_n2() {
         cluster_.nodes.at("n2").lose_power();
         settle();
@@ -186,6 +202,12 @@ class BadInput : public testing::TestWithParam<Design> {
         simulate(daemon::rename_volume, "name: 'v1' new_name: 'v2'");
         simulate(daemon::activate_volume, "volume: 'v1' controller: 1 force_stale: true");
         simulate(daemon::activate_volume, "volume: 'v1' any_standby: true");
+        simulate(daemon::create_snapshot, "volumes: 'v1' name: 't'");
+        simulate(daemon::create_volume, "name: 'v2' source: 'v1'");
+        simulate(daemon::create_volume, "name: 'v2' source: 'v1@s'");
+        simulate(daemon::attach_volume, "volume: 'v1@s' host: 'h1'");
+        simulate(daemon::revert_volume, "volume: 'v1' snapshot: 's'");
+        simulate(daemon::delete_snapshot, "name: 'v1@s'");
         simulate(daemon::replace_disk, "name: 'n1d0' with: 'n1d1'");
         simulate(daemon::drain_node, "name: 'n2'");
         simulate(daemon::set_maintenance, "name: 'n2' on: true");
@@ -198,9 +220,12 @@ class BadInput : public testing::TestWithParam<Design> {
         });
     }
     template <class Record>
-    void spoil_record(
-        Record record, const std::function<void()>& afterwards = [] {}) {
-        const std::string key = store::key_of(record);
+    void spoil_record(const Record& record) {
+        spoil_record(store::key_of(record), record, [] {});
+    }
+    template <class Record>
+    void spoil_record(const std::string& key, Record record,
+                      const std::function<void()>& afterwards) {
         for_each_spoilt(record, key, [&] {
             if (!is_taken(key, store::encode(record)))
                 return;
@@ -234,29 +259,33 @@ class BadInput : public testing::TestWithParam<Design> {
 };
 
 TEST_P(BadInput, InTheRecordOfAVolume) {
+    const auto volumes = stored(store::kVolumePrefix);
+    const auto leg_sets = stored(store::kLegSetPrefix);
     have(daemon::create_volume,
          "name: 'sound' size_bytes: 1 redundancy: REDUNDANCY_RAID1 node: 'n2' standby_nodes: 'n3'");
     ASSERT_TRUE(ask(attach("sound")));
     const std::string sound = cluster_.records().volumes.at("sound").uuid();
-    for (const auto& [name, record] : before_.cluster.volumes) {
-        spoil_record(record, [&] {
-            EXPECT_TRUE(cluster_.write(cluster_.nodes.at("n3")).contains(sound))
-                << "another volume does not fail over";
-            (void)ask(detach("v1"));
-            (void)ask(delete_volume("v1"));
-        });
-    }
+    const auto afterwards = [&] {
+        EXPECT_TRUE(cluster_.write(cluster_.nodes.at("n3")).contains(sound))
+            << "another volume does not fail over";
+        (void)ask(detach("v1"));
+        (void)ask(delete_volume("v1"));
+    };
+    for (const v1::Record& record : volumes)
+        spoil_record(store::kVolumePrefix + record.volume().uuid(), record.volume(), afterwards);
+    for (const v1::Record& record : leg_sets)
+        spoil_record(store::kLegSetPrefix + record.leg_set().uuid(), record.leg_set(), afterwards);
 }
 
 TEST_P(BadInput, InvalidVolumeIsToldOfAndLeftAloneUntilItIsDeleted) {
     v1::Volume record = before_.cluster.volumes.at("v1");
-    record.mutable_growth()->set_legs(~0U);
+    record.mutable_growth()->set_legs_bytes(~0ULL);
     const plan::KernelState built = asked().machine.kernel;
-    ASSERT_TRUE(is_taken(store::key_of(record), store::encode(record)));
+    ASSERT_TRUE(is_taken(record));
     settle();
     EXPECT_TRUE(asked().machine.kernel == built);
 
-    const auto says_why = testing::HasSubstr("inconsistent resize counts");
+    const auto says_why = testing::HasSubstr("inconsistent sizes");
     EXPECT_THAT(daemon::view_volume(asked().observe(), record).problem(), says_why);
     const auto renaming = parsed<v1::RenameVolumeRequest>("name: 'v1' new_name: 'v2'");
     for (const Status& changed :
@@ -272,8 +301,8 @@ TEST_P(BadInput, InvalidVolumeIsToldOfAndLeftAloneUntilItIsDeleted) {
 TEST_P(BadInput, LeaderDoesNotMoveAInvalidVolume) {
     v1::Volume record = before_.cluster.volumes.at("v1");
     const std::string owner = model::Topology(before_.cluster).node_of(record);
-    record.mutable_growth()->set_legs(~0U);
-    ASSERT_TRUE(is_taken(store::key_of(record), store::encode(record)));
+    record.mutable_growth()->set_legs_bytes(~0ULL);
+    ASSERT_TRUE(is_taken(record));
 
     v1::Node node = before_.cluster.nodes.at(owner);
     node.mutable_evacuation()->set_kind(v1::Evacuation::DRAIN);
@@ -295,6 +324,22 @@ TEST_P(BadInput, InAnotherRecord) {
     spoil_record(before_.cluster.disks.at("n1d0"));
     spoil_record(before_.cluster.hosts.at("h1"));
     spoil_record(before_.cluster.heads.at("head"));
+}
+
+TEST_P(BadInput, InTheRecordOfASnapshot) {
+    have(daemon::create_snapshot, "volumes: 'v1' name: 's'");
+    ASSERT_TRUE(ask(detach("v1")));
+    spoil_record(cluster_.records().snapshots.at("v1@s"));
+}
+
+TEST_P(BadInput, InARequestAboutASnapshot) {
+    have(daemon::create_snapshot, "volumes: 'v1' name: 's'");
+    ASSERT_TRUE(ask(detach("v1")));
+    before_ = store::load(cluster_.store()).value();
+    spoil_request(daemon::create_snapshot, "volumes: 'v1' name: 't'");
+    spoil_request(daemon::create_volume, "name: 'v2' source: 'v1@s'");
+    spoil_request(daemon::revert_volume, "volume: 'v1' snapshot: 's'");
+    spoil_request(daemon::delete_snapshot, "name: 'v1@s'");
 }
 
 TEST_P(BadInput, InAStatus) {

@@ -12,6 +12,7 @@
 #include "ha/failover.h"
 #include "health/node_status.h"
 #include "leader/coordinator.h"
+#include "model/leg_sets.h"
 #include "rebalance/drain.h"
 #include "requests.h"
 #include "store/codec.h"
@@ -34,8 +35,13 @@ class Nobody final : public daemon::EventSink {
 
 }  // namespace
 
-Node::Node(std::string name, Machine& machine, store::Store& store, daemon::Clock clock)
-    : ForwardingStore(store), name(std::move(name)), machine(machine), clock_(std::move(clock)) {
+Node::Node(std::string name, Network& network, Machine& machine, store::Store& store,
+           daemon::Clock clock)
+    : ForwardingStore(store),
+      name(std::move(name)),
+      machine(machine),
+      network_(network),
+      clock_(std::move(clock)) {
     machine.before_step = [this] { return step(); };
     machine.answer = [this](const auto& command) { return answer(command); };
     start();
@@ -57,6 +63,7 @@ void Node::kill() {
     pending_.clear();
     operations_.reset();
     agent_.reset();
+    machine.end_pauses();
 }
 
 void Node::lose_power() {
@@ -106,6 +113,8 @@ void Node::work(const std::function<void()>& what) {
         spdlog::info("* the daemon of {} has died", name);
         return kill();
     }
+    if (machine.has_pause(/*for_ever=*/true))
+        network_.ledger.note(name + " leaves a frontend paused without a limit");
     const daemon::Observation seen = agent_->observe_outcome().value();
     status = daemon::make_status(seen, status, 0);
     agent_->note_reported(seen);
@@ -121,7 +130,13 @@ Status Node::ask(const daemon::Planner& planner) {
     Status begun;
     work([&] {
         Nobody nobody;
-        auto pending = operations_->begin(planner, false, nobody);
+        const auto noted = [&](const daemon::Context& context) {
+            auto intent = planner(context);
+            if (intent)
+                network_.thin_ledger.expect(context.cluster, intent->edits);
+            return intent;
+        };
+        auto pending = operations_->begin(noted, false, nobody);
         if (!pending)
             begun = pass(pending.error());
         else if (*pending)
@@ -136,7 +151,10 @@ void Node::look_at_requests(bool late) {
     work([&] {
         Nobody nobody;
         std::erase_if(pending_, [&](daemon::Pending& pending) {
-            return operations_->poll(pending, late, nobody).has_value();
+            const auto ended = operations_->poll(pending, late, nobody);
+            if (ended)
+                answers.push_back(*ended);
+            return ended.has_value();
         });
     });
 }
@@ -154,8 +172,8 @@ void Cluster::add_node(int number) {
     const std::string name = fmt::format("n{}", number);
     const std::string address = fmt::format("192.0.2.{}", number);
     Machine& machine = *(network.machines[address] = std::make_unique<Machine>(network));
-    Node& node =
-        nodes.try_emplace(name, name, machine, *store_, [this] { return now_; }).first->second;
+    Node& node = nodes.try_emplace(name, name, network, machine, *store_, [this] { return now_; })
+                     .first->second;
     must(node.ask(create_node(name, address)));
     for (int disk = 0; disk < kDisksEach; disk++)
         must(node.ask(
@@ -216,7 +234,7 @@ bool Cluster::lead() {
     if (const auto retired = daemon::retired_frontends(loaded.cluster);
         volumes.empty() && !retired.empty()) {
         spdlog::info("* leader: {} is gone", retired.front().name());
-        must(store::Change(loaded).erase(store::key_of(retired.front())).commit(*store_));
+        must(store::Change(loaded).erase(retired.front()).commit(*store_));
         return true;
     }
     if (volumes.empty()) {
@@ -256,8 +274,10 @@ std::set<std::string> Cluster::write(Node& node) {
 /// back.
 void Cluster::let_time_pass() {
     now_ += std::chrono::hours(1);
+    for (auto& [name, node] : nodes)
+        node.machine.age_pauses();
     const store::Loaded loaded = store::load(*store_).value();
-    for (auto [name, volume] : loaded.cluster.volumes) {
+    for (auto [name, volume] : model::base_volumes(loaded.cluster)) {
         bool has_changed = false;
         for (v1::Leg& leg : *volume.mutable_legs()) {
             for (v1::LogicalDisk& member : *leg.mutable_members()) {

@@ -19,7 +19,8 @@ namespace dnvme::lives {
 /// A machine with the agent and the operations of its daemon.
 class Node final : private store::ForwardingStore {
   public:
-    Node(std::string name, Machine& machine, store::Store& store, daemon::Clock clock);
+    Node(std::string name, Network& network, Machine& machine, store::Store& store,
+         daemon::Clock clock);
 
     /// A new daemon, if there is none.
     void start();
@@ -36,6 +37,7 @@ class Node final : private store::ForwardingStore {
     Status ask(const daemon::Planner& planner);
     /// At requests that wait for other nodes. @p late: for the last time.
     void look_at_requests(bool late);
+    [[nodiscard]] bool has_requests() const { return !pending_.empty(); }
     /// What its daemon would show. Needs is_free(), too.
     daemon::Observation observe() { return agent_->observe().value(); }
 
@@ -46,7 +48,8 @@ class Node final : private store::ForwardingStore {
     bool is_busy = false;    ///< its daemon is between two steps
     std::optional<int> steps_to_live;
     std::function<void()> between_steps;
-    v1::NodeStatus status;  ///< what its daemon has said last
+    v1::NodeStatus status;        ///< what its daemon has said last
+    std::vector<Status> answers;  ///< of the requests that look_at_requests() has ended
 
   private:
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
@@ -55,6 +58,7 @@ class Node final : private store::ForwardingStore {
     std::optional<plan::ActivationAnswer> answer(const plan::ActivationCommand& command);
     void work(const std::function<void()>& what);
 
+    Network& network_;
     const daemon::Clock clock_;
     std::unique_ptr<daemon::Agent> agent_;
     std::unique_ptr<daemon::Operations> operations_;

@@ -44,7 +44,9 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
         return Fate::fails;
     switch (model::parse_dm_uuid(uuid)->kind) {
         case DmKind::frontend:
-            return machine.is_fenced(uuid) || plan::dm_devices_below(device).empty()
+            is_read_only_ = is_read_only_ || has_option(device, DNVME_OPT_READ_ONLY);
+            return machine.is_fenced(uuid) || plan::dm_devices_below(device).empty() ||
+                           (device.is_paused && network_.protections.pauses)
                        ? Fate::waits
                        : send_below(machine, device);
         case DmKind::gate:
@@ -192,14 +194,19 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
     const Fate fate = send_below(machine, thin);
     if (!is_of_host_)
         return fate;
-    const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, id_of(thin)));
+    const std::string leg = model::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid;
+    const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, leg));
     may_fail_ |= fate == Fate::fails &&
                  model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
     Ledger::Members read = took_;
     std::erase_if(read, [&](const std::string& member) { return rebuilt_.contains(member); });
-    network_.ledger.read(id_of(thin), read);
-    if (fate == Fate::done)
-        done_[id_of(thin)] = took_;
+    network_.ledger.read(leg, read);
+    if (fate != Fate::done)
+        return fate;
+    done_[leg] = took_;
+    if (!is_read_only_)
+        network_.thin_ledger.land(
+            {leg, static_cast<std::uint32_t>(std::stoul(split_words(thin.table[0].params).at(1)))});
     return fate;
 }
 
@@ -236,7 +243,10 @@ void DataPath::land_late_writes(Machine& machine) {
 /// Each leg acknowledges its part.
 bool DataPath::write(Machine& machine, const std::string& frontend) {
     is_of_host_ = true;
+    network_.thin_ledger.issue();
     const Fate fate = enter(machine, frontend);
+    if (fate == Fate::done)
+        network_.thin_ledger.acknowledge();
     for (const auto& [leg, members] : done_)
         network_.ledger.acknowledge(leg, members);
     for (const auto& [address, other] : network_.machines)

@@ -51,10 +51,11 @@ class DataPath {
 
     Network& network_;
     bool is_of_host_ = false;
-    Write sent_;               ///< by the last gate of a member that it went through
-    bool may_fail_ = false;    ///< the only disk of a leg that has no other controller is gone
-    Ledger::Members took_;     ///< of the leg that it is in
-    Ledger::Members rebuilt_;  ///< those of them that are not read from
+    bool is_read_only_ = false;  ///< it is a read, and changes no thin device
+    Write sent_;                 ///< by the last gate of a member that it went through
+    bool may_fail_ = false;      ///< the only disk of a leg that has no other controller is gone
+    Ledger::Members took_;       ///< of the leg that it is in
+    Ledger::Members rebuilt_;    ///< those of them that are not read from
     std::map<std::string, Ledger::Members> done_;  ///< by leg
 };
 

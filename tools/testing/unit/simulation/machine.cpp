@@ -28,6 +28,14 @@ std::string drained_by(const plan::Action& action) {
     return remove != nullptr ? remove->uuid : "";
 }
 
+/// Whether a frontend stands on thin devices in the pools of another volume.
+bool is_clone(const plan::KernelState& kernel, const std::string& uuid) {
+    return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
+        return model::is_kind(below, {DmKind::leg, DmKind::thin}) &&
+               !kernel.dm.contains(model::dm_uuid(DmKind::pool, model::parse_dm_uuid(below)->uuid));
+    });
+}
+
 /// The devices that a step reads or writes, and fails without.
 std::set<std::string> used_by(const plan::Action& action) {
     const auto* create = std::get_if<plan::CreateDm>(&action);
@@ -38,6 +46,11 @@ std::set<std::string> used_by(const plan::Action& action) {
         return {wipe->uuid};
     if (const auto* resync = std::get_if<plan::ResyncDirty>(&action))
         return {resync->rmeta_uuid};
+    if (const auto* thin = std::get_if<plan::CreateThin>(&action);
+        thin != nullptr && thin->thin_id != 0)
+        return {thin->pool_uuid};
+    if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
+        return {thin->pool_uuid};
     return {};
 }
 
@@ -130,7 +143,7 @@ bool Machine::holds_below(const std::string& uuid, bool in_other_volumes) const 
             return false;
         const char state = kernel.dm.at(below).leg;
         return state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED ||
-               holds_below(below, in_other_volumes);
+               kernel.dm.at(below).is_paused || holds_below(below, in_other_volumes);
     });
 }
 
@@ -145,13 +158,16 @@ Status Machine::connect(const plan::Connection& connection) {
 }
 
 /// The daemon does not begin it while a gate below holds I/O of a host. In the volume itself its
-/// plan has to see to that: nobody decides about the members of what goes.
+/// plan has to see to that: nobody decides about the members of what goes. The members of a clone
+/// stay with its base volume, so a clone waits for the decision about them.
 Status Machine::end_export(const plan::RemoveNamespace& action) {
     const std::string& uuid = action.device_uuid;
     if (!waited_for.contains(uuid))
         return {};
     DataPath(network_).renew_leases(*this);
-    if (holds_below(uuid, false))
+    if (kernel.dm.at(uuid).is_paused)
+        network_.ledger.note("an export cannot end while its frontend is paused: " + uuid);
+    if (!is_clone(kernel, uuid) && holds_below(uuid, false))
         network_.ledger.note("an export cannot end for I/O that its volume holds, below " + uuid);
     if (holds_below(uuid))
         return fail(Code::unavailable, "it waits for I/O that a gate holds");
@@ -164,6 +180,13 @@ Status Machine::do_io(const plan::Action& action) {
     if (const auto* end = std::get_if<plan::RemoveNamespace>(&action))
         return end_export(*end);
     DataPath path(network_);
+    if (const auto* pause = std::get_if<plan::Pause>(&action)) {
+        pause_limits_.erase(pause->uuid);
+        kernel.dm.at(pause->uuid).is_paused = true;  // also if it does not drain
+        path.renew_leases(*this);
+        if (waited_for.contains(pause->uuid) && holds_below(pause->uuid))
+            return fail(Code::unavailable, "its in-flight I/O does not complete");
+    }
     for (const std::string& uuid : used_by(action)) {
         if (!path.touch(*this, uuid))
             return sys::refused(EIO, uuid);
@@ -203,10 +226,13 @@ void Machine::apply(const plan::Action& action) {
     const auto* reload = std::get_if<plan::ReloadDm>(&action);
     if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
         network_.ledger.wipe(model::parse_dm_uuid(wipe->uuid)->uuid);
-    if (const auto* thin = std::get_if<plan::CreateThin>(&action)) {
-        network_.thins[sys::pool_metadata(kernel, thin->pool_uuid)].insert(thin->thin_id);
-        DataPath(network_).format(*this, thin->pool_uuid);
-    }
+    if (const auto* thin = std::get_if<plan::CreateThin>(&action))
+        create_thin(*thin);
+    if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
+        network_.thins[sys::pool_metadata(kernel, thin->pool_uuid)].erase(thin->thin_id);
+    if (const auto* limit = std::get_if<plan::Unpause>(&action);
+        limit != nullptr && limit->after_ms != 0)
+        pause_limits_.emplace(limit->uuid, 2);
     if (const auto* cut = std::get_if<plan::UnlinkSubsystem>(&action);
         cut != nullptr && network_.protections.fences)
         late_writes.erase(cut->nqn);
@@ -218,6 +244,40 @@ void Machine::apply(const plan::Action& action) {
     else
         plan::apply_to(kernel, action);
     look_at_connections();
+}
+
+void Machine::create_thin(const plan::CreateThin& action) {
+    const std::string leg = model::parse_dm_uuid(action.pool_uuid)->uuid;
+    const bool is_new =
+        network_.thins[sys::pool_metadata(kernel, action.pool_uuid)].insert(action.thin_id).second;
+    if (action.thin_id == 0)
+        DataPath(network_).format(*this, action.pool_uuid);
+    else if (is_new && action.origin_id)
+        network_.thin_ledger.copy({leg, *action.origin_id}, {leg, action.thin_id});
+}
+
+Result<v1::PoolSpace> Machine::space_used(const std::string& /*dm_uuid*/) {
+    v1::PoolSpace space;
+    space.set_data_bytes(used_bytes);
+    return space;
+}
+
+void Machine::end_pauses() {
+    for (auto& [uuid, device] : kernel.dm)
+        device.is_paused = false;
+}
+
+void Machine::age_pauses() {
+    for (auto& [uuid, left] : pause_limits_) {
+        if (--left == 0 && kernel.dm.contains(uuid))
+            kernel.dm.at(uuid).is_paused = false;
+    }
+}
+
+bool Machine::has_pause(bool for_ever) const {
+    return std::ranges::any_of(kernel.dm, [&](const auto& entry) {
+        return entry.second.is_paused && !(for_ever && pause_limits_.contains(entry.first));
+    });
 }
 
 /// Whom it had before it takes for what it did then.
@@ -251,6 +311,8 @@ std::vector<sys::FenceResult> Machine::fence_all(const std::vector<plan::Fence>&
         gates_.leave_in_flight(fence.uuid,
                                kernel.dm.contains(fence.uuid) && holds_below(fence.uuid) ? 1 : 0);
         results.push_back(alive ? sys::fence_all(gates_, {fence})[0] : pass(alive.error()));
+        if (alive && kernel.dm.contains(fence.uuid))
+            kernel.dm.at(fence.uuid).is_paused = false;
         if (results.back())
             waited_for.erase(fence.uuid);
     }

@@ -12,6 +12,7 @@
 #include "ledger.h"
 #include "plan/policy/activation.h"
 #include "sim/sim.h"
+#include "thin_ledger.h"
 
 namespace dnvme::lives {
 
@@ -24,6 +25,7 @@ struct Protections {
     bool holds = true;      ///< else gates pass errors on
     bool leases = true;     ///< else none ever runs out
     bool takeovers = true;  ///< else the leader replaces no owner
+    bool pauses = true;     ///< else a paused frontend admits writes
 };
 
 /// The machines, and what they have in common.
@@ -31,6 +33,7 @@ struct Network {
     std::map<std::string, std::unique_ptr<Machine>> machines;  ///< by address
     sys::Simulator::Thins thins;
     Ledger ledger;
+    ThinLedger thin_ledger{ledger, thins};
     Protections protections;
     bool takes_heads = false;  ///< as plan::KernelState::takes_heads
 };
@@ -66,9 +69,17 @@ class Machine final : public sys::Kernel {
     Status run(const plan::Action& action) override;
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
     std::uint64_t ios_done(const std::string& /*dm_uuid*/) override { return 0; }
+    Result<v1::PoolSpace> space_used(const std::string& dm_uuid) override;
     Result<sys::CommandDevice> open_commands() override { return fail(Code::unavailable, "none"); }
 
     void lose_power();
+    /// Ends all pauses, as the kernel does when the daemon exits.
+    void end_pauses();
+    /// Ends the pauses whose limit has passed. That takes two calls, so that nodes which run once
+    /// between the calls can complete a snapshot.
+    void age_pauses();
+    /// Whether a frontend is paused. With @p for_ever, pauses that have a limit do not count.
+    [[nodiscard]] bool has_pause(bool for_ever = false) const;
     [[nodiscard]] int boot_id() const { return network_.protections.boot_ids ? boots : 0; }
     /// Of all thin pools that are to grow no more is free than their low-water mark.
     void fill_pools();
@@ -84,7 +95,8 @@ class Machine final : public sys::Kernel {
     /// connections there are cut, whatever has become of its sender.
     std::map<std::string, Write> late_writes;
     int boots = 0;
-    bool is_cut_off = false;  ///< from all other machines
+    std::uint64_t used_bytes = 0;  ///< in each pool
+    bool is_cut_off = false;       ///< from all other machines
     /// Before each step; if it fails, the step is not taken.
     std::function<Status()> before_step;
     /// What its daemon says to a head; nothing if it is not at hand.
@@ -106,9 +118,11 @@ class Machine final : public sys::Kernel {
     Status end_export(const plan::RemoveNamespace& action);
     [[nodiscard]] bool holds_below(const std::string& uuid, bool in_other_volumes = true) const;
     void apply(const plan::Action& action);
+    void create_thin(const plan::CreateThin& action);
     void load_array(const plan::DmDevice& array, const plan::ReloadDm* reload);
 
     Network& network_;
+    std::map<std::string, int> pause_limits_;  ///< by dm uuid: calls of age_pauses() left
     sys::SimGates gates_{kernel};
     sys::SimHeads heads_{kernel};
     sys::SimRemotes remotes_{kernel};

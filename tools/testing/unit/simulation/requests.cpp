@@ -7,6 +7,7 @@
 #include <spdlog/spdlog.h>
 
 #include "chance.h"
+#include "model/find_uuid.h"
 
 namespace dnvme::lives {
 namespace {
@@ -171,6 +172,66 @@ Planner set_rebuild_rate(const std::string& volume) {
     request.set_name(volume);
     request.set_rebuild_bytes_per_s(below(3) * kGiB);
     return bind("set", daemon::set_volume, request);
+}
+
+Planner create_snapshot(const std::vector<std::string>& volumes, const std::string& name) {
+    v1::CreateSnapshotRequest request;
+    request.mutable_volumes()->Assign(volumes.begin(), volumes.end());
+    request.set_name(name);
+    return bind("snapshot", daemon::create_snapshot, request);
+}
+
+Planner delete_snapshot(const std::string& snapshot) {
+    v1::DeleteRequest request;
+    request.set_name(snapshot);
+    return bind("delete snapshot", daemon::delete_snapshot, request);
+}
+
+Planner clone(const std::string& name, const std::string& source, std::uint64_t size_bytes) {
+    v1::CreateVolumeRequest request;
+    request.set_name(name);
+    request.set_source(source);
+    request.set_size_bytes(size_bytes);
+    return bind("clone", daemon::create_volume, request);
+}
+
+Planner revert(const std::string& volume, const std::string& snapshot) {
+    v1::RevertVolumeRequest request;
+    request.set_volume(volume);
+    request.set_snapshot(snapshot);
+    return bind("revert", daemon::revert_volume, request);
+}
+
+/// There are few names, which keeps the cluster small.
+Planner any_snapshot_request(const model::Cluster& cluster) {
+    if (cluster.volumes.empty())
+        return create_volume("v1");
+    const std::string volume = model::name_of_whole(one_of(cluster.volumes).second);
+    if (cluster.snapshots.empty() || one_in(4)) {
+        const std::string other = model::name_of_whole(one_of(cluster.volumes).second);
+        if (one_in(4))
+            return clone("c1", volume);
+        return create_snapshot(other == volume ? std::vector{volume} : std::vector{volume, other},
+                               one_in(2) ? "s1" : "s2");
+    }
+    const v1::Snapshot& snapshot = one_of(cluster.snapshots).second;
+    const v1::Volume* source = model::find_uuid(cluster.volumes, snapshot.volume_uuid());
+    switch (below(5)) {
+        case 0:
+            return delete_snapshot(snapshot.name());
+        case 1:
+            if (cluster.volumes.contains("c1"))
+                return attach("c1");
+            return clone("c1", snapshot.name(), snapshot.size_bytes() + below(2) * kGiB);
+        case 2:
+            return cluster.volumes.contains(snapshot.name()) ? detach(snapshot.name())
+                                                             : attach(snapshot.name());
+        default:
+            if (source == nullptr || !source->hosts().empty())
+                return detach(source == nullptr ? volume : source->name());
+            return one_in(4) ? delete_volume(source->name())
+                             : revert(source->name(), snapshot.name());
+    }
 }
 
 Planner any_request(const model::Cluster& cluster, bool changes_controllers) {

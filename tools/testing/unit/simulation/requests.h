@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "operations/runner.h"
 
@@ -23,6 +24,13 @@ daemon::Planner set_maintenance(const std::string& node, bool on);
 /// What a volume with parity that is down tells people to do.
 daemon::Planner trust_parity(const v1::Volume& volume);
 daemon::Planner set_rebuild_rate(const std::string& volume);
+daemon::Planner create_snapshot(const std::vector<std::string>& volumes, const std::string& name);
+daemon::Planner delete_snapshot(const std::string& snapshot);
+daemon::Planner clone(const std::string& name, const std::string& source,
+                      std::uint64_t size_bytes = 0);
+daemon::Planner revert(const std::string& volume, const std::string& snapshot);
+/// Any request about snapshots and clones, whether it is possible or not.
+daemon::Planner any_snapshot_request(const model::Cluster& cluster);
 /// Any request about what is in @p cluster, whether it is possible or not.
 daemon::Planner any_request(const model::Cluster& cluster, bool changes_controllers);
 

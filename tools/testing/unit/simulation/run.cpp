@@ -14,6 +14,7 @@
 #include "model/frontends.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "requests.h"
 
@@ -74,7 +75,8 @@ class Life {
     Life(Protections protections, unsigned seed)
         : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
           changes_controllers_(seed % 2 == 0),
-          changes_rates_(seed % 4 == 2) {}
+          changes_rates_(seed % 4 == 2),
+          takes_snapshots_(seed % 5 == 2 || seed % 5 == 3) {}
 
     Verdict live();
 
@@ -111,13 +113,19 @@ class Life {
     void start_from_parity(const v1::Volume& volume, Node& owner);
     void recover();
     void expect_well(const v1::Volume& volume);
+    void expect_at_rest();
     void delete_all();
+    void check(const model::Cluster& records) {
+        ledger().check(records);
+        cluster_.network.thin_ledger.check(records);
+    }
     Ledger& ledger() { return cluster_.network.ledger; }
     bool goes_on() { return ledger().violations().empty(); }
 
     Cluster cluster_;
     const bool changes_controllers_;
     const bool changes_rates_;
+    const bool takes_snapshots_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< something happens between two steps of a daemon
     std::size_t writes_ = 0;
@@ -147,7 +155,7 @@ void Life::draw_events() {
 /// Owners get more of it than others.
 void Life::happen() {
     const model::Cluster records = cluster_.records();
-    ledger().check(records);
+    check(records);
     const std::string node = records.volumes.empty() || one_in(2)
                                  ? one_of(records.nodes).first
                                  : model::Topology(records).node_of(one_of(records.volumes).second);
@@ -187,7 +195,9 @@ void Life::request(Node& node, const daemon::Planner& planner) {
 void Life::ask(Node& node) {
     if (node.is_free() && changes_rates_ && one_in(3))
         request(node, set_rebuild_rate("v1"));
-    if (node.is_free())
+    if (node.is_free() && takes_snapshots_ && !one_in(3))
+        request(node, any_snapshot_request(cluster_.records()));
+    else if (node.is_free())
         request(node, any_request(cluster_.records(), changes_controllers_));
 }
 
@@ -264,7 +274,7 @@ bool Life::run_all() {
         spdlog::info("* {} runs", name);
         any |= node.reconcile().done > 0;
     }
-    ledger().check(cluster_.records());
+    check(cluster_.records());
     return any;
 }
 
@@ -338,15 +348,25 @@ void Life::recover() {
     settle();
     const model::Cluster records = cluster_.records();
     for (const auto& [name, volume] : records.volumes) {
-        if (model::has_parity(volume.redundancy()) && !model::is_in_sync(volume))
+        if (model::is_base(volume) && model::has_parity(volume.redundancy()) &&
+            !model::is_in_sync(volume))
             start_from_parity(volume, cluster_.nodes.at(model::Topology(records).node_of(volume)));
     }
-    for (const auto& [name, volume] : records.volumes) {
-        if (!model::is_part(volume) && volume.hosts().empty())
+    for (const auto& [name, volume] : cluster_.records().volumes) {
+        if (!model::is_part(volume) && volume.hosts().empty() && !volume.retained())
             request(attach(name));
     }
     for (const auto& [name, volume] : cluster_.records().volumes)
         expect_well(volume);
+    expect_at_rest();
+}
+
+void Life::expect_at_rest() {
+    cluster_.network.thin_ledger.check_at_rest(cluster_.records());
+    for (const auto& [name, node] : cluster_.nodes) {
+        if (node.machine.has_pause())
+            ledger().note("in the end a frontend is paused on " + name);
+    }
 }
 
 void Life::expect_well(const v1::Volume& volume) {
@@ -361,7 +381,7 @@ void Life::expect_well(const v1::Volume& volume) {
     const bool is_fenced_frontend =
         volume.fenced() && model::Topology(records).is_evacuating(owner.name);
     expect(!volume.deleting(), "is not gone");
-    expect(is_fenced_frontend || !volume.leg_of().empty() ||
+    expect(is_fenced_frontend || !volume.leg_of().empty() || model::is_retained(records, volume) ||
                cluster_.write(owner).contains(model::namespace_of(volume)),
            "does not serve");
     expect(model::is_in_sync(volume), "is not in sync");
@@ -373,17 +393,28 @@ void Life::expect_well(const v1::Volume& volume) {
     }
 }
 
+/// Snapshots are deleted before or after their volumes.
 void Life::delete_all() {
+    const auto delete_snapshots = [this](bool all) {
+        for (const auto& [name, snapshot] : cluster_.records().snapshots) {
+            if (all || one_in(2))
+                request(delete_snapshot(name));
+        }
+    };
+    delete_snapshots(false);
     for (const auto& [name, volume] : cluster_.records().volumes) {
         if (model::is_part(volume))
             continue;
         request(one_of(cluster_.nodes).second, detach(name));
         request(delete_volume(name));
+        expect_at_rest();
     }
+    delete_snapshots(true);
     for (const auto& [name, node] : cluster_.nodes) {
         const plan::KernelState& left = node.machine.kernel;
         if (!left.dm.empty() || !left.subsystems.empty() || !left.ports.empty() ||
-            !left.connections.empty() || !left.heads.empty() || !cluster_.records().volumes.empty())
+            !left.connections.empty() || !left.heads.empty() ||
+            !cluster_.records().volumes.empty() || !cluster_.records().snapshots.empty())
             return ledger().note("something is left on " + name + ", or in the store");
     }
 }

@@ -47,7 +47,7 @@ TEST(Simulation, KeepTheLawsAndEndWell) {
 
 /// In these a daemon waited for ever, as long as nothing is drawn otherwise than then.
 TEST(Simulation, ThatWentWrongOnceEndWell) {
-    for (const unsigned seed : {1040U, 1239U, 1665U, 1691U})
+    for (const unsigned seed : {213U, 388U, 1040U, 1239U, 1665U, 1691U})
         EXPECT_THAT(live(seed).violations, testing::IsEmpty()) << seed;
 }
 

@@ -10,6 +10,7 @@
 
 #include "etcd_server.h"
 #include "files.h"
+#include "model/leg_sets.h"
 #include "store/codec.h"
 #include "store/guarded_store.h"
 #include "store/records.h"
@@ -18,7 +19,9 @@ namespace dnvme::store {
 namespace {
 
 using testing::Contains;
+using testing::ElementsAre;
 using testing::HasSubstr;
+using testing::Key;
 
 v1::Disk disk() {
     v1::Disk disk;
@@ -90,9 +93,11 @@ class RestoreTest : public testing::Test {
         ASSERT_TRUE(load(*store_));
     }
 
-    void erase(const std::string& key) {
+    /// Takes a volume, or the key of another record.
+    template <class Record>
+    void erase(const Record& record) {
         const auto loaded = load(*store_);
-        ASSERT_TRUE(Change(*loaded).erase(key).commit(*store_));
+        ASSERT_TRUE(Change(*loaded).erase(record).commit(*store_));
         ASSERT_TRUE(load(*store_));
     }
 
@@ -203,7 +208,7 @@ TEST_F(RestoreTest, OlderBackupNeverBringsBackAnEpoch) {
 TEST_F(RestoreTest, NorOneOfAVolumeThatWasDeleted) {
     const Backup backup = take();
     put(volume("v1", 9));
-    erase("/dnvme/volumes/v1");
+    erase(volume("v1", 9));
     put(host("h2", "nqn.2"));
     lose_store();
     restore(backup, true);
@@ -263,7 +268,7 @@ TEST_F(RestoreTest, OnANewMachineNothingIsKnownAndNothingBelieved) {
 TEST_F(RestoreTest, WhatIsThereStaysAndWhatIsMissingComesBack) {
     put(volume("v2", 1, 1));
     const Backup backup = take();
-    erase(key_of(volume("v2", 1)));
+    erase(volume("v2", 1));
     put(volume("v1", 9));
     put(volume("v3", 1, 2));
     restore(backup, true);
@@ -278,13 +283,16 @@ TEST_F(RestoreTest, WhatIsThereStaysAndWhatIsMissingComesBack) {
 TEST_F(RestoreTest, FrontendThatWasGivenUpSinceStaysAway) {
     v1::Volume frontend = volume("v1/frontend1", 1, 1);
     frontend.set_frontend_of(volume("v1", 4).uuid());
+    frontend.set_frontend_number(1);
     put(frontend);
     const Backup backup = take();
-    erase(key_of(frontend));
+    erase(frontend);
     EXPECT_EQ(plan(backup, true)->added, 0U);
-    EXPECT_THAT(plan(backup, true)->actions, Contains(HasSubstr("skip volume v1/frontend1")));
-    erase(key_of(volume("v1", 4)));
-    EXPECT_EQ(plan(backup, true)->added, 2U) << "it comes back with its volume";
+    EXPECT_THAT(plan(backup, true)->steps, testing::IsEmpty());
+    erase(volume("v1", 4));
+    restore(backup, true);
+    EXPECT_EQ(cluster().volumes.at("v1/frontend1").legs_size(), 1)
+        << "it comes back with its volume";
 }
 
 TEST_F(RestoreTest, VolumeThatWasRenamedSinceIsNotDoubled) {
@@ -292,20 +300,18 @@ TEST_F(RestoreTest, VolumeThatWasRenamedSinceIsNotDoubled) {
     v1::Volume renamed = volume("v1", 4);
     renamed.set_name("v9");
     put(renamed);
-    erase(key_of(volume("v1", 4)));
     EXPECT_EQ(plan(backup, true)->added, 0U);
 }
 
 TEST_F(RestoreTest, WhatIsSomebodyElsesByNowIsRefused) {
     const Backup backup = take();
-    erase(key_of(volume("v1", 4)));
+    erase(volume("v1", 4));
     v1::Volume other = volume("v1", 1);
     other.set_uuid("another");
     put(other);
     expect_refused(backup, true, "its name is now in use");
     other.set_name("v7");
     put(other);
-    erase(key_of(volume("v1", 4)));
     expect_refused(backup, true, "volume 'v7' now uses its space on a disk");
     other.mutable_legs(0)->mutable_members(0)->set_offset_bytes(1U << 20U);
     put(other);
@@ -321,6 +327,118 @@ TEST_F(RestoreTest, WhatIsSomebodyElsesByNowIsRefused) {
     put(host("h2", "nqn.1"));
     erase(key_of(host("h1", "")));
     expect_refused(backup, true, "host 'h2' now has its NQN");
+}
+
+/// Volume v1 has the snapshot v1@s and the clone c, which has the snapshot c@s.
+class RestoreOfClones : public RestoreTest {
+  protected:
+    void SetUp() override {
+        RestoreTest::SetUp();
+        v1::Volume clone = volume("v1", 4);
+        clone.set_leg_set(clone.uuid());
+        clone.set_uuid("v-c");
+        clone.set_name("c");
+        clone.set_port_offset(1);
+        clone.set_thin_id(2);
+        clone.set_last_thin_id(3);
+        put(clone);
+        add_snapshot("v1", 1);
+        add_snapshot("c", 3);
+    }
+    void add_snapshot(const std::string& volume, std::uint32_t thin_id) {
+        v1::Snapshot snapshot;
+        snapshot.set_uuid("s-" + volume);
+        snapshot.set_name(volume + "@s");
+        snapshot.set_volume_uuid("v-" + volume);
+        v1::Snapshot::Part& part = *snapshot.add_parts();
+        part.set_leg_set("v-v1");
+        part.set_thin_id(thin_id);
+        part.set_state(v1::Snapshot::Part::COMPLETE);
+        put(snapshot);
+    }
+    void erase_all() {
+        const model::Cluster before = cluster();
+        for (const auto& [name, snapshot] : before.snapshots)
+            erase(key_of(snapshot));
+        for (const auto& [name, volume] : before.volumes)
+            erase(volume);
+    }
+    void expect_complete() {
+        const model::Cluster now = cluster();
+        ASSERT_THAT(now.volumes, ElementsAre(Key("c"), Key("v1")));
+        ASSERT_THAT(now.snapshots, ElementsAre(Key("c@s"), Key("v1@s")));
+        EXPECT_EQ(now.volumes.at("c").thin_id(), 2U);
+        EXPECT_EQ(now.volumes.at("c").legs_size(), 1);
+        EXPECT_EQ(&model::base_of(now, now.volumes.at("c")), &now.volumes.at("v1"));
+        EXPECT_EQ(now.snapshots.at("c@s").parts(0).thin_id(), 3U);
+    }
+};
+
+TEST_F(RestoreOfClones, EmptyStoreGetsAllOfThem) {
+    const Backup backup = take();
+    lose_store();
+    EXPECT_THAT(plan(backup)->actions,
+                testing::IsSupersetOf({"add snapshot c@s", "add snapshot v1@s",
+                                       "add volume c, epoch 4", "add volume v1, epoch 4"}));
+    restore(backup);
+    expect_complete();
+    EXPECT_EQ(cluster().volumes.at("v1").last_thin_id(), 3U);
+}
+
+/// A new clone would otherwise expose the data of a thin device that was created after the backup.
+TEST_F(RestoreOfClones, OlderBackupNeverReusesAThinId) {
+    const Backup backup = take();
+    v1::Volume later = cluster().volumes.at("v1");
+    later.set_last_thin_id(1000);
+    put(later);
+    lose_store();
+    restore(backup, true);
+    expect_complete();
+    EXPECT_GE(cluster().volumes.at("c").last_thin_id(), 1000U);
+    EXPECT_EQ(cluster().volumes.at("c").epoch(), 5U);
+}
+
+TEST_F(RestoreOfClones, MergeSkipsThoseThatWereDeletedFromTheirPools) {
+    const Backup backup = take();
+    erase(key_of(cluster().snapshots.at("c@s")));
+    erase(cluster().volumes.at("c"));
+    const auto planned = plan(backup, true);
+    ASSERT_TRUE(planned) << planned.error().message();
+    EXPECT_THAT(planned->steps, testing::IsEmpty());
+    EXPECT_THAT(planned->actions, Contains(HasSubstr("skip volume c: it was deleted")));
+    EXPECT_THAT(planned->actions, Contains(HasSubstr("skip snapshot c@s: it was deleted")));
+    EXPECT_THAT(planned->actions, Contains("keep snapshot v1@s"));
+}
+
+TEST_F(RestoreOfClones, MergeBringsBackAWholeLegSet) {
+    const Backup backup = take();
+    erase_all();
+    EXPECT_EQ(plan(backup, true)->added, 4U);
+    restore(backup, true);
+    expect_complete();
+}
+
+TEST_F(RestoreOfClones, InterruptedMergeGoesOn) {
+    // In the backup, one clone precedes the base volume and one follows it.
+    v1::Volume last = cluster().volumes.at("c");
+    last.set_uuid("v-z");
+    last.set_name("z");
+    last.set_port_offset(2);
+    put(last);
+    const Backup backup = take();
+    erase_all();
+    const std::size_t all = plan(backup, true)->steps.size();
+    for (std::size_t done = 1; done < all; ++done) {
+        SCOPED_TRACE(done);
+        erase_all();
+        auto steps = plan(backup, true)->steps;
+        steps.resize(done);
+        ASSERT_TRUE(write_steps(*store_, steps, kNoLimits));
+        restore(backup, true);
+        EXPECT_EQ(cluster().volumes.size(), 3U);
+        EXPECT_EQ(cluster().snapshots.size(), 2U);
+        EXPECT_EQ(cluster().volumes.at("v1").legs_size(), 1);
+    }
 }
 
 TEST_F(RestoreTest, AnotherClusterIsRefused) {

@@ -46,6 +46,7 @@ class GuardedStoreTest : public testing::Test {
 
     void add_volume(const std::string& name) {
         v1::Volume added;
+        added.set_uuid("u-" + name);
         added.set_name(name);
         ASSERT_TRUE(Change(*load(*store_)).put(added).commit(*store_));
         ASSERT_TRUE(load(*store_));
@@ -128,7 +129,7 @@ TEST_F(GuardedStoreTest, OlderStoreStaysRefusedWhileDaemonsSayHowTheyAre) {
     write_epoch(1);
     restore();
     say_how_it_is();
-    expect_refused("/dnvme/volumes/v1 has revision 2 in the store, but this node has seen 3");
+    expect_refused("/dnvme/legsets/u1 has revision 2 in the store, but this node has seen 3");
 }
 
 // Its devices would be taken for leftovers.
@@ -155,7 +156,7 @@ TEST_F(GuardedStoreTest, StoreOfAnotherClusterIsRefused) {
 
 TEST_F(GuardedStoreTest, WhatWasDeletedIsForgotten) {
     write_epoch(7);
-    ASSERT_TRUE(Change(*load(*store_)).erase(key_of(volume(7))).commit(*store_));
+    ASSERT_TRUE(Change(*load(*store_)).erase(volume(7)).commit(*store_));
     ASSERT_TRUE(load(*store_));
     EXPECT_EQ(RollbackGuardFile(guard_).read()->epochs.size(), 0U);
 }

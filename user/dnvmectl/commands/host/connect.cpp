@@ -16,8 +16,9 @@ void add(CLI::App& host, CommandLine& line, const char* name, const char* descri
         return run(session, *open_initiator(), *arguments);
     });
     verb->footer(help);
-    CLI::Option* volumes =
-        verb->add_option("VOLUME", arguments->volumes, "Names of volumes")->type_name("");
+    CLI::Option* volumes = verb->add_option("VOLUME", arguments->volumes,
+                                            "Names of volumes, or VOLUME@NAME for snapshots")
+                               ->type_name("");
     CLI::Option* all = verb->add_flag("--all", arguments->all, "Select all volumes of this host");
     all->excludes(volumes);
     verb->parse_complete_callback([volumes, all] {
@@ -36,7 +37,8 @@ socket with ssh and use --socket.
 
 The command connects to every portal of every controller and keeps live
 connections. It removes dead connections to controllers that were moved or
-removed, except for a volume's last connection.
+removed, except for a volume's last connection. It marks the block device of a
+snapshot read-only.
 
 The kernel detects an unresponsive target after 5 seconds and reconnects every 2
 seconds without limit. I/O waits until the volume is available.

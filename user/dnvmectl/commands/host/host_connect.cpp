@@ -2,9 +2,14 @@
 #include "dnvmectl/commands/host/host_connect.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
+
+#include "dnvmectl/cli/nouns.h"
+#include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
 
@@ -18,6 +23,28 @@ struct ConnectionSets {
 
 enum class Aim { connect, disconnect };
 
+/// Returns all volumes and attached snapshots. The daemon lists the latter only by name.
+Result<v1::VolumeList> list_exports(Session& session, const v1::HostList& hosts) {
+    auto volumes = session.client.ask(&Client::Stub::ListVolumes, v1::ListRequest());
+    if (!volumes) {
+        return volumes;
+    }
+    std::set<std::string> snapshots;
+    for (const v1::HostView& host : hosts.hosts()) {
+        std::ranges::copy_if(host.volumes(), std::inserter(snapshots, snapshots.end()),
+                             is_snapshot_name);
+    }
+    for (const std::string& name : snapshots) {
+        auto view = find_view<VolumeNoun>(session.client, name);
+        if (view) {
+            *volumes->add_volumes() = *std::move(view);
+        } else if (view.error().code() != Code::not_found) {  // otherwise just detached
+            return tl::unexpected(view.error());
+        }
+    }
+    return volumes;
+}
+
 Result<ConnectionSets> find_paths(Session& session, Initiator& initiator,
                                   const ConnectArguments& arguments, Aim aim) {
     const auto nqn = initiator.host_nqn();
@@ -28,7 +55,7 @@ Result<ConnectionSets> find_paths(Session& session, Initiator& initiator,
     if (!hosts) {
         return tl::unexpected(hosts.error());
     }
-    const auto volumes = session.client.ask(&Client::Stub::ListVolumes, v1::ListRequest());
+    const auto volumes = list_exports(session, *hosts);
     if (!volumes) {
         return tl::unexpected(volumes.error());
     }
@@ -123,6 +150,23 @@ class Reconnection {
         }
     }
 
+    /// Marks the devices of snapshots read-only, because nvmet cannot announce write protection.
+    void protect_snapshots() {
+        std::set<std::string> done;
+        for (const Connection& connection : sets_.wanted) {
+            if (!is_snapshot_name(connection.volume) ||
+                !contains_endpoint(sets_.present, connection) ||
+                !done.insert(connection.subsystem_nqn).second) {
+                continue;
+            }
+            if (const Status marked = initiator_.set_read_only(connection.subsystem_nqn); !marked) {
+                round_.fail(pass(marked.error(), fmt::format("cannot mark snapshot '{}' read-only",
+                                                             connection.volume))
+                                .value());
+            }
+        }
+    }
+
   private:
     void connect(const Connection& connection) {
         const Status done = round_.attempt("connect to", "connected", connection,
@@ -172,7 +216,11 @@ Status connect_host(Session& session, Initiator& initiator, const ConnectArgumen
         return tl::unexpected(sets.error());
     }
     Round round(session, arguments.dry_run);
-    Reconnection(initiator, round, *std::move(sets)).run();
+    Reconnection reconnection(initiator, round, *std::move(sets));
+    reconnection.run();
+    if (!arguments.dry_run) {
+        reconnection.protect_snapshots();
+    }
     return round.finish();
 }
 

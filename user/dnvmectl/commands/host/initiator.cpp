@@ -6,11 +6,17 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <string_view>
 #include <thread>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <libnvme.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+
+#include "base/fd.h"
 
 namespace dnvme::ctl {
 
@@ -19,6 +25,7 @@ namespace {
 /// The keep-alive timeout, after which the kernel considers a target unresponsive.
 constexpr int kKeepAliveSeconds = 5;
 constexpr std::chrono::seconds kScanTimeout{30};
+constexpr std::chrono::seconds kDeviceTimeout{5};
 constexpr std::chrono::milliseconds kPollInterval{20};
 
 struct FreeTree {
@@ -92,6 +99,30 @@ void wait_for_namespace(const std::filesystem::path& controller) {
     }
 }
 
+/// Returns the device nodes of a subsystem. The paths of a multipath device have none.
+std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn) {
+    std::vector<std::filesystem::path> devices;
+    std::error_code error;
+    for (const auto& disk : std::filesystem::directory_iterator("/sys/block", error)) {
+        std::string nqn;
+        std::getline(std::ifstream(disk.path() / "device/subsysnqn"), nqn);
+        const std::filesystem::path node = "/dev" / disk.path().filename();
+        if (nqn == subsystem_nqn && std::filesystem::exists(node, error)) {
+            devices.push_back(node);
+        }
+    }
+    return devices;
+}
+
+Status set_device_read_only(const std::filesystem::path& device) {
+    const Fd fd(open(device.c_str(), O_RDONLY | O_CLOEXEC));
+    const int on = 1;
+    if (fd.get() < 0 || ioctl(fd.get(), BLKROSET, &on) != 0) {
+        return fail_errno(errno, device.string());
+    }
+    return {};
+}
+
 class LibNvme final : public Initiator {
   public:
     Result<std::string> host_nqn() override {
@@ -136,6 +167,25 @@ class LibNvme final : public Initiator {
             return libnvme_error(reason, "connect to " + to_string(connection));
         }
         wait_for_namespace(text_of(nvme_ctrl_get_sysfs_dir(c)));
+        return {};
+    }
+
+    Status set_read_only(const std::string& subsystem_nqn) override {
+        // The kernel adds a multipath device shortly after its first usable path.
+        const auto end = std::chrono::steady_clock::now() + kDeviceTimeout;
+        auto devices = devices_of(subsystem_nqn);
+        while (devices.empty() && std::chrono::steady_clock::now() < end) {
+            std::this_thread::sleep_for(kPollInterval);
+            devices = devices_of(subsystem_nqn);
+        }
+        if (devices.empty()) {
+            return fail(Code::not_found, "its block device has not appeared");
+        }
+        for (const std::filesystem::path& device : devices) {
+            if (auto marked = set_device_read_only(device); !marked) {
+                return marked;
+            }
+        }
         return {};
     }
 

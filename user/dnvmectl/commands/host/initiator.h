@@ -23,6 +23,9 @@ class Initiator {
     /// Connects, then waits up to 30 seconds for the namespace to appear. Errors: precondition (not
     /// root, or module not loaded), internal (any other kernel error).
     virtual Status connect(const Connection& connection) = 0;
+    /// Marks the block device of a connected subsystem read-only. Errors: not_found (the device did
+    /// not appear), internal (any kernel error).
+    virtual Status set_read_only(const std::string& subsystem_nqn) = 0;
     /// Succeeds if the connection does not exist.
     virtual Status disconnect(const Connection& connection) = 0;
 };

@@ -25,6 +25,9 @@ Status print_metrics(Session& session) {
         done = read(session, &Client::Stub::ListDisks, readings.disks)
                    .and_then(
                        [&] { return read(session, &Client::Stub::ListVolumes, readings.volumes); })
+                   .and_then([&] {
+                       return read(session, &Client::Stub::ListSnapshots, readings.snapshots);
+                   })
                    .and_then([&] { return read(session, &Client::Stub::ListJobs, readings.jobs); });
     }
     if (done) {

@@ -99,6 +99,9 @@ pause but no error. If I/O does not drain within gate.drain_ms, the command
 fails and the volume is unavailable while dnvmed retries. The default target is
 the eligible standby with the most connected hosts.
 
+Volumes that share pools have one owner. Clones, their source and attached
+snapshots therefore move together.
+
 With --force, this is a failover. The members on online nodes must hold all
 data. The others are marked stale after the previous owner's lease expires. For
 an active-active volume, name a frontend, such as v1/frontend1, to fence it.

@@ -3,7 +3,6 @@
 
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
-#include "dnvmectl/output/text.h"
 #include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
@@ -29,11 +28,7 @@ Result<v1::HostView> find_host(Session& session, const std::string& name) {
 
 Status show_attached(Session& session, const Outcome& outcome, const std::string& name) {
     // Notes go to standard error, because standard output may be piped to the host's shell.
-    for (const std::string& note : outcome.plan.notes()) {
-        if (!session.options.quiet) {
-            session.streams.err << printable(note) << '\n';
-        }
-    }
+    print_notes(session, outcome.plan);
     const auto host = find_host(session, name);
     if (!host) {
         return tl::unexpected(host.error());
@@ -52,6 +47,9 @@ constexpr auto kVolumeAttachHelp =
     R"(The command prints the 'nvme connect' commands that the host must run, one for
 each portal of each controller.
 
+A snapshot is attached read-only. The host is not informed of this: writes fail
+with an I/O error, unless 'dnvmectl host connect' has marked the device.
+
 For an active-active volume, state how the host retries a write on another
 controller. With "ask", the host first sends Set Namespace Active, as a head
 with activation nvme does, and the first copy of the write is fenced. With
@@ -60,14 +58,16 @@ copy can then overwrite newer data until its controller is fenced.
 
 Examples:
   dnvmectl volume attach v1 h1
-  dnvmectl volume attach v1 h1 | ssh root@h1 sh -e)";
+  dnvmectl volume attach v1 h1 | ssh root@h1 sh -e
+  dnvmectl volume attach v1@monday h2)";
 
 }  // namespace
 
 void add_volume_attach(CLI::App& volume, CommandLine& line) {
     const auto request = std::make_shared<v1::AttachRequest>();
-    CLI::App* verb = add_verb(volume, line, "attach", "Grant a host access to a volume",
-                              [request](Session& session) { return attach(session, *request); });
+    CLI::App* verb =
+        add_verb(volume, line, "attach", "Grant a host access to a volume or a snapshot",
+                 [request](Session& session) { return attach(session, *request); });
     verb->footer(kVolumeAttachHelp);
     add_attachment(*verb, *request);
     add_taken(

@@ -13,15 +13,16 @@ namespace {
 
 struct VolumeCreateOptions {
     std::string name;
+    std::string source;  ///< empty: not a clone
     std::uint64_t size_bytes = 0;
-    std::uint32_t legs = 1;
+    std::uint32_t legs = 0;  ///< 0: the daemon's default
     RedundancySpec redundancy;
     std::uint64_t chunk_bytes = 0;   ///< 0: the daemon's default
     std::uint32_t sector_bytes = 0;  ///< 0: the daemon's default
     bool thin = false;
     bool preallocate = false;
     std::uint64_t rebuild_bytes_per_s = 0;
-    std::uint32_t actives = 1;
+    std::uint32_t actives = 0;  ///< 0: the daemon's default
     v1::Mode mode = v1::MODE_UNSPECIFIED;
     std::optional<std::uint32_t> standbys;
     std::optional<std::uint32_t> lease_ms;
@@ -38,6 +39,7 @@ struct VolumeCreateOptions {
 v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     v1::CreateVolumeRequest request;
     request.set_name(arguments.name);
+    request.set_source(arguments.source);
     request.set_size_bytes(arguments.size_bytes);
     request.set_legs(arguments.legs);
     request.set_redundancy(arguments.redundancy.kind);
@@ -62,6 +64,10 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     placement.mutable_rules()->Assign(arguments.rules.begin(), arguments.rules.end());
     placement.set_anti_affinity(arguments.anti_affinity);
     placement.set_preferred_site(arguments.preferred_site);
+    // The daemon refuses a clone with any placement, even an empty one.
+    if (!arguments.source.empty() && placement.ByteSizeLong() == 0) {
+        request.clear_placement();
+    }
     request.mutable_pins()->Assign(arguments.pins.begin(), arguments.pins.end());
     request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
     request.set_dry_run(arguments.dry_run);
@@ -141,6 +147,21 @@ Result<std::vector<v1::Pin>> parse_pins(const std::vector<std::string>& texts) {
         pins.push_back(*pin);
     }
     return pins;
+}
+
+void add_size_and_source(CLI::App& verb, VolumeCreateOptions& arguments) {
+    add_size(verb, "--size", arguments.size_bytes,
+             "Size, such as 10G or 10Gi; rounded up; required without --from");
+    verb.add_option("--from", arguments.source,
+                    "Create a clone of this volume or snapshot (VOLUME@NAME)")
+        ->type_name("SOURCE")
+        ->check(
+            [](const std::string& source) { return source.empty() ? "the name is empty" : ""; });
+    verb.parse_complete_callback([&arguments] {
+        if (arguments.size_bytes == 0 && arguments.source.empty()) {
+            throw CLI::RequiredError("--size");
+        }
+    });
 }
 
 void add_rules(CLI::App& verb, VolumeCreateOptions& arguments) {
@@ -233,22 +254,26 @@ With --actives greater than 1, the volume is multi-active: each leg (NAME/0,
 NAME/1, ...) has its own owner and standbys and fails over separately. With
 --mode active-active, all of these controllers serve hosts.
 
+With --from, the volume is a writable clone. It shares the pools of its source,
+so both fail over together and are lost together. Only --size and --label apply.
+The size defaults to that of the source and cannot be smaller.
+
 Examples:
   dnvmectl volume create v1 --size 100Gi
   dnvmectl volume create v2 --size 1T --redundancy raid5:4 --thin
-  dnvmectl volume create v3 --size 4T --legs 4 --actives 2 --include media=tlc)";
+  dnvmectl volume create v3 --size 4T --legs 4 --actives 2 --include media=tlc
+  dnvmectl volume create v4 --from v1@monday)";
 
 }  // namespace
 
 void add_volume_create(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeCreateOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "create", "Create a volume",
+        add_verb(volume, line, "create", "Create a volume or a clone",
                  [arguments](Session& session) { return create(session, *arguments); });
     verb->footer(kVolumeCreateHelp);
     add_name(*verb, arguments->name, "Name of the volume");
-    add_size(*verb, "--size", arguments->size_bytes, "Size, such as 10G or 10Gi; rounded up")
-        ->required();
+    add_size_and_source(*verb, *arguments);
     add_parsed(*verb, "--legs", arguments->legs, "Number of legs to stripe over, 1-64 (default: 1)",
                parse_legs)
         ->type_name("N");

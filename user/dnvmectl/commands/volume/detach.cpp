@@ -7,11 +7,15 @@ namespace dnvme::ctl {
 namespace {
 
 Status detach(Session& session, const v1::AttachRequest& request) {
-    return run_and_show(session, &Client::Stub::DetachVolume, request,
-                        [&](const Outcome& outcome) -> Status {
-                            session.formatter.detached(outcome.object.volume(), request.host());
-                            return {};
-                        });
+    return run_and_show(
+        session, &Client::Stub::DetachVolume, request, [&](const Outcome& outcome) -> Status {
+            if (is_snapshot_name(request.volume())) {
+                session.formatter.snapshot_detached(request.volume(), request.host());
+            } else {
+                session.formatter.detached(outcome.object.volume(), request.host());
+            }
+            return {};
+        });
 }
 
 constexpr auto kVolumeDetachHelp =
@@ -26,8 +30,9 @@ Example:
 
 void add_volume_detach(CLI::App& volume, CommandLine& line) {
     const auto request = std::make_shared<v1::AttachRequest>();
-    CLI::App* verb = add_verb(volume, line, "detach", "Revoke a host's access to a volume",
-                              [request](Session& session) { return detach(session, *request); });
+    CLI::App* verb =
+        add_verb(volume, line, "detach", "Revoke a host's access to a volume or a snapshot",
+                 [request](Session& session) { return detach(session, *request); });
     verb->footer(kVolumeDetachHelp);
     add_attachment(*verb, *request);
     verb->add_flag_callback(

@@ -10,6 +10,7 @@
 #include "base/unix_time.h"
 #include "health/node_status.h"
 #include "model/find_uuid.h"
+#include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
@@ -38,7 +39,7 @@ class Replacement {
           space_(plan::free_space(cluster, to)) {}
 
     Status replace_all() {
-        for (const auto& [name, record] : cluster_.volumes) {
+        for (const auto& [name, record] : model::base_volumes(cluster_)) {
             if (!has_member_on(record, from_)) {
                 continue;
             }

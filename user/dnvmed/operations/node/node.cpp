@@ -70,7 +70,8 @@ std::vector<std::string> disks_of(const model::Cluster& cluster, const std::stri
 }
 
 /// The volumes with a controller on @p node. Their members may be on other nodes.
-std::vector<std::string> volumes_on(const model::Cluster& cluster, const std::string& node) {
+std::vector<std::string> names_of_volumes_on(const model::Cluster& cluster,
+                                             const std::string& node) {
     const model::Topology topology(cluster);
     std::vector<std::string> names;
     for (const auto& [name, volume] : cluster.volumes) {
@@ -124,7 +125,7 @@ Result<Intent> delete_node(const Context& context, const v1::DeleteRequest& requ
         return fail(Code::precondition, fmt::format("node '{}' has disks: delete them first: {}",
                                                     node->name(), fmt::join(disks, ", ")));
     }
-    if (const auto volumes = volumes_on(context.cluster, node->name()); !volumes.empty()) {
+    if (const auto volumes = names_of_volumes_on(context.cluster, node->name()); !volumes.empty()) {
         return fail(Code::precondition,
                     fmt::format("node '{}' has controllers of volumes: delete them first: {}",
                                 node->name(), fmt::join(volumes, ", ")));

@@ -9,10 +9,12 @@
 #include "ha/stuck_owner.h"
 #include "health/node_status.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/old_copies.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "operations/completion.h"
@@ -103,6 +105,20 @@ void note_hosts_behind(const Context& context, const v1::Volume& volume, std::ui
             "fewer hosts were last seen connected to node {} than to node {}: I/O of the other "
             "hosts waits until they connect, for example with 'dnvmectl host connect --all'",
             topology.node_of(volume, controller), topology.node_of(volume)));
+    }
+}
+
+/// All volumes on a leg set have the same owner.
+void note_shared_pools(const model::Cluster& cluster, const v1::Volume& volume, Intent& intent) {
+    std::vector<std::string> others;
+    for (const v1::Volume* other : model::volumes_on(cluster, model::leg_set_of(volume))) {
+        if (other->uuid() != volume.uuid() && !model::is_retained(cluster, *other)) {
+            others.push_back(other->name());
+        }
+    }
+    if (!others.empty()) {
+        intent.notes.push_back(fmt::format("these share the pools of {} and move with it: {}",
+                                           volume.name(), fmt::join(others, ", ")));
     }
 }
 
@@ -454,7 +470,10 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     if (auto possible = check_new_owner(*volume, request.controller()); !possible) {
         return pass(possible.error());
     }
-    return give_to_another(context, *volume, request);
+    return give_to_another(context, *volume, request).map([&](Intent intent) {
+        note_shared_pools(context.cluster, *volume, intent);
+        return intent;
+    });
 }
 
 }  // namespace dnvme::daemon

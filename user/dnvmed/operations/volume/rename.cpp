@@ -3,6 +3,7 @@
 
 #include "model/frontends.h"
 #include "model/multi_active.h"
+#include "model/snapshots.h"
 #include "operations/completion.h"
 #include "operations/volume/volumes.h"
 
@@ -10,18 +11,32 @@ namespace dnvme::daemon {
 
 namespace {
 
-void rename(v1::Volume volume, const std::string& name, Intent& intent) {
-    intent.edits.emplace_back(Erase<v1::Volume>{volume});
-    volume.set_name(name);
-    intent.edits.emplace_back(std::move(volume));
+/// Snapshots follow the name of their volume.
+Status check_snapshots(const model::Cluster& cluster, const v1::Volume& volume,
+                       const std::string& new_name) {
+    for (const v1::Snapshot* snapshot : model::snapshots_of(cluster, volume)) {
+        const std::string name =
+            model::snapshot_name(new_name, model::short_name(snapshot->name()));
+        if (cluster.snapshots.contains(name)) {
+            return fail(Code::exists,
+                        fmt::format("snapshot '{}' of a deleted volume already exists: delete "
+                                    "it, or choose another name",
+                                    name));
+        }
+        if (cluster.volumes.contains(snapshot->name())) {
+            return fail(
+                Code::precondition,
+                fmt::format("snapshot '{}' is attached: detach it first", snapshot->name()));
+        }
+    }
+    return {};
 }
 
 }  // namespace
 
-/// The name is used only by users and as the key in the store. Kernel objects are named after the
-/// uuid, so they do not change.
+/// Records and kernel objects are named after the uuid, so they do not change.
 Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeRequest& request) {
-    const auto volume = find_own_volume(context, request.name());
+    const auto volume = find_writable_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
     }
@@ -29,20 +44,13 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
         !named) {
         return pass(named.error());
     }
+    if (auto free = check_snapshots(context.cluster, *volume, request.new_name()); !free) {
+        return pass(free.error());
+    }
     Intent intent;
     intent.what = fmt::format("rename volume '{}' to '{}'", volume->name(), request.new_name());
-    rename(*volume, request.new_name(), intent);
+    intent.edits = renamed(context.cluster, *volume, request.new_name());
     intent.without = bystanders(context, *volume);
-    for (const v1::Volume* frontend : model::frontends_of(context.cluster, *volume)) {
-        if (frontend->uuid() != volume->uuid()) {
-            rename(*frontend, model::frontend_name(request.new_name(), frontend->frontend_number()),
-                   intent);
-        }
-    }
-    int number = 0;
-    for (const v1::Volume* leg : model::legs_of(context.cluster, *volume)) {
-        rename(*leg, model::leg_name(request.new_name(), number++), intent);
-    }
     for (const Edit& edit : intent.edits) {
         const auto* part = std::get_if<v1::Volume>(&edit);
         if (auto free = part == nullptr ? Status() : check_free_part(context.cluster, part->name());

@@ -7,10 +7,12 @@
 #include "model/frontends.h"
 #include "model/growth.h"
 #include "model/multi_active.h"
+#include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/intent.h"
+#include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
 #include "status/remote_status.h"
@@ -55,11 +57,14 @@ Result<plan::GrownVolume> grow(const Context& context, const v1::Volume& volume,
     if (auto serve = check_frontends(context.cluster, volume); !serve) {
         return pass(serve.error());
     }
+    if (auto rests = check_thins_at_rest(context.cluster, volume); !rests) {
+        return pass(rests.error());
+    }
     v1::Volume whole = model::gathered(context.cluster, volume);
     if (auto synced = plan::check_whole(whole); !synced) {
         return pass(synced.error());
     }
-    const auto layout = model::layout_grown(whole, *bytes);
+    const auto layout = model::layout_grown(context.cluster, whole, *bytes);
     if (!layout) {
         return pass(layout.error());
     }
@@ -90,7 +95,7 @@ auto show_grown(const v1::Volume& wanted) {
 /// This request is never undone, because hosts may have seen the new size or written to the new
 /// space.
 Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeRequest& request) {
-    const auto volume = find_own_volume(context, request.name());
+    const auto volume = find_writable_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
     }

@@ -4,6 +4,7 @@
 #include "ha/switchover.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
@@ -122,6 +123,17 @@ std::set<std::string> not_awaited(const Context& context, const v1::Volume& befo
     return gains_lease ? offline_nodes(context) : bystanders(context, after);
 }
 
+/// Returns an attached volume that has a leg on the leg set of @p leg, or null.
+const v1::Volume* attached_on(const model::Cluster& cluster, const v1::Volume& leg) {
+    for (const v1::Volume* one : model::volumes_on(cluster, model::leg_set_of(leg))) {
+        const auto whole = cluster.volumes.find(model::name_of_whole(*one));
+        if (whole != cluster.volumes.end() && !whole->second.hosts().empty()) {
+            return &whole->second;
+        }
+    }
+    return nullptr;
+}
+
 /// In a multi-active volume the standbys belong to the legs, as they do at creation.
 Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
                             const v1::SetVolumeRequest& request, Intent& intent) {
@@ -136,12 +148,13 @@ Status set_standbys_of_legs(const Context& context, const v1::Volume& volume,
     model::Cluster cluster = context.cluster;  // each leg sees the changes to the previous ones
     const Context later{cluster, context.disks, context.heads, context.node, context.statuses};
     for (const v1::Volume* before : model::legs_of(context.cluster, volume)) {
-        if (request.standbys() == 0 && !before->standbys().empty() && !volume.hosts().empty()) {
+        const v1::Volume* attached = attached_on(context.cluster, *before);
+        if (request.standbys() == 0 && !before->standbys().empty() && attached != nullptr) {
             return fail(
                 Code::precondition,
                 fmt::format("the legs of volume '{}' must keep a standby while it is attached: "
                             "otherwise hosts would lose several controllers at once",
-                            volume.name()));
+                            attached->name()));
         }
         v1::Volume leg = *before;
         const auto notes = change_standbys(later, leg, request.standbys(), {});
@@ -197,6 +210,10 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     auto volume = find_own_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());
+    }
+    if (volume->read_only()) {  // an attached snapshot, whose settings are those of its volume
+        return fail(Code::invalid,
+                    fmt::format("'{}' is a snapshot: name a volume", volume->name()));
     }
     if (auto sound = check(request, *volume); !sound) {
         return pass(sound.error());

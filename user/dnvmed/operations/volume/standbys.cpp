@@ -25,6 +25,16 @@ tl::unexpected<Error> is_being_resized() {
     return fail(Code::conflict, "it is being resized: try again when the resize is complete");
 }
 
+/// The volumes on a leg set share its controllers, and each tracks its own resize on them.
+Status check_others_at_rest(const model::Cluster& cluster, const v1::Volume& volume) {
+    for (const v1::Volume* other : model::volumes_on(cluster, model::leg_set_of(volume))) {
+        if (auto rests = check_at_rest(*other); !rests) {
+            return pass(rests.error(), fmt::format("it shares its pools with '{}'", other->name()));
+        }
+    }
+    return {};
+}
+
 /// Checks that the last owner change is complete, before its record is discarded.
 Status check_over(const v1::Volume& volume) {
     if (model::is_over(volume)) {
@@ -49,6 +59,13 @@ Status check_grown(const Context& context, const v1::Volume& volume, const std::
 Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted) {
     const std::string preferred_owner = model::Topology(context.cluster).node_of(volume, 0);
     const bool was_multi_node = model::is_multi_node(volume);
+    const bool are_local =
+        !was_multi_node && (!volume.standbys().empty() || context.cluster.nodes.size() == 1);
+    if (are_local && model::volumes_on(context.cluster, model::leg_set_of(volume)).size() > 1) {
+        return fail(Code::precondition,
+                    "it shares its pools with clones or attached snapshots, so it cannot get "
+                    "standbys on its own node: add them before cloning");
+    }
     if (!volume.standbys().empty() && !was_multi_node) {
         if (!wanted.nodes.empty()) {
             return fail(
@@ -189,12 +206,14 @@ Result<std::vector<std::string>> change_standbys(const Context& context, v1::Vol
     const v1::Volume before = volume;
     const std::uint32_t has = count_standbys(volume);
     const NewStandbys wanted{.count = count > has ? count - has : 0, .nodes = nodes};
-    const Status changed = check_new_standbys(wanted, has)
-                               .and_then([&] { return check_at_rest(volume); })
-                               .and_then([&] {
-                                   return count > has ? add(context, volume, wanted)
-                                                      : keep_only(context, volume, count);
-                               });
+    const Status changed =
+        check_new_standbys(wanted, has)
+            .and_then([&] { return check_at_rest(volume); })
+            .and_then([&] { return check_others_at_rest(context.cluster, volume); })
+            .and_then([&] {
+                return count > has ? add(context, volume, wanted)
+                                   : keep_only(context, volume, count);
+            });
     if (!changed) {
         return pass(changed.error(), fmt::format("volume '{}'", volume.name()));
     }

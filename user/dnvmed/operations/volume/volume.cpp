@@ -13,8 +13,10 @@
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "operations/completion.h"
+#include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
 
@@ -81,22 +83,15 @@ Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bo
                                     model::Topology(context.cluster).node_of(*part), part->name()));
         }
         edits.emplace_back(Erase<v1::Volume>{*part});
+        if (auto base = model::without_clone(context.cluster, *part)) {
+            edits.emplace_back(*std::move(base));
+        }
     }
     if (!is_lost(context, volume)) {
         volume.set_deleting(true);
         edits.emplace_back(std::move(volume));
     }
     return edits;
-}
-
-/// A volume that was attached in the meantime is kept, because the host may have written to it.
-Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
-    const v1::Volume* made = model::find_uuid(cluster.volumes, uuid);
-    if (made != nullptr && !made->hosts().empty()) {
-        return fail(Code::precondition, fmt::format("it was attached to {} during the operation",
-                                                    fmt::join(made->hosts(), ", ")));
-    }
-    return edit_again(cluster.volumes, uuid, [](v1::Volume& v) { v.set_deleting(true); });
 }
 
 bool is_attached(const v1::Volume& volume, const std::string& host) {
@@ -138,7 +133,7 @@ Status check_new_volume_name(const Context& context, const std::string& name) {
 /// Describes the retry guarantee (invariant 6) that a host gets on an active-active volume. Null
 /// for other volumes.
 const char* retry_words(const v1::AttachRequest& request, const v1::Volume& volume) {
-    if (!model::is_active_active(volume)) {
+    if (!model::is_active_active(volume) || volume.read_only()) {
         return nullptr;
     }
     if (request.retries() == v1::RETRIES_ASK) {
@@ -150,7 +145,8 @@ const char* retry_words(const v1::AttachRequest& request, const v1::Volume& volu
 }
 
 Status check_retries(const v1::AttachRequest& request, const v1::Volume& volume) {
-    if (!model::is_active_active(volume) || request.retries() != v1::RETRIES_UNSPECIFIED) {
+    if (!model::is_active_active(volume) || volume.read_only() ||
+        request.retries() != v1::RETRIES_UNSPECIFIED) {
         return {};
     }
     return fail(
@@ -247,6 +243,57 @@ Result<Attachment> find_both(const model::Cluster& cluster, const v1::AttachRequ
     return Attachment{.volume = *volume, .host = *host};
 }
 
+/// A host must not see the contents from before a revert.
+Status check_attachable(const Context& context, const v1::Volume& volume) {
+    if (volume.retained()) {
+        return find_writable_volume(context, volume.name()).map([](const auto& /*found*/) {});
+    }
+    const auto parts = model::pooled_parts(context.cluster, volume);
+    return std::ranges::any_of(parts, &v1::Volume::has_pending_thin)
+               ? check_thins_at_rest(context.cluster, volume)
+               : Status();
+}
+
+/// The first attach of a snapshot creates its read-only volume, which ends with the last detach.
+Result<Intent> attach_snapshot(const Context& context, const v1::AttachRequest& request) {
+    const auto snapshot = find_snapshot(context.cluster, request.volume());
+    if (!snapshot) {
+        return pass(snapshot.error());
+    }
+    const auto host = find(context.cluster.hosts, "host", request.host());
+    if (auto usable =
+            host.and_then([](const auto& one) { return check_not_deleting("host", one); });
+        !usable) {
+        return pass(usable.error());
+    }
+    auto volumes = design_snapshot_volume(context, *snapshot);
+    if (!volumes) {
+        return pass(volumes.error());
+    }
+    v1::Volume& volume = volumes->front();
+    add_host(volume, host->name());
+    Intent intent;
+    intent.what = fmt::format("attach snapshot '{}' to host '{}'", volume.name(), host->name());
+    intent.notes.emplace_back("the snapshot is read-only: writes fail with an I/O error");
+    intent.without = offline_nodes(context);
+    intent.owners = {host->nqn()};
+    const model::Topology topology(context.cluster);
+    for (const v1::Volume& part : *volumes) {
+        intent.edits.emplace_back(part);
+        intent.owners.push_back(part.uuid());
+        if (!model::is_multi_active(part)) {
+            intent.without.erase(topology.node_of(part));
+        }
+    }
+    intent.needs = volume.leg_set();
+    intent.undo = [uuid = volume.uuid(), name = host->name()](const model::Cluster& cluster) {
+        return edit_again(cluster.volumes, uuid, [&](v1::Volume& v) { remove_host(v, name); });
+    };
+    intent.is_awaited = true;
+    intent.finish = show_served(volume);
+    return intent;
+}
+
 /// Records the boot id with the new volume. Otherwise the agent would write it separately, and
 /// every node would have to read that change during the creation.
 void record_own_boot(const Context& context, v1::Volume& volume) {
@@ -263,6 +310,9 @@ void record_own_boot(const Context& context, v1::Volume& volume) {
 Result<Intent> create_volume(const Context& context, const v1::CreateVolumeRequest& request) {
     if (auto named = check_new_volume_name(context, request.name()); !named) {
         return pass(named.error());
+    }
+    if (!request.source().empty()) {
+        return clone_volume(context, request);
     }
     auto designed = design_volume(context, request);
     if (!designed) {
@@ -287,6 +337,11 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
 }
 
 Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& request) {
+    if (context.cluster.snapshots.contains(request.name())) {
+        return fail(
+            Code::invalid,
+            fmt::format("'{0}' is a snapshot: use 'dnvmectl snapshot delete {0}'", request.name()));
+    }
     auto volume = find(context.cluster.volumes, "volume", request.name());
     if (!volume) {
         return pass(volume.error());
@@ -301,6 +356,17 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
                     fmt::format("volume '{}' is attached: detach it first from {}", volume->name(),
                                 fmt::join(volume->hosts(), ", ")));
     }
+    if (!volume->deleting() && model::has_dependents(context.cluster, *volume)) {
+        return retain_volume(context, *volume);
+    }
+    if (const auto origin =
+            std::ranges::find(context.cluster.snapshots, volume->uuid(),
+                              [](const auto& entry) { return entry.second.clone_uuid(); });
+        origin != context.cluster.snapshots.end()) {
+        return fail(Code::conflict, fmt::format("volume '{}' is being cloned: to cancel that, run "
+                                                "'dnvmectl snapshot delete {}'",
+                                                volume->name(), origin->first));
+    }
     auto edits = deletion(context, *volume, request.force());
     if (!edits) {
         return pass(edits.error());
@@ -310,7 +376,7 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     intent.edits = std::move(*edits);
     intent.without = offline_nodes(context);
     intent.owners = {volume->uuid()};
-    intent.is_awaited = model::is_multi_active(*volume);
+    intent.is_awaited = model::is_multi_active(*volume) || !model::is_base(*volume);
     intent.finish = [volume = *volume](const Observation& seen) {
         return check_all_gone(seen.cluster, volume);
     };
@@ -318,6 +384,10 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
 }
 
 Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& request) {
+    if (model::is_snapshot_name(request.volume()) &&
+        !context.cluster.volumes.contains(request.volume())) {
+        return attach_snapshot(context, request);
+    }
     auto found = find_both(context.cluster, request);
     if (!found) {
         return pass(found.error());
@@ -328,6 +398,9 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
     }
     if (auto stays = check_not_deleting("volume", volume); !stays) {
         return pass(stays.error());
+    }
+    if (auto ready = check_attachable(context, volume); !ready) {
+        return pass(ready.error());
     }
     if (auto stays = check_not_deleting("host", host); !stays) {
         return pass(stays.error());
@@ -361,6 +434,11 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
 }
 
 Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& request) {
+    if (context.cluster.snapshots.contains(request.volume()) &&
+        !context.cluster.volumes.contains(request.volume())) {
+        return fail(Code::precondition,
+                    fmt::format("snapshot '{}' is not attached", request.volume()));
+    }
     auto found = find_both(context.cluster, request);
     if (!found) {
         return pass(found.error());
@@ -383,8 +461,12 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     intent.finish = [volume = volume, nqn = host.nqn(),
                      shown = show(volume)](const Observation& seen) {
         auto cut = check_cut_off(seen.kernel, volume, nqn);
+        if (cut && volume.read_only() && volume.hosts().empty()) {
+            return check_all_gone(seen.cluster, volume);
+        }
         return cut ? shown(seen) : pass(cut.error());
     };
+    intent.is_awaited = volume.read_only() && volume.hosts().empty();
     return intent;
 }
 

@@ -3,10 +3,14 @@
 
 #include <fmt/format.h>
 
+#include "model/find_uuid.h"
 #include "model/frontends.h"
+#include "model/multi_active.h"
 #include "model/owner_change.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/validity.h"
+#include "operations/completion.h"
 
 namespace dnvme::daemon {
 
@@ -34,6 +38,54 @@ Result<v1::Volume> find_own_volume(const Context& context, const std::string& na
         return pass(valid.error());
     }
     return volume;
+}
+
+Result<v1::Volume> find_writable_volume(const Context& context, const std::string& name) {
+    if (context.cluster.snapshots.contains(name)) {
+        return fail(Code::invalid, fmt::format("'{}' is a snapshot: name a volume", name));
+    }
+    auto volume = find_own_volume(context, name);
+    if (volume && volume->retained()) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' was deleted, and only keeps the pools of its "
+                                "snapshots and clones",
+                                name));
+    }
+    return volume;
+}
+
+/// A volume that was attached in the meantime is kept, because the host may have written to it.
+Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid) {
+    const v1::Volume* made = model::find_uuid(cluster.volumes, uuid);
+    if (made != nullptr && !made->hosts().empty()) {
+        return fail(Code::precondition, fmt::format("it was attached to {} during the operation",
+                                                    fmt::join(made->hosts(), ", ")));
+    }
+    if (made != nullptr && model::has_dependents(cluster, *made)) {
+        return fail(Code::precondition, "it got a snapshot or a clone during the operation");
+    }
+    return edit_again(cluster.volumes, uuid, [](v1::Volume& v) { v.set_deleting(true); });
+}
+
+std::vector<Edit> renamed(const model::Cluster& cluster, const v1::Volume& volume,
+                          const std::string& name) {
+    std::vector<Edit> edits;
+    const auto rename = [&](v1::Volume part, const std::string& to) {
+        edits.emplace_back(Erase<v1::Volume>{part});
+        part.set_name(to);
+        edits.emplace_back(std::move(part));
+    };
+    rename(volume, name);
+    for (const v1::Volume* frontend : model::frontends_of(cluster, volume)) {
+        if (frontend->uuid() != volume.uuid()) {
+            rename(*frontend, model::frontend_name(name, frontend->frontend_number()));
+        }
+    }
+    int number = 0;
+    for (const v1::Volume* leg : model::legs_of(cluster, volume)) {
+        rename(*leg, model::leg_name(name, number++));
+    }
+    return edits;
 }
 
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume) {

@@ -16,6 +16,16 @@ Status check_own(const v1::Volume& volume);
 /// has valid records. Errors: not_found, precondition.
 Result<v1::Volume> find_own_volume(const Context& context, const std::string& name);
 
+/// Like find_own_volume(), but also refuses an attached snapshot and a retained volume.
+Result<v1::Volume> find_writable_volume(const Context& context, const std::string& name);
+
+/// For Intent::undo: deletes a new volume, unless it was attached in the meantime.
+Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::string& uuid);
+
+/// Returns the edits that rename @p volume, a volume of @p cluster, and its parts.
+std::vector<Edit> renamed(const model::Cluster& cluster, const v1::Volume& volume,
+                          const std::string& name);
+
 /// The offline nodes that do not serve the volume, for Intent::without. No host reaches the data
 /// through them, and they reconcile the record before they serve it.
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);

@@ -35,6 +35,11 @@ class Applier {
     }
     void operator()(const ResumeDm& a) const { state_.dm[a.uuid].suspended = false; }
     void operator()(const RemoveDm& a) const { state_.dm.erase(a.uuid); }
+    void operator()(const Pause& a) const { state_.dm[a.uuid].is_paused = true; }
+    void operator()(const Unpause& a) const {
+        if (a.after_ms == 0 && state_.dm.contains(a.uuid))
+            state_.dm[a.uuid].is_paused = false;
+    }
     void operator()(const FailMember& a) const { state_.dm[a.uuid].leg = DNVME_STATE_DEAD; }
     void operator()(const ReleaseMember& a) const { state_.dm[a.uuid].leg = DNVME_STATE_LIVE; }
     void operator()(const HoldErrors& a) const {
@@ -125,17 +130,8 @@ class Applier {
     void operator()(const ResyncDirty& /*a*/) const {}
     void operator()(const TrustParity& /*a*/) const {}
     void operator()(const CreateThin& /*a*/) const {}
-    void operator()(const MarkFormatted& /*a*/) const {}
-    void operator()(const RecordMember& /*a*/) const {}
-    void operator()(const RecordReceipt& /*a*/) const {}
-    void operator()(const RecordRelease& /*a*/) const {}
-    void operator()(const RecordServed& /*a*/) const {}
-    void operator()(const RecordGrowth& /*a*/) const {}
-    void operator()(const GrowPools& /*a*/) const {}
-    void operator()(const RecordBoot& /*a*/) const {}
-    void operator()(const ForgetVolume& /*a*/) const {}
-    void operator()(const ForgetHost& /*a*/) const {}
-    void operator()(const ForgetHead& /*a*/) const {}
+    void operator()(const DeleteThin& /*a*/) const {}
+    void operator()(const StoreStep auto& /*a*/) const {}
 
   private:
     template <class A>

@@ -40,6 +40,9 @@ class Touching {
     bool touch(const TrustParity& a) { return touch_all_of(a.rmeta_uuid); }
     bool touch(const HoldErrors& a) { return touch_all_of(a.uuid); }
     bool touch(const CreateThin& a) { return touch_all_of(a.pool_uuid); }
+    bool touch(const DeleteThin& a) { return touch_all_of(a.pool_uuid); }
+    // Unpause runs alone: no volume of a group may resume before all are paused.
+    bool touch(const Pause& a) { return touch_all_of(a.uuid); }
     bool touch(const RemoveNamespace& a) { return touch_all_of(a.device_uuid); }
     bool touch(const SetAccess& a) { return !a.frontend.empty() && touch_all_of(a.frontend); }
     bool touch(const Connect& a) {

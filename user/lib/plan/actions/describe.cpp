@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The one sentence that --dry-run, progress and the log have for each action.
+#include <array>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -107,7 +109,41 @@ std::string sentence(const Preallocate& a) {
 }
 
 std::string sentence(const CreateThin& a) {
-    return fmt::format("create thin volume {} in dm device {}", a.thin_id, name_of(a.pool_uuid));
+    return fmt::format(
+        "create thin volume {} in dm device {}{}", a.thin_id, name_of(a.pool_uuid),
+        a.origin_id ? fmt::format(", as a copy of thin volume {}", *a.origin_id) : "");
+}
+
+std::string sentence(const DeleteThin& a) {
+    return fmt::format("delete thin volume {} in dm device {}", a.thin_id, name_of(a.pool_uuid));
+}
+
+std::string sentence(const Pause& a) {
+    return fmt::format("pause the I/O of dm device {}", name_of(a.uuid));
+}
+
+std::string sentence(const Unpause& a) {
+    return fmt::format("resume the I/O of dm device {}{}", name_of(a.uuid),
+                       a.after_ms == 0 ? "" : fmt::format(" within {} ms", a.after_ms));
+}
+
+std::string sentence(const MarkCloned& a) {
+    return fmt::format("record that volume {} has its thin volumes", a.volume);
+}
+
+std::string sentence(const ForgetThins& a) {
+    return fmt::format("record that the pools of volume {} no longer have thin volume {}", a.volume,
+                       fmt::join(a.thin_ids, ", "));
+}
+
+std::string sentence(const RecordSnapshot& a) {
+    constexpr std::array kStates{"pending", "prepared", "started", "created", "complete"};
+    return fmt::format("record that snapshot {} is {} on this node", a.snapshot,
+                       kStates.at(static_cast<std::size_t>(a.to)));
+}
+
+std::string sentence(const AbortSnapshots& a) {
+    return fmt::format("discard snapshot {} and the rest of its group: {}", a.snapshot, a.reason);
 }
 
 std::string sentence(const CreateNvmetHost& a) {
@@ -269,11 +305,10 @@ std::string sentence(const RecordServed& a) {
 }
 
 std::string sentence(const RecordGrowth& a) {
-    return a.controller
-               ? fmt::format("record that controller {} of volume {} exposes the size of resize {}",
-                             *a.controller, a.volume, a.resizes)
-               : fmt::format("record that the legs of volume {} have applied resize {}", a.volume,
-                             a.resizes);
+    return a.controller ? fmt::format("record that controller {} of volume {} exposes {}",
+                                      *a.controller, a.volume, format_size(a.size_bytes))
+                        : fmt::format("record that the legs of volume {} have grown for {}",
+                                      a.volume, format_size(a.size_bytes));
 }
 
 std::string sentence(const GrowPools& a) {

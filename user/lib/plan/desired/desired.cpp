@@ -25,6 +25,8 @@ void DesiredBuilder::build(const v1::Volume& volume) {
     const bool is_fenced_frontend = volume.fenced() && !volume.deleting();
     if (!flaw.empty())
         desired_.down[volume.uuid()] = std::move(flaw);
+    else if (!model::is_base(volume))
+        build_clone(volume);
     else if (topology().is_served_by(volume, settings_.node) && !is_fenced_frontend)
         build_whole(volume);
     else
@@ -54,15 +56,12 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     std::string why = why_down(volume);
     if (!why.empty() && may_build_while_connecting(volume)) {
         desired_.connecting[volume.uuid()] = std::move(why);
-        add(volume);
+        serve(volume, volume);
         return;
     }
     if (why.empty()) {
-        add(as_far_as_grown(volume));
-        keep_grown(volume);
+        serve(volume, as_far_as_grown(volume));
         fill(volume);
-        if (!volume.leg_of().empty())
-            reach_.serve(volume, served_bytes(volume));
         if (model::lacks_served(volume))
             desired_.served.push_back(
                 {.volume_uuid = volume.uuid(), .epoch = volume.epoch(), .volume = volume.name()});
@@ -71,6 +70,42 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     desired_.down[volume.uuid()] = std::move(why);
     for (const v1::Leg& leg : volume.legs())
         lead_back(volume, leg);
+}
+
+/// A volume on the leg set of another one, which was built before. It follows that base volume.
+void DesiredBuilder::build_clone(const v1::Volume& volume) {
+    const bool is_owner = topology().is_served_by(volume, settings_.node);
+    if (volume.deleting()) {
+        if (is_owner)
+            desired_.forget.insert(volume.uuid());
+        return;
+    }
+    if (volume.pending_thin().awaits_snapshot()) {
+        if (is_owner)
+            desired_.down[volume.uuid()] = "waits for the snapshot of its source";
+        return;
+    }
+    for (auto* reasons : {&desired_.down, &desired_.lacking}) {
+        if (const auto why = reasons->find(volume.leg_set()); why != reasons->end())
+            reasons->emplace(volume.uuid(), why->second);
+    }
+    if (desired_.built.contains(volume.leg_set()))
+        serve(volume, as_far_as_grown(volume));
+    else if (!is_owner && topology().has_controller_on(volume, settings_.node))
+        add_controllers(volume);
+}
+
+/// Adds all devices of a volume whose owner is here. @p grown is the part of it that fits on its
+/// members.
+void DesiredBuilder::serve(const v1::Volume& volume, const v1::Volume& grown) {
+    const RemoteMembers remote = topology().remote_members(volume);
+    for (const v1::Leg& leg : grown.legs())
+        add(grown, leg, remote);
+    add_controllers(volume, grown.size_bytes());
+    keep_grown(volume);
+    desired_.built.insert(volume.uuid());
+    if (!volume.leg_of().empty())
+        reach_.serve(volume, served_bytes(volume));
 }
 
 /// What has grown does not shrink again for others that are late: it may have grown while another
@@ -86,7 +121,8 @@ void DesiredBuilder::keep_grown(const v1::Volume& volume) {
             if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
                 add(cut_to(std::move(device), sectors));
         }
-        add_entering_whole(volume, leg, remote);
+        if (model::is_base(volume))
+            add_entering_whole(volume, leg, remote);
     }
 }
 
@@ -241,49 +277,35 @@ void DesiredBuilder::release(const v1::Volume& volume) {
                                      .node = settings_.node});
 }
 
-/// md lets no array with parity grow that runs without a member: the new part is yet to get its
-/// parity. Returns how many resizes the leg can have, and adds to @p late whom it waits for.
-int DesiredBuilder::resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
-                                             std::set<std::string>& late) const {
-    int resizes = model::resizes_of(volume);
-    const std::uint64_t there = sectors_there(model::dm_uuid(model::DmKind::raid, leg.uuid()));
-    const auto missing = std::ranges::find_if(leg.members(), [](const v1::LogicalDisk& member) {
-        return member.sync() != v1::LogicalDisk::IN_SYNC;
-    });
-    if (!model::has_parity(volume.redundancy()) || there == 0 || missing == leg.members().end())
-        return resizes;
-    const auto sizes = model::sizes_of(leg);
-    const model::Shape shape = model::shape_of(volume).value();
-    while (resizes > 0 &&
-           there * model::kSector <
-               model::raid_bytes(sizes[static_cast<std::size_t>(resizes)].member_bytes(), shape)) {
-        late.insert(reach_.where(*missing));
-        resizes--;
+/// Returns the member size that the leg can use now, and adds the members that limit it to @p late.
+/// md lets no array with parity grow that runs without a member: the new part has yet to get its
+/// parity.
+std::uint64_t DesiredBuilder::usable_member_bytes(const v1::Volume& volume, const v1::Leg& leg,
+                                                  std::set<std::string>& late) const {
+    const std::uint64_t array = sectors_there(model::dm_uuid(model::DmKind::raid, leg.uuid()));
+    std::uint64_t usable = leg.members(0).size_bytes();
+    for (const v1::LogicalDisk& member : leg.members()) {
+        std::uint64_t bytes = member.size_bytes();
+        if (member.sync() == v1::LogicalDisk::IN_SYNC)
+            bytes = reach_.size_there(member);
+        else if (model::has_parity(volume.redundancy()) && array != 0)
+            bytes = model::kRaidMetadata +
+                    array * model::kSector / model::data_members(model::shape_of(volume).value());
+        if (bytes < member.size_bytes())
+            late.insert(reach_.where(member));
+        usable = std::min(usable, bytes);
     }
-    return resizes;
+    return usable;
 }
 
-/// Nothing is ever larger than what it stands on: after a resize all legs keep the size that they
-/// had until the last of the members on other nodes has grown. Those that are not in sync are taken
-/// in when they have (see members.h), so what has grown stays so.
+/// No device is ever larger than the one below it: all legs keep their size until the last of the
+/// members on other nodes has grown. Members that are not in sync rejoin when they have grown (see
+/// members.h), so a leg that has grown stays so.
 v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
-    int resizes = model::resizes_of(volume);
-    if (resizes == 0)
-        return volume;
     std::set<std::string> late;
-    for (const v1::Leg& leg : volume.legs()) {
-        const auto sizes = model::sizes_of(leg);
-        for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.sync() != v1::LogicalDisk::IN_SYNC)
-                continue;
-            const std::uint64_t there = reach_.size_there(member);
-            if (there < member.size_bytes())
-                late.insert(reach_.where(member));
-            while (resizes > 0 && there < sizes[static_cast<std::size_t>(resizes)].member_bytes())
-                resizes--;
-        }
-        resizes = std::min(resizes, resizes_without_a_member(volume, leg, late));
-    }
+    std::uint64_t member_bytes = UINT64_MAX;
+    for (const v1::Leg& leg : volume.legs())
+        member_bytes = std::min(member_bytes, usable_member_bytes(volume, leg, late));
     const char* what = "members";
     if (late.empty()) {
         what = "controllers";
@@ -293,21 +315,23 @@ v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
     if (!late.empty())
         desired_.growing[volume.uuid()] =
             fmt::format("waits until its {} have grown: {}", what, fmt::join(late, ", "));
-    report_growth(volume, std::nullopt, resizes);
-    return model::as_of(volume, resizes);
+    v1::Volume grown = model::on_members_of(volume, member_bytes);
+    report_growth(volume, std::nullopt, grown.size_bytes());
+    return grown;
 }
 
 /// When it has been done, behind all else of the volume's plan.
 void DesiredBuilder::report_growth(const v1::Volume& volume,
-                                   std::optional<std::uint32_t> controller, int resizes) {
-    const int known = controller ? model::resizes_shown(volume, *controller)
-                                 : static_cast<int>(volume.growth().legs());
-    if (!volume.has_growth() || known >= resizes)
+                                   std::optional<std::uint32_t> controller,
+                                   std::uint64_t size_bytes) {
+    const std::uint64_t known =
+        controller ? model::size_shown(volume, *controller) : volume.growth().legs_bytes();
+    if (!volume.has_growth() || known >= size_bytes)
         return;
     desired_.grown.push_back({.volume_uuid = volume.uuid(),
                               .epoch = volume.epoch(),
                               .controller = controller,
-                              .resizes = resizes,
+                              .size_bytes = size_bytes,
                               .volume = volume.name()});
 }
 
@@ -319,12 +343,12 @@ void DesiredBuilder::fill(const v1::Volume& volume) {
         return pool != reach_.actual().dm.end() &&
                (pool->second.is_exhausted ||
                 (pool->second.is_low && !model::has_all_blocks(leg))) &&
-               pool->second.sectors() == model::pool_data_bytes(leg) / model::kSector;
+               pool->second.sectors() == leg.pool_data_bytes() / model::kSector;
     };
     if (std::any_of(volume.legs().begin(), volume.legs().end(), runs_full))
         desired_.filling.push_back({.volume_uuid = volume.uuid(),
                                     .epoch = volume.epoch(),
-                                    .resizes = model::resizes_of(volume),
+                                    .data_bytes = volume.legs(0).pool_data_bytes(),
                                     .volume = volume.name(),
                                     .spare = model::has_all_blocks(volume.legs(0))});
 }
@@ -341,13 +365,6 @@ void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
     }
 }
 
-void DesiredBuilder::add(const v1::Volume& volume) {
-    const RemoteMembers remote = topology().remote_members(volume);
-    for (const v1::Leg& leg : volume.legs())
-        add(volume, leg, remote);
-    add_controllers(volume);
-}
-
 void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
                          const RemoteMembers& remote) {
     if (!leg.formatted())
@@ -356,7 +373,7 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
         add(std::move(device));
     const LeftOut without = left_out(volume, leg);
     for (const v1::LogicalDisk& member : leg.members()) {
-        if (!without.contains(member.uuid()) && !reach_.is_there(member))
+        if (model::is_base(volume) && !without.contains(member.uuid()) && !reach_.is_there(member))
             keep(member);
     }
 }

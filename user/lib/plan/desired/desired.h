@@ -74,6 +74,8 @@ struct Desired {
     std::vector<RecordGrowth> grown;
     /// Thin volumes on this node whose pools are running out of space.
     std::vector<GrowPools> filling;
+    /// Uuids of the volumes whose thin devices are desired on this node.
+    std::set<std::string> built;
     /// Volumes that this node serves with remote members, and whose record lacks the current boot
     /// id.
     std::vector<RecordBoot> boots;
@@ -86,6 +88,7 @@ struct Desired {
     /// Subsystem NQN -> why it cannot listen on one of its portals; see why_busy(). That port is
     /// not desired, so that the rest of the volume can be built.
     std::map<std::string, std::string> busy_ports;
+    std::string node;             ///< see Settings
     std::string node_nqn;         ///< host NQN of this node; empty if the node has no record
     std::uint32_t drain_ms = 0;   ///< see Settings
     bool confirm_reads = false;   ///< see Settings

@@ -46,20 +46,16 @@ class DesiredBuilder {
           leased_(leased) {
         if (const auto node = cluster.nodes.find(settings.node); node != cluster.nodes.end())
             portals_ = {node->second.portals().begin(), node->second.portals().end()};
+        desired_.node = settings.node;
         desired_.node_nqn = reach_.node_nqn();
         desired_.drain_ms = settings.drain_ms;
         desired_.confirm_reads = settings.confirm_reads;
         desired_.io_queues = settings.io_queues;
     }
 
-    /// Builds leg volumes first, because other volumes are stacked on them.
     Desired build() {
-        for (const bool legs : {true, false}) {
-            for (const auto& [name, volume] : cluster_.volumes) {
-                if (legs != volume.leg_of().empty())
-                    build(volume);
-            }
-        }
+        for (const v1::Volume* volume : model::bottom_up(cluster_))
+            build(*volume);
         return std::move(desired_);
     }
 
@@ -67,11 +63,14 @@ class DesiredBuilder {
     void build(const v1::Volume& volume);
     void build_whole(const v1::Volume& volume);
     void build_part(const v1::Volume& volume);
+    void build_clone(const v1::Volume& volume);
+    void serve(const v1::Volume& volume, const v1::Volume& grown);
     void build_exports(const v1::Volume& volume, const std::string& node);
     void add_fences(const v1::Volume& volume);
     [[nodiscard]] std::vector<RecordReceipt> pending_receipts(const v1::Volume& volume) const;
     void release(const v1::Volume& volume);
-    void add_controllers(const v1::Volume& volume);
+    /// @p most is the size for which the legs have grown.
+    void add_controllers(const v1::Volume& volume, std::uint64_t most = UINT64_MAX);
     void report_absent(const v1::Volume& volume);
     [[nodiscard]] bool has_restarted(const v1::Volume& volume);
     [[nodiscard]] const model::Topology& topology() const { return reach_.topology(); }
@@ -94,22 +93,23 @@ class DesiredBuilder {
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
     void add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
                             const RemoteMembers& remote);
-    int resizes_without_a_member(const v1::Volume& volume, const v1::Leg& leg,
-                                 std::set<std::string>& late) const;
+    std::uint64_t usable_member_bytes(const v1::Volume& volume, const v1::Leg& leg,
+                                      std::set<std::string>& late) const;
     [[nodiscard]] std::vector<DmDevice> devices_of(const v1::Volume& volume, const v1::Leg& leg,
                                                    const RemoteMembers& remote) const;
-    [[nodiscard]] v1::Volume as_far_as_shown(const v1::Volume& volume, std::uint32_t number) const;
+    [[nodiscard]] v1::Volume as_far_as_shown(const v1::Volume& volume, std::uint32_t number,
+                                             std::uint64_t most) const;
     void keep_grown(const v1::Volume& volume);
     [[nodiscard]] std::uint64_t sectors_there(const std::string& uuid) const;
     void fill(const v1::Volume& volume);
     void report_growth(const v1::Volume& volume, std::optional<std::uint32_t> controller,
-                       int resizes);
-    void add(const v1::Volume& volume);
+                       std::uint64_t size_bytes);
+
     void add(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote);
     void add(DmDevice device) { desired_.kernel.dm[device.uuid] = std::move(device); }
     void keep(const v1::LogicalDisk& member);
     void lead_back(const v1::Volume& volume, const v1::Leg& leg);
-    void add_controller(const v1::Volume& recorded, std::uint32_t number);
+    void add_controller(const v1::Volume& recorded, std::uint32_t number, std::uint64_t most);
     void add_member(const v1::Volume& volume, const v1::Leg& leg, const v1::LogicalDisk& recorded,
                     const v1::Node& client);
     [[nodiscard]] std::uint64_t served_bytes(const v1::Volume& volume) const;

@@ -76,34 +76,32 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
 
 /// What the frontend of a controller of this node shows of a volume. It never shrinks, also when it
 /// has grown as a standby and owns the volume now.
-v1::Volume DesiredBuilder::as_far_as_shown(const v1::Volume& volume, std::uint32_t number) const {
-    if (!volume.has_growth())
-        return volume;
+v1::Volume DesiredBuilder::as_far_as_shown(const v1::Volume& volume, std::uint32_t number,
+                                           std::uint64_t most) const {
     const std::string uuid = model::controllers_of(volume)[number].uuid();
-    const std::uint64_t there = sectors_there(model::dm_uuid(model::DmKind::frontend, uuid));
-    const int all = model::resizes_of(volume);
-    const int resizes = std::min(all, model::resizes_to_show(volume, number));
-    v1::Volume shown = model::as_of(volume, resizes);
-    for (int more = resizes + 1; more <= all && there > shown.size_bytes() / model::kSector; more++)
-        shown = model::as_of(volume, more);
-    return shown;
+    const std::uint64_t there =
+        sectors_there(model::dm_uuid(model::DmKind::frontend, uuid)) * model::kSector;
+    const std::uint64_t size =
+        std::min({most, volume.size_bytes(), std::max(there, model::size_to_show(volume, number))});
+    return size == volume.size_bytes() ? volume : model::with_size(volume, size);
 }
 
 /// Those that are here.
-void DesiredBuilder::add_controllers(const v1::Volume& volume) {
+void DesiredBuilder::add_controllers(const v1::Volume& volume, std::uint64_t most) {
     need({"dm_dnvme"});
     if (model::is_multi_node(volume))
         need({model::sock_diag_module});
     for (std::uint32_t number = 0; model::has_controller(volume, number); number++) {
         const std::string node = topology().node_of(volume, number);
         if (node.empty() || node == settings_.node)
-            add_controller(volume, number);
+            add_controller(volume, number, most);
     }
 }
 
-void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t number) {
-    const v1::Volume volume = as_far_as_shown(recorded, number);
-    report_growth(recorded, number, model::resizes_of(volume));
+void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t number,
+                                    std::uint64_t most) {
+    const v1::Volume volume = as_far_as_shown(recorded, number, most);
+    report_growth(recorded, number, volume.size_bytes());
     need_for_legs(volume);
     add(frontend_device(volume, number, settings_.drain_ms));
     // Who uses a leg has a gate of its own on the frontend.

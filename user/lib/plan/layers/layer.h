@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "dnvme/v1/records.pb.h"
+#include "model/leg_sets.h"
 #include "model/names.h"
 #include "plan/layers/device_plan.h"
 
@@ -28,13 +29,20 @@ struct LegSpec {
     std::uint32_t drain_ms = 0;   ///< drain timeout of the gates
     bool confirm_reads = false;   ///< see lease_device()
     bool is_unformatted = false;  ///< it is assembled for the first time
+    bool is_pending = false;      ///< this plan creates the v1::Volume.pending_thin
 };
+
+/// The uuid of a volume's devices of the scope thin.
+inline std::string thin_uuid(const v1::Volume& volume, const v1::Leg& leg) {
+    return model::own_uuid(volume, leg.uuid());
+}
 
 /// How many instances of a layer exist, and whose uuid their devices carry.
 enum class Scope {
     disk,       ///< one for each member, on the node of its disk
     member,     ///< one for each member, on the owner's node
     leg,        ///< one for each leg
+    thin,       ///< one for each leg of each volume; see thin_uuid()
     controller  ///< one for each controller
 };
 
@@ -80,7 +88,7 @@ class Layer {
     /// Appends the devices of one member, for the scopes disk and member.
     virtual void add_member_devices(const LegSpec& /*spec*/, const v1::LogicalDisk& /*member*/,
                                     std::vector<DmDevice>& /*devices*/) const {}
-    /// Appends the devices of the scope leg.
+    /// Appends the devices of the scopes leg and thin.
     virtual void add_leg_devices(const LegSpec& /*spec*/,
                                  std::vector<DmDevice>& /*devices*/) const {}
     /// The kernel modules that the layer needs on the owner's node.
@@ -92,7 +100,8 @@ class Layer {
         return 0;
     }
 
-    // The steps of a plan, in the order of the calls. Only the scopes member and leg are called.
+    // The steps of a plan, in the order of the calls. Only the scopes member, leg and thin are
+    // called, and only the last one for a volume that is not the base of its leg set.
 
     /// Stops using stale and removed members. This precedes every step that waits for I/O.
     virtual void drop_members(DevicePlan& /*plan*/, const LegSpec& /*spec*/) const {}
@@ -101,7 +110,7 @@ class Layer {
     /// Creates or reloads the devices. The lower layers are built.
     virtual void build(DevicePlan& plan, const LegSpec& spec) const {
         for (const DeviceKind& device : kinds_)
-            plan.build(model::dm_uuid(device.kind, spec.leg.uuid()));
+            plan.build(model::dm_uuid(device.kind, thin_uuid(spec.volume, spec.leg)));
     }
     /// Called when all layers of the leg are built.
     virtual void finish_build(DevicePlan& /*plan*/, const LegSpec& /*spec*/) const {}

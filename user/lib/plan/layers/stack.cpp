@@ -18,8 +18,9 @@ using Layers = std::vector<std::unique_ptr<Layer>>;
 const Layers& layers() {
     static const Layers kLayers = [] {
         Layers stack;
-        for (const auto make : {make_disk_gate_layer, make_member_gate_layer, make_raid_layer,
-                                make_thin_layer, make_lease_gate_layer, make_frontend_layer})
+        for (const auto make :
+             {make_disk_gate_layer, make_member_gate_layer, make_raid_layer, make_pool_layer,
+              make_thin_layer, make_lease_gate_layer, make_frontend_layer})
             stack.push_back(make(stack.empty() ? nullptr : stack.back().get()));
         return stack;
     }();
@@ -35,11 +36,17 @@ void add_parts(Scope scope, const std::string& uuid, std::vector<std::string>& p
     }
 }
 
-/// Calls @p step of all layers between the disks and the frontend.
+/// Whether the layer is between the disks and the frontend, and @p volume manages its devices.
+bool is_managed_by(const Layer& layer, const v1::Volume& volume) {
+    return layer.scope() == Scope::thin ||
+           (model::is_base(volume) &&
+            (layer.scope() == Scope::member || layer.scope() == Scope::leg));
+}
+
 void run_layers(void (Layer::*step)(DevicePlan&, const LegSpec&) const, DevicePlan& plan,
                 const LegSpec& spec) {
     for (const auto& layer : layers()) {
-        if (layer->scope() == Scope::member || layer->scope() == Scope::leg)
+        if (is_managed_by(*layer, spec.volume))
             (*layer.*step)(plan, spec);
     }
 }
@@ -73,12 +80,17 @@ std::vector<std::string> leg_parts(const v1::Leg& leg) {
     for (const v1::LogicalDisk& member : leg.members())
         add_parts(Scope::member, member.uuid(), parts);
     add_parts(Scope::leg, leg.uuid(), parts);
+    add_parts(Scope::thin, leg.uuid(), parts);
     return parts;
 }
 
 std::vector<std::string> all_parts(const v1::Volume& volume) {
     std::vector<std::string> parts;
     for (const v1::Leg& leg : volume.legs()) {
+        if (!model::is_base(volume)) {
+            add_parts(Scope::thin, thin_uuid(volume, leg), parts);
+            continue;
+        }
         for (const v1::LogicalDisk& member : leg.members())
             add_parts(Scope::disk, member.uuid(), parts);
         std::ranges::move(leg_parts(leg), std::back_inserter(parts));
@@ -105,11 +117,13 @@ std::vector<DmDevice> member_devices(const LegSpec& spec, const v1::LogicalDisk&
 std::vector<DmDevice> leg_devices(const LegSpec& spec) {
     std::vector<DmDevice> devices;
     for (const v1::LogicalDisk& member : spec.leg.members()) {
-        if (!spec.left_out.contains(member.uuid()))
+        if (model::is_base(spec.volume) && !spec.left_out.contains(member.uuid()))
             std::ranges::move(member_devices(spec, member), std::back_inserter(devices));
     }
-    for (const auto& layer : layers())
-        layer->add_leg_devices(spec, devices);
+    for (const auto& layer : layers()) {
+        if (is_managed_by(*layer, spec.volume))
+            layer->add_leg_devices(spec, devices);
+    }
     return devices;
 }
 
@@ -136,8 +150,10 @@ void drop_members(DevicePlan& plan, const std::vector<LegSpec>& legs) {
 
 void build_leg(DevicePlan& plan, const LegSpec& spec) {
     for (const v1::LogicalDisk& member : spec.leg.members()) {
-        for (const std::string& uuid : member_parts(member))
-            plan.build(uuid);
+        for (const std::string& uuid : member_parts(member)) {
+            if (model::is_base(spec.volume))
+                plan.build(uuid);
+        }
     }
     if (spec.is_unformatted)
         wipe_members(plan, spec);

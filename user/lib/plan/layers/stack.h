@@ -20,15 +20,17 @@ namespace dnvme::plan {
 
 /// The devices of one member on the node of its disk.
 std::vector<std::string> member_parts(const v1::LogicalDisk& member);
-/// The devices of one leg on the owner's node, from the member gates up.
+/// The devices of one leg of a base volume on the owner's node, from the member gates up.
 std::vector<std::string> leg_parts(const v1::Leg& leg);
+/// For a volume that is not the base of its leg set, only the devices that it does not share.
 std::vector<std::string> all_parts(const v1::Volume& volume);
 /// Whether the device belongs to dnvme and its kind has @p capability.
 bool is_capable(std::string_view dm_uuid, bool DeviceKind::*capability);
 
 /// All devices of a member on the owner's node, bottom-up.
 std::vector<DmDevice> member_devices(const LegSpec& spec, const v1::LogicalDisk& member);
-/// All devices of a leg on the owner's node, bottom-up. Not for a multi-active volume.
+/// All devices of a leg on the owner's node, bottom-up. Not for a multi-active volume. Other
+/// volumes than the base get only the devices that they do not share.
 std::vector<DmDevice> leg_devices(const LegSpec& spec);
 /// The frontend of one controller, with the volume's epoch. The owner's frontend is a live stripe
 /// over the legs. Every other frontend has no legs and holds I/O.

@@ -32,6 +32,8 @@ class Keeper {
             if (!wanted_.subsystems.contains(nqn))
                 keep_export(nqn, attached);
         }
+        if (!model::is_base(volume))
+            return;
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))

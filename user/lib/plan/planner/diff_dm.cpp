@@ -4,6 +4,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
@@ -28,7 +29,7 @@ bool same_table(const std::vector<DmTarget>& a, const std::vector<DmTarget>& b) 
 /// What stands above the gates of legs that are built anew: whatever an earlier attempt left.
 std::set<std::string> half_built(const model::Cluster& cluster, const Desired& desired) {
     std::set<std::string> parts;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             if (!desired.unformatted.contains(leg.uuid()))
                 continue;
@@ -144,12 +145,15 @@ bool is_dead_lease(const DmDevice& device) {
     return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
 }
 
-/// The same legs under the same epoch.
-bool only_grows(const DmDevice& actual, const DmDevice& wanted) {
+/// Whether a reload leaves a frontend with the same legs under the same epoch, such as for a
+/// resize.
+bool keeps_legs(const DmDevice& actual, const DmDevice& wanted) {
+    const auto epoch_of = [](const DmDevice& device) {
+        return device.table[0].params.substr(0, device.table[0].params.find(' '));
+    };
     return actual.table.size() == 1 && wanted.table.size() == 1 &&
-           actual.table[0].length_sectors < wanted.table[0].length_sectors &&
-           actual.table[0].type == wanted.table[0].type &&
-           actual.table[0].params == wanted.table[0].params;
+           actual.table[0].type == wanted.table[0].type && epoch_of(actual) == epoch_of(wanted) &&
+           dm_devices_below(actual) == dm_devices_below(wanted);
 }
 
 /// For a multi-active volume. Such a gate may hold I/O for a leg that another node now serves, and
@@ -171,7 +175,7 @@ void fence_frontends(Diff& diff, const v1::Volume& volume, const KernelState& ac
             dm_devices_below(there->second).empty())
             continue;
         const bool changes =
-            diff.reload_dm.contains(frontend) && !only_grows(there->second, wanted->second);
+            diff.reload_dm.contains(frontend) && !keeps_legs(there->second, wanted->second);
         // The frontend is recreated without legs. After a forced change, no member accepts the old
         // owner's in-flight I/O, so it would never drain and is failed instead. I/O that waits for
         // a leg is failed too: the next owner has the receipts of all legs before it resends that

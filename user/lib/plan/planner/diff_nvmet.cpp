@@ -22,8 +22,10 @@ class NvmetDiff {
     /// What goes decides about the cuts, and those about what is linked again.
     void run() {
         for (const RecordRelease& record : desired_.releases) {
-            for (std::string& frontend : frontend_parts(cluster_.volumes.at(record.volume)))
-                releasing_.insert(std::move(frontend));
+            for (const v1::Volume* volume : model::volumes_on(cluster_, record.volume_uuid)) {
+                for (std::string& frontend : frontend_parts(*volume))
+                    releasing_.insert(std::move(frontend));
+            }
         }
         for (const auto& [nqn, subsystem] : actual_.subsystems)
             remove_from(subsystem);

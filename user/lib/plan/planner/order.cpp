@@ -9,6 +9,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
@@ -28,14 +29,27 @@ bool is_bare_frontend(const KernelState& state, const std::string& uuid) {
            dm_devices_below(device->second).empty();
 }
 
+/// Stops at the dm uuids in @p shared, which other volumes still use.
 void add_all_below(const KernelState& state, const std::string& uuid,
-                   std::set<std::string>& devices) {
+                   const std::set<std::string>& shared, std::set<std::string>& devices) {
     for (const std::string& below : dm_devices_below(state.dm.at(uuid))) {
-        if (!state.dm.contains(below))
+        if (!state.dm.contains(below) || shared.contains(below))
             continue;
         devices.insert(below);
-        add_all_below(state, below, devices);
+        add_all_below(state, below, shared, devices);
     }
+}
+
+/// The devices of the base volumes on whose leg sets a clone has its thin devices.
+std::set<std::string> shared_parts(const model::Cluster& cluster, const v1::Volume& volume) {
+    std::set<std::string> shared;
+    for (const v1::Volume* part : model::pooled_parts(cluster, volume)) {
+        if (model::is_base(*part))
+            continue;
+        for (std::string& uuid : all_parts(model::base_of(cluster, *part)))
+            shared.insert(std::move(uuid));
+    }
+    return shared;
 }
 
 }  // namespace
@@ -232,7 +246,7 @@ std::set<std::string> Orderer::devices_given_up() const {
             continue;
         for (const std::string& frontend : frontend_parts(volume)) {
             if (diff_.remove_dm.contains(frontend))
-                add_all_below(actual_, frontend, devices);
+                add_all_below(actual_, frontend, shared_parts(cluster_, volume), devices);
         }
     }
     return devices;
@@ -319,14 +333,15 @@ void Orderer::bare_frontends() {
 std::set<std::string> Orderer::gates_taken() const {
     std::set<std::string> gates;
     for (const auto& [name, volume] : cluster_.volumes) {
-        if (volume.deleting() || !volume.has_owner_change() || !model::is_release_settled(volume))
+        if ((volume.deleting() && model::is_base(volume)) || !volume.has_owner_change() ||
+            !model::is_release_settled(volume))
             continue;
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 for (std::string& gate : member_gates(member))
                     gates.insert(std::move(gate));
             }
-            gates.insert(model::dm_uuid(DmKind::leg, leg.uuid()));
+            gates.insert(model::dm_uuid(DmKind::leg, thin_uuid(volume, leg)));
         }
     }
     return gates;

@@ -5,6 +5,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "plan/layers/gate_table.h"
 #include "plan/planner/orderer.h"
 #include "plan/policy/preallocation.h"
@@ -17,22 +18,23 @@ LegSpec Orderer::spec_of(const v1::Volume& volume, const v1::Leg& leg) const {
     return {.volume = volume,
             .leg = leg,
             .confirm_reads = desired_.confirm_reads,
-            .is_unformatted = is_unformatted(leg)};
+            .is_unformatted = model::is_base(volume) && is_unformatted(leg),
+            .is_pending = volume.has_pending_thin() && desired_.built.contains(volume.uuid())};
 }
 
 /// Precedes every step that waits for I/O, which could otherwise wait for a stale member.
 void Orderer::drop_members() {
-    for (const auto& [name, volume] : cluster_.volumes) {
+    for (const v1::Volume* volume : model::bottom_up(cluster_)) {
         std::vector<LegSpec> legs;
-        for (const v1::Leg& leg : volume.legs())
-            legs.push_back(spec_of(volume, leg));
+        for (const v1::Leg& leg : volume->legs())
+            legs.push_back(spec_of(*volume, leg));
         plan::drop_members(devices_, legs);
     }
 }
 
 /// Retries held I/O. This also precedes every step that waits for I/O.
 void Orderer::release() {
-    for (const auto& [name, volume] : cluster_.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster_)) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 // The I/O held for a leg volume is failed instead if its gate is removed.
@@ -83,22 +85,20 @@ void Orderer::release(const v1::LogicalDisk& member) {
     }
 }
 
-/// Leg volumes come first, because other volumes are stacked on them.
 void Orderer::build() {
     find_waiting_ports();
-    for (const bool legs : {true, false}) {
-        for (const auto& [name, volume] : cluster_.volumes) {
-            if (legs != volume.leg_of().empty() && !desired_.connecting.contains(volume.uuid()))
-                build(volume);
-        }
+    for (const v1::Volume* volume : model::bottom_up(cluster_)) {
+        if (!desired_.connecting.contains(volume->uuid()))
+            build(*volume);
     }
 }
 
 void Orderer::build(const v1::Volume& volume) {
     for (const v1::Leg& leg : volume.legs())
         build_leg(devices_, spec_of(volume, leg));
-    if (std::ranges::any_of(volume.legs(),
-                            [this](const v1::Leg& leg) { return is_unformatted(leg); }))
+    if (model::is_base(volume) && std::ranges::any_of(volume.legs(), [this](const v1::Leg& leg) {
+            return is_unformatted(leg);
+        }))
         add(MarkFormatted{
             .volume_uuid = volume.uuid(), .volume = volume.name(), .epoch = volume.epoch()});
     for (const std::string& frontend : frontend_parts(volume)) {
@@ -106,6 +106,7 @@ void Orderer::build(const v1::Volume& volume) {
         if (volume.has_owner_change())
             open_early(frontend);
     }
+    finish_thins(volume);
 }
 
 /// A frontend that gets a table in this plan raises an event, which causes another run.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -12,6 +14,7 @@
 #include "plan/layers/stack.h"
 #include "plan/planner/diff.h"
 #include "plan/planner/planner.h"
+#include "plan/policy/snapshots.h"
 
 namespace dnvme::plan {
 
@@ -28,6 +31,8 @@ class Orderer {
           diff_(std::move(diff)) {}
 
     std::vector<Action> run() {
+        SnapshotSteps snapshots = plan_snapshots();
+        std::ranges::move(snapshots.first, std::back_inserter(plan_));
         record();
         load_modules();
         release();
@@ -53,6 +58,8 @@ class Orderer {
         disconnect();
         connect();
         preallocate();
+        std::ranges::move(snapshots.last, std::back_inserter(plan_));
+        delete_thins();
         forget();
         return std::move(plan_);
     }
@@ -89,6 +96,10 @@ class Orderer {
     void change_heads();
     void connect();
     void preallocate();
+    [[nodiscard]] SnapshotSteps plan_snapshots() const;
+    [[nodiscard]] SnapshotReadiness readiness_of(const v1::Volume& volume) const;
+    void finish_thins(const v1::Volume& volume);
+    void delete_thins();
     void forget();
 
     void connect_and_build(const v1::Volume& volume);

@@ -9,6 +9,7 @@
 
 #include "model/controllers.h"
 #include "model/failover_timers.h"
+#include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
@@ -178,7 +179,7 @@ std::optional<std::chrono::milliseconds> LegJudge::fencing_delay(int index) cons
     const bool is_needed = holds(member) || (waits_for(member) && !volume_.owner_change().forced());
     if (!model::is_multi_node(volume_) || !is_online(member) || !is_needed || is_failed(index))
         return std::nullopt;
-    const bool is_used = !volume_.hosts().empty() || !volume_.leg_of().empty();
+    const bool is_used = topology.has_hosts(volume_) || !volume_.leg_of().empty();
     if (is_used && !is_reached(member) &&
         !topology.has_legs_on(volume_, topology.node_of(member)) && hears_nobody(reach_.actual()))
         return timers::kIsolatedFencingDelay;
@@ -389,7 +390,7 @@ void judge_only_members(const v1::Volume& volume, const Reach& reach, const Memb
 MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
                                const Reach& reach, const MemberHistory& history) {
     MemberDecisions decisions;
-    for (const auto& [name, volume] : cluster.volumes) {
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
         if (volume.deleting() || !reach.topology().has_legs_on(volume, node) ||
             model::is_invalid(reach.topology(), volume))
             continue;
@@ -482,7 +483,7 @@ model::Cluster with_records(model::Cluster cluster, const std::vector<RecordMemb
                             std::int64_t now_unix_s) {
     for (const RecordMember& change : records) {
         for (auto& [name, volume] : cluster.volumes) {
-            if (volume.uuid() == change.volume_uuid && may_record(volume, change))
+            if (model::leg_set_of(volume) == change.volume_uuid && may_record(volume, change))
                 record_member(volume, change, now_unix_s);
         }
     }

@@ -80,6 +80,8 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
         for (const v1::Leg& leg : volume.legs()) {
             if (topology_.below(leg) != nullptr)
                 above_[leg.members(0).uuid()] = &leg;
+            if (!model::is_base(volume))
+                further_leases_.emplace(leg.uuid(), dm_uuid(DmKind::leg, thin_uuid(volume, leg)));
         }
         if (!model::is_release_settled(volume) && topology_.has_legs_on(volume, node_))
             continue;
@@ -171,6 +173,16 @@ bool Reach::is_below(DmKind kind, const v1::Leg& leg, const v1::LogicalDisk& mem
     const auto device = actual_.dm.find(dm_uuid(kind, leg.uuid()));
     return device != actual_.dm.end() &&
            dm_devices_below(device->second).contains(dm_uuid(DmKind::rdata, member.uuid()));
+}
+
+bool Reach::is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const {
+    const auto [first, last] = further_leases_.equal_range(leg.uuid());
+    return is_below(DmKind::leg, leg, member) && std::all_of(first, last, [&](const auto& entry) {
+               const auto gate = actual_.dm.find(entry.second);
+               return gate == actual_.dm.end() ||
+                      dm_devices_below(gate->second)
+                          .contains(dm_uuid(DmKind::rdata, member.uuid()));
+           });
 }
 
 bool Reach::has_gate(const v1::LogicalDisk& member, char state) const {

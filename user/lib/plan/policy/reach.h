@@ -73,10 +73,9 @@ class Reach {
     [[nodiscard]] bool is_in_array(const v1::Leg& leg, const v1::LogicalDisk& member) const {
         return is_below(model::DmKind::raid, leg, member);
     }
-    /// Whether the leg's gate probes the member, so that its loss ends the lease (invariant 5).
-    [[nodiscard]] bool is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const {
-        return is_below(model::DmKind::leg, leg, member);
-    }
+    /// Whether the lease gates of all volumes on the leg probe the member, so that its loss ends
+    /// their leases (invariant 5).
+    [[nodiscard]] bool is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     /// Whether a gate of the member is in @p state (DNVME_STATE_*), such as holding or failed.
     [[nodiscard]] bool has_gate(const v1::LogicalDisk& member, char state) const;
     /// Whether a gate of the member still passes errors up, as set by for_assembly(). dm-raid could
@@ -102,6 +101,8 @@ class Reach {
     std::set<std::string> found_;     ///< uuids of the local disks
     std::map<std::string, std::uint64_t> served_;  ///< leg volume uuid -> size in bytes
     std::map<std::string, const v1::Leg*> above_;  ///< by uuid of a member that is a leg volume
+    /// Leg uuid -> dm uuids of the lease gates that other volumes than the base have on it.
+    std::multimap<std::string, std::string> further_leases_;
     const std::string node_;
     const KernelState& actual_;
     const std::set<std::string> offline_;

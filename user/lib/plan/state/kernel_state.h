@@ -62,6 +62,7 @@ struct DmDevice {
     bool is_low = false;               ///< pools: free space is at or below the low-water mark
     bool is_exhausted = false;         ///< pools: a write found no free block
     bool is_damaged = false;           ///< pools: failed, or unable to allocate after an error
+    bool is_paused = false;            ///< frontends: a Pause of this daemon still lasts
     /// Frontends with the option preallocate: one DNVME_PREALLOCATION_* letter for each leg.
     std::string preallocation{};
     /// Thin devices whose preallocation is not complete. nullopt: not read, or no response.

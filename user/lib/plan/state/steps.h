@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -93,11 +94,41 @@ struct HoldErrors {
     std::string uuid;  ///< dm uuid of the array or, without an array, of the thin volume
     std::vector<std::string> gates;
 };
-/// Creates thin volume @ref thin_id in a pool. Succeeds if it already exists.
+/// Creates thin volume @ref thin_id in a pool. Succeeds if it already exists, unless is_live().
 struct CreateThin {
     std::string pool_uuid;
     std::uint32_t thin_id = 0;
+    /// The thin volume whose blocks it shares. No write to that one may be in flight.
+    std::optional<std::uint32_t> origin_id{};
+    /// Set for a snapshot of a volume in use: the uuid of its v1::Snapshot.group.
+    std::string group{};
+
+    [[nodiscard]] bool is_live() const { return !group.empty(); }
 };
+
+/// Deletes a thin volume that has no dm device, and frees its blocks. Succeeds if it is gone.
+struct DeleteThin {
+    std::string pool_uuid;
+    std::uint32_t thin_id = 0;
+};
+
+/// Makes a live frontend hold new I/O, and waits for its in-flight I/O. The pause ends with
+/// Unpause, or when the daemon has exited. Afterwards the frontend treats all blocks as shared.
+struct Pause {
+    std::string uuid;
+    std::string group{};               ///< see CreateThin; empty if no snapshot is taken
+    std::vector<std::string> pools{};  ///< dm uuids of the pools that get a snapshot
+};
+
+/// Ends a pause, or with @ref after_ms makes the kernel end it after that time at the latest. Fails
+/// while an abandoned step may still create a snapshot in one of the pause's pools.
+struct Unpause {
+    std::string uuid;
+    /// If set, the step fails if the pause has ended already. See CreateThin.
+    std::string group{};
+    std::uint32_t after_ms = 0;
+};
+
 /// Makes a frontend map the blocks of one leg in the background, from @ref sector to the end. With
 /// @ref is_complete, declares instead that all @ref sector sectors of the leg are mapped and
 /// unshared, so that no write needs a commit of the pool.
@@ -301,26 +332,69 @@ struct RecordServed {
     std::uint64_t epoch = 0;
     std::string volume;  ///< name
 };
-/// Store: records how many resizes the legs on this node have applied, or how many the local
+/// Store: records the volume size for which the legs on this node have grown, or that the local
 /// frontend exposes. Rejected like RecordReceipt.
 struct RecordGrowth {
     std::string volume_uuid;
     std::uint64_t epoch = 0;
     std::optional<std::uint32_t> controller;  ///< nullopt: the legs
-    int resizes = 0;
+    std::uint64_t size_bytes = 0;
     std::string volume;  ///< name
 };
 /// Store: allocates one more increment of disk space to each pool of a thin volume. The next plan
 /// extends the devices. Rejected like RecordReceipt, and also if a member is not in-sync or a disk
-/// is full. Succeeds without a change if the volume has more than @ref resizes resizes.
+/// is full. Succeeds without a change if the pools no longer have @ref data_bytes.
 struct GrowPools {
     std::string volume_uuid;
     std::uint64_t epoch = 0;
-    int resizes = 0;
+    std::uint64_t data_bytes = 0;
     std::string volume;  ///< name
     /// add spare blocks instead (any volume), to replace blocks leaked in crashes
     bool spare = false;
 };
+/// Store: records that the pending thin device @ref thin_id of a volume exists.
+struct MarkCloned {
+    std::string volume_uuid;
+    std::uint32_t thin_id = 0;
+    std::string volume;  ///< name
+};
+
+/// Store: records that these thin devices of a leg set were deleted.
+struct ForgetThins {
+    std::string volume_uuid;  ///< of the base volume
+    std::vector<std::uint32_t> thin_ids;
+    std::string volume;  ///< name
+};
+
+/// Store: advances the part of a snapshot in one leg set. Rejected if the snapshot is gone, if the
+/// state is no longer @ref from, or if the owner has changed since @ref epoch. A part becomes
+/// complete only together with the space that its volumes need from then on.
+struct RecordSnapshot {
+    std::string group;
+    std::string snapshot_uuid;
+    std::string volume_uuid;  ///< the volume, or the leg of it, whose thin devices are copied
+    std::uint64_t epoch = 0;
+    v1::Snapshot::Part::State from = v1::Snapshot::Part::PENDING;
+    v1::Snapshot::Part::State to = v1::Snapshot::Part::PENDING;
+    std::string snapshot;  ///< name
+    /// For a complete part: the dm uuids of the pools, and the most that any of them has in use.
+    /// The agent measures that after the snapshot.
+    std::vector<std::string> pools{};
+    std::uint64_t used_data_bytes = UINT64_MAX;
+    std::uint64_t used_metadata_bytes = UINT64_MAX;
+};
+
+/// Store: erases all snapshots of a group and marks their thin devices for deletion. Does nothing
+/// if the part of @ref snapshot_uuid in @ref leg_set is no longer in @ref state.
+struct AbortSnapshots {
+    std::string group;
+    std::string snapshot_uuid;
+    std::string leg_set;
+    v1::Snapshot::Part::State state = v1::Snapshot::Part::PENDING;
+    std::string snapshot;  ///< name
+    std::string reason;
+};
+
 /// Store: records that boot @ref boot of this node uses the volume's legs. Rejected like
 /// RecordReceipt.
 struct RecordBoot {
@@ -349,13 +423,24 @@ struct ForgetHead {
 using Action =
     std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
                  WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
-                 CreateThin, Preallocate, CreateNvmetHost, RemoveNvmetHost, CreateSubsystem,
-                 RemoveSubsystem, CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost,
-                 DisallowHost, CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem,
-                 Connect, Disconnect, CreateHead, SetHead, EnableHead, DisableHead, RemoveHead,
-                 CreatePath, SetPriority, EnablePath, DisablePath, RemovePath, MarkFormatted,
-                 RecordMember, RecordReceipt, RecordRelease, RecordServed, RecordGrowth, GrowPools,
-                 RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+                 CreateThin, DeleteThin, Pause, Unpause, Preallocate, CreateNvmetHost,
+                 RemoveNvmetHost, CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize,
+                 RemoveNamespace, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess,
+                 LinkSubsystem, UnlinkSubsystem, Connect, Disconnect, CreateHead, SetHead,
+                 EnableHead, DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath,
+                 DisablePath, RemovePath, MarkFormatted, RecordMember, RecordReceipt, RecordRelease,
+                 RecordServed, RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot,
+                 AbortSnapshots, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+
+template <class Step, class... Kinds>
+concept OneOf = (std::same_as<Step, Kinds> || ...);
+
+/// The steps that change the store instead of the kernel.
+template <class Step>
+concept StoreStep =
+    OneOf<Step, MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
+          RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
+          RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 /// Returns the dm device as @p action leaves it. Null unless the action loads a table.
 inline const DmDevice* device_of(const Action& action) {

@@ -130,6 +130,9 @@ class Kernel {
     /// Returns the number of I/Os that the device has completed since its creation; 0 if it is
     /// missing.
     virtual std::uint64_t ios_done(const std::string& dm_uuid) = 0;
+    /// Returns the space in use in a thin pool, or the data that a thin device has mapped. Errors:
+    /// not_found, unavailable (the pool has failed, or did not respond within a second).
+    virtual Result<v1::PoolSpace> space_used(const std::string& dm_uuid) = 0;
     /// Opens the device that delivers host commands. See sys/nvmet/command_device.h.
     virtual Result<CommandDevice> open_commands() = 0;
 };

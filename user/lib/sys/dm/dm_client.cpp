@@ -487,11 +487,16 @@ std::vector<FenceResult> DmClient::fence_all(const std::vector<plan::Fence>& fen
     return sys::fence_all(gates, fences);
 }
 
-Status DmClient::create_thin(const std::string& pool_uuid, std::uint32_t thin_id) {
-    Status sent = message(pool_uuid, fmt::format("create_thin {}", thin_id));
-    if (!sent && sent.error().sys_errno() == EEXIST)
-        return {};
-    return sent;
+Status DmClient::pool_message(const std::string& uuid, const std::string& text, int tolerated) {
+    const Result<DmInfo> pool = info(uuid);
+    if (!pool)
+        return pass(pool.error());
+    return run_slowly(*pool, [uuid, text, tolerated]() -> Status {
+        const Status sent = DmTask::by_uuid(DM_DEVICE_TARGET_MSG, uuid).message(0, text).run();
+        if (sent || (tolerated != 0 && sent.error().sys_errno() == tolerated))
+            return {};
+        return pass(sent.error(), fmt::format("message '{}'", text));
+    });
 }
 
 }  // namespace dnvme::sys

@@ -100,8 +100,9 @@ class DmClient {
     /// Fences all gates concurrently; see sys/dm/fence_all.h. Returns one result per gate, in
     /// order.
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences);
-    /// Creates a thin volume. Succeeds if it already exists.
-    Status create_thin(const std::string& pool_uuid, std::uint32_t thin_id);
+    /// Like message(), for a thin pool, which commits its metadata before it replies. A slow step;
+    /// see is_busy(). The error with the number @p tolerated counts as success.
+    Status pool_message(const std::string& uuid, const std::string& text, int tolerated = 0);
 
   private:
     /// Returns nullopt if the device is gone or does not belong to dnvme.

@@ -62,7 +62,9 @@ Result<DnvmeStatus> parse_dnvme_status(std::string_view params) {
         leg.errors = words.number<uint64_t>();
     }
     while (!words.at_end()) {
-        if (words.word() == DNVME_STATUS_PREALLOCATION)
+        const std::string word = words.word();
+        status.is_paused |= word == DNVME_STATUS_PAUSED;
+        if (word == DNVME_STATUS_PREALLOCATION)
             status.preallocation = words.word();
     }
     return checked(words, std::move(status), "status of dnvme", params);

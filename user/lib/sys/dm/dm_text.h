@@ -37,7 +37,8 @@ struct DnvmeLegStatus {
 };
 
 /// "<epoch> <state> <receipt> <in-flight> <held> <#legs>
-///  [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all] [preallocation <letters>]"
+///  [<leg-state> <in-flight> <held> <errors>]{#legs} [fail_all] [paused]
+///  [preallocation <letters>]"
 struct DnvmeStatus {
     std::uint64_t epoch = 0;
     char state = 0;
@@ -45,6 +46,7 @@ struct DnvmeStatus {
     std::uint64_t in_flight = 0;
     std::uint64_t held = 0;
     std::vector<DnvmeLegStatus> legs;
+    bool is_paused = false;
     std::string preallocation{};  ///< one letter for each leg; empty without that option
 };
 Result<DnvmeStatus> parse_dnvme_status(std::string_view params);

@@ -95,8 +95,17 @@ struct LinuxKernel::Runner {
         return kernel.check_raid(a.uuid);
     }
     Status operator()(const plan::CreateThin& a) const {
-        return kernel.dm_.create_thin(a.pool_uuid, a.thin_id);
+        return kernel.dm_.pool_message(
+            a.pool_uuid,
+            a.origin_id ? fmt::format("create_snap {} {}", a.thin_id, *a.origin_id)
+                        : fmt::format("create_thin {}", a.thin_id),
+            a.is_live() ? 0 : EEXIST);
     }
+    Status operator()(const plan::DeleteThin& a) const {
+        return kernel.dm_.pool_message(a.pool_uuid, fmt::format("delete {}", a.thin_id), ENODATA);
+    }
+    Status operator()(const plan::Pause& a) const { return kernel.pause(a); }
+    Status operator()(const plan::Unpause& a) const { return kernel.unpause(a); }
     Status operator()(const plan::Preallocate& a) const {
         const char* verb = a.is_complete ? DNVME_MSG_PREALLOCATED : DNVME_MSG_PREALLOCATE;
         return kernel.dm_.message(a.uuid, fmt::format("{} {} {}", verb, a.leg, a.sector));
@@ -158,17 +167,7 @@ struct LinuxKernel::Runner {
     Status operator()(const plan::EnablePath& a) const { return kernel.heads_.enable_path(a); }
     Status operator()(const plan::DisablePath& a) const { return kernel.heads_.disable_path(a); }
     Status operator()(const plan::RemovePath& a) const { return kernel.heads_.remove_path(a); }
-    Status operator()(const plan::ForgetHead&) const { return not_mine(); }
-    Status operator()(const plan::MarkFormatted&) const { return not_mine(); }
-    Status operator()(const plan::RecordMember&) const { return not_mine(); }
-    Status operator()(const plan::RecordReceipt&) const { return not_mine(); }
-    Status operator()(const plan::RecordRelease&) const { return not_mine(); }
-    Status operator()(const plan::RecordServed&) const { return not_mine(); }
-    Status operator()(const plan::RecordGrowth&) const { return not_mine(); }
-    Status operator()(const plan::GrowPools&) const { return not_mine(); }
-    Status operator()(const plan::RecordBoot&) const { return not_mine(); }
-    Status operator()(const plan::ForgetVolume&) const { return not_mine(); }
-    Status operator()(const plan::ForgetHost&) const { return not_mine(); }
+    Status operator()(const plan::StoreStep auto&) const { return not_mine(); }
 };
 
 LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)

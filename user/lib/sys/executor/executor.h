@@ -41,6 +41,7 @@ class LinuxKernel final : public Kernel {
     }
 
     std::uint64_t ios_done(const std::string& dm_uuid) override;
+    Result<v1::PoolSpace> space_used(const std::string& dm_uuid) override;
     Result<CommandDevice> open_commands() override { return CommandDevice::open(); }
     /// Prepares for system shutdown, which flushes and removes all devices and would wait forever
     /// for held I/O. Cuts all exports and makes all gates fail all I/O. To disks, hosts and other
@@ -109,6 +110,10 @@ class LinuxKernel final : public Kernel {
     /// Drains a gate that admits no I/O. Errors: unavailable, as for run_drained().
     Status drain(const std::string& gate);
     Status release_exported();
+    Status pause(const plan::Pause& a);
+    Status unpause(const plan::Unpause& a);
+    /// Sets plan::DmDevice::is_paused.
+    void read_pauses(plan::KernelState& state);
     void remember(const std::vector<BlockDevice>& labelled);
     /// Returns the path of the disk with this uuid. The label is read again, so that writes go to
     /// the right disk even after hotplug. A device that does not respond within
@@ -128,6 +133,8 @@ class LinuxKernel final : public Kernel {
     std::multimap<std::string, std::string> disk_paths_ DNVME_GUARDED_BY(mutex_);
     /// Keyed by the dm uuid of the gate.
     std::map<std::string, Draining> draining_ DNVME_GUARDED_BY(mutex_);
+    /// plan::Pause::pools, by the dm uuid of each frontend that this process may have paused.
+    std::map<std::string, std::vector<std::string>> paused_ DNVME_GUARDED_BY(mutex_);
 };
 
 }  // namespace dnvme::sys

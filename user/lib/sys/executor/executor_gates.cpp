@@ -69,7 +69,7 @@ Status LinuxKernel::run_drained(const std::string& gate, const std::function<Sta
     return done ? released : done;
 }
 
-/// A daemon may have died in run_drained(). Nothing else makes a gate with legs hold.
+/// A daemon may have died in run_drained(). The kernel itself ends the pause of a dead daemon.
 Status LinuxKernel::release_exported() {
     const auto devices = dm_.list();
     if (!devices)
@@ -79,7 +79,7 @@ Status LinuxKernel::release_exported() {
         if (!model::is_kind(uuid, {model::DmKind::frontend, model::DmKind::gate}))
             continue;
         const auto gate = dm_.gate_status(uuid);
-        if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty())
+        if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty() || gate->is_paused)
             continue;
         if (Status released = dm_.message(uuid, DNVME_MSG_RELEASE); !released)
             return released;

@@ -190,6 +190,7 @@ Status LinuxKernel::probe_dm(plan::KernelState& state) {
         state.dm[listed.info.uuid] = *std::move(device);
     }
     read_preallocation(state);
+    read_pauses(state);
     return {};
 }
 

@@ -160,7 +160,7 @@ class StoreOnTheNodesTest(MultiNode):
         self.etcd.replace(0)
         first.start_daemon()
         self.etcd.leader()
-        self.assertIn(b"seen", self.etcd.value("/dnvme/volumes/v1"))
+        self.assertIn(b"seen", self.etcd.value("/dnvme/volumes/" + second.record("v1")["uuid"]))
         wait_until("it is whole", lambda: second.health("v1") == "ok" and not self.jobs(asked=1))
         load.wait_writes()
         load.assert_verified()

@@ -83,7 +83,9 @@ class MortalStore final : public store::ForwardingStore {
         const auto read = std::ranges::find(compares, key, &store::Compare::key);
         take_step(fmt::format("write {} after revision {}", key,
                               read == compares.end() ? 0 : read->mod_revision),
-                  key.starts_with(store::kVolumePrefix) || key.starts_with(store::kNodePrefix));
+                  key.starts_with(store::kVolumePrefix) || key.starts_with(store::kLegSetPrefix) ||
+                      key.starts_with(store::kSnapshotPrefix) ||
+                      key.starts_with(store::kNodePrefix));
         return kept_->transact(compares, writes);
     }
 

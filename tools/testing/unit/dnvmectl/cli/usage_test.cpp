@@ -22,24 +22,26 @@ struct UsageCase {
 TEST(Usage, MistakesAreNamedAndPointAtHelp) {
     for (const auto& [arguments, message] : std::vector<UsageCase>{
              {{},
-              "dnvmectl: missing command: choose from node, disk, volume, host, head, path, leg, "
+              "dnvmectl: missing command: choose from node, disk, volume, snapshot, host, head, "
+              "path, leg, "
               "failover, job, "
               "cluster, "
               "status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"foo"},
-              "dnvmectl: unknown command 'foo': choose from node, disk, volume, host, head, path, "
+              "dnvmectl: unknown command 'foo': choose from node, disk, volume, snapshot, host, "
+              "head, path, "
               "leg, "
               "failover, job, cluster, status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},
               "dnvmectl: volume: missing command: choose from create, list, show, attach, detach, "
               "activate, "
-              "set, rename, resize, scrub, repair, delete\n"
+              "set, rename, resize, revert, scrub, repair, delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "frob", "v1"},
               "dnvmectl: volume: unknown command 'frob': choose from create, list, show, attach, "
-              "detach, activate, set, rename, resize, scrub, repair, delete\n"
+              "detach, activate, set, rename, resize, revert, scrub, repair, delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "create"},
               "dnvmectl: volume create: NAME is required\n"

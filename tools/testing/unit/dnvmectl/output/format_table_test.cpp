@@ -315,10 +315,27 @@ TEST_F(FormatTableTest, DiskThatIsGoneHasNoPath) {
     *list.add_disks() = make_disk_view();
     *list.add_disks() = make_disk_view();
     list.mutable_disks(1)->clear_current_path();
+    list.mutable_disks(1)->mutable_space()->clear_used_bytes();
     EXPECT_EQ(listed(list),
-              "NAME  NODE  SIZE    FREE   HEALTH  PATH\n"
-              "d1    n1    32 TiB  1 MiB  ok      /dev/nvme0n1\n"
-              "d1    n1    32 TiB  1 MiB  ok      -\n");
+              "NAME  NODE  SIZE    PROVISIONED  ALLOCATED  USED   FREE   HEALTH  PATH\n"
+              "d1    n1    32 TiB  8 GiB        2 GiB      1 GiB  1 MiB  ok      /dev/nvme0n1\n"
+              "d1    n1    32 TiB  8 GiB        2 GiB      -      1 MiB  ok      -\n");
+}
+
+TEST_F(FormatTableTest, SnapshotSpaceIsADashUntilItIsMeasured) {
+    v1::SnapshotList list;
+    v1::SnapshotView& pending = *list.add_snapshots();
+    pending.mutable_snapshot()->set_name("v1@s1");
+    pending.mutable_snapshot()->set_size_bytes(1ULL << 30);
+    v1::SnapshotView& measured = *list.add_snapshots() = pending;
+    measured.set_ready(true);
+    measured.set_used_bytes(2ULL << 20);
+    measured.set_exclusive_bytes(0);
+    measured.add_hosts("h1");
+    EXPECT_EQ(listed(list),
+              "NAME   CREATED                  SIZE   STATE     USED   EXCLUSIVE  HOSTS\n"
+              "v1@s1  1970-01-01 00:00:00 UTC  1 GiB  creating  -      -          -\n"
+              "v1@s1  1970-01-01 00:00:00 UTC  1 GiB  ready     2 MiB  0 B        h1\n");
 }
 
 TEST_F(FormatTableTest, QuietListsNamesOnly) {
@@ -344,6 +361,9 @@ TEST_F(FormatTableTest, VolumeIsShownWithMembersOnDisksByName) {
               "name        v1\n"
               "uuid        11111111-2222-4333-8444-555555555555\n"
               "size        10 GiB (10737418240 bytes)\n"
+              "used        unknown\n"
+              "pools       10 GiB provisioned, 11 GiB allocated, unknown used\n"
+              "snapshots   0\n"
               "chunk       64 KiB\n"
               "redundancy  raid1\n"
               "health      ok\n"

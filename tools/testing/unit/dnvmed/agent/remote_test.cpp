@@ -145,9 +145,7 @@ TEST_F(Remote, AVolumeOfAnotherNodeIsExportedToItAndForgottenByIt) {
     EXPECT_FALSE(delete_volume("v1")) << "n2 has not released";
     EXPECT_EQ(sim_.state().dm.size(), 1U);
     const auto loaded = store::load(*store_).value();
-    ASSERT_TRUE(store::Change(loaded)
-                    .erase(store::key_of(loaded.cluster.volumes.at("v1")))
-                    .commit(*store_));
+    ASSERT_TRUE(store::Change(loaded).erase(loaded.cluster.volumes.at("v1")).commit(*store_));
     EXPECT_TRUE(agent_->reconcile().settled());
     EXPECT_THAT(sim_.state().dm, IsEmpty());
     EXPECT_THAT(sim_.state().subsystems, IsEmpty());

@@ -50,7 +50,7 @@ TEST_F(ThinTest, TakesAnEighthAndThenSixteenths) {
         agent_->reconcile();
         ASSERT_TRUE(agent_->last().settled());
         EXPECT_EQ(pool_bytes(), taken * model::kGiB);
-        EXPECT_EQ(model::pool_data_bytes(volume().legs(0)), taken * model::kGiB);
+        EXPECT_EQ(volume().legs(0).pool_data_bytes(), taken * model::kGiB);
     }
     EXPECT_EQ(frontend_bytes(), 16 * model::kGiB);
     // All that it can ever hold is there: nothing is low any more.
@@ -126,7 +126,7 @@ TEST_F(ThinTest, NoTwoVolumesGetTheSamePlace) {
     const model::Cluster all = cluster();
     std::map<std::string, std::vector<model::Piece>> taken;
     for (const auto& [name, volume] : all.volumes) {
-        EXPECT_EQ(model::pool_data_bytes(volume.legs(0)), 3 * model::kGiB);
+        EXPECT_EQ(volume.legs(0).pool_data_bytes(), 3 * model::kGiB);
         for (const v1::LogicalDisk& member : volume.legs(0).members()) {
             for (const model::Piece& piece : model::slices_of(member)) {
                 for (const model::Piece& other : taken[member.disk_uuid()]) {
@@ -153,10 +153,15 @@ TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
         pin.set_disk(name);
         ASSERT_DONE(run(daemon::create_volume, request));
     }
-    sim_.fill_pool(pool());
-    agent_->reconcile();
+    // The pool first takes the rest of its disks, in ever smaller pieces.
+    for (int piece = 0; piece < 20 && agent_->last().settled(); piece++) {
+        sim_.fill_pool(pool());
+        agent_->reconcile();
+    }
     EXPECT_FALSE(agent_->last().settled());
-    EXPECT_EQ(pool_bytes(), 100 * model::kGiB);
+    const std::uint64_t reached = pool_bytes();
+    EXPECT_GT(reached, 108 * model::kGiB);
+    EXPECT_LT(reached, 110 * model::kGiB);
     const v1::VolumeView seen = view_volume(observe(), volume());
     EXPECT_THAT(seen.problem(), HasSubstr("pool is filling up"));
     EXPECT_THAT(seen.problem(), HasSubstr("free space on that disk"));
@@ -166,7 +171,7 @@ TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
     ASSERT_DONE(delete_volume("full2"));
     ASSERT_DONE(delete_volume("full3"));
     agent_->reconcile();
-    EXPECT_EQ(pool_bytes(), 150 * model::kGiB);
+    EXPECT_EQ(pool_bytes(), reached + 50 * model::kGiB);
     EXPECT_EQ(view_volume(observe(), volume()).problem(), "");
 }
 
@@ -175,7 +180,7 @@ TEST_F(ThinTest, RebuildBeginsAnewWhenAMirrorGrows) {
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::Volume rebuilding = volume();
     rebuilding.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::REBUILDING);
-    const auto grown = plan::grow_pools(cluster(), rebuilding);
+    const auto grown = plan::refill_pools(cluster(), rebuilding);
     ASSERT_TRUE(grown) << grown.error().message();
     EXPECT_EQ(grown->legs(0).members(1).sync(), v1::LogicalDisk::STALE);
     EXPECT_EQ(grown->legs(0).members(1).size_bytes(), grown->legs(0).members(0).size_bytes());

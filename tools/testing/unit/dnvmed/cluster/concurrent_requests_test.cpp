@@ -28,15 +28,16 @@ class OvertakenStore : public store::ForwardingStore {
 
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override {
+        store::Snapshot records;
         for (const store::Write& write : writes) {
-            const auto record = write.value ? store::decode({.key = write.key,
-                                                             .value = *write.value,
-                                                             .mod_revision = 0,
-                                                             .lease = store::kNoLease})
-                                            : Result<v1::Record>(v1::Record());
-            if (record && record->has_volume() && rival_) {
-                std::exchange(rival_, nullptr)(record->volume());
+            if (write.value && (write.key.starts_with(store::kVolumePrefix) ||
+                                write.key.starts_with(store::kLegSetPrefix))) {
+                records.entries.push_back({.key = write.key, .value = *write.value});
             }
+        }
+        if (const auto volumes = store::decode_all(records).value().cluster.volumes;
+            !volumes.empty() && rival_) {
+            std::exchange(rival_, nullptr)(volumes.begin()->second);
         }
         if (before_next) {
             std::exchange(before_next, nullptr)();
@@ -90,13 +91,8 @@ class Rivals : public Machine {
     void change_volume(const std::string& name, const std::function<void(v1::Volume&)>& change) {
         const auto loaded = store::load(*store_);
         v1::Volume volume = loaded->cluster.volumes.at(name);
-        store::Change written(*loaded);
-        const std::string key = store::key_of(volume);
         change(volume);
-        if (volume.name() != name) {
-            written.erase(key);
-        }
-        ASSERT_DONE(written.put(volume).commit(*store_));
+        ASSERT_DONE(store::Change(*loaded).put(volume).commit(*store_));
     }
     std::string error_of_create(const std::string& name) {
         sim_.fail_matching("create dm device dnvme-frontend-", EIO);
@@ -138,7 +134,7 @@ TEST_F(Rivals, NoVolumeGrowsIntoAnother) {
         member.set_offset_bytes(before.offset_bytes() + before.size_bytes());
         member.set_size_bytes(member.size_bytes() - before.size_bytes());
         grown.clear_hosts();
-        grown.mutable_legs(0)->clear_earlier();
+        grown.clear_earlier_sizes();
         grown.set_port_offset(77);
         write_twin(grown);
     });

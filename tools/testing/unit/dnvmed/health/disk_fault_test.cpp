@@ -180,7 +180,7 @@ TEST_F(DiskFaultTest, WhatIsInProgressIsAJob) {
     EXPECT_EQ(job_after([](auto& v) { v.set_deleting(true); }).kind(), v1::Job::DELETE);
     EXPECT_EQ(job_after([](auto& v) { model::change_owner(v, 1); }).kind(), v1::Job::OWNER_CHANGE);
     const v1::Job resize = job_after([](v1::Volume& v) {
-        v.mutable_legs(0)->add_earlier();
+        v.add_earlier_sizes()->set_size_bytes(v.size_bytes());
         v.set_size_bytes(4 * v.size_bytes());
     });
     EXPECT_EQ(resize.kind(), v1::Job::RESIZE);

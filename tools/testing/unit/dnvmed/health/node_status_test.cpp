@@ -46,10 +46,10 @@ TEST_F(NodeStatusTest, TellsWhoIsConnectedToItsControllers) {
 }
 
 TEST_F(NodeStatusTest, VolumesWithTheSameHostsAreToldTogether) {
-    cluster.volumes["v2"] = volume();
+    (cluster.volumes["v2"] = volume()).set_uuid("uuid-v2");
     const v1::NodeStatus reported = status();
     ASSERT_EQ(reported.connected_size(), 1);
-    EXPECT_THAT(reported.connected(0).volumes(), ElementsAre("uuid-v", "uuid-v"));
+    EXPECT_THAT(reported.connected(0).volumes(), ElementsAre("uuid-v", "uuid-v2"));
 }
 
 TEST_F(NodeStatusTest, FurtherFrontendHasTheHostsOfTheFirst) {
@@ -58,7 +58,7 @@ TEST_F(NodeStatusTest, FurtherFrontendHasTheHostsOfTheFirst) {
     frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
     frontend.set_frontend_of(volume().uuid());
     frontend.clear_hosts();
-    EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-v", "uuid-frontend"));
+    EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-frontend", "uuid-v"));
 }
 
 /// No gate holds for it: the leg has yet to start.

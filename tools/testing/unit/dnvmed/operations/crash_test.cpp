@@ -62,6 +62,9 @@ class MortalKernel : public sys::Kernel {
     }
 
     std::uint64_t ios_done(const std::string& dm_uuid) override { return below_.ios_done(dm_uuid); }
+    Result<v1::PoolSpace> space_used(const std::string& dm_uuid) override {
+        return below_.space_used(dm_uuid);
+    }
     Result<sys::CommandDevice> open_commands() override { return below_.open_commands(); }
 
   private:

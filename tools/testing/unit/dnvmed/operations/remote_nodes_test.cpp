@@ -48,7 +48,7 @@ TEST(WatchFilter, AreOfThoseWhoHaveAPart) {
     const auto before = records({1, 2});
     auto now = before;
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::none);
-    now.revisions["/dnvme/volumes/v"] = 6;
+    now.revisions["/dnvme/legsets/uuid-v"] = 6;
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::change);
     EXPECT_EQ(relevance_of("n3", before, now), Relevance::none);
     EXPECT_EQ(relevance_of("n1", now, now), Relevance::none);
@@ -58,7 +58,7 @@ TEST(WatchFilter, CountWhatIsGone) {
     const auto before = records({1});
     auto now = before;
     now.cluster.volumes.clear();
-    now.revisions.erase("/dnvme/volumes/v");
+    now.revisions.erase("/dnvme/legsets/uuid-v");
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::change);
     EXPECT_EQ(relevance_of("n2", before, now), Relevance::none);
 }
@@ -66,7 +66,7 @@ TEST(WatchFilter, CountWhatIsGone) {
 TEST(WatchFilter, AreLessWhereOnlyTheOneWithTheLegsHasNoted) {
     const auto before = records({1, 2});
     auto now = before;
-    now.revisions["/dnvme/volumes/v"] = 6;
+    now.revisions["/dnvme/legsets/uuid-v"] = 6;
     now.cluster.volumes["v"].set_boot("boot");
     now.cluster.volumes["v"].mutable_legs(0)->set_formatted(true);
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::change);
@@ -81,7 +81,7 @@ TEST(WatchFilter, AreLessWhereOnlyAReceiptHasCome) {
     auto before = records({1, 2});
     before.cluster.volumes["v"].mutable_owner_change()->add_receipts();
     auto now = before;
-    now.revisions["/dnvme/volumes/v"] = 6;
+    now.revisions["/dnvme/legsets/uuid-v"] = 6;
     now.cluster.volumes["v"].mutable_owner_change()->set_released(true);
     EXPECT_EQ(relevance_of("n2", before, now), Relevance::part);
     before.cluster = now.cluster;
@@ -111,11 +111,11 @@ TEST(WatchFilter, AOwnerChangeGoesFirstOnlyWhileItIsYoungAndPlanned) {
 TEST(WatchFilter, AreLessWhereTheNodeItselfHasWritten) {
     const auto before = records({1, 2});
     auto now = before;
-    now.revisions["/dnvme/volumes/v"] = 6;
+    now.revisions["/dnvme/legsets/uuid-v"] = 6;
     EXPECT_EQ(relevance_of("n1", before, now, {6}), Relevance::note);
     EXPECT_EQ(relevance_of("n3", before, now, {6}), Relevance::none);
     EXPECT_EQ(relevance_of("n1", before, now, {5, 7}), Relevance::change);
-    now.revisions.erase("/dnvme/volumes/v");
+    now.revisions.erase("/dnvme/legsets/uuid-v");
     now.cluster.volumes.clear();
     EXPECT_EQ(relevance_of("n1", before, now, {6}), Relevance::change);
 }
@@ -124,7 +124,7 @@ TEST(WatchFilter, AreLessWhereTheNodeItselfHasWritten) {
 TEST(WatchFilter, AreChangesThatWereTakenBack) {
     const auto before = records({1, 2});
     auto now = before;
-    now.revisions["/dnvme/volumes/v"] = 7;
+    now.revisions["/dnvme/legsets/uuid-v"] = 7;
     EXPECT_EQ(relevance_of("n2", before, now), Relevance::part);
 }
 
@@ -135,7 +135,7 @@ TEST(WatchFilter, AreWhatOthersRecordsReferTo) {
     now.revisions["/dnvme/disks/d2"] = 2;
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::change);
     now = before;
-    now.revisions["/dnvme/volumes/v"] = 6;
+    now.revisions["/dnvme/legsets/uuid-v"] = 6;
     now.cluster.volumes["v"].set_leg_of("uuid-w");
     EXPECT_EQ(relevance_of("n3", before, now), Relevance::change);
 }

@@ -114,10 +114,10 @@ TEST_F(ClusterEventsTest, ChangesOfAVolumeAreTold) {
 
 TEST_F(ClusterEventsTest, OnlyWhatWasWrittenIsCompared) {
     store::Loaded before = sample();
-    before.revisions["/dnvme/volumes/v1"] = now_.revisions["/dnvme/volumes/v1"] = 1;
+    before.revisions[store::key_of(volume())] = now_.revisions[store::key_of(volume())] = 1;
     volume().set_size_bytes(2048);
     EXPECT_THAT(daemon::lines(before, now_), IsEmpty());
-    now_.revisions["/dnvme/volumes/v1"] = 2;
+    now_.revisions[store::key_of(volume())] = 2;
     EXPECT_THAT(daemon::lines(before, now_),
                 ElementsAre("volume v1 was resized to 2048 bytes (was 1024)"));
 }

@@ -10,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "model/pool_layout.h"
 #include "model/topology.h"
 #include "plan/layers/gate_table.h"
 #include "scheduler/cluster_inventory.h"
@@ -135,15 +136,75 @@ TEST(Growth, SaysWhichDiskLacksHowMuch) {
     model::Cluster cluster = sample_cluster();
     v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
     cluster.disks.at("d1").set_size_bytes(20 * kGiB);
-    const auto layout = model::layout_grown(volume, 100 * kGiB);
+    const auto layout = model::layout_grown(cluster, volume, 100 * kGiB);
     ASSERT_TRUE(layout);
     const auto grown = grow_legs(cluster, volume, *layout);
     ASSERT_FALSE(grown);
     EXPECT_EQ(grown.error().code(), Code::no_space);
     EXPECT_THAT(
         grown.error().message(),
-        StartsWith("member 0.1 needs 90.1 GiB more contiguous space on disk d1 of node n1, but "
-                   "the largest free extent has 10 GiB"));
+        StartsWith("member 0.1 needs 90.1 GiB more on disk d1 of node n1, which has 10 GiB free"));
+}
+
+/// Volumes v0 to v4 are adjacent on disk d0, which has no other space. v1 and v3 were deleted.
+model::Cluster with_two_gaps() {
+    model::Cluster cluster = sample_cluster();
+    std::erase_if(cluster.disks, [](const auto& disk) { return disk.first != "d0"; });
+    for (const char* name : {"v0", "v1", "v2", "v3", "v4"})
+        attach(add_volume(cluster, name, 1, v1::REDUNDANCY_NONE), "h0");
+    const v1::LogicalDisk last = cluster.volumes.at("v4").legs(0).members(0);
+    cluster.disks.at("d0").set_size_bytes(last.offset_bytes() + last.size_bytes());
+    cluster.volumes.erase("v1");
+    cluster.volumes.erase("v3");
+    format_all(cluster);
+    return cluster;
+}
+
+TEST(Growth, TakesSeveralPiecesIfNoFreeExtentIsLargeEnough) {
+    World world(with_two_gaps());
+    world.settle();
+    const std::uint64_t gap = world.store.volumes.at("v4").legs(0).members(0).size_bytes();
+    grow(world.store, "v4", 15 * kGiB);
+    const v1::Volume volume = world.store.volumes.at("v4");
+    const v1::LogicalDisk& member = volume.legs(0).members(0);
+    EXPECT_THAT(
+        model::slices_of(member),
+        ElementsAre(model::Piece{model::kMiB + 4 * gap, gap}, model::Piece{model::kMiB + gap, gap},
+                    model::Piece{model::kMiB + 3 * gap, member.size_bytes() - 2 * gap}));
+    world.settle();
+    const KernelState& kernel = world.kernels.at("n1");
+    EXPECT_EQ(extents_of(table(kernel, DmKind::gate, member.uuid()).at(0)).size(), 3U);
+    EXPECT_EQ(table(kernel, DmKind::frontend, volume.uuid()).at(0).length_sectors,
+              25 * kGiB / model::kSector);
+}
+
+TEST(Growth, OfAThinPoolTakesWhatIsLeftOfTheDisk) {
+    model::Cluster cluster = sample_cluster();
+    v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_NONE);
+    v1::Leg& leg = *volume.mutable_legs(0);
+    leg.set_thin(true);
+    leg.set_pool_data_bytes(kGiB);
+    leg.mutable_members(0)->set_size_bytes(kGiB + leg.pool_metadata_bytes());
+    for (auto& [name, disk] : cluster.disks)
+        disk.set_size_bytes(leg.members(0).size_bytes() + 101 * model::kMiB);
+    auto grown = refill_pools(cluster, volume);
+    for (; grown; grown = refill_pools(cluster, volume))
+        volume = *grown;
+    EXPECT_EQ(grown.error().code(), Code::no_space);
+    EXPECT_GE(volume.legs(0).pool_data_bytes(), kGiB + 96 * model::kMiB);
+}
+
+TEST(Growth, AThousandResizesLeaveShortTables) {
+    Resized resized(v1::REDUNDANCY_RAID1);
+    for (int i = 0; i < 1000; i++)
+        grow(resized.cluster, "v0", kGiB);
+    EXPECT_EQ(resized.cluster.volumes.at("v0").size_bytes(), 1011 * kGiB);
+    for (const auto& [uuid, device] : built(resized.cluster).dm)
+        EXPECT_LE(device.table.size(), 25U) << uuid;
+    World world(resized.cluster);
+    world.kernels["n1"] = resized.before;
+    world.run("n1");
+    EXPECT_THAT(world.plan("n1"), IsEmpty());
 }
 
 TEST(Growth, PlansThatShrinkAreRefused) {
@@ -316,14 +377,14 @@ TEST(Growth, OfAStandbyThatTookOverOutlastsItsReboot) {
     for (const char* node : {"n2", "n1", "n2"})
         world.run(node);
     model::change_owner(world.volume(), 1);
-    EXPECT_EQ(model::resizes_to_show(world.volume(), 1), 1);
+    EXPECT_EQ(model::size_to_show(world.volume(), 1), 11 * kGiB);
 }
 
 /// One of them may be gone for good.
 TEST(Growth, OfPoolsIsNothingThatControllersHaveToShow) {
     OnThreeNodes world;
     world.settle();
-    const auto grown = grow_pools(world.store, world.volume(), true);
+    const auto grown = refill_pools(world.store, world.volume());
     ASSERT_TRUE(grown) << grown.error().message();
     EXPECT_FALSE(grown->has_growth());
 }

@@ -10,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/owner_change.h"
+#include "model/pool_layout.h"
 #include "model/topology.h"
 #include "plan/state/references.h"
 #include "scheduler/grow_legs.h"
@@ -170,7 +171,7 @@ TEST_P(MultiActiveLegs, AllOfItGrows) {
     const std::uint64_t wanted = world.top().size_bytes() + model::kGiB;
     v1::Volume whole = model::gathered(world.store, world.top());
     model::begin_growth(whole);
-    const auto layout = model::layout_grown(whole, wanted);
+    const auto layout = model::layout_grown(world.store, whole, wanted);
     const auto grown = grow_legs(world.store, whole, layout.value());
     for (const v1::Volume& part : model::scattered(world.store, world.top(), grown.value().volume))
         world.store.volumes[part.name()] = part;

@@ -211,7 +211,7 @@ TEST(MultiNode, AnOwnerThatIsGoneIsNotWaitedFor) {
         return std::find_if(plan.begin(), plan.end(),
                             [&](const auto& sentence) { return sentence.starts_with(what); });
     };
-    EXPECT_LT(at("unlink nvmet subsystem"), at("fail member"));
+    EXPECT_LT(at("unlink nvmet subsystem"), at("fail all I/O to"));
     EXPECT_NE(at("fence dm device dnvme-gate-"), plan.end());
     EXPECT_LT(at("unlink nvmet subsystem"), at("fence dm device dnvme-gate-")) << "a disk may hang";
     world.settle();
@@ -350,8 +350,8 @@ TEST(MultiNode, AMemberThatIsNotProbedIsNotRecordedInSync) {
     ASSERT_THAT(world.decide("n1", history).records, testing::SizeIs(1));
 
     DmDevice& gate = kernel.dm.at(model::dm_uuid(DmKind::leg, leg));
-    gate.table = lease_device(world.volume().legs(0), reference_to(DmKind::thin, leg),
-                              {world.member(1).uuid()}, false)
+    gate.table = lease_device({.volume = world.volume(), .leg = world.volume().legs(0)},
+                              reference_to(DmKind::thin, leg), {world.member(1).uuid()})
                      .table;
     EXPECT_THAT(world.decide("n1", history).records, IsEmpty());
     world.settle();

@@ -320,7 +320,7 @@ TEST_F(DmOnKernel, PoolThatWaitsForAGateIsNotWaitedFor) {
                              fmt::format("{} {} 128 1 0", gate.number, dm.info(uuid)->number));
     EXPECT_TRUE(dm.pool_status(pool.uuid));
     ASSERT_TRUE(dm.message(gate.uuid, "leg 0 hold"));
-    auto commit = run_in_pool([&] { return dm.create_thin(pool.uuid, 0); });
+    auto commit = run_in_pool([&] { return dm.message(pool.uuid, "create_thin 0"); });
     wait_until_held(gate.uuid);
     auto patient = run_in_pool([&] { return dm.status(pool.uuid).map([](auto /*status*/) {}); });
     EXPECT_EQ(dm.pool_status(pool.uuid).error().code(), Code::unavailable);

@@ -54,10 +54,9 @@ bool is_in_array(const KernelState& state, const v1::Leg& leg, const v1::Logical
 Members entering_members(const DevicePlan& plan, const v1::Leg& leg);
 
 /// The gate through which a frontend accesses a leg if the volume has a lease. It is a single-leg
-/// dnvme target over the reference @p below that probes all members of the array. With @p
-/// confirm_reads, each read waits for its own probes, so invariant 5 holds even if this node's
-/// clock stops.
-DmDevice lease_device(const v1::Leg& leg, const std::string& below, const LeftOut& left_out,
-                      bool confirm_reads);
+/// dnvme target over the reference @p below that probes all members of the array. With
+/// LegSpec::confirm_reads, each read waits for its own probes, so invariant 5 holds even if this
+/// node's clock stops.
+DmDevice lease_device(const LegSpec& spec, const std::string& below, const LeftOut& left_out);
 
 }  // namespace dnvme::plan

@@ -17,16 +17,16 @@ namespace {
 class LeaseGateLayer : public Layer {
   public:
     explicit LeaseGateLayer(const Layer* lower)
-        : Layer(lower, Scope::leg, {{.kind = DmKind::leg, .can_fail = true}}) {}
+        : Layer(lower, Scope::thin, {{.kind = DmKind::leg, .can_fail = true}}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
-        return model::has_lease(spec.volume) ? reference_to(DmKind::leg, spec.leg.uuid())
-                                             : below(spec);
+        return model::has_lease(spec.volume)
+                   ? reference_to(DmKind::leg, thin_uuid(spec.volume, spec.leg))
+                   : below(spec);
     }
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         if (model::has_lease(spec.volume))
-            devices.push_back(
-                lease_device(spec.leg, below(spec), spec.left_out, spec.confirm_reads));
+            devices.push_back(lease_device(spec, below(spec), spec.left_out));
     }
     void drop_members(DevicePlan& plan, const LegSpec& spec) const override;
 };
@@ -35,8 +35,9 @@ class LeaseGateLayer : public Layer {
 /// before it is removed. It keeps its size, because the devices below have not grown yet.
 void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
     const v1::Leg& leg = spec.leg;
-    const std::string uuid = model::dm_uuid(DmKind::leg, leg.uuid());
-    const bool leg_stays = !plan.remove.contains(model::dm_uuid(DmKind::thin, leg.uuid()));
+    const std::string own = thin_uuid(spec.volume, leg);
+    const std::string uuid = model::dm_uuid(DmKind::leg, own);
+    const bool leg_stays = !plan.remove.contains(model::dm_uuid(DmKind::thin, own));
     const bool drains =
         plan.remove.contains(uuid) && (!model::is_release_settled(spec.volume) || leg_stays);
     if (!drains && !plan.reload.contains(uuid))
@@ -51,8 +52,7 @@ void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
         if (!stays || !probed.contains(gate))
             others.insert(member.uuid());
     }
-    const DmDevice gate =
-        cut_to(lease_device(leg, below(spec), others, spec.confirm_reads), there.sectors());
+    const DmDevice gate = cut_to(lease_device(spec, below(spec), others), there.sectors());
     if (dm_devices_below(gate) == probed)
         return;
     plan.add(ReloadDm{.device = gate});
@@ -62,8 +62,8 @@ void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
 
 }  // namespace
 
-DmDevice lease_device(const v1::Leg& leg, const std::string& below, const LeftOut& left_out,
-                      bool confirm_reads) {
+DmDevice lease_device(const LegSpec& spec, const std::string& below, const LeftOut& left_out) {
+    const v1::Leg& leg = spec.leg;
     std::string probed;
     int count = 0;
     for (const v1::LogicalDisk& member : leg.members()) {
@@ -74,8 +74,8 @@ DmDevice lease_device(const v1::Leg& leg, const std::string& below, const LeftOu
     }
     const std::string options = fmt::format(
         "{} {}{} {} {}{}", DNVME_OPT_LEASE_MS, model::lease_of(leg).count(),
-        confirm_reads ? " " DNVME_OPT_CONFIRM_READS : "", DNVME_OPT_PROBE, count, probed);
-    return make_device(DmKind::leg, leg.uuid(), leg.size_bytes(), "dnvme",
+        spec.confirm_reads ? " " DNVME_OPT_CONFIRM_READS : "", DNVME_OPT_PROBE, count, probed);
+    return make_device(DmKind::leg, thin_uuid(spec.volume, leg), leg.size_bytes(), "dnvme",
                        fmt::format("{} {} 1 {} 0 {} {}", leg.epoch(), kGateChunkSectors, below,
                                    split_words(options).size(), options));
 }

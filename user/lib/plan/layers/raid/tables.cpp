@@ -58,8 +58,7 @@ std::string raid_params(const v1::Leg& leg, std::uint64_t chunk_bytes, const std
 
 /// <type>, and raid_params() with region_size <sectors> [raid10_copies 2 raid10_format near].
 std::string raid_head(const v1::Leg& leg, v1::Redundancy redundancy) {
-    std::string more =
-        fmt::format(" region_size {}", model::raid_region(leg, redundancy) / kSector);
+    std::string more = fmt::format(" region_size {}", leg.region_bytes() / kSector);
     if (redundancy == v1::REDUNDANCY_RAID10)
         more += " raid10_copies 2 raid10_format near";
     const std::uint64_t chunk = model::has_stripes(redundancy) ? model::kRaidChunk : 0;

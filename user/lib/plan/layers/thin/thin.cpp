@@ -7,6 +7,7 @@
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/layout.h"
+#include "model/pool_layout.h"
 #include "plan/layers/device.h"
 
 namespace dnvme::plan {
@@ -22,7 +23,7 @@ constexpr std::size_t kPoolWords = 4;
 /// The number of free blocks at which the pool of a thin volume must grow; 0: it never does.
 std::uint64_t low_water_mark(const v1::Leg& leg) {
     const std::uint64_t block = leg.pool_block_bytes();
-    return model::has_all_blocks(leg) ? 0 : model::pool_share(leg.size_bytes(), block) / block;
+    return model::has_all_blocks(leg) ? 0 : model::pool_increment(leg) / block;
 }
 
 /// Discards are not passed down. While dm-thin passes a discard down, its blocks have no owner and
@@ -30,31 +31,22 @@ std::uint64_t low_water_mark(const v1::Leg& leg) {
 /// them.
 DmDevice pool_device(const v1::Leg& leg) {
     return make_device(
-        DmKind::pool, leg.uuid(), model::pool_data_bytes(leg), "thin-pool",
+        DmKind::pool, leg.uuid(), leg.pool_data_bytes(), "thin-pool",
         fmt::format("{} {} {} {} 1 no_discard_passdown", reference_to(DmKind::tmeta, leg.uuid()),
                     reference_to(DmKind::tdata, leg.uuid()), leg.pool_block_bytes() / kSector,
                     low_water_mark(leg)));
 }
 
-DmDevice thin_device(const v1::Leg& leg) {
-    return make_device(
-        DmKind::thin, leg.uuid(), leg.size_bytes(), "thin",
-        fmt::format("{} {}", reference_to(DmKind::pool, leg.uuid()), model::kThinId));
-}
-
 /// The legs of a multi-active volume are volumes with their own pools.
-class ThinLayer : public Layer {
+class PoolLayer : public Layer {
   public:
-    explicit ThinLayer(const Layer* lower)
+    explicit PoolLayer(const Layer* lower)
         : Layer(lower, Scope::leg,
-                {{.kind = DmKind::tmeta},
-                 {.kind = DmKind::tdata},
-                 {.kind = DmKind::pool},
-                 {.kind = DmKind::thin}}) {}
+                {{.kind = DmKind::tmeta}, {.kind = DmKind::tdata}, {.kind = DmKind::pool}}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
         return model::is_multi_active(spec.volume) ? below(spec)
-                                                   : reference_to(DmKind::thin, spec.leg.uuid());
+                                                   : reference_to(DmKind::pool, spec.leg.uuid());
     }
 
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
@@ -63,24 +55,14 @@ class ThinLayer : public Layer {
         devices.push_back(linear_device(DmKind::tmeta, leg.uuid(), below(spec), areas.metadata));
         devices.push_back(linear_device(DmKind::tdata, leg.uuid(), below(spec), areas.data));
         devices.push_back(pool_device(leg));
-        devices.push_back(thin_device(leg));
     }
 
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& /*volume*/) const override {
         return {"dm_thin_pool"};
     }
+
     [[nodiscard]] std::uint64_t superblock_bytes(const v1::Volume& /*volume*/) const override {
         return model::kMiB;
-    }
-
-    void build(DevicePlan& plan, const LegSpec& spec) const override {
-        const std::string& leg = spec.leg.uuid();
-        for (const DmKind kind : {DmKind::tmeta, DmKind::tdata, DmKind::pool})
-            plan.build(model::dm_uuid(kind, leg));
-        if (spec.is_unformatted)
-            plan.add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, leg),
-                                .thin_id = model::kThinId});
-        plan.build(model::dm_uuid(DmKind::thin, leg));
     }
 
     /// The kernel always prints the number of features.
@@ -96,7 +78,39 @@ class ThinLayer : public Layer {
     }
 };
 
+class ThinLayer : public Layer {
+  public:
+    explicit ThinLayer(const Layer* lower) : Layer(lower, Scope::thin, {{.kind = DmKind::thin}}) {}
+
+    [[nodiscard]] std::string top(const LegSpec& spec) const override {
+        return model::is_multi_active(spec.volume)
+                   ? below(spec)
+                   : reference_to(DmKind::thin, thin_uuid(spec.volume, spec.leg));
+    }
+
+    void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
+        devices.push_back(make_device(DmKind::thin, thin_uuid(spec.volume, spec.leg),
+                                      spec.leg.size_bytes(), "thin",
+                                      fmt::format("{} {}", below(spec), spec.volume.thin_id())));
+    }
+
+    void build(DevicePlan& plan, const LegSpec& spec) const override {
+        const v1::PendingThin& pending = spec.volume.pending_thin();
+        if (spec.is_unformatted || spec.is_pending)
+            plan.add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, spec.leg.uuid()),
+                                .thin_id = spec.volume.thin_id(),
+                                .origin_id = pending.has_origin_thin_id()
+                                                 ? std::optional(pending.origin_thin_id())
+                                                 : std::nullopt});
+        Layer::build(plan, spec);
+    }
+};
+
 }  // namespace
+
+std::unique_ptr<Layer> make_pool_layer(const Layer* lower) {
+    return std::make_unique<PoolLayer>(lower);
+}
 
 std::unique_ptr<Layer> make_thin_layer(const Layer* lower) {
     return std::make_unique<ThinLayer>(lower);

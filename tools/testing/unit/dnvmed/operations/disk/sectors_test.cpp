@@ -9,7 +9,6 @@
 #include "model/names.h"
 #include "rebalance/drain.h"
 #include "rebalance/node_rebalance.h"
-#include "store/codec.h"
 #include "store/records.h"
 
 namespace dnvme::daemon {
@@ -61,12 +60,6 @@ class SectorsTest : public Machine {
         }
         return tables;
     }
-    template <class Record>
-    static std::uint32_t schema_of(const Record& record) {
-        return store::decode({.key = store::key_of(record), .value = store::encode(record)})
-            .value()
-            .schema_version();
-    }
 };
 
 TEST_F(SectorsTest, VolumeHasTheLargestOnEveryControllerWhateverItsDiskHas) {
@@ -103,13 +96,6 @@ TEST_F(SectorsTest, RulesTellDisksByThem) {
 
 TEST_F(SectorsTest, OtherSizesAreRefused) {
     EXPECT_REFUSED(create(1024), Code::invalid, "expected 512 or 4096");
-}
-
-TEST_F(SectorsTest, OlderDaemonsReadNoRecordWithLargeOnes) {
-    ASSERT_DONE(create(4096));
-    EXPECT_EQ(schema_of(volume()), 14U);
-    EXPECT_EQ(schema_of(cluster().disks.at("sim4k")), 14U);
-    EXPECT_EQ(schema_of(cluster().disks.at("sim0")), 1U);
 }
 
 /// The only disk that is free, that of n3, has large sectors.

@@ -107,7 +107,7 @@ TEST_F(ResizeTest, WhatIsNotPossibleChangesNothing) {
     EXPECT_REFUSED(resize("v1", 0, UINT64_MAX), Code::invalid, "is too large");
     EXPECT_REFUSED(resize("v1", 1ULL << 60), Code::invalid, "too large");
     EXPECT_REFUSED(resize("v1", 4ULL << 40), Code::no_space, "member 0.0 needs ",
-                   "more contiguous space on disk sim");
+                   "more on disk sim");
 }
 
 TEST_F(ResizeTest, OnlyAWholeVolumeGrows) {
@@ -147,20 +147,6 @@ TEST_F(ResizeTest, WhicheverStepFailsTheNextRunFinishesIt) {
     ASSERT_DONE(detach("v1", "h1"));
     ASSERT_DONE(delete_volume("v1"));
     EXPECT_TRUE(sim_.state().dm.empty());
-}
-
-/// Older daemons would build it from the wrong pieces.
-TEST_F(ResizeTest, ARecordThatWasResizedIsOfTheFourthVersion) {
-    furnish_volume(0);
-    const std::string key = store::key_of(volume());
-    const auto version = [&] {
-        v1::Record record;
-        record.ParseFromString(store_->list(key).value().entries.at(0).value);
-        return record.schema_version();
-    };
-    EXPECT_EQ(version(), 1U);
-    ASSERT_DONE(resize("v1", 2 * kGiB));
-    EXPECT_EQ(version(), 4U);
 }
 
 }  // namespace

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// Snapshot requests that wait for other daemons, which only the store's events wake.
+#include "fixtures/three_nodes.h"
+
+#include <gtest/gtest.h>
+
+#include "model/snapshots.h"
+
+namespace dnvme::daemon {
+namespace {
+
+class RemoteSnapshotTest : public ThreeNodes {
+  protected:
+    template <class Request>
+    Status ask(Result<Intent> (*verb)(const Context&, const Request&), const Request& request) {
+        return wires_.during([&] { return node("n3").run(verb, request); });
+    }
+
+    /// Takes a snapshot, clones it and deletes everything, the source first.
+    void go_through_all(const std::string& source) {
+        v1::CreateSnapshotRequest snapshot;
+        snapshot.add_volumes(source);
+        snapshot.set_name("s");
+        ASSERT_DONE(ask(create_snapshot, snapshot));
+        EXPECT_TRUE(node("n3").events.back().snapshots().snapshots(0).ready());
+        for (const auto& [name, one] : nodes_) {
+            const plan::KernelState kernel = one->kernel();
+            for (const auto& [uuid, device] : kernel.dm) {
+                EXPECT_FALSE(device.is_paused) << name;
+            }
+        }
+        v1::CreateVolumeRequest clone;
+        for (const auto& [name, from] : {std::pair("c1", source + "@s"), std::pair("c2", source)}) {
+            clone.set_name(name);
+            clone.set_source(from);
+            ASSERT_DONE(ask(daemon::create_volume, clone));
+        }
+        v1::DeleteRequest deletion;
+        for (const std::string& name :
+             {source, source + "@s", std::string("c1"), std::string("c2")}) {
+            deletion.set_name(name);
+            ASSERT_DONE(
+                ask(model::is_snapshot_name(name) ? delete_snapshot : delete_volume, deletion));
+        }
+        EXPECT_TRUE(wires_.eventually([&] {
+            return std::ranges::all_of(loaded().cluster.volumes,
+                                       [&](const auto& entry) { return entry.first == "v1"; });
+        }));
+    }
+};
+
+TEST_F(RemoteSnapshotTest, OfAMirror) {
+    go_through_all("v1");
+}
+
+TEST_F(RemoteSnapshotTest, OfAMultiActiveVolume) {
+    ASSERT_DONE(ask(daemon::create_volume, with_two_actives("big")));
+    go_through_all("big");
+}
+
+TEST_F(RemoteSnapshotTest, OfAnActiveActiveVolume) {
+    ASSERT_DONE(ask(daemon::create_volume, with_two_actives("big", v1::MODE_ACTIVE_ACTIVE)));
+    go_through_all("big");
+}
+
+}  // namespace
+}  // namespace dnvme::daemon

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "health/usage.h"
+
+#include <algorithm>
+
+#include "model/names.h"
+#include "plan/layers/layer.h"
+
+namespace dnvme::daemon {
+
+std::optional<std::uint64_t> mapped_bytes(const Observation& seen, const v1::Volume& volume) {
+    std::uint64_t bytes = 0;
+    for (const v1::Leg& leg : volume.legs()) {
+        const auto reading =
+            seen.space.find(model::dm_uuid(model::DmKind::thin, plan::thin_uuid(volume, leg)));
+        if (reading == seen.space.end()) {
+            return std::nullopt;
+        }
+        bytes += reading->second.data_bytes();
+    }
+    return bytes;
+}
+
+std::optional<v1::PoolUsage> pool_usage(const Observation& seen, const v1::Volume& volume) {
+    if (!model::is_base(volume) || volume.legs().empty()) {
+        return std::nullopt;
+    }
+    v1::PoolUsage usage;
+    for (const v1::Leg& leg : volume.legs()) {
+        const std::string uuid = model::dm_uuid(model::DmKind::pool, leg.uuid());
+        const auto reading = seen.space.find(uuid);
+        const auto pool = seen.kernel.dm.find(uuid);
+        if (reading == seen.space.end() || pool == seen.kernel.dm.end()) {
+            return std::nullopt;
+        }
+        const std::uint64_t bytes = reading->second.data_bytes();
+        usage.set_used_bytes(usage.used_bytes() + bytes);
+        usage.set_fullest_leg_bytes(std::max(usage.fullest_leg_bytes(), bytes));
+        usage.set_exhausted(usage.exhausted() || pool->second.is_exhausted);
+    }
+    return usage;
+}
+
+}  // namespace dnvme::daemon

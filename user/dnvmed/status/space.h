@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "dnvme/v1/api.pb.h"
+#include "agent/agent.h"
+#include "health/health_checks.h"
+
+/// Space accounting, and the views of snapshots. Pure.
+namespace dnvme::daemon {
+
+/// Returns what the owner last reported about the pools of @p volume, which must have pools of its
+/// own. Null if that is unknown. The result points into @p statuses.
+const v1::PoolUsage* reported_usage(const model::Cluster& cluster, const store::Statuses& statuses,
+                                    const v1::Volume& volume);
+
+/// Fills the fields of @p view that describe space, snapshots and shared pools.
+void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView& view);
+
+/// The space of the members on @p disk.
+v1::Space disk_space(const Observation& seen, const v1::Disk& disk);
+
+v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snapshot);
+
+/// The findings about pools that are full or soon will be.
+health::Problems space_problems(const Observation& seen);
+
+}  // namespace dnvme::daemon

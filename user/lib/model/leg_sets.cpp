@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/leg_sets.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/uuid.h"
+#include "model/controllers.h"
+#include "model/find_uuid.h"
+#include "model/frontends.h"
+#include "model/multi_active.h"
+
+namespace dnvme::model {
+namespace {
+
+using Device = v1::VolumeRecord::Device;
+
+/// The limit of dm-thin.
+constexpr std::uint32_t kMaxThinId = (1U << 24U) - 1;
+
+/// Copies in either direction between v1::Volume and v1::LegSet.
+template <class From, class To>
+void copy_leg_set_fields(const From& from, To& to) {
+    to.set_chunk_bytes(from.chunk_bytes());
+    to.set_redundancy(from.redundancy());
+    to.set_members(from.members());
+    *to.mutable_legs() = from.legs();
+    to.set_last_thin_id(from.last_thin_id());
+    *to.mutable_deleted_thin_ids() = from.deleted_thin_ids();
+    to.set_node(from.node());
+    *to.mutable_standbys() = from.standbys();
+    to.set_owner(from.owner());
+    to.set_epoch(from.epoch());
+    *to.mutable_past_failovers() = from.past_failovers();
+    *to.mutable_unreleased() = from.unreleased();
+    to.set_boot(from.boot());
+    to.set_fenced(from.fenced());
+    to.set_retires(from.retires());
+    if (from.has_placement())
+        *to.mutable_placement() = from.placement();
+    if (from.has_snapshot_failure())
+        *to.mutable_snapshot_failure() = from.snapshot_failure();
+    if (from.has_scrub())
+        *to.mutable_scrub() = from.scrub();
+    if (from.has_owner_change())
+        *to.mutable_owner_change() = from.owner_change();
+    if (from.has_own_moves())
+        *to.mutable_own_moves() = from.own_moves();
+    if (from.has_preferred_owner())
+        to.set_preferred_owner(from.preferred_owner());
+}
+
+/// Copies in either direction between v1::Volume and v1::VolumeRecord::Device.
+template <class From, class To>
+void copy_device_fields(const From& from, To& to) {
+    to.set_uuid(from.uuid());
+    to.set_thin_id(from.thin_id());
+    to.set_size_bytes(from.size_bytes());
+    *to.mutable_earlier_sizes() = from.earlier_sizes();
+    to.set_port_offset(from.port_offset());
+    to.set_deleting(from.deleting());
+    if (from.has_pending_thin())
+        *to.mutable_pending_thin() = from.pending_thin();
+    if (from.has_growth())
+        *to.mutable_growth() = from.growth();
+}
+
+/// Copies in either direction between the main v1::Volume and its v1::VolumeRecord.
+template <class From, class To>
+void copy_settings(const From& from, To& to) {
+    to.set_name(from.name());
+    *to.mutable_labels() = from.labels();
+    *to.mutable_hosts() = from.hosts();
+    to.set_mode(from.mode());
+    to.set_retained(from.retained());
+    to.set_source(from.source());
+}
+
+/// The inverse of leg_name().
+std::uint32_t leg_number(const std::string& name) {
+    std::uint32_t number = 0;
+    std::from_chars(name.data() + name.find('/') + 1, name.data() + name.size(), number);
+    return number;
+}
+
+}  // namespace
+
+const v1::Volume& base_of(const Cluster& cluster, const v1::Volume& volume) {
+    const v1::Volume* base =
+        is_base(volume) ? nullptr : find_uuid(cluster.volumes, volume.leg_set());
+    return base == nullptr ? volume : *base;
+}
+
+std::vector<const v1::Volume*> volumes_on(const Cluster& cluster, const std::string& leg_set) {
+    std::vector<const v1::Volume*> volumes;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (leg_set_of(volume) == leg_set)
+            volumes.push_back(&volume);
+    }
+    return volumes;
+}
+
+std::vector<const v1::Volume*> bottom_up(const Cluster& cluster) {
+    std::vector<const v1::Volume*> volumes;
+    volumes.reserve(cluster.volumes.size());
+    for (const auto& [name, volume] : cluster.volumes)
+        volumes.push_back(&volume);
+    std::ranges::stable_sort(volumes, {}, [](const v1::Volume* volume) {
+        return std::pair(volume->leg_of().empty(), !is_base(*volume));
+    });
+    return volumes;
+}
+
+/// The exclusive or of three uuids keeps their version and variant, and is its own inverse.
+std::string own_uuid(const v1::Volume& volume, const std::string& uuid) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    if (is_base(volume) || !is_uuid(uuid) || !is_uuid(volume.uuid()) || !is_uuid(volume.leg_set()))
+        return uuid;
+    std::string own = uuid;
+    for (std::size_t i = 0; i < own.size(); i++) {
+        if (own[i] != '-')
+            own[i] = kDigits[kDigits.find(uuid[i]) ^ kDigits.find(volume.uuid()[i]) ^
+                             kDigits.find(volume.leg_set()[i])];
+    }
+    return own;
+}
+
+const std::string& record_uuid(const v1::Volume& volume) {
+    return volume.leg_of().empty() ? namespace_of(volume) : volume.leg_of();
+}
+
+v1::LegSet split_leg_set(const v1::Volume& volume) {
+    v1::LegSet leg_set;
+    leg_set.set_uuid(leg_set_of(volume));
+    copy_leg_set_fields(volume, leg_set);
+    for (v1::Leg& leg : *leg_set.mutable_legs()) {
+        leg.clear_size_bytes();
+        leg.clear_preallocate();
+    }
+    for (v1::Controller& standby : *leg_set.mutable_standbys()) {
+        standby.set_uuid(own_uuid(volume, standby.uuid()));
+        standby.clear_port_offset();
+    }
+    return leg_set;
+}
+
+void add_device(v1::VolumeRecord& record, const v1::Volume& volume) {
+    record.set_uuid(record_uuid(volume));
+    record.set_read_only(volume.read_only());
+    Device& device = *record.add_devices();
+    copy_device_fields(volume, device);
+    device.set_leg_set(leg_set_of(volume));
+    device.set_preallocate(std::ranges::any_of(volume.legs(), &v1::Leg::preallocate));
+    for (const v1::Controller& standby : volume.standbys()) {
+        if (standby.port_offset() != volume.port_offset())
+            (*device.mutable_standby_port_offsets())[own_uuid(volume, standby.uuid())] =
+                standby.port_offset();
+    }
+    if (!is_part(volume)) {
+        copy_settings(volume, record);
+        return;
+    }
+    if (record.name().empty())
+        record.set_name(name_of_whole(volume));
+    if (volume.leg_of().empty()) {
+        record.set_mode(volume.mode());
+        device.set_role(Device::FRONTEND);
+        device.set_number(volume.frontend_number());
+    } else {
+        device.set_role(Device::LEG);
+        device.set_number(leg_number(volume.name()));
+    }
+}
+
+v1::Volume join(const v1::VolumeRecord& record, const Device& device, const v1::LegSet& leg_set) {
+    v1::Volume volume;
+    copy_device_fields(device, volume);
+    copy_leg_set_fields(leg_set, volume);
+    volume.set_read_only(record.read_only());
+    if (device.leg_set() != device.uuid())
+        volume.set_leg_set(device.leg_set());
+    if (device.role() == Device::LEG) {
+        volume.set_name(leg_name(record.name(), static_cast<int>(device.number())));
+        volume.set_leg_of(record.uuid());
+    } else if (device.role() == Device::FRONTEND) {
+        volume.set_name(frontend_name(record.name(), device.number()));
+        volume.set_frontend_of(record.uuid());
+        volume.set_frontend_number(device.number());
+        volume.set_mode(record.mode());
+    } else {
+        copy_settings(record, volume);
+    }
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        leg.set_size_bytes(device.size_bytes() / static_cast<std::uint64_t>(volume.legs_size()));
+        leg.set_preallocate(device.preallocate());
+    }
+    for (v1::Controller& standby : *volume.mutable_standbys()) {
+        const auto port = device.standby_port_offsets().find(standby.uuid());
+        standby.set_port_offset(port == device.standby_port_offsets().end() ? device.port_offset()
+                                                                            : port->second);
+        standby.set_uuid(own_uuid(volume, standby.uuid()));
+    }
+    return volume;
+}
+
+void put(Cluster& cluster, const v1::Volume& volume) {
+    const v1::Volume& stored = cluster.volumes[volume.name()] = volume;
+    if (stored.last_thin_id() == 0)
+        return;  // the leg set has never had another volume
+    const v1::LegSet leg_set = split_leg_set(stored);
+    for (auto& [name, other] : cluster.volumes) {
+        if (&other == &stored || leg_set_of(other) != leg_set.uuid())
+            continue;
+        v1::VolumeRecord record;
+        add_device(record, other);
+        other = join(record, record.devices(0), leg_set);
+    }
+}
+
+Result<std::uint32_t> allocate_thin_id(v1::Volume& volume) {
+    if (volume.last_thin_id() >= kMaxThinId)
+        return fail(Code::no_space,
+                    "its pools have used all 16 million ids for snapshots and clones: copy the "
+                    "data to a new volume");
+    volume.set_last_thin_id(volume.last_thin_id() + 1);
+    return volume.last_thin_id();
+}
+
+}  // namespace dnvme::model

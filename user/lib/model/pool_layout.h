@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/result.h"
+#include "model/cluster.h"
+#include "model/layout.h"
+
+/// Decides how large the thin pools of a leg set must be. Pools never shrink, and all pools of a
+/// volume grow to the same size. Pure.
+///
+/// The pool of a fully provisioned volume covers its demand: every writable volume in full, and
+/// the blocks that the snapshots may hold. No write can therefore find it full. A thin pool grows
+/// when it runs low, up to that demand. The metadata area is always fully provisioned.
+///
+/// All functions take a valid volume with pools; see gathered() for a multi-active one. They fail
+/// with Code::invalid if a leg would exceed 2^26 blocks, 2^21 write-intent bitmap regions or the
+/// 15.8 GiB of metadata that dm-thin supports.
+namespace dnvme::model {
+
+/// Returns the layout that the pools of @p volume need for its size, for the other volumes of its
+/// leg set in @p cluster, and for v1::Leg.snapshot_space. It is never smaller than the present one.
+/// With @p is_generous, a data area that has to grow gets one more pool_increment().
+Result<LegLayout> layout_needed(const Cluster& cluster, const v1::Volume& volume,
+                                bool is_generous = false);
+
+/// Like layout_needed(), after growing the volume to at least @p size_bytes. Further errors:
+/// invalid (the size is not larger).
+Result<VolumeLayout> layout_grown(const Cluster& cluster, const v1::Volume& volume,
+                                  std::uint64_t size_bytes);
+
+/// The amount by which a thin pool grows, which it does when no more than this amount is free.
+std::uint64_t pool_increment(const v1::Leg& leg);
+
+/// Returns the layout after a thin pool has grown by @p bytes, or up to its demand. Further errors:
+/// invalid (it covers its demand already).
+Result<LegLayout> layout_filled(const v1::Volume& volume, std::uint64_t bytes);
+
+/// Returns the layout after each pool has gained spare blocks: 256 at first, then twice the current
+/// number.
+Result<LegLayout> layout_with_spare(const v1::Volume& volume);
+
+/// Raises v1::Leg.snapshot_space for a new snapshot of @p volume. @p used is the space in use in
+/// the fullest pool after that snapshot, which is not complete in @p cluster.
+void note_snapshot_space(const Cluster& cluster, v1::Volume& volume, const v1::PoolSpace& used);
+
+/// Gives the pool of @p leg the sizes of @p layout. The members are not changed.
+void set_pool_sizes(v1::Leg& leg, const LegLayout& layout);
+
+}  // namespace dnvme::model

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// Pauses frontends for snapshots, and reads the space that pools and thin devices use.
+#include <cerrno>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+#include <unistd.h>
+
+#include "base/words.h"
+#include "model/failover_timers.h"
+#include "model/layout.h"
+#include "sys/executor/executor.h"
+#include "sys/os/number.h"
+
+namespace dnvme::sys {
+
+/// The frontend stays paused after a failure, too.
+Status LinuxKernel::pause(const plan::Pause& a) {
+    const std::string& frontend = a.uuid;
+    {
+        const MutexLock lock(mutex_);
+        paused_[frontend] = a.pools;
+    }
+    if (Status sent = dm_.message(frontend, fmt::format("{} {}", DNVME_MSG_PAUSE, ::getpid()));
+        !sent)
+        return sent;
+    const auto since = DmClient::Clock::now();
+    for (;;) {
+        const FenceResult receipt = dm_.ask_gate(
+            frontend, fmt::format("{} {}", DNVME_MSG_DRAIN, SlowSteps::kTimeout.count()));
+        if (!receipt || receipt->drained)
+            return receipt.map([](const FenceReceipt& /*drained*/) {});
+        if (dm_.is_stuck(frontend, since) ||
+            DmClient::Clock::now() > since + timers::kSnapshotPause)
+            return fail(Code::unavailable,
+                        "its in-flight I/O does not complete: a member is slow or a pool is full");
+    }
+}
+
+Status LinuxKernel::unpause(const plan::Unpause& a) {
+    {
+        const MutexLock lock(mutex_);
+        if (std::ranges::any_of(paused_[a.uuid],
+                                [this](const auto& pool) { return dm_.is_busy(pool); }))
+            return waits_for_member();
+    }
+    Status sent =
+        dm_.message(a.uuid, a.after_ms == 0 ? std::string(DNVME_MSG_UNPAUSE)
+                                            : fmt::format("{} {}", DNVME_MSG_UNPAUSE, a.after_ms));
+    if (sent || (sent.error().sys_errno() != ETIMEDOUT && sent.error().code() != Code::not_found))
+        return sent;
+    return a.group.empty() ? Status() : fail(Code::conflict, "the pause had already ended");
+}
+
+void LinuxKernel::read_pauses(plan::KernelState& state) {
+    const MutexLock lock(mutex_);
+    std::erase_if(paused_, [&](const auto& entry) {
+        const std::string& uuid = entry.first;
+        const auto device = state.dm.find(uuid);
+        if (device == state.dm.end())
+            return true;
+        const auto status = dm_.gate_status(uuid);
+        device->second.is_paused = !status || status->is_paused;
+        return !device->second.is_paused;
+    });
+}
+
+Result<v1::PoolSpace> LinuxKernel::space_used(const std::string& dm_uuid) {
+    constexpr std::uint64_t kMetadataBlock = 4096;
+    const auto targets = dm_.pool_status(dm_uuid);
+    if (!targets)
+        return pass(targets.error());
+    v1::PoolSpace space;
+    const plan::DmTarget target = targets->empty() ? plan::DmTarget() : targets->front();
+    if (target.type == "thin") {
+        if (const auto thin = parse_thin_status(target.params); thin && !thin->failed) {
+            space.set_data_bytes(thin->mapped_sectors * model::kSector);
+            return space;
+        }
+    } else if (const auto pool = parse_pool_status(target.params);
+               pool && !pool->failed && pool->total_data_blocks != 0) {
+        const std::uint64_t block =
+            target.length_sectors / pool->total_data_blocks * model::kSector;
+        space.set_data_bytes(pool->used_data_blocks * block);
+        space.set_metadata_bytes(pool->used_metadata_blocks * kMetadataBlock);
+        return space;
+    }
+    return fail(Code::unavailable, "the pool has failed");
+}
+
+}  // namespace dnvme::sys
