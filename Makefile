@@ -77,7 +77,7 @@ vm: modules programs ## a shell in a virtual machine that has the modules and pr
 prepare-demo:
 	@tools/testing/cluster/prepare-demo $(KERNEL) $(JOBS)
 
-demo: prepare-demo ## a volume used by a host while its node loses its daemon and its power
+demo: prepare-demo ## a volume in use survives the loss of nodes, and is recovered from a snapshot
 	@DNVME_TEST_BIN=build/demo/bin $(crowded) tools/testing/cluster/demo --kernel $(KERNEL)
 
 demo-hazard: prepare-demo ## a late write that destroys a newer one: without dnvme, and with it
@@ -101,7 +101,7 @@ check: ## build everything and run the tests of CI (TIER=, TESTS=, FEATURE=, STE
 check-full: ## the same with TIER=full: adds the debug kernel, slow analyzers and more cluster tests
 	@$(crowded) tools/testing/run-check --tier full $(test-selection) $(STEPS)
 
-bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-volume ## what dnvme costs (KERNEL=)
+bench: bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume ## what dnvme costs (KERNEL=)
 
 bench-kernel: modules ## count the instructions of a write (KERNEL=)
 	@tools/testing/bench/bench-kernel $(bench-options)
@@ -130,6 +130,9 @@ bench-reads: modules programs ## count reads with and without confirm_reads (KER
 bench-create: modules programs ## time a new volume beside many others (KERNEL=)
 	@$(crowded) tools/testing/bench/bench-create $(bench-options)
 
+bench-snapshot: modules programs ## count the pause of a snapshot, and the cost of the 200th (KERNEL=)
+	@tools/testing/bench/bench-snapshot $(bench-options)
+
 bench-volume: modules programs ## count the I/O costs of a whole volume, and predict its IOPS (KERNEL=)
 	@tools/testing/bench/bench-volume --kernel $(KERNEL)
 
@@ -147,4 +150,4 @@ soak: modules user ## run what takes too long for check-full, and update the tab
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-volume bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-placement bench-request soak clean

@@ -32,6 +32,9 @@ class TimedSimulator final : public sys::Kernel {
         return machine_.fence_all(fences);
     }
     std::uint64_t ios_done(const std::string& uuid) override { return machine_.ios_done(uuid); }
+    Result<v1::PoolSpace> space_used(const std::string& uuid) override {
+        return machine_.space_used(uuid);
+    }
     Result<sys::CommandDevice> open_commands() override { return machine_.open_commands(); }
 
     /// Milliseconds of one CPU in probe(), ask_members() and run() so far.

@@ -39,6 +39,9 @@ class ForwardingKernel : public sys::Kernel {
     std::uint64_t ios_done(const std::string& dm_uuid) override {
         return machine_->ios_done(dm_uuid);
     }
+    Result<v1::PoolSpace> space_used(const std::string& dm_uuid) override {
+        return machine_->space_used(dm_uuid);
+    }
     Result<sys::CommandDevice> open_commands() override { return machine_->open_commands(); }
 
   protected:

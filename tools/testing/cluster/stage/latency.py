@@ -38,7 +38,7 @@ set label "{title}" at graph 0,graph {top} font "DejaVu Sans Bold,12"
 set key at graph 1,graph {top} right center
 """
 MARK = """
-set arrow from {at},graph 0 to {at},graph {top} nohead frontend lc rgb "#c03020" lw 1.5 dt 2
+set arrow from {at},graph 0 to {at},graph {top} nohead front lc rgb "#c03020" lw 1.5 dt 2
 set label "{text}" at {at},graph {top} offset 0.4,0 tc rgb "#c03020"
 """
 

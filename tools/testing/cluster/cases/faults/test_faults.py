@@ -8,6 +8,7 @@ import os
 import random
 import time
 from contextlib import AbstractContextManager, contextmanager
+from functools import wraps
 from typing import Callable, Iterator
 
 import pytest
@@ -18,6 +19,8 @@ from stage import StorageNode, wait_until
 from stage.cluster import Timeouts
 from stage.load import RATE, Load
 from stage.node import BIN
+from stage.snapshots import (OrderedWriter, connected, delete_snapshots, snapshot_states,
+                             volume_names)
 
 COUNT = int(os.environ.get("DNVME_TEST_FAULTS", "4"))
 SEED = int(os.environ.get("DNVME_TEST_SEED", "1"))
@@ -301,6 +304,77 @@ class FaultsTest(Faults):
         device, nqn = self.connected_mirror()
         self.endure(device)
         self.delete_leaves_nothing(nqn)
+
+
+class FaultsOfSnapshotsTest(Faults):
+    """Each fault meets a request that creates or deletes a snapshot, or creates a clone."""
+
+    def test_snapshots_and_clones_are_consistent(self) -> None:
+        device, nqn = self.connected_mirror()
+        self.writer = OrderedWriter(self.host, device, 64 << 10)
+        # The writes that each snapshot or clone must contain, by name.
+        self.least: dict[str, int] = {}
+        self.nodes[0].ctl(self.snapshot_request())
+        self.endure(device)
+        self.writer.end()
+        delete_snapshots(self.nodes[1])
+        self.delete_leaves_nothing(nqn)
+
+    def faults(self) -> list[Fault]:
+        return [self.with_request(fault) for fault in super().faults()]
+
+    def with_request(self, fault: Fault) -> Fault:
+        @wraps(fault)
+        @contextmanager
+        def both(node: StorageNode) -> Iterator[None]:
+            request = self.chance.choice([self.snapshot_request, self.snapshot_request,
+                                          self.clone_request, self.delete_request])()
+            command = node.machine.start(f"{BIN}/dnvmectl --timeout 60 {request}")
+            time.sleep(self.chance.uniform(0, 2))
+            with fault(node):
+                yield
+            if fault != self.loses_power:
+                command.wait()
+        return both
+
+    def snapshot_request(self) -> str:
+        name = f"s{len(self.least)}"
+        self.least[f"v1@{name}"] = self.writer.acknowledged()
+        return f"snapshot create v1 {name}"
+
+    def clone_request(self) -> str:
+        name, source = f"c{len(self.least)}", self.chance.choice(["v1", self.recent_snapshot()])
+        self.least[name] = self.writer.acknowledged() if source == "v1" else self.least[source]
+        return f"volume create {name} --from {source}"
+
+    def delete_request(self) -> str:
+        return f"snapshot delete {self.recent_snapshot()} --yes"
+
+    def recent_snapshot(self) -> str:
+        """It may have failed, or may have been deleted."""
+        return self.chance.choice([name for name in self.least if "@" in name][-3:])
+
+    def are_volumes_well(self) -> bool:
+        views = self.nodes[1].ctl_json("volume list")["volumes"]
+        return ({view["health"] for view in views} == {"ok"}
+                and all(snapshot_states(self.nodes[1]).values()))
+
+    def hurt(self, numbers: range) -> None:
+        """Afterwards verifies each clone, and each snapshot through a clone."""
+        super().hurt(numbers)
+        node = self.nodes[1]
+        for name in set(volume_names(node)) - {"v1"}:
+            self.verify_and_delete(name, self.least[name])
+        for name in snapshot_states(node):
+            node.ctl(f"volume create clone --from {name}")
+            self.verify_and_delete("clone", self.least[name])
+        for name in list(snapshot_states(node))[:-1]:
+            node.ctl(f"snapshot delete {name} --yes")
+
+    def verify_and_delete(self, clone: str, least: int) -> None:
+        with connected(self.nodes[1], self.host, clone) as device:
+            self.writer.assert_consistent(device, least, self.writer.acknowledged() + 1)
+        self.nodes[1].ctl(f"volume delete {clone} --yes")
 
 
 class OneOfEachTest(Faults):

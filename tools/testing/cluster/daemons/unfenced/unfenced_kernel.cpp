@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "unfenced_kernel.h"
 
-#include <concepts>
 #include <variant>
 
 #include "model/names.h"
@@ -10,13 +9,10 @@ namespace dnvme::test {
 
 namespace {
 
-template <class Action, class... Kinds>
-concept OneOf = (std::same_as<Action, Kinds> || ...);
-
 template <class A>
-concept OnExport =
-    OneOf<A, plan::UnlinkSubsystem, plan::RemoveNamespace, plan::DisallowHost,
-          plan::RemoveSubsystem, plan::CreateSubsystem, plan::CreateNamespace, plan::AllowHost>;
+concept OnExport = plan::OneOf<A, plan::UnlinkSubsystem, plan::RemoveNamespace, plan::DisallowHost,
+                               plan::RemoveSubsystem, plan::CreateSubsystem, plan::CreateNamespace,
+                               plan::AllowHost>;
 
 /// The export of a member by its gate; empty for any other device.
 std::string export_of(const std::string& gate) {
