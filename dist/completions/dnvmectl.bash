@@ -9,7 +9,7 @@ _dnvmectl_verbs() {
 	node) echo "create add list show set maintenance drain rebalance delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
 	volume) echo "create list show attach detach activate failover set rename resize revert scrub repair delete" ;;
-	snapshot) echo "create list show delete" ;;
+	snapshot) echo "create list show export import delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
@@ -33,6 +33,7 @@ _dnvmectl_options() {
 	disk\ set) echo "--label --remove-label --dry-run" ;;
 	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
 	snapshot\ create) echo "--label --dry-run" ;;
+	snapshot\ export) echo "--since" ;;
 	volume\ create) echo "--size --from --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --preallocate --label --include --exclude \
 		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
@@ -88,6 +89,9 @@ _dnvmectl_arguments() {
 	case "$1 $2" in
 	*\ attach\ 0 | *\ detach\ 0 | snapshot\ list\ *) _dnvmectl_volumes_and_snapshots ;;
 	snapshot\ create\ 0) compgen -P "${current%"${current##*,}"}" -W "$(_dnvmectl_names volume)" ;;
+	snapshot\ export\ 0) _dnvmectl_names snapshot ;;
+	snapshot\ import\ 0) _dnvmectl_names volume ;;
+	snapshot\ export\ 1 | snapshot\ import\ 1) compgen -f -- "$current" ;;
 	volume\ revert\ 1) _dnvmectl_snapshots_of "${words[2]}" ;;
 	volume\ revert\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
 		volume\ scrub\ 0 | volume\ repair\ 0 | \
@@ -118,6 +122,7 @@ _dnvmectl_values() {
 	--retries) echo "ask at-once" ;;
 	--node) _dnvmectl_names node ;;
 	--from) _dnvmectl_volumes_and_snapshots ;;
+	--since) _dnvmectl_names snapshot ;;
 	--disk) _dnvmectl_names disk ;;
 	--socket | --device) compgen -f -- "$current" ;;
 	esac
@@ -133,7 +138,7 @@ _dnvmectl_takes_value() {
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
 		--add-portal | --remove-portal | \
-		--rebuild-rate | --rate | --every | --disk | --from) return 0 ;;
+		--rebuild-rate | --rate | --every | --disk | --from | --since) return 0 ;;
 	esac
 	return 1
 }

@@ -28,8 +28,10 @@ generate_messages(dnvme/v1/records)
 generate_messages(dnvme/v1/backup)
 generate_messages(dnvme/v1/status)
 generate_messages(dnvme/v1/api)
+generate_messages(dnvme/v1/transfer)
 generate_messages(dnvme/v1/relay)
 generate_services(dnvme/v1/api)
+generate_services(dnvme/v1/transfer)
 generate_messages(etcd/rpc)
 generate_services(etcd/rpc)
 
@@ -45,6 +47,8 @@ target_link_libraries(dnvme_records PUBLIC dnvme_rpc)
 add_library(dnvme_proto STATIC
     ${generated}/dnvme/v1/api.pb.cc ${generated}/dnvme/v1/api.pb.h
     ${generated}/dnvme/v1/api.grpc.pb.cc ${generated}/dnvme/v1/api.grpc.pb.h
+    ${generated}/dnvme/v1/transfer.pb.cc ${generated}/dnvme/v1/transfer.pb.h
+    ${generated}/dnvme/v1/transfer.grpc.pb.cc ${generated}/dnvme/v1/transfer.grpc.pb.h
     ${generated}/dnvme/v1/relay.pb.cc ${generated}/dnvme/v1/relay.pb.h)
 target_compile_options(dnvme_proto PRIVATE -w)
 target_link_libraries(dnvme_proto PUBLIC dnvme_records)

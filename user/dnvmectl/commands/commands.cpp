@@ -126,6 +126,8 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_revert(*app.get_subcommand("volume"), line);
     add_volume_scrub(*app.get_subcommand("volume"), line);
     add_volume_repair(*app.get_subcommand("volume"), line);
+    add_snapshot_export(*app.get_subcommand("snapshot"), line);
+    add_snapshot_import(*app.get_subcommand("snapshot"), line);
     add_head_set(*app.get_subcommand("head"), line);
     add_delete(app, line);
     add_head_create(*app.get_subcommand("head"), line);

@@ -64,5 +64,7 @@ void add_volume_repair(CLI::App& volume, CommandLine& line);
 void add_volume_revert(CLI::App& volume, CommandLine& line);
 
 void add_snapshot_create(CLI::App& snapshot, CommandLine& line);
+void add_snapshot_export(CLI::App& snapshot, CommandLine& line);
+void add_snapshot_import(CLI::App& snapshot, CommandLine& line);
 
 }  // namespace dnvme::ctl

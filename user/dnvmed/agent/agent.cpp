@@ -273,6 +273,7 @@ Result<Observation> Agent::show(Round& round) {
     if (!heads) {
         return pass(heads.error(), "read the state of the heads");
     }
+    SnapshotUsage snapshots = snapshot_usage_ ? snapshot_usage_(round.cluster) : SnapshotUsage();
     return Observation{.node = settings_.node,
                        .cluster = std::move(round.cluster),
                        .statuses = std::move(round.records.statuses),
@@ -286,6 +287,7 @@ Result<Observation> Agent::show(Round& round) {
                        .lapsed = members_.lapsed(),
                        .spared = members_.spared(),
                        .space = space_.all(),
+                       .snapshots = std::move(snapshots),
                        .last = last_};
 }
 

@@ -93,6 +93,9 @@ struct DryRun {
     Outcome outcome;                ///< names the failure scopes that would be refused
 };
 
+/// v1::PoolUsage.snapshots by the uuid of the leg set.
+using SnapshotUsage = std::map<std::string, std::vector<v1::PoolUsage::Thin>>;
+
 /// A snapshot of the store and the local kernel, from which the views are built. A value type.
 struct Observation {
     std::string node;  ///< the node whose kernel was probed
@@ -108,6 +111,7 @@ struct Observation {
     std::set<std::string> lapsed{};                       ///< see MemberWatch::lapsed()
     std::set<std::string> spared{};                       ///< see MemberWatch::spared()
     std::map<std::string, v1::PoolSpace> space{};         ///< see SpaceMeter::all()
+    SnapshotUsage snapshots{};                            ///< see Agent::measure_snapshots_with()
     Outcome last;                                         ///< result of the last run
 };
 
@@ -132,6 +136,13 @@ class Agent {
     void on_outcome(std::function<void(const Outcome&)> listener) {
         listener_ = std::move(listener);
     }
+
+    /// Sets the source of Observation::snapshots.
+    void measure_snapshots_with(std::function<SnapshotUsage(const model::Cluster&)> source) {
+        snapshot_usage_ = std::move(source);
+    }
+    /// See SpaceMeter::all().
+    [[nodiscard]] const std::map<std::string, v1::PoolSpace>& space() const { return space_.all(); }
 
     /// Runs the pipeline, and repeats it a limited number of times while Outcome::goes_on is set.
     /// Stops early at Outcome::has_served. The records in @p recent are read again if the agent has
@@ -233,6 +244,7 @@ class Agent {
     FailoverClock failover_clock_;
     Resumptions resumptions_;
     SpaceMeter space_;
+    std::function<SnapshotUsage(const model::Cluster&)> snapshot_usage_;
     std::set<std::string>
         stale_pauses_;  ///< dm uuids of frontends that failed snapshots left paused
     std::function<void(const Outcome&)> listener_;

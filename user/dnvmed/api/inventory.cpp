@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/snapshots.h"
+#include "model/transfers.h"
 #include "operations/intent.h"
 #include "status/space.h"
 #include "status/view.h"
@@ -78,7 +79,8 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
     v1::VolumeList list;
     auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
         // Legs are shown with their volume, and attached snapshots among the snapshots.
-        if ((model::is_part(volume) || volume.read_only()) && request.names().empty()) {
+        if (request.names().empty() && (model::is_part(volume) || volume.read_only() ||
+                                        model::is_transfer_name(volume.name()))) {
             return;
         }
         *list.add_volumes() = view_volume(seen, volume);
@@ -133,7 +135,9 @@ Result<v1::HeadList> list_heads(const Observation& seen, const v1::ListRequest& 
 Result<v1::HostList> list_hosts(const model::Cluster& cluster, const v1::ListRequest& request) {
     v1::HostList list;
     auto listed = for_each(cluster.hosts, "host", request, [&](const v1::Host& host) {
-        *list.add_hosts() = view_host(cluster, host);
+        if (!request.names().empty() || !model::is_transfer_name(host.name())) {
+            *list.add_hosts() = view_host(cluster, host);
+        }
     });
     return listed.map([&] { return list; });
 }

@@ -331,6 +331,7 @@ Result<std::unique_ptr<grpc::Server>> serve(Service& service, const std::string&
     builder.SetResourceQuota(quota);
     builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials());
     builder.RegisterService(&service);
+    builder.RegisterService(&service.transfers());
     auto server = builder.BuildAndStart();
     if (!server) {
         return fail(

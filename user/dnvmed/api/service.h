@@ -7,6 +7,7 @@
 
 #include <grpcpp/server.h>
 
+#include "api/transfer_service.h"
 #include "cluster/archive.h"
 #include "core/daemon.h"
 #include "dnvme/v1/api.grpc.pb.h"
@@ -19,7 +20,9 @@ namespace dnvme::daemon {
 class Service final : public v1::Dnvme::Service {
   public:
     Service(Daemon& daemon, Archive& archive, StateThread& thread)
-        : daemon_(daemon), archive_(archive), thread_(thread) {}
+        : daemon_(daemon), archive_(archive), thread_(thread), transfers_(daemon) {}
+
+    TransferService& transfers() { return transfers_; }
 
     using Context = grpc::ServerContext;
     using Events = grpc::ServerWriter<v1::Event>;
@@ -135,6 +138,7 @@ class Service final : public v1::Dnvme::Service {
     Daemon& daemon_;
     Archive& archive_;
     StateThread& thread_;
+    TransferService transfers_;
     std::atomic<int> followers_ = 0;
 };
 

@@ -18,6 +18,7 @@
 #include "health/host_paths.h"
 #include "health/node_status.h"
 #include "model/failover_timers.h"
+#include "model/multi_active.h"
 #include "model/names.h"
 #include "plan/state/portals.h"
 #include "runtime/node_name.h"
@@ -123,6 +124,9 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       next_silent_nodes_(thread),
       scrubber_(impatient_, config.node, scrub_thread(simulated)),
       next_scrub_(thread),
+      inspector_(config.node, simulated ? nullptr : PoolInspector::kernel_listing()),
+      next_inspection_(thread),
+      next_sweep_(thread),
       registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                     registration_listener()),
       coordinator_(observed_, registration_, config.node, config.automatic,
@@ -134,6 +138,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       relay_(observed_, registration_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
     agent_.on_outcome([this](const Outcome& outcome) { after_run(outcome); });
+    agent_.measure_snapshots_with(
+        [this](const model::Cluster& cluster) { return inspector_.usage(cluster); });
 }
 
 Registration::Listener Daemon::registration_listener() {
@@ -207,6 +213,7 @@ void Daemon::refuse(const Error& why) {
 void Daemon::records_changed(std::int64_t revision) {
     const store::Loaded* records = note_events(revision);
     update_scrubs();
+    update_inspections();
     if (records != nullptr && waiting_.follows_records()) {
         waiting_.poll(records);
     }
@@ -422,7 +429,14 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
         sink->finish(fail(Code::unavailable, why_not_in_place()));
         return;
     }
-    auto begun = operations_.begin(planner, dry_run, *sink);
+    const auto plan_and_cancel = [&](const Context& context) {
+        auto intent = planner(context);
+        if (intent && !dry_run && inspector_.is_busy()) {
+            cancel_inspections(context.cluster, intent->edits);
+        }
+        return intent;
+    };
+    auto begun = operations_.begin(plan_and_cancel, dry_run, *sink);
     if (!begun) {
         sink->finish(pass(begun.error()));
     } else if (!*begun) {
@@ -486,6 +500,8 @@ void Daemon::after_run(const Outcome& outcome) {
         poll_silent_nodes();
     }
     update_scrubs();
+    update_inspections();
+    sweep_transfers();
     hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
                   is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
     devices_.hurry(hosts_wait_ && !outcome.down.empty());
@@ -557,6 +573,35 @@ void Daemon::run_scrubs_in(std::chrono::milliseconds delay) {
     }
 }
 
+/// The results are published with the next periodic report.
+void Daemon::update_inspections() {
+    if (in_place_ && noted_) {
+        inspector_.update(noted_->cluster, agent_.kernel(), agent_.space(),
+                          std::chrono::steady_clock::now());
+        run_inspections_in(std::chrono::milliseconds(0));
+    }
+}
+
+void Daemon::run_inspections_in(std::chrono::milliseconds delay) {
+    const Status set = next_inspection_.set(delay, [this] {
+        if (const auto next = inspector_.run(std::chrono::steady_clock::now())) {
+            run_inspections_in(*next);
+        }
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+/// The dry run of a request refuses to remove a device that a tool holds open.
+void Daemon::cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits) {
+    for (const Edit& edit : edits) {
+        apply(cluster, edit);
+    }
+    model::end_parts(cluster);
+    inspector_.cancel_obsolete(cluster);
+}
+
 void Daemon::report() {
     const auto begin = std::chrono::steady_clock::now();
     const auto seen = agent_.observe({.records = noted_ ? &*noted_ : nullptr});
@@ -565,6 +610,7 @@ void Daemon::report() {
     if (seen) {
         report(*seen);
         follow_changes(*seen);
+        update_inspections();
         return;
     }
     report_in(kReportAgain);

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "agent/agent.h"
@@ -12,6 +13,7 @@
 #include "cluster/store_health.h"
 #include "cluster/store_watch.h"
 #include "ha/activations.h"
+#include "inspector/pool_inspector.h"
 #include "leader/coordinator.h"
 #include "monitors/device_watch.h"
 #include "monitors/dm_watch.h"
@@ -64,6 +66,13 @@ class Daemon {
     /// carry_out() for attach_volume(). Another node reports a newly busy TCP port only when the
     /// attach fails there, so the request is retried once in that case.
     Status attach(const v1::AttachRequest& request, const Listener& listener);
+    /// Answers for a leg set that this node owns. Errors: conflict (repeat the query). Any thread
+    /// except the state thread.
+    Result<v1::PoolAnswer> query_pool(const v1::PoolQuery& query);
+    /// Between these two calls, the records of a transfer are in use. At other times, the daemon
+    /// removes them. Errors: no_space (too many transfers). Any thread except the state thread.
+    Status admit_transfer(const std::string& name);
+    void dismiss_transfer(const std::string& name);
     /// Forwards requests to other nodes. Any thread except the state thread.
     Relay& relay() { return relay_; }
     /// The log of cluster events. Any thread.
@@ -106,6 +115,12 @@ class Daemon {
     void poll_portals();
     void update_scrubs();
     void run_scrubs_in(std::chrono::milliseconds delay);
+    void update_inspections();
+    void run_inspections_in(std::chrono::milliseconds delay);
+    void cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits);
+    Result<v1::PoolAnswer> measure_pools(const std::string& leg_set);
+    [[nodiscard]] std::vector<std::string> abandoned_transfers() const;
+    void sweep_transfers();
 
     const Config config_;
     const bool simulated_;
@@ -148,6 +163,11 @@ class Daemon {
     Alarm next_silent_nodes_;
     Scrubber scrubber_;
     Alarm next_scrub_;
+    PoolInspector inspector_;
+    Alarm next_inspection_;
+    std::set<std::string> transfers_;  ///< names of the admitted transfers
+    Alarm next_sweep_;
+    std::map<std::string, std::weak_ptr<QueueSink>> sweeps_;  ///< in progress, by transfer
     bool in_place_ = false;
     std::optional<bool> name_is_kept_;  ///< last state that keep_name() wrote, if any
     /// The last run had no failure, and is_in_owner_change() was true after it.

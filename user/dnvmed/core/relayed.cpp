@@ -31,6 +31,7 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
                        : "";
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kLivenessProbe:
+        case v1::RelayedRequest::kPoolQuery:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -59,6 +60,7 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
             return run(daemon, set_node, request.set_node(), listener);
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kLivenessProbe:
+        case v1::RelayedRequest::kPoolQuery:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -102,6 +104,14 @@ v1::RelayedAnswer answer_relayed(Daemon& daemon, const v1::RelayedRequest& reque
             return to_relayed(connections.error());
         }
         *answer.mutable_host_connections() = std::move(*connections);
+        return answer;
+    }
+    if (request.has_pool_query()) {
+        auto reply = daemon.query_pool(request.pool_query());
+        if (!reply) {
+            return to_relayed(for_client(reply.error()));
+        }
+        *answer.mutable_pool_answer() = std::move(*reply);
         return answer;
     }
     const Status done = carry_out(daemon, request, [&](const Burst& burst) {

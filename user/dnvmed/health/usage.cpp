@@ -38,6 +38,10 @@ std::optional<v1::PoolUsage> pool_usage(const Observation& seen, const v1::Volum
         usage.set_fullest_leg_bytes(std::max(usage.fullest_leg_bytes(), bytes));
         usage.set_exhausted(usage.exhausted() || pool->second.is_exhausted);
     }
+    if (const auto measured = seen.snapshots.find(volume.uuid());
+        measured != seen.snapshots.end()) {
+        usage.mutable_snapshots()->Assign(measured->second.begin(), measured->second.end());
+    }
     return usage;
 }
 

@@ -15,6 +15,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "model/transfers.h"
 #include "model/validity.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
@@ -168,8 +169,9 @@ void add_volume_views(const Observation& seen, bool current, StatusBuilder& repo
         if (model::is_part(volume)) {
             continue;
         }
-        status.set_volume_count(status.volume_count() +
-                                (volume.retained() || volume.read_only() ? 0 : 1));
+        const bool is_internal =
+            volume.retained() || volume.read_only() || model::is_transfer_name(name);
+        status.set_volume_count(status.volume_count() + (is_internal ? 0 : 1));
         if (!current && !topology.takes_part(volume, seen.node)) {
             continue;
         }

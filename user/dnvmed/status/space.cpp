@@ -6,14 +6,14 @@
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "health/node_status.h"
+#include "health/usage.h"
 #include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
-#include "health/node_status.h"
-#include "health/usage.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -33,7 +33,8 @@ class Accounts {
             return pool_usage(seen_, base);
         }
         const v1::VolumeStatus* status = reported(base);
-        return status != nullptr && status->has_pools() ? std::optional(status->pools()) : std::nullopt;
+        return status != nullptr && status->has_pools() ? std::optional(status->pools())
+                                                        : std::nullopt;
     }
 
     [[nodiscard]] std::optional<std::uint64_t> mapped(const v1::Volume& part) const {
@@ -72,7 +73,8 @@ std::uint64_t data_members_of(const v1::Volume& volume) {
 /// The size that a member reaches when its pool covers all that was promised.
 std::uint64_t provisioned_bytes(const v1::Volume& volume, const v1::Leg& leg,
                                 const v1::LogicalDisk& member) {
-    const std::uint64_t missing = leg.pool_demand_bytes() - std::min(leg.pool_demand_bytes(), leg.pool_data_bytes());
+    const std::uint64_t missing =
+        leg.pool_demand_bytes() - std::min(leg.pool_demand_bytes(), leg.pool_data_bytes());
     return member.size_bytes() + missing / data_members_of(volume);
 }
 
@@ -103,7 +105,8 @@ void check_pools(const Observation& seen, const Accounts& accounts, const v1::Vo
     if (usage->exhausted()) {
         problems.push_back(health::problem(
             health::kPoolFull, model::name_of_whole(volume),
-            fmt::format("a pool is full, so writes to new blocks wait and then fail: {}", kRemedy)));
+            fmt::format("a pool is full, so writes to new blocks wait and then fail: {}",
+                        kRemedy)));
         return;
     }
     const v1::Leg& leg = volume.legs(0);
@@ -143,8 +146,10 @@ void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView
         for (const v1::Leg& leg : part->legs()) {
             space.set_allocated_bytes(space.allocated_bytes() + leg.pool_data_bytes());
         }
-        for (const v1::Volume* one : part->last_thin_id() == 0 ? std::vector{part}
-                                                               : model::volumes_on(seen.cluster, model::leg_set_of(*part))) {
+        for (const v1::Volume* one :
+             part->last_thin_id() == 0
+                 ? std::vector{part}
+                 : model::volumes_on(seen.cluster, model::leg_set_of(*part))) {
             if (one->read_only() || model::is_retained(seen.cluster, *one)) {
                 continue;
             }
@@ -154,7 +159,8 @@ void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView
     }
     others.erase(model::name_of_whole(volume));
     view.mutable_shares_pools_with()->Assign(others.begin(), others.end());
-    view.set_snapshot_count(static_cast<std::uint32_t>(model::snapshots_of(seen.cluster, volume).size()));
+    view.set_snapshot_count(
+        static_cast<std::uint32_t>(model::snapshots_of(seen.cluster, volume).size()));
     if (mapped) {
         view.set_used_bytes(*mapped);
     }
@@ -174,9 +180,11 @@ v1::Space disk_space(const Observation& seen, const v1::Disk& disk) {
                     continue;
                 }
                 space.set_allocated_bytes(space.allocated_bytes() + member.size_bytes());
-                space.set_provisioned_bytes(space.provisioned_bytes() + provisioned_bytes(volume, leg, member));
+                space.set_provisioned_bytes(space.provisioned_bytes() +
+                                            provisioned_bytes(volume, leg, member));
                 const auto all = used_in(accounts.pools(volume));
-                const auto shares = static_cast<std::uint64_t>(volume.legs_size()) * data_members_of(volume);
+                const auto shares =
+                    static_cast<std::uint64_t>(volume.legs_size()) * data_members_of(volume);
                 add_to(used, all ? std::optional(*all / shares) : std::nullopt);
             }
         }
@@ -203,8 +211,10 @@ v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snap
     std::uint64_t exclusive = 0;
     for (const v1::Snapshot::Part& part : snapshot.parts()) {
         const v1::Volume* base = model::find_uuid(seen.cluster.volumes, part.leg_set());
-        const v1::PoolUsage usage = base == nullptr ? v1::PoolUsage() : accounts.pools(*base).value_or(v1::PoolUsage());
-        const auto thin = std::ranges::find(usage.snapshots(), part.thin_id(), &v1::PoolUsage::Thin::thin_id);
+        const v1::PoolUsage usage =
+            base == nullptr ? v1::PoolUsage() : accounts.pools(*base).value_or(v1::PoolUsage());
+        const auto thin =
+            std::ranges::find(usage.snapshots(), part.thin_id(), &v1::PoolUsage::Thin::thin_id);
         if (thin == usage.snapshots().end()) {
             return view;
         }
@@ -227,7 +237,8 @@ health::Problems space_problems(const Observation& seen) {
         check_pools(seen, accounts, volume, problems);
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
-                promised[member.disk_uuid()] += provisioned_bytes(volume, leg, member) - member.size_bytes();
+                promised[member.disk_uuid()] +=
+                    provisioned_bytes(volume, leg, member) - member.size_bytes();
             }
         }
     }

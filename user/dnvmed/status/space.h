@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "dnvme/v1/api.pb.h"
 #include "agent/agent.h"
+#include "dnvme/v1/api.pb.h"
 #include "health/health_checks.h"
 
 /// Space accounting, and the views of snapshots. Pure.

@@ -106,7 +106,10 @@ std::string message_of(const grpc::Status& status, const std::string& socket) {
 }  // namespace
 
 Client::Client(const std::string& socket, std::optional<std::chrono::seconds> timeout)
-    : socket_(socket), timeout_(timeout), stub_(v1::Dnvme::NewStub(open_channel(socket))) {}
+    : socket_(socket),
+      timeout_(timeout),
+      channel_(open_channel(socket)),
+      stub_(v1::Dnvme::NewStub(channel_)) {}
 
 Result<Client> Client::connect(const std::string& socket,
                                std::optional<std::chrono::seconds> timeout) {

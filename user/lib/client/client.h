@@ -91,6 +91,12 @@ class Client {
         return answer;
     }
 
+    /// For calls to the other services of the daemon.
+    [[nodiscard]] const std::shared_ptr<grpc::ChannelInterface>& channel() const {
+        return channel_;
+    }
+    [[nodiscard]] Error error_of(const grpc::Status& status) const;
+
   private:
     Client(const std::string& socket, std::optional<std::chrono::seconds> timeout);
 
@@ -98,10 +104,10 @@ class Client {
         std::chrono::seconds default_timeout) const {
         return std::chrono::system_clock::now() + timeout_.value_or(default_timeout);
     }
-    [[nodiscard]] Error error_of(const grpc::Status& status) const;
 
     std::string socket_;
     std::optional<std::chrono::seconds> timeout_;
+    std::shared_ptr<grpc::ChannelInterface> channel_;
     std::unique_ptr<Stub> stub_;
 };
 

@@ -40,7 +40,7 @@ LegLayout present_layout(const v1::Volume& volume) {
 }
 
 tl::unexpected<Error> too_large(const std::string& why) {
-    return fail(Code::invalid, why + ": use a new volume, or delete snapshots and clones");
+    return fail(Code::invalid, why + ": create a new volume");
 }
 
 /// Computes the member size. The first size of a leg decides about two of the limits.
@@ -52,7 +52,9 @@ Result<LegLayout> with_members(const v1::Volume& volume, LegLayout leg) {
         return too_large(fmt::format("its legs have pool blocks of {} and hold {} each at most",
                                      format_size(leg.pool_block), format_size(most)));
     if (leg.pool_metadata > kMaxPoolMetadata)
-        return too_large("its pools would need more metadata than dm-thin supports");
+        return fail(Code::invalid,
+                    "its pools would need more metadata than dm-thin supports: delete snapshots "
+                    "or clones");
     const std::uint64_t regions = kMaxRegions * volume.legs(0).region_bytes();
     if (has_raid(volume.redundancy()) &&
         std::max(raid_bytes(leg.member, shape), leg.size) > regions)

@@ -29,7 +29,8 @@ class Help(unittest.TestCase):
     def test_every_example_is_valid(self) -> None:
         """A valid command line gets as far as connecting to the daemon."""
         for example in section_lines("Examples?"):
-            words = shlex.split(re.split(r" [|>]", re.sub(r"\$\(.*\)", "value", example))[0])
+            command = re.sub(r"\$\(.*\)", "value", example[example.index("dnvmectl"):])
+            words = shlex.split(re.split(r" [|>]", command)[0])
             done = subprocess.run([PROGRAM, "--socket", "/nonexistent", *words[1:]],
                                   stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                   check=False)

@@ -24,6 +24,7 @@ namespace {
 
 /// The keep-alive timeout, after which the kernel considers a target unresponsive.
 constexpr int kKeepAliveSeconds = 5;
+constexpr int kTemporaryLossSeconds = 300;
 constexpr std::chrono::seconds kScanTimeout{30};
 constexpr std::chrono::seconds kDeviceTimeout{5};
 constexpr std::chrono::milliseconds kPollInterval{20};
@@ -75,12 +76,12 @@ Connection connection_of(nvme_ctrl_t c) {
             .live = text_of(nvme_ctrl_get_state(c)) == "live"};
 }
 
-nvme_fabrics_config settings() {
+nvme_fabrics_config settings(bool is_temporary) {
     nvme_fabrics_config config{};
     nvmf_default_config(&config);
     config.keep_alive_tmo = kKeepAliveSeconds;
     config.reconnect_delay = kReconnectSeconds;
-    config.ctrl_loss_tmo = kLossSeconds;
+    config.ctrl_loss_tmo = is_temporary ? kTemporaryLossSeconds : kLossSeconds;
     return config;
 }
 
@@ -114,6 +115,20 @@ std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn) 
     return devices;
 }
 
+/// The kernel adds a multipath device shortly after its first usable path.
+Result<std::vector<std::filesystem::path>> wait_for_devices(const std::string& subsystem_nqn) {
+    const auto end = std::chrono::steady_clock::now() + kDeviceTimeout;
+    auto devices = devices_of(subsystem_nqn);
+    while (devices.empty() && std::chrono::steady_clock::now() < end) {
+        std::this_thread::sleep_for(kPollInterval);
+        devices = devices_of(subsystem_nqn);
+    }
+    if (devices.empty()) {
+        return fail(Code::not_found, "its block device has not appeared");
+    }
+    return devices;
+}
+
 Status set_device_read_only(const std::filesystem::path& device) {
     const Fd fd(open(device.c_str(), O_RDONLY | O_CLOEXEC));
     const int on = 1;
@@ -125,7 +140,14 @@ Status set_device_read_only(const std::filesystem::path& device) {
 
 class LibNvme final : public Initiator {
   public:
+    LibNvme() = default;
+    LibNvme(std::string nqn, std::string id)
+        : temporary_nqn_(std::move(nqn)), temporary_id_(std::move(id)) {}
+
     Result<std::string> host_nqn() override {
+        if (is_temporary()) {
+            return temporary_nqn_;
+        }
         const Text nqn(nvmf_hostnqn_from_file(), &std::free);
         if (!nqn) {
             return fail(Code::precondition,
@@ -151,7 +173,8 @@ class LibNvme final : public Initiator {
         }
         const Text id(nvmf_hostid_from_file(), &std::free);
         const Tree tree(nvme_create_root(nullptr, 0));
-        nvme_host_t host = tree ? nvme_lookup_host(tree.get(), nqn->c_str(), id.get()) : nullptr;
+        const char* host_id = is_temporary() ? temporary_id_.c_str() : id.get();
+        nvme_host_t host = tree ? nvme_lookup_host(tree.get(), nqn->c_str(), host_id) : nullptr;
         nvme_ctrl_t c = host == nullptr
                             ? nullptr
                             : nvme_create_ctrl(tree.get(), connection.subsystem_nqn.c_str(), "tcp",
@@ -160,7 +183,7 @@ class LibNvme final : public Initiator {
         if (c == nullptr) {
             return libnvme_error(errno, "connect to " + to_string(connection));
         }
-        const nvme_fabrics_config config = settings();
+        const nvme_fabrics_config config = settings(is_temporary());
         if (nvmf_add_ctrl(host, c, &config) != 0) {
             const int reason = errno;
             nvme_free_ctrl(c);
@@ -171,17 +194,11 @@ class LibNvme final : public Initiator {
     }
 
     Status set_read_only(const std::string& subsystem_nqn) override {
-        // The kernel adds a multipath device shortly after its first usable path.
-        const auto end = std::chrono::steady_clock::now() + kDeviceTimeout;
-        auto devices = devices_of(subsystem_nqn);
-        while (devices.empty() && std::chrono::steady_clock::now() < end) {
-            std::this_thread::sleep_for(kPollInterval);
-            devices = devices_of(subsystem_nqn);
+        const auto devices = wait_for_devices(subsystem_nqn);
+        if (!devices) {
+            return pass(devices.error());
         }
-        if (devices.empty()) {
-            return fail(Code::not_found, "its block device has not appeared");
-        }
-        for (const std::filesystem::path& device : devices) {
+        for (const std::filesystem::path& device : *devices) {
             if (auto marked = set_device_read_only(device); !marked) {
                 return marked;
             }
@@ -202,6 +219,12 @@ class LibNvme final : public Initiator {
         });
         return done;
     }
+
+  private:
+    [[nodiscard]] bool is_temporary() const { return !temporary_nqn_.empty(); }
+
+    const std::string temporary_nqn_{};
+    const std::string temporary_id_{};
 };
 
 }  // namespace
@@ -224,6 +247,16 @@ tl::unexpected<Error> libnvme_error(int reason, const std::string& what) {
 
 std::unique_ptr<Initiator> open_initiator() {
     return std::make_unique<LibNvme>();
+}
+
+std::unique_ptr<Initiator> open_temporary_initiator(std::string host_nqn, std::string host_id) {
+    return std::make_unique<LibNvme>(std::move(host_nqn), std::move(host_id));
+}
+
+Result<std::string> wait_for_device(const std::string& subsystem_nqn) {
+    return wait_for_devices(subsystem_nqn).map([](const auto& devices) {
+        return devices.front().string();
+    });
 }
 
 }  // namespace dnvme::ctl

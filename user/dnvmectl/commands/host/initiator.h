@@ -35,5 +35,12 @@ tl::unexpected<Error> libnvme_error(int reason, const std::string& what);
 
 /// Returns the libnvme implementation.
 std::unique_ptr<Initiator> open_initiator();
+/// Like open_initiator(), but connects with this NQN and host id. The kernel removes such a
+/// connection when its target has been unreachable for five minutes.
+std::unique_ptr<Initiator> open_temporary_initiator(std::string host_nqn, std::string host_id);
+
+/// Returns the path of the block device of a connected subsystem. Errors: not_found (it did not
+/// appear).
+Result<std::string> wait_for_device(const std::string& subsystem_nqn);
 
 }  // namespace dnvme::ctl

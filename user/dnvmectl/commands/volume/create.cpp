@@ -289,9 +289,9 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
                parse_sector)
         ->type_name("BYTES");
     verb->add_flag("--thin", arguments->thin,
-                   "Allocate disk space on demand (default: all at once)");
+                   "Reserve disk space on demand (default: all at once)");
     verb->add_flag("--preallocate", arguments->preallocate,
-                   "Map all blocks in the background (default: at their first write)");
+                   "Zero and map all blocks in the background; not with --thin");
     add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Set a label, such as app=db; repeatable");
     add_controllers(*verb, *arguments);

@@ -7,18 +7,18 @@
 #include "base/size.h"
 #include "base/uuid.h"
 #include "model/find_uuid.h"
+#include "model/frontends.h"
+#include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "model/validity.h"
 #include "operations/completion.h"
+#include "operations/labels.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
-#include "model/frontends.h"
-#include "model/growth.h"
-#include "model/validity.h"
 #include "scheduler/grow_legs.h"
-#include "operations/labels.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -120,13 +120,15 @@ Status Cloner::add_frontends(const v1::Volume& main, std::vector<v1::Volume> leg
     *first.mutable_placement() = source_.placement();
     model::stand_on(first, legs);
     const bool are_all_active = model::is_active_active(first);
-    const std::vector<std::string> standbys(are_all_active ? nodes.end() : nodes.begin() + 1, nodes.end());
+    const std::vector<std::string> standbys(are_all_active ? nodes.end() : nodes.begin() + 1,
+                                            nodes.end());
     std::vector<std::string> names;
     for (std::uint32_t number = 0; number < (are_all_active ? nodes.size() : 1); ++number) {
         v1::Volume frontend = number == 0 ? first : model::make_frontend(first, number, legs);
         frontend.set_read_only(main.read_only());
-        if (auto added = model::add_controllers(cluster_, frontend, nodes[number],
-                                                static_cast<std::uint32_t>(standbys.size()), standbys);
+        if (auto added =
+                model::add_controllers(cluster_, frontend, nodes[number],
+                                       static_cast<std::uint32_t>(standbys.size()), standbys);
             !added) {
             return added;
         }
@@ -169,7 +171,8 @@ Result<std::vector<std::string>> Cloner::make(const std::string& name, std::uint
 
 Result<v1::Volume> volume_of(const model::Cluster& cluster, const v1::Snapshot& snapshot) {
     const v1::Volume* volume = model::find_uuid(cluster.volumes, snapshot.volume_uuid());
-    if (volume == nullptr || std::ssize(model::pooled_parts(cluster, *volume)) != snapshot.parts_size()) {
+    if (volume == nullptr ||
+        std::ssize(model::pooled_parts(cluster, *volume)) != snapshot.parts_size()) {
         return fail(Code::precondition,
                     fmt::format("the pools of snapshot '{}' are gone: delete it", snapshot.name()));
     }
@@ -196,11 +199,13 @@ Result<std::uint64_t> size_of_clone(const model::Cluster& cluster, const v1::Vol
         return origin.size_bytes();
     }
     const v1::Volume whole = model::gathered(cluster, source);
-    const auto layout = model::layout_volume(requested, static_cast<std::uint32_t>(whole.legs_size()),
-                                             whole.chunk_bytes(), *model::shape_of(whole));
+    const auto layout =
+        model::layout_volume(requested, static_cast<std::uint32_t>(whole.legs_size()),
+                             whole.chunk_bytes(), *model::shape_of(whole));
     if (layout && layout->size < origin.size_bytes()) {
-        return fail(Code::invalid, fmt::format("a clone cannot be smaller than its source, which has {}",
-                                               format_size(origin.size_bytes())));
+        return fail(Code::invalid,
+                    fmt::format("a clone cannot be smaller than its source, which has {}",
+                                format_size(origin.size_bytes())));
     }
     return layout.map(&model::VolumeLayout::size);
 }
@@ -222,7 +227,8 @@ Result<v1::Snapshot> find_origin(const Context& context, model::Cluster& cluster
 }  // namespace
 
 Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeRequest& request) {
-    if (auto valid = check_only_clone_options(request).and_then([&] { return check_labels(request.labels()); });
+    if (auto valid = check_only_clone_options(request).and_then(
+            [&] { return check_labels(request.labels()); });
         !valid) {
         return pass(valid.error());
     }
@@ -241,8 +247,9 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
         cluster.snapshots.erase(origin->name());  // it needs no space of its own
     }
     Cloner cloner(context, cluster, *source, *origin);
-    const auto names = size_of_clone(context.cluster, *source, *origin, request.size_bytes())
-                           .and_then([&](std::uint64_t size) { return cloner.make(request.name(), size, false); });
+    const auto names =
+        size_of_clone(context.cluster, *source, *origin, request.size_bytes())
+            .and_then([&](std::uint64_t size) { return cloner.make(request.name(), size, false); });
     if (!names) {
         return pass(names.error(), fmt::format("cannot clone '{}'", request.source()));
     }
@@ -257,7 +264,8 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
     intent.is_awaited = true;
     intent.finish = show_served(clone);
     if (is_live) {
-        for (const v1::Volume* part : model::pooled_parts(cluster, cluster.volumes.at(source->name()))) {
+        for (const v1::Volume* part :
+             model::pooled_parts(cluster, cluster.volumes.at(source->name()))) {
             intent.edits.emplace_back(*part);
         }
         origin->set_clone_uuid(clone.uuid());
@@ -274,22 +282,33 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
         return made == nullptr ||
                std::ranges::none_of(model::pooled_parts(now, *made), &v1::Volume::has_pending_thin);
     };
-    intent.undo = [uuid = clone.uuid()](const model::Cluster& now) { return undo_create(now, uuid); };
+    intent.undo = [uuid = clone.uuid()](const model::Cluster& now) {
+        return undo_create(now, uuid);
+    };
     return intent;
 }
 
 Result<std::vector<v1::Volume>> design_snapshot_volume(const Context& context,
                                                        const v1::Snapshot& snapshot) {
+    return design_clone(context, snapshot, snapshot.name(), 0, true);
+}
+
+Result<std::vector<v1::Volume>> design_clone(const Context& context, const v1::Snapshot& origin,
+                                             const std::string& name, std::uint64_t size_bytes,
+                                             bool read_only) {
     model::Cluster cluster = context.cluster;
-    return volume_of(cluster, snapshot)
+    return volume_of(cluster, origin)
         .and_then([&](const v1::Volume& source) {
-            return Cloner(context, cluster, source, snapshot).make(snapshot.name(), snapshot.size_bytes(), true);
+            return size_of_clone(cluster, source, origin, size_bytes)
+                .and_then([&](std::uint64_t size) {
+                    return Cloner(context, cluster, source, origin).make(name, size, read_only);
+                });
         })
         .map([&](const std::vector<std::string>& names) {
             std::vector<v1::Volume> volumes;
             volumes.reserve(names.size());
-            for (const std::string& name : names) {
-                volumes.push_back(cluster.volumes.at(name));
+            for (const std::string& part : names) {
+                volumes.push_back(cluster.volumes.at(part));
             }
             return volumes;
         });

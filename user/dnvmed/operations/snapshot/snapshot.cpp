@@ -9,14 +9,14 @@
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
+#include "model/pool_layout.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "operations/completion.h"
+#include "operations/labels.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
-#include "model/pool_layout.h"
 #include "scheduler/grow_legs.h"
-#include "operations/labels.h"
 #include "status/space.h"
 
 namespace dnvme::daemon {
@@ -74,8 +74,8 @@ void await_owners(const Context& context, const v1::Volume& volume, Intent& inte
         const std::string owner = topology.node_of(*part);
         const v1::VolumeStatus* status = find_volume(context.statuses, owner, part->uuid());
         if (intent.without.contains(owner) || (status != nullptr && !status->waits().empty())) {
-            intent.warnings.push_back(
-                fmt::format("the space is freed when node '{}' serves {} again", owner, part->name()));
+            intent.warnings.push_back(fmt::format(
+                "the space is freed when node '{}' serves {} again", owner, part->name()));
         } else {
             leg_sets.push_back(model::leg_set_of(*part));
             intent.owners.push_back(part->uuid());
@@ -104,7 +104,8 @@ Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotR
         if (!volume) {
             return pass(volume.error());
         }
-        if (const auto full = model::snapshot_name(name, request.name()); cluster.snapshots.contains(full)) {
+        if (const auto full = model::snapshot_name(name, request.name());
+            cluster.snapshots.contains(full)) {
             return fail(Code::exists, fmt::format("snapshot '{}' already exists", full));
         }
         auto snapshot = check_thins_at_rest(cluster, *volume).and_then([&] {
@@ -132,9 +133,10 @@ Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotR
         intent.edits.emplace_back(cluster.volumes.at(name));
     }
     await_snapshots(context, snapshots, intent);
-    intent.what = snapshots.size() == 1
-                      ? fmt::format("create snapshot '{}'", snapshots.front().name())
-                      : fmt::format("create snapshots '{}' of {} volumes", request.name(), snapshots.size());
+    intent.what =
+        snapshots.size() == 1
+            ? fmt::format("create snapshot '{}'", snapshots.front().name())
+            : fmt::format("create snapshots '{}' of {} volumes", request.name(), snapshots.size());
     intent.finish = [group](const Observation& seen) -> Result<std::optional<v1::Event>> {
         v1::Event event;
         for (const v1::Snapshot* snapshot : model::snapshot_group(seen.cluster, group)) {
@@ -155,8 +157,8 @@ Result<Intent> delete_snapshot(const Context& context, const v1::DeleteRequest& 
     if (const auto attached = cluster.volumes.find(snapshot.name());
         attached != cluster.volumes.end() && !attached->second.hosts().empty()) {
         return fail(Code::precondition,
-                    fmt::format("snapshot '{}' is attached: detach it first from {}", snapshot.name(),
-                                fmt::join(attached->second.hosts(), ", ")));
+                    fmt::format("snapshot '{}' is attached: detach it first from {}",
+                                snapshot.name(), fmt::join(attached->second.hosts(), ", ")));
     }
     const auto doomed = model::is_ready(cluster, snapshot)
                             ? std::vector{&snapshot}

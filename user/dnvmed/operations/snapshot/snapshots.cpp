@@ -12,6 +12,7 @@
 #include "model/multi_active.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/volume/volumes.h"
 
@@ -52,6 +53,11 @@ Result<v1::Snapshot> find_snapshot(const model::Cluster& cluster, const std::str
 }
 
 Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volume) {
+    if (model::is_transfer_name(volume.source())) {
+        return fail(Code::conflict,
+                    fmt::format("volume '{}' is being imported: try again when that has ended",
+                                volume.name()));
+    }
     for (const v1::Snapshot* snapshot : model::snapshots_of(cluster, volume)) {
         if (!model::is_complete(*snapshot)) {
             return fail(Code::conflict, fmt::format("snapshot '{}' is being taken: try again, or "

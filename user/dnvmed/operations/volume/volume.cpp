@@ -15,6 +15,7 @@
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
@@ -249,7 +250,8 @@ Status check_attachable(const Context& context, const v1::Volume& volume) {
         return find_writable_volume(context, volume.name()).map([](const auto& /*found*/) {});
     }
     const auto parts = model::pooled_parts(context.cluster, volume);
-    return std::ranges::any_of(parts, &v1::Volume::has_pending_thin)
+    return std::ranges::any_of(parts, &v1::Volume::has_pending_thin) ||
+                   model::is_transfer_name(volume.source())
                ? check_thins_at_rest(context.cluster, volume)
                : Status();
 }

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Snapshots are exported as streams, and imported into other volumes."""
+
+from __future__ import annotations
+
+from stage import wait_until
+from stage.case import NodeCase
+from stage.node import BIN
+from stage.snapshots import connected, delete_snapshots, snapshot_states, volume_names
+
+CTL = f"{BIN}/dnvmectl"
+FULL, CHANGES, BAD = "/tmp/full", "/tmp/changes", "/tmp/bad"
+# 25 MiB are 400 pool blocks.
+DATA_MIB = 25
+BLOCK = 65536
+
+
+class SnapshotTransferTest(NodeCase):
+    """One node and one host."""
+
+    hosts = 1
+
+    def test_full_and_incremental_streams(self) -> None:
+        node, run = self.node, self.node.machine.run
+        self.addCleanup(delete_snapshots, node)
+        self.addCleanup(run, ["rm", "-f", FULL, CHANGES, BAD])
+        run("modprobe nvme-tcp")
+        first, second = self.take_snapshots()
+        node.ctl(f"snapshot export v1@s1 {FULL}")
+        run(f"{CTL} snapshot export v1@s2 --since s1 > {CHANGES}")
+        full, changes = map(int, run(["stat", "-c", "%s", FULL, CHANGES]).stdout.split())
+        print(f"after 1 % of the blocks changed, the stream is {changes / full:.2%} of a full one")
+        self.assertLessEqual(changes, full * 0.02)
+        self.assertLess(full, (DATA_MIB + 1) << 20)
+
+        # A snapshot with the name of the base is not the base.
+        node.ctl("volume create v2 --size 16M --thin --redundancy none --legs 3")
+        node.ctl("snapshot create v2 s1")
+        self.assert_import_refused(f"v2 {CHANGES}", "only the changes since 'v1@s1'")
+        node.ctl("snapshot delete v2@s1 --yes")
+        run(f"head -c 2M {FULL} > {BAD}")
+        self.assert_import_refused(f"v3 {BAD}", "truncated")
+        run(f"printf damage | dd of={BAD} bs=1 seek=500000 conv=notrunc")
+        self.assert_import_refused(f"v2 {BAD}", "damaged")
+
+        node.ctl(f"snapshot import v2 {FULL}")
+        run(f"cat {CHANGES} | {CTL} snapshot import v2")
+        self.assertEqual([self.digest("v2@s1"), self.digest("v2@s2")], [first, second])
+        zeroes = run("head -c 32M /dev/zero | md5sum").stdout
+        self.assertEqual(self.digest("v2"), zeroes)
+
+        # The identity survives a second export.
+        run(f"set -o pipefail; {CTL} snapshot export v2@s1 | {CTL} snapshot import v3")
+        node.ctl(f"snapshot import v3 {CHANGES}")
+        self.assertEqual([self.digest("v3"), self.digest("v3@s2")], [first, second])
+
+        self.interrupt_import()
+        delete_snapshots(node)
+        for name in ("v1", "v2"):
+            node.ctl(f"volume delete {name} --yes")
+        self.delete("v3")
+        self.assertEqual(volume_names(node), [])
+        self.assertEqual(run("ls /sys/class/nvme-fabrics/ctl | grep nvme || true").stdout, "")
+
+    def take_snapshots(self) -> tuple[str, str]:
+        """Takes v1@s1 and v1@s2, and returns their digests. In between, 1 % of the blocks get new
+        data, and two lose theirs."""
+        host, run = self.host[0], self.host[0].machine.run
+        self.node.ctl("volume create v1 --size 32M --thin --redundancy none --legs 2 --chunk 128K")
+        with connected(self.node, host, "v1") as device:
+            write = f"dd of={device} iflag=fullblock oflag=direct"
+            run(f"{write} if=/dev/urandom bs=1M count={DATA_MIB}")
+            self.node.ctl("snapshot create v1 s1")
+            first = self.digest_of(device)
+            for block in (3, 4, 302, 450):
+                run(f"{write} if=/dev/urandom bs={BLOCK} seek={block} count=1")
+            run(f"{write} if=/dev/zero bs={BLOCK} seek=100 count=1")
+            run(f"blkdiscard -f -o {201 * BLOCK} -l {BLOCK} {device}")
+            self.node.ctl("snapshot create v1 s2")
+            return first, self.digest_of(device)
+
+    def interrupt_import(self) -> None:
+        """The next daemon removes the volume that an import has created."""
+        run = self.node.machine.run
+        stalled = f"head -c 2M {FULL}; while [ -e {BAD} ]; do sleep 1; done"
+        importer = self.node.machine.start(f"({stalled}) | {CTL} snapshot import v4")
+        wait_until("the import is connected",
+                   lambda: run("ls -d /sys/class/nvme-fabrics/ctl/nvme*/nvme*", check=False).ok)
+        self.assert_refused("volume attach v4 host1", "being imported")
+        self.node.stop_daemon("KILL")
+        run(["rm", BAD])
+        self.assertFalse(importer.wait().ok)
+        self.node.start_daemon()
+        wait_until("the volume is removed", lambda: "v4" not in volume_names(self.node))
+
+    def assert_import_refused(self, arguments: str, reason: str) -> None:
+        def state() -> object:
+            return (volume_names(self.node), snapshot_states(self.node),
+                    self.node.record("v2")["size_bytes"])
+
+        before = state()
+        result = self.node.ctl(f"snapshot import {arguments}", check=False)
+        self.assertFalse(result.ok)
+        self.assertIn(reason, result.stderr)
+        self.assertEqual(state(), before)
+
+    def digest(self, name: str) -> str:
+        with connected(self.node, self.host[0], name) as device:
+            return self.digest_of(device)
+
+    def digest_of(self, device: str) -> str:
+        command = f"dd if={device} bs=1M count=32 iflag=direct status=none | md5sum"
+        return self.host[0].machine.run(command).stdout

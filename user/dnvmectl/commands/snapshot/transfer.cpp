@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+// Exports and imports snapshots. See Documentation/internals/transfer.md.
+#include <algorithm>
+#include <csignal>
+#include <optional>
+
+#include "base/size.h"
+#include "dnvme/v1/transfer.grpc.pb.h"
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/host/initiator.h"
+#include "dnvmectl/output/text.h"
+#include "stream/files.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+volatile std::sig_atomic_t is_interrupted = 0;
+
+/// The first signal ends the transfer in order, so that no connection stays behind. The second one
+/// ends the process.
+void catch_interrupts() {
+    struct sigaction action {};
+    action.sa_handler = [](int /*signal*/) { is_interrupted = 1; };
+    action.sa_flags = static_cast<int>(SA_RESETHAND);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+        struct sigaction before {};
+        if (sigaction(signal, nullptr, &before) == 0 && before.sa_handler != SIG_IGN) {
+            sigaction(signal, &action, nullptr);
+        }
+    }
+    action.sa_handler = SIG_IGN;
+    action.sa_flags = 0;
+    sigaction(SIGPIPE, &action, nullptr);
+}
+
+Status check_not_interrupted() {
+    return is_interrupted == 0 ? Status() : fail(Code::internal, "interrupted by a signal");
+}
+
+/// Shows a bar on a terminal, and otherwise a line from time to time with --verbose.
+class ByteProgress {
+  public:
+    ByteProgress(const Session& session, std::uint64_t total) : session_(session), total_(total) {}
+    ByteProgress(const ByteProgress&) = delete;
+    ByteProgress& operator=(const ByteProgress&) = delete;
+    ~ByteProgress() {
+        if (is_drawn_) {
+            session_.streams.err << "\r\033[K" << std::flush;
+        }
+    }
+
+    void show(std::uint64_t done) {
+        constexpr std::uint32_t kPercent = 100;
+        const bool is_bar = session_.streams.err_is_terminal;
+        const auto now = std::chrono::steady_clock::now();
+        if (session_.options.quiet || !(is_bar || session_.options.verbose) || now < next_) {
+            return;
+        }
+        next_ = now + std::chrono::milliseconds(is_bar ? 250 : 10000);
+        const std::string text = fmt::format("{} of {}", format_size(done), format_size(total_));
+        const auto share = static_cast<std::uint32_t>(done / (total_ / kPercent + 1));
+        session_.streams.err << (is_bar ? "\r\033[K" +
+                                              progress_line(std::min(share, kPercent), kPercent,
+                                                            text, session_.streams.err_columns - 1)
+                                        : text + "\n")
+                             << std::flush;
+        is_drawn_ = is_bar;
+    }
+
+  private:
+    const Session& session_;
+    const std::uint64_t total_;
+    std::chrono::steady_clock::time_point next_{};
+    bool is_drawn_ = false;
+};
+
+/// A call of the service Transfers. It has no deadline, because it lasts as long as the copy.
+template <class Request>
+class TransferRpc {
+  public:
+    using Stream = grpc::ClientReaderWriter<Request, v1::TransferEvent>;
+    using Method = std::unique_ptr<Stream> (v1::Transfers::Stub::*)(grpc::ClientContext*);
+
+    TransferRpc(Session& session, Method method)
+        : session_(session),
+          stub_(v1::Transfers::NewStub(session.client.channel())),
+          stream_((stub_.get()->*method)(&context_)) {}
+
+    /// A failure shows in the next receive() or in finish().
+    void send(const Request& request) { stream_->Write(request); }
+
+    /// Prints warnings instead of returning them.
+    Result<v1::TransferEvent> receive() {
+        v1::TransferEvent event;
+        while (stream_->Read(&event)) {
+            if (!event.has_warning()) {
+                return event;
+            }
+            session_.streams.err << "dnvmectl: warning: " << printable(event.warning()) << '\n';
+        }
+        return fail(Code::internal, "dnvmed has ended the transfer");
+    }
+
+    /// Waits until the daemon has cleaned up. Its error takes precedence over @p own.
+    Status finish(const Status& own) {
+        stream_->WritesDone();
+        while (receive()) {
+        }
+        const grpc::Status status = stream_->Finish();
+        return status.ok() ? own : pass(session_.client.error_of(status));
+    }
+
+  private:
+    Session& session_;
+    const std::unique_ptr<v1::Transfers::Stub> stub_;
+    grpc::ClientContext context_;
+    const std::unique_ptr<Stream> stream_;
+};
+
+/// Connects to all controllers of the temporary volume for the duration of @p use. A portal that
+/// cannot be reached is skipped.
+Status with_transfer_device(const v1::TransferEvent::Opened& opened, bool is_writable,
+                            const std::function<Status(stream::Device&)>& use) {
+    const auto initiator = open_temporary_initiator(opened.host().nqn(), opened.host().uuid());
+    const std::string& nqn = opened.volume().subsystem_nqn();
+    std::vector<Connection> connected;
+    Status done = fail(Code::precondition, "the volume has no portal");
+    for (const v1::ControllerView& controller : opened.volume().controllers()) {
+        for (const v1::Portal& portal : controller.portals()) {
+            const Connection connection{.volume = opened.volume().volume().name(),
+                                        .controller = controller.number(),
+                                        .address = portal.address(),
+                                        .port = portal.port(),
+                                        .subsystem_nqn = controller.subsystem_nqn()};
+            done = initiator->connect(connection);
+            if (done) {
+                connected.push_back(connection);
+            }
+        }
+    }
+    if (!connected.empty()) {
+        done = wait_for_device(nqn)
+                   .and_then([&](const std::string& path) {
+                       return stream::Device::open(path, opened.header().size_bytes(), is_writable);
+                   })
+                   .and_then([&](stream::Device device) { return use(device); });
+    }
+    for (const Connection& connection : connected) {
+        const Status disconnected = initiator->disconnect(connection);
+        done = done ? disconnected : done;
+    }
+    return done;
+}
+
+/// @p done counts the bytes that were read.
+Status export_range(const v1::DataRange& range, stream::Device& device, stream::Writer& writer,
+                    ByteProgress& progress, std::uint64_t& done) {
+    if (range.unmapped()) {
+        return writer.add_zeroes(range.offset_bytes(), range.length_bytes());
+    }
+    const std::uint64_t end = range.offset_bytes() + range.length_bytes();
+    for (std::uint64_t offset = range.offset_bytes(); offset < end; offset += stream::kMaxPayload) {
+        const std::size_t length = std::min<std::uint64_t>(end - offset, stream::kMaxPayload);
+        if (Status copied =
+                check_not_interrupted()
+                    .and_then([&] { return device.read(offset, length); })
+                    .and_then([&](std::string_view data) { return writer.add_data(offset, data); });
+            !copied) {
+            return copied;
+        }
+        progress.show(done += length);
+    }
+    return {};
+}
+
+Status export_ranges(TransferRpc<v1::ExportRequest>& rpc, stream::Device& device,
+                     stream::Writer& writer, ByteProgress& progress) {
+    for (std::uint64_t done = 0;;) {
+        const auto event = rpc.receive();
+        if (!event || event->ranges_end()) {
+            return event.map([](const auto& /*end*/) {});
+        }
+        for (const v1::DataRange& range : event->ranges().ranges()) {
+            if (Status copied = export_range(range, device, writer, progress, done); !copied) {
+                return copied;
+            }
+        }
+    }
+}
+
+/// The end record is written last, so a command that fails never produces a valid stream.
+Status export_snapshot(Session& session, const v1::ExportRequest& request,
+                       const std::string& path) {
+    catch_interrupts();
+    stream::Output output;
+    if (Status opened = output.open(path); !opened) {
+        return opened;
+    }
+    stream::Writer writer([&](std::string_view bytes) { return output.write(bytes); });
+    TransferRpc<v1::ExportRequest> rpc(session, &v1::Transfers::Stub::ExportSnapshot);
+    rpc.send(request);
+    const Status copied = rpc.receive().and_then([&](const v1::TransferEvent& event) {
+        return with_transfer_device(event.opened(), false, [&](stream::Device& device) {
+            ByteProgress progress(session, event.opened().mapped_bytes());
+            return writer.begin(event.opened().header()).and_then([&] {
+                return export_ranges(rpc, device, writer, progress);
+            });
+        });
+    });
+    const Status done = rpc.finish(copied).and_then([&] { return writer.finish(); }).and_then([&] {
+        return output.publish();
+    });
+    if (done && !session.options.quiet) {
+        session.streams.err << fmt::format("snapshot {} exported: {}\n", request.snapshot(),
+                                           format_size(writer.bytes_written()));
+    }
+    return done;
+}
+
+Status import_extents(stream::Reader& reader, stream::Device& device, ByteProgress& progress) {
+    for (;;) {
+        const auto next = check_not_interrupted().and_then([&] { return reader.next(); });
+        if (!next) {
+            return pass(next.error());
+        }
+        const std::optional<stream::Extent>& extent = *next;
+        if (!extent) {
+            return device.flush();
+        }
+        if (Status written = device.write(*extent); !written) {
+            return written;
+        }
+        progress.show(extent->offset + extent->length);
+    }
+}
+
+Status import_snapshot(Session& session, const std::string& volume, const std::string& path) {
+    auto source = stream::open_source(path);
+    if (!source) {
+        return pass(source.error());
+    }
+    stream::Reader reader(*std::move(source));
+    const auto header = reader.begin();
+    if (!header) {
+        return pass(header.error());
+    }
+    catch_interrupts();
+    TransferRpc<v1::ImportRequest> rpc(session, &v1::Transfers::Stub::ImportSnapshot);
+    v1::ImportRequest request;
+    request.mutable_begin()->set_volume(volume);
+    *request.mutable_begin()->mutable_header() = *header;
+    rpc.send(request);
+    const auto copy = [&](stream::Device& device) {
+        ByteProgress progress(session, header->size_bytes());
+        return import_extents(reader, device, progress);
+    };
+    v1::SnapshotList imported;
+    const Status committed =
+        rpc.receive()
+            .and_then([&](const v1::TransferEvent& event) {
+                return with_transfer_device(event.opened(), true, copy);
+            })
+            .and_then([&] {
+                request.set_commit(true);
+                rpc.send(request);
+                return rpc.receive();
+            })
+            .map([&](const v1::TransferEvent& event) { imported = event.imported(); });
+    return rpc.finish(committed).map([&] { session.formatter.created(imported); });
+}
+
+constexpr auto kSnapshotExportHelp =
+    R"(Run this command as root on any node, with the nvme-tcp module loaded. It reads
+the snapshot over NVMe/TCP, and continues through a failover.
+
+A full stream has all data of the snapshot. With --since, the stream has only
+the blocks that differ from an earlier snapshot of the same volume. Blocks of
+zeroes are not stored. The stream has checksums, but is neither compressed nor
+encrypted. FILE is created or replaced only when the stream is complete.
+
+Examples:
+  dnvmectl snapshot export v1@monday v1-monday.dnvme
+  dnvmectl snapshot export v1@tuesday --since monday | zstd >v1-tuesday.zst)";
+
+constexpr auto kSnapshotImportHelp =
+    R"(Run this command as root on any node, with the nvme-tcp module loaded. The new
+snapshot has the name that it had at the source, such as VOLUME@monday.
+
+If VOLUME does not exist, a full stream creates it with default options and the
+contents of the snapshot. An existing volume keeps its contents, and grows if
+the stream is larger. Use 'volume revert' or 'volume create --from' to get the
+data of the snapshot.
+
+An incremental stream needs its base snapshot in VOLUME. A stream that is
+truncated or damaged, or whose base is missing, is refused.
+
+Examples:
+  dnvmectl snapshot import v2 v1-monday.dnvme
+  zstd -dc v1-tuesday.zst | dnvmectl snapshot import v2)";
+
+}  // namespace
+
+void add_snapshot_export(CLI::App& snapshot, CommandLine& line) {
+    const auto request = std::make_shared<v1::ExportRequest>();
+    const auto path = std::make_shared<std::string>("-");
+    CLI::App* verb = add_verb(
+        snapshot, line, "export", "Write a snapshot, or its changes, to a file or a pipe",
+        [request, path](Session& session) { return export_snapshot(session, *request, *path); });
+    verb->footer(kSnapshotExportHelp);
+    add_name(*verb, *request->mutable_snapshot(), "");
+    require_snapshot_name(*verb);
+    verb->add_option("FILE", *path, "File to write (default: -, standard output)")->type_name("");
+    verb->add_option("--since", *request->mutable_since(),
+                     "Export only the changes since this snapshot")
+        ->type_name("EARLIER");
+}
+
+void add_snapshot_import(CLI::App& snapshot, CommandLine& line) {
+    const auto volume = std::make_shared<std::string>();
+    const auto path = std::make_shared<std::string>("-");
+    CLI::App* verb = add_verb(
+        snapshot, line, "import", "Create a snapshot from an exported stream",
+        [volume, path](Session& session) { return import_snapshot(session, *volume, *path); });
+    verb->footer(kSnapshotImportHelp);
+    verb->add_option("VOLUME", *volume, "Name of the volume that gets the snapshot")
+        ->type_name("")
+        ->required();
+    verb->add_option("FILE", *path, "File to read (default: -, standard input)")->type_name("");
+}
+
+}  // namespace dnvme::ctl

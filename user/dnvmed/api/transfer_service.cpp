@@ -1,0 +1,376 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "api/transfer_service.h"
+
+#include <algorithm>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "model/find_uuid.h"
+#include "model/leg_sets.h"
+#include "model/snapshots.h"
+#include "model/topology.h"
+#include "runtime/status_code.h"
+#include "thin/ranges.h"
+#include "transfer/transfer_steps.h"
+
+namespace dnvme::daemon {
+namespace {
+
+constexpr int kRangesPerEvent = 4096;
+constexpr std::chrono::milliseconds kFirstQueryDelay{10};
+constexpr std::chrono::milliseconds kLongestQueryDelay{1000};
+/// How long a query is repeated while the leg set has no owner that answers.
+constexpr std::chrono::minutes kOwnerTimeout{2};
+
+/// One export or import. It outlives the operations that it starts, except when the daemon stops;
+/// their planners then no longer run.
+class TransferCall {
+  public:
+    using Send = std::function<bool(const v1::TransferEvent&)>;
+
+    TransferCall(Daemon& daemon, grpc::ServerContext& context, Send send)
+        : daemon_(daemon),
+          context_(context),
+          send_(std::move(send)),
+          transfer_(make_transfer(daemon.node())) {}
+
+    /// Runs @p body, and then removes the temporary records.
+    grpc::Status run(const std::function<Status()>& body);
+
+    /// Sends the volume and the ranges.
+    Status open_export(const v1::ExportRequest& request);
+    /// Sends the volume.
+    Status open_import(const v1::ImportRequest::Begin& request);
+    Status commit();
+
+  private:
+    [[nodiscard]] const std::string& name() const { return transfer_.host.name(); }
+    /// Forwards warnings, and keeps the resulting object in last_.
+    Status step(Planner planner);
+    Status send(const v1::TransferEvent& event);
+    Status send_opened(std::uint64_t mapped_bytes);
+    Status end();
+    Result<std::vector<v1::Volume>> pooled_parts();
+    Result<v1::PoolAnswer> query_once(const v1::PoolQuery& query);
+    Result<v1::PoolAnswer> query_owner(const v1::PoolQuery& query);
+    Result<thin::Ranges> ranges_of(v1::PoolQuery query);
+    Result<std::vector<thin::Ranges>> ranges_by_leg();
+    Status grow_target();
+
+    Daemon& daemon_;
+    grpc::ServerContext& context_;
+    const Send send_;
+    Transfer transfer_;
+    v1::Event last_;
+    v1::TransferEvent result_;
+};
+
+grpc::Status TransferCall::run(const std::function<Status()>& body) {
+    if (const Status admitted = daemon_.admit_transfer(name()); !admitted) {
+        return to_grpc(for_client(admitted.error()));
+    }
+    const Status done = body();
+    if (const Status ended = end(); !ended) {
+        v1::TransferEvent event;
+        event.set_warning(fmt::format("dnvmed is still cleaning up: {}", ended.error().message()));
+        send_(event);
+    }
+    daemon_.dismiss_transfer(name());
+    if (result_.has_imported()) {
+        send_(result_);
+    }
+    return done ? grpc::Status::OK : to_grpc(for_client(done.error()));
+}
+
+Status TransferCall::end() {
+    for (;;) {
+        const auto records = daemon_.records();
+        if (!records) {
+            return pass(records.error());
+        }
+        if (std::ranges::count(transfers_of(records->cluster, daemon_.node()), name()) == 0) {
+            return {};
+        }
+        if (Status taken = step(
+                [name = name()](const Context& context) { return end_transfer(context, name); });
+            !taken) {
+            return taken;
+        }
+    }
+}
+
+Status TransferCall::step(Planner planner) {
+    return daemon_.carry_out(std::move(planner), false, [this](const Burst& burst) {
+        for (const v1::Event& event : burst) {
+            for (const std::string& warning : event.plan().warnings()) {
+                v1::TransferEvent forwarded;
+                forwarded.set_warning(warning);
+                send_(forwarded);
+            }
+            if (!event.has_plan() && !event.has_step()) {
+                last_ = event;
+            }
+        }
+        return true;
+    });
+}
+
+Status TransferCall::send(const v1::TransferEvent& event) {
+    return send_(event) ? Status() : fail(Code::conflict, "the client has disconnected");
+}
+
+Status TransferCall::send_opened(std::uint64_t mapped_bytes) {
+    v1::TransferEvent event;
+    *event.mutable_opened()->mutable_header() = transfer_.header;
+    *event.mutable_opened()->mutable_volume() = last_.volume();
+    *event.mutable_opened()->mutable_host() = transfer_.host;
+    event.mutable_opened()->set_mapped_bytes(mapped_bytes);
+    return send(event);
+}
+
+Result<std::vector<v1::Volume>> TransferCall::pooled_parts() {
+    return daemon_.records().and_then([&](const store::Loaded& records) {
+        return find(records.cluster.volumes, "volume", name()).map([&](const v1::Volume& volume) {
+            std::vector<v1::Volume> parts;
+            for (const v1::Volume* part : model::pooled_parts(records.cluster, volume)) {
+                parts.push_back(*part);
+            }
+            return parts;
+        });
+    });
+}
+
+/// Code::conflict means that the query can be repeated.
+Result<v1::PoolAnswer> TransferCall::query_once(const v1::PoolQuery& query) {
+    const auto records = daemon_.records();
+    if (!records) {
+        return pass(for_client(records.error()));
+    }
+    const v1::Volume* base = model::find_uuid(records->cluster.volumes, query.leg_set());
+    if (base == nullptr) {
+        return fail(Code::not_found, "the volume was deleted");
+    }
+    const std::string owner = model::Topology(records->cluster).node_of(*base);
+    if (owner == daemon_.node()) {
+        return daemon_.query_pool(query);
+    }
+    v1::RelayedRequest request;
+    *request.mutable_pool_query() = query;
+    const auto reply = daemon_.relay().ask(owner, request, [&] { return !context_.IsCancelled(); });
+    if (!reply) {
+        return fail(Code::conflict, reply.error().message());
+    }
+    if (reply->code() != grpc::StatusCode::OK) {
+        return fail(reply->code() == grpc::StatusCode::ABORTED ? Code::conflict : Code::internal,
+                    fmt::format("node '{}': {}", owner, reply->message()));
+    }
+    return reply->pool_answer();
+}
+
+Result<v1::PoolAnswer> TransferCall::query_owner(const v1::PoolQuery& query) {
+    auto answered = std::chrono::steady_clock::now();
+    for (auto delay = kFirstQueryDelay; !context_.IsCancelled();
+         delay = std::min(2 * delay, kLongestQueryDelay)) {
+        auto reply = query_once(query);
+        if (reply && !reply->pending()) {
+            return reply;
+        }
+        if (reply) {
+            answered = std::chrono::steady_clock::now();
+        } else if (reply.error().code() != Code::conflict ||
+                   std::chrono::steady_clock::now() > answered + kOwnerTimeout) {
+            return pass(reply.error(), "cannot read the pool");
+        }
+        std::this_thread::sleep_for(delay);
+    }
+    return fail(Code::conflict, "the client has disconnected");
+}
+
+/// The devices never change, so the pages may come from different owners.
+Result<thin::Ranges> TransferCall::ranges_of(v1::PoolQuery query) {
+    thin::Ranges ranges;
+    for (;;) {
+        query.mutable_ranges()->set_skip(ranges.size());
+        const auto page = query_owner(query);
+        if (!page) {
+            return pass(page.error());
+        }
+        for (const v1::DataRange& range : page->ranges()) {
+            ranges.push_back({.offset = range.offset_bytes(),
+                              .length = range.length_bytes(),
+                              .is_unmapped = range.unmapped()});
+        }
+        if (!page->more()) {
+            return ranges;
+        }
+    }
+}
+
+/// Uses the thin devices of the transfer volume, because the snapshot may be deleted meanwhile.
+Result<std::vector<thin::Ranges>> TransferCall::ranges_by_leg() {
+    const auto parts = pooled_parts();
+    if (!parts) {
+        return pass(parts.error());
+    }
+    std::vector<thin::Ranges> legs;
+    int number = 0;
+    for (const v1::Volume& part : *parts) {
+        v1::PoolQuery query;
+        query.set_leg_set(model::leg_set_of(part));
+        query.mutable_ranges()->set_thin_id(part.thin_id());
+        if (transfer_.base) {
+            query.mutable_ranges()->set_base_thin_id(transfer_.base->parts(number++).thin_id());
+        }
+        for (int leg = 0; leg < part.legs_size(); ++leg) {
+            query.mutable_ranges()->set_leg(static_cast<std::uint32_t>(leg));
+            auto ranges = ranges_of(query);
+            if (!ranges) {
+                return pass(ranges.error());
+            }
+            legs.push_back(*std::move(ranges));
+        }
+    }
+    return legs;
+}
+
+Status TransferCall::open_export(const v1::ExportRequest& request) {
+    const auto legs = step([&](const Context& context) {
+                          return begin_export(context, request, transfer_);
+                      }).and_then([&] { return ranges_by_leg(); });
+    if (!legs) {
+        return pass(legs.error());
+    }
+    // A tool may treat a device that was deleted as an empty one.
+    const auto records = daemon_.records();
+    if (!records) {
+        return pass(records.error());
+    }
+    if (transfer_.base &&
+        model::find_uuid(records->cluster.snapshots, transfer_.base->uuid()) == nullptr) {
+        return fail(Code::not_found, fmt::format("snapshot '{}' was deleted during the export",
+                                                 transfer_.base->name()));
+    }
+    std::uint64_t mapped_bytes = 0;
+    for (const thin::Ranges& leg : *legs) {
+        for (const thin::Range& range : leg) {
+            mapped_bytes += range.is_unmapped ? 0 : range.length;
+        }
+    }
+    Status sent = send_opened(mapped_bytes);
+    v1::TransferEvent event;
+    auto& page = *event.mutable_ranges()->mutable_ranges();
+    thin::translate_stripe(*legs, last_.volume().volume().chunk_bytes(),
+                           transfer_.header.size_bytes(), [&](const thin::Range& range) {
+                               v1::DataRange& entry = *page.Add();
+                               entry.set_offset_bytes(range.offset);
+                               entry.set_length_bytes(range.length);
+                               entry.set_unmapped(range.is_unmapped);
+                               if (sent && page.size() == kRangesPerEvent) {
+                                   sent = send(event);
+                                   page.Clear();
+                               }
+                               return sent.has_value();
+                           });
+    return sent.and_then([&] { return send(event); }).and_then([&] {
+        event.set_ranges_end(true);
+        return send(event);
+    });
+}
+
+Status TransferCall::open_import(const v1::ImportRequest::Begin& request) {
+    transfer_.header = request.header();
+    return check_header(transfer_.header)
+        .and_then([&] { return daemon_.records(); })
+        .and_then([&](const store::Loaded& records) {
+            return records.cluster.volumes.contains(request.volume())
+                       ? Status()
+                       : step([&](const Context& context) {
+                             return create_import_target(context, request.volume(), transfer_);
+                         });
+        })
+        .and_then([&] {
+            return step([&](const Context& context) {
+                return begin_import(context, request.volume(), transfer_);
+            });
+        })
+        .and_then([&] { return send_opened(0); });
+}
+
+/// A snapshot must not be larger than its volume.
+Status TransferCall::grow_target() {
+    const std::uint64_t size_bytes = last_.volume().volume().size_bytes();
+    return daemon_.records().and_then([&](const store::Loaded& records) {
+        const v1::Volume* volume = model::find_uuid(records.cluster.volumes, transfer_.volume_uuid);
+        if (volume == nullptr || volume->size_bytes() >= size_bytes) {
+            return Status();
+        }
+        v1::ResizeVolumeRequest request;
+        request.set_name(volume->name());
+        request.set_size_bytes(size_bytes);
+        return step([&](const Context& context) { return resize_volume(context, request); });
+    });
+}
+
+Status TransferCall::commit() {
+    v1::AttachRequest attachment;
+    attachment.set_volume(name());
+    attachment.set_host(name());
+    const auto parts = grow_target()
+                           .and_then([&] {
+                               return step([&](const Context& context) {
+                                   return detach_volume(context, attachment);
+                               });
+                           })
+                           .and_then([&] { return pooled_parts(); });
+    if (!parts) {
+        return pass(parts.error());
+    }
+    std::vector<v1::PoolSpace> used;
+    for (const v1::Volume& part : *parts) {
+        v1::PoolQuery query;
+        query.set_leg_set(model::leg_set_of(part));
+        query.set_used(true);
+        const auto reply = query_owner(query);
+        if (!reply) {
+            return pass(reply.error());
+        }
+        used.push_back(reply->used());
+    }
+    return step([&](const Context& context) { return commit_import(context, transfer_, used); })
+        .map([&] { *result_.mutable_imported() = last_.snapshots(); });
+}
+
+}  // namespace
+
+grpc::Status TransferService::ExportSnapshot(
+    grpc::ServerContext* context,
+    grpc::ServerReaderWriter<v1::TransferEvent, v1::ExportRequest>* stream) {
+    v1::ExportRequest request;
+    if (!stream->Read(&request)) {
+        return {grpc::StatusCode::INVALID_ARGUMENT, "the request is missing"};
+    }
+    TransferCall call(daemon_, *context, [&](const auto& event) { return stream->Write(event); });
+    return call.run([&] {
+        return call.open_export(request).map([&] {
+            stream->Read(&request);  // returns when the client is done
+        });
+    });
+}
+
+grpc::Status TransferService::ImportSnapshot(
+    grpc::ServerContext* context,
+    grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) {
+    v1::ImportRequest request;
+    if (!stream->Read(&request) || !request.has_begin()) {
+        return {grpc::StatusCode::INVALID_ARGUMENT, "the first request must be 'begin'"};
+    }
+    TransferCall call(daemon_, *context, [&](const auto& event) { return stream->Write(event); });
+    return call.run([&] {
+        return call.open_import(request.begin()).and_then([&] {
+            return stream->Read(&request) && request.commit() ? call.commit() : Status();
+        });
+    });
+}
+
+}  // namespace dnvme::daemon

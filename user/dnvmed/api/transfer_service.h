@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "core/daemon.h"
+#include "dnvme/v1/transfer.grpc.pb.h"
+
+namespace dnvme::daemon {
+
+/// The gRPC service for export and import. Each call occupies one of gRPC's threads until it ends.
+class TransferService final : public v1::Transfers::Service {
+  public:
+    explicit TransferService(Daemon& daemon) : daemon_(daemon) {}
+
+    grpc::Status ExportSnapshot(
+        grpc::ServerContext* context,
+        grpc::ServerReaderWriter<v1::TransferEvent, v1::ExportRequest>* stream) override;
+    grpc::Status ImportSnapshot(
+        grpc::ServerContext* context,
+        grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) override;
+
+  private:
+    Daemon& daemon_;
+};
+
+}  // namespace dnvme::daemon

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "thin/listing.h"
+
+#include "base/words.h"
+#include "sys/os/number.h"
+#include "thin/metadata_snapshot.h"
+
+namespace dnvme::thin {
+
+Result<Listing> parse_listing(std::string_view text) {
+    constexpr std::size_t kColumns = 3;
+    constexpr const char* kMalformed = "the output of thin_ls is malformed";
+    const std::vector<std::string> words = split_words(text);
+    if (words.size() % kColumns != 0)
+        return fail(Code::internal, kMalformed);
+    Listing listing;
+    for (std::size_t i = 0; i < words.size(); i += kColumns) {
+        const auto id = sys::to_number<std::uint32_t>(words[i]);
+        const auto mapped = sys::to_number<std::uint64_t>(words[i + 1]);
+        const auto exclusive = sys::to_number<std::uint64_t>(words[i + 2]);
+        if (!id || !mapped || !exclusive)
+            return fail(Code::internal, kMalformed);
+        listing[*id] = {.mapped_bytes = *mapped, .exclusive_bytes = *exclusive};
+    }
+    return listing;
+}
+
+Result<Listing> list_thins(const std::string& leg, ToolRunner& runner) {
+    std::string text;
+    return inspect_pool(leg, runner,
+                        {"thin_ls", "--no-headers", "--format", "DEV,MAPPED_BYTES,EXCLUSIVE_BYTES"},
+                        [&](std::string_view piece) {
+                            text += piece;
+                            return Status();
+                        })
+        .and_then([&] { return parse_listing(text); });
+}
+
+}  // namespace dnvme::thin

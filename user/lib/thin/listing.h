@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "thin/tool_runner.h"
+
+namespace dnvme::thin {
+
+struct Usage {
+    std::uint64_t mapped_bytes = 0;
+    std::uint64_t exclusive_bytes = 0;  ///< the part that no other thin device shares
+
+    bool operator==(const Usage&) const = default;
+};
+
+/// The thin devices of a pool, by id.
+using Listing = std::map<std::uint32_t, Usage>;
+
+/// Parses lines of the form "ID MAPPED EXCLUSIVE". Pure. Errors: internal.
+Result<Listing> parse_listing(std::string_view text);
+
+/// Runs thin_ls on the pool of the leg with this uuid. Blocks and fails like inspect_pool().
+Result<Listing> list_thins(const std::string& leg, ToolRunner& runner);
+
+}  // namespace dnvme::thin
