@@ -175,21 +175,9 @@ Transfer make_transfer(const std::string& node) {
     return {.host = host};
 }
 
-/// The exclusive or of three uuids keeps their version and variant, and is its own inverse.
 std::string convert_identity(const std::string& uuid, const std::string& volume_uuid) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    constexpr std::string_view kVersion4 = "00000000-0000-4000-8000-000000000000";
-    if (!is_uuid(uuid) || !is_uuid(volume_uuid)) {
-        return uuid;
-    }
-    std::string converted = uuid;
-    for (std::size_t i = 0; i < converted.size(); ++i) {
-        if (converted[i] != '-') {
-            converted[i] = kDigits[kDigits.find(uuid[i]) ^ kDigits.find(volume_uuid[i]) ^
-                                   kDigits.find(kVersion4[i])];
-        }
-    }
-    return converted;
+    // The second mask keeps the version and the variant of a random uuid.
+    return xor_uuids(uuid, volume_uuid, "00000000-0000-4000-8000-000000000000");
 }
 
 Result<Intent> begin_export(const Context& context, const v1::ExportRequest& request,

@@ -36,6 +36,21 @@ std::string derive_uuid(const std::string& space, std::string_view name) {
     return text_of(bytes);
 }
 
+std::string xor_uuids(const std::string& uuid, std::string_view mask1, std::string_view mask2) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    if (!is_uuid(uuid) || !is_uuid(mask1) || !is_uuid(mask2)) {
+        return uuid;
+    }
+    std::string result = uuid;
+    for (std::size_t i = 0; i < result.size(); i++) {
+        if (result[i] != '-') {
+            result[i] =
+                kDigits[kDigits.find(uuid[i]) ^ kDigits.find(mask1[i]) ^ kDigits.find(mask2[i])];
+        }
+    }
+    return result;
+}
+
 bool is_uuid(std::string_view text) {
     if (text.size() != kLength)
         return false;

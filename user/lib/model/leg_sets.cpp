@@ -111,18 +111,8 @@ std::vector<const v1::Volume*> bottom_up(const Cluster& cluster) {
     return volumes;
 }
 
-/// The exclusive or of three uuids keeps their version and variant, and is its own inverse.
 std::string own_uuid(const v1::Volume& volume, const std::string& uuid) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    if (is_base(volume) || !is_uuid(uuid) || !is_uuid(volume.uuid()) || !is_uuid(volume.leg_set()))
-        return uuid;
-    std::string own = uuid;
-    for (std::size_t i = 0; i < own.size(); i++) {
-        if (own[i] != '-')
-            own[i] = kDigits[kDigits.find(uuid[i]) ^ kDigits.find(volume.uuid()[i]) ^
-                             kDigits.find(volume.leg_set()[i])];
-    }
-    return own;
+    return is_base(volume) ? uuid : xor_uuids(uuid, volume.uuid(), volume.leg_set());
 }
 
 const std::string& record_uuid(const v1::Volume& volume) {

@@ -28,7 +28,7 @@ void must(const Status& done) {
         throw std::logic_error(done.error().message());
 }
 
-class Nobody final : public daemon::EventSink {
+class DiscardingSink final : public daemon::EventSink {
   public:
     void push(v1::Event /*event*/) override {}
 };
@@ -129,14 +129,14 @@ daemon::Outcome Node::reconcile() {
 Status Node::ask(const daemon::Planner& planner) {
     Status begun;
     work([&] {
-        Nobody nobody;
+        DiscardingSink sink;
         const auto noted = [&](const daemon::Context& context) {
             auto intent = planner(context);
             if (intent)
                 network_.thin_ledger.expect(context.cluster, intent->edits);
             return intent;
         };
-        auto pending = operations_->begin(noted, false, nobody);
+        auto pending = operations_->begin(noted, false, sink);
         if (!pending)
             begun = pass(pending.error());
         else if (*pending)
@@ -149,9 +149,9 @@ void Node::look_at_requests(bool late) {
     if (pending_.empty())
         return;
     work([&] {
-        Nobody nobody;
+        DiscardingSink sink;
         std::erase_if(pending_, [&](daemon::Pending& pending) {
-            const auto ended = operations_->poll(pending, late, nobody);
+            const auto ended = operations_->poll(pending, late, sink);
             if (ended)
                 answers.push_back(*ended);
             return ended.has_value();

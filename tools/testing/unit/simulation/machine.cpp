@@ -157,9 +157,9 @@ Status Machine::connect(const plan::Connection& connection) {
     return {};
 }
 
-/// The daemon does not begin it while a gate below holds I/O of a host. In the volume itself its
-/// plan has to see to that: nobody decides about the members of what goes. The members of a clone
-/// stay with its base volume, so a clone waits for the decision about them.
+/// The daemon does not remove an export while a gate below it holds host I/O. The plan must fail
+/// that I/O first, because no decisions are made about the members of a volume that is removed. The
+/// members of a clone stay with its base volume, so a clone waits for the decision about them.
 Status Machine::end_export(const plan::RemoveNamespace& action) {
     const std::string& uuid = action.device_uuid;
     if (!waited_for.contains(uuid))

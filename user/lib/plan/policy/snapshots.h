@@ -13,7 +13,7 @@
 ///
 /// Each owner pauses its frontends, creates the thin devices, and resumes only when all parts of
 /// the group exist. The pauses then overlap, so the group shows a single point in time. An attempt
-/// is never repeated: whoever finds one that was interrupted discards the group.
+/// is never repeated: an owner that finds an interrupted attempt discards the group.
 namespace dnvme::plan {
 
 /// What a node can do about a snapshot of one volume in the current plan.
