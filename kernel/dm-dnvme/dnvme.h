@@ -73,6 +73,8 @@ struct dnvme_thin_op {
 	struct dnvme_leg *leg;		/* NULL: not tracked */
 	unsigned int first;		/* in blocks */
 	unsigned int end;		/* exclusive */
+	bool needs_flush;		/* see dnvme_thin_flush() */
+	bool is_flushing;		/* the bio is that flush at present */
 	bool is_rewrite;		/* the next two are unused then */
 	enum {
 		DNVME_THIN_WRITE,
@@ -188,7 +190,7 @@ struct dnvme {
 	struct dm_target *ti;
 	struct dnvme_geometry geo;
 	sector_t shift;		/* if @is_linear: leg sector minus target sector */
-	bool is_linear;		/* one leg without extents */
+	bool is_linear;		/* it has exactly one leg */
 	bool slow_end;		/* thin_block or confirm_reads is set */
 	u8 thin_shift;		/* log2 of thin_block; 0: not set */
 	blk_opf_t slow_flags;	/* a bio with any of these takes the slow path */

@@ -41,27 +41,13 @@ static bool dnvme_is_range_op(const struct bio *bio)
 	       bio_op(bio) == REQ_OP_WRITE_ZEROES;
 }
 
-/* Remap the part of @bio that is in one extent. dm core sends the rest as another clone. */
-static struct dnvme_leg *dnvme_remap_extent(struct dnvme *d, struct bio *bio)
-{
-	sector_t sector = dm_target_offset(d->ti, bio->bi_iter.bi_sector);
-	struct dnvme_extent rest;
-
-	rest = dnvme_map_extents(&d->spec.opts.extents, d->leg->offset, d->ti->len, sector);
-	if (bio_sectors(bio) > rest.len)
-		dm_accept_partial_bio(bio, rest.len);
-	bio->bi_iter.bi_sector = rest.start;
-	bio_set_dev(bio, d->leg->dev->bdev);
-	return d->leg;
-}
-
 /* Not inlined, to keep the single-leg fast path free of a stack frame. */
 static noinline struct dnvme_leg *dnvme_remap_nonlinear(struct dnvme *d, struct bio *bio)
 {
 	struct dnvme_location loc;
 
-	if (unlikely(d->geo.nr_legs < 2))
-		return d->geo.nr_legs ? dnvme_remap_extent(d, bio) : d->leg;
+	if (unlikely(!d->geo.nr_legs))
+		return d->leg;
 	loc = dnvme_map_sector(&d->geo, dm_target_offset(d->ti, bio->bi_iter.bi_sector));
 	dnvme_remap_bio(bio, &d->leg[loc.leg], loc.sector);
 	return &d->leg[loc.leg];
@@ -91,8 +77,6 @@ static struct dnvme_leg *dnvme_remap_special(struct dnvme *d, struct bio *bio)
 	if (bio_op(bio) == REQ_OP_DISCARD &&
 	    dnvme_option_given(&d->spec.opts, DNVME_OPTION_PREALLOCATE))
 		return NULL;
-	if (dnvme_is_range_op(bio) && d->spec.opts.extents.nr)
-		return dnvme_remap_extent(d, bio);
 	leg = &d->leg[dm_bio_get_target_bio_nr(bio)];
 	if (dnvme_is_range_op(bio))
 		return dnvme_remap_range(d, bio, leg) ? leg : NULL;
@@ -292,8 +276,11 @@ static bool dnvme_may_be_tracked(const struct dnvme *d, const struct bio *bio)
 
 static noinline int dnvme_end_io_error(struct bio *bio, blk_status_t *error, struct dm_target *ti)
 {
-	int r = dnvme_exit_failed(ti->private, bio, *error);
+	int r;
 
+	if (dnvme_bio_io(bio)->leg && dnvme_may_be_tracked(ti->private, bio))
+		dnvme_thin_flush_failed(bio);
+	r = dnvme_exit_failed(ti->private, bio, *error);
 	if (r != DM_ENDIO_INCOMPLETE && dnvme_may_be_tracked(ti->private, bio))
 		dnvme_thin_end(bio, false);
 	return r;
@@ -321,6 +308,8 @@ static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio)
 
 	if (dnvme_must_confirm(io->leg, bio) && !dnvme_is_confirmed(io->leg, bio))
 		return dnvme_hold_unconfirmed_read(io->leg, bio);
+	if (dnvme_may_be_tracked(d, bio) && unlikely(io->thin.needs_flush) && dnvme_thin_flush(bio))
+		return DM_ENDIO_INCOMPLETE;
 	if (dnvme_may_be_tracked(d, bio) && unlikely(!dnvme_thin_end(bio, true))) {
 		dnvme_restore_bio(io->leg, bio);
 		io->opf |= REQ_FUA;

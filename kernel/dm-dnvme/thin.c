@@ -4,6 +4,7 @@
 #include <linux/slab.h>
 
 #include "break.h"
+#include "hold.h"
 #include "thin.h"
 
 struct workqueue_struct *dnvme_thin_wq;
@@ -56,6 +57,14 @@ static void dnvme_thin_add_write(struct dnvme_thin *thin, struct dnvme_thin_op *
 	list_add_tail(&op->link, &thin->writes);
 }
 
+static bool dnvme_thin_fills_block(const struct bio *bio, unsigned int shift)
+{
+	sector_t block = (sector_t)1 << shift;
+
+	return bio_op(bio) == REQ_OP_WRITE &&
+	       round_up(bio->bi_iter.bi_sector, block) + block <= bio_end_sector(bio);
+}
+
 bool dnvme_thin_begin(struct dnvme_leg *leg, struct bio *bio, bool unmaps)
 {
 	unsigned int shift = leg->dnvme->thin_shift;
@@ -69,6 +78,8 @@ bool dnvme_thin_begin(struct dnvme_leg *leg, struct bio *bio, bool unmaps)
 	op->first = bio->bi_iter.bi_sector >> shift;
 	op->end = ((bio_end_sector(bio) - 1) >> shift) + 1;
 	op->is_rewrite = !unmaps && io->retryable && dnvme_thin_all_committed(op);
+	op->needs_flush = !op->is_rewrite && dnvme_thin_fills_block(bio, shift);
+	op->is_flushing = false;
 	if (op->is_rewrite) {
 		bio->bi_opf &= ~REQ_FUA;
 		return true;
@@ -112,15 +123,44 @@ bool dnvme_thin_end(struct bio *bio, bool succeeded)
 	return durable;
 }
 
-void dnvme_thin_repeat(struct dnvme_leg *leg, struct bio *bio)
+static void dnvme_thin_queue(struct dnvme_leg *leg, struct bio *bio)
 {
 	unsigned long flags;
 
-	bio->bi_opf |= REQ_FUA;
 	spin_lock_irqsave(&leg->thin.lock, flags);
 	bio_list_add(&leg->thin.repeats, dnvme_defer_bio(bio));
 	queue_work(dnvme_thin_wq, &leg->thin.repeat_work);
 	spin_unlock_irqrestore(&leg->thin.lock, flags);
+}
+
+void dnvme_thin_repeat(struct dnvme_leg *leg, struct bio *bio)
+{
+	bio->bi_opf |= REQ_FUA;
+	dnvme_thin_queue(leg, bio);
+}
+
+bool dnvme_thin_flush(struct bio *bio)
+{
+	struct dnvme_thin_op *op = &dnvme_bio_io(bio)->thin;
+
+	if (!op->leg || !op->needs_flush || op->is_flushing)
+		return false;
+	op->is_flushing = true;
+	dnvme_restore_bio(op->leg, bio);
+	bio->bi_opf = REQ_OP_WRITE | REQ_SYNC | REQ_PREFLUSH;
+	bio->bi_iter.bi_size = 0;
+	dnvme_thin_queue(op->leg, bio);
+	return true;
+}
+
+void dnvme_thin_flush_failed(struct bio *bio)
+{
+	struct dnvme_io *io = dnvme_bio_io(bio);
+
+	if (!io->thin.leg || !io->thin.is_flushing)
+		return;
+	io->thin.is_flushing = false;
+	bio->bi_opf = io->opf;
 }
 
 static void dnvme_thin_repeat_work(struct work_struct *work)

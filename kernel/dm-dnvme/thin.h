@@ -51,6 +51,20 @@ bool dnvme_thin_end(struct bio *bio, bool succeeded);
 /* Submit the restored @bio again, with FUA. It stays in flight. Any context. */
 void dnvme_thin_repeat(struct dnvme_leg *leg, struct bio *bio);
 
+/*
+ * FUA does not commit the mapping of a write that fills a whole new or shared
+ * block. dm-thin sends such a bio to the pool device first, and tests REQ_FUA
+ * when it returns. The block layer has cleared the flag by then, because the
+ * pool's data device has no write cache.
+ *
+ * Returns true if the successful @bio is such a write. It is then submitted
+ * again as an empty flush, and stays in flight. Any context.
+ */
+bool dnvme_thin_flush(struct bio *bio);
+
+/* If the failed @bio is that flush, make it a write again, so that it can be retried. */
+void dnvme_thin_flush_failed(struct bio *bio);
+
 static inline bool dnvme_thin_is_committed(const struct dnvme_leg *leg, unsigned int block)
 {
 	return test_bit(block, leg->thin.committed);

@@ -153,10 +153,12 @@ static void dnvme_unmap_run(struct dnvme_leg *leg, struct bio_list *queue)
 	unmapped = dnvme_whole_blocks(leg, &blocks) && dnvme_unmap_blocks(leg->dev->bdev, blocks);
 	while ((bio = bio_list_pop(&run))) {
 		if (unmapped && bio->bi_iter.bi_sector >= blocks.start &&
-		    bio_end_sector(bio) <= blocks.end)
+		    bio_end_sector(bio) <= blocks.end) {
+			dnvme_bio_io(bio)->thin.needs_flush = false;
 			bio_endio(bio);
-		else
+		} else {
 			submit_bio_noacct(bio);
+		}
 	}
 }
 

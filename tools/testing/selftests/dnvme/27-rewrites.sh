@@ -101,4 +101,9 @@ check "a rewrite survives a power cut" all_survive nothing
 check "a write after a discard survives" all_survive discard 3
 check "a write after zeroing survives" all_survive zero
 check "a write after a snapshot survives" all_survive snapshot
+
+# dm-thin has a separate path for a write that fills a whole block.
+export STAMP_BYTES=$((BLOCK * 512))
+check "a whole block after a discard survives" all_survive discard 3
+check "a whole block after a snapshot survives" all_survive snapshot 3
 finish

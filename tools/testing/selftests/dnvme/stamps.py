@@ -5,15 +5,16 @@
 stamps.py write|count DEV TRIAL COUNT DISTANCE-BYTES [LOG-WRITES-DEVICE]...
 
 Each write is acknowledged before the next is sent, and then each log gets a mark at once. The
-stamps of one trial are not those of another.
+stamps of one trial are not those of another. STAMP_BYTES sets their size.
 """
+import os
 import struct
 import sys
 
 from dmctl import Device
 from stripe_model import direct_io
 
-BLOCK = 4096
+BLOCK = int(os.environ.get("STAMP_BYTES", 4096))
 STAMP = struct.Struct("<QQ")
 
 
