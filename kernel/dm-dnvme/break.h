@@ -73,7 +73,7 @@ static inline bool dnvme_break_unmap(void)
 #endif
 }
 
-/* Preallocation does not keep writes away from its blocks. */
+/* Preallocation and dnvme-copy do not keep writes away from the blocks that they work on. */
 static inline bool dnvme_break_exclusion(void)
 {
 #ifdef DNVME_BREAK_exclusion

@@ -65,27 +65,3 @@ struct dnvme_extent dnvme_map_range(const struct dnvme_geometry *geo, u32 leg,
 	extent.len = dnvme_leg_sector_from(geo, leg, start + len) - extent.start;
 	return extent;
 }
-
-struct dnvme_extent dnvme_map_extents(const struct dnvme_extents *extents, sector_t offset,
-				      sector_t len, sector_t sector)
-{
-	unsigned int next = 0, high = extents->nr;
-	sector_t start = 0;
-
-	/* Find the first extent that starts after @sector. */
-	while (next < high) {
-		unsigned int middle = (next + high) / 2;
-
-		if (extents->at[middle].start <= sector)
-			next = middle + 1;
-		else
-			high = middle;
-	}
-	if (next) {
-		start = extents->at[next - 1].start;
-		offset = extents->at[next - 1].offset;
-	}
-	if (next < extents->nr)
-		len = extents->at[next].start;
-	return (struct dnvme_extent){ .start = offset + sector - start, .len = len - sector };
-}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Stripe and extent arithmetic. These functions access no device.
+ * Stripe arithmetic. These functions access no device.
  *
  * Chunks are assigned to the legs round-robin:
  *
@@ -33,15 +33,6 @@ struct dnvme_extent {
 	sector_t len;
 };
 
-/* The extents of a single leg, except for the first. */
-struct dnvme_extents {
-	unsigned int nr;
-	struct dnvme_extent_start {
-		sector_t start;		/* in the target; strictly ascending, never 0 */
-		sector_t offset;	/* on the leg's device */
-	} *at;
-};
-
 void dnvme_geometry_init(struct dnvme_geometry *geo, u32 nr_legs,
 			 u32 chunk_sectors, sector_t len);
 
@@ -51,13 +42,5 @@ struct dnvme_location dnvme_map_sector(const struct dnvme_geometry *geo, sector_
 /* Return the part of [@start, @start + @len) that is on @leg. It may be empty. */
 struct dnvme_extent dnvme_map_range(const struct dnvme_geometry *geo, u32 leg,
 				    sector_t start, sector_t len);
-
-/*
- * Map @sector of a target of @len sectors whose first extent is at @offset.
- * Returns the sectors of the device from there to the end of the extent. The
- * start of the result is absolute.
- */
-struct dnvme_extent dnvme_map_extents(const struct dnvme_extents *extents, sector_t offset,
-				      sector_t len, sector_t sector);
 
 #endif /* DNVME_MAP_H */

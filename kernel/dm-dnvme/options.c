@@ -6,7 +6,6 @@
 #include <linux/dm-dnvme.h>
 #include <linux/kernel.h>
 #include <linux/log2.h>
-#include <linux/slab.h>
 #include <linux/string.h>
 #include <linux/stringify.h>
 
@@ -181,48 +180,6 @@ static unsigned int dnvme_emit_thin_block(const struct option_row *row,
 	return sz;
 }
 
-static int dnvme_parse_extents(const struct option_row *row, struct dnvme_options *opts,
-			       unsigned int argc, char **args, char **error)
-{
-	struct dnvme_extent_start *at;
-	unsigned int i;
-	u64 nr;
-
-	if (dnvme_parse_u64(args[0], &nr) || nr < 1 || nr > DNVME_EXTENTS_MAX ||
-	    argc < 1 + 2 * nr) {
-		*error = "extents needs a count from 1 to 4096, and <start> <offset> for each";
-		return -EINVAL;
-	}
-	at = kvcalloc(nr, sizeof(*at), GFP_KERNEL);
-	if (!at) {
-		*error = "Out of memory";
-		return -ENOMEM;
-	}
-	opts->extents = (struct dnvme_extents){ .nr = nr, .at = at };
-	for (i = 0; i < nr; i++) {
-		if (dnvme_parse_u64(args[1 + 2 * i], &at[i].start) ||
-		    dnvme_parse_u64(args[2 + 2 * i], &at[i].offset) ||
-		    at[i].start <= (i ? at[i - 1].start : 0)) {
-			*error = "extents needs sector numbers, with ascending starts above 0";
-			return -EINVAL;
-		}
-	}
-	return 2 * nr;
-}
-
-static unsigned int dnvme_emit_extents(const struct option_row *row,
-				       const struct dnvme_options *opts, char *result,
-				       unsigned int maxlen)
-{
-	const struct dnvme_extents *extents = &opts->extents;
-	unsigned int i, sz = 0;
-
-	DMEMIT(" %u", extents->nr);
-	for (i = 0; i < extents->nr; i++)
-		DMEMIT(" %llu %llu", extents->at[i].start, extents->at[i].offset);
-	return sz;
-}
-
 #define MS_RANGE(_field, _min, _max)					\
 	offsetof(struct dnvme_options, _field), (_min), (_max),		\
 	#_field " must be a number from " __stringify(_min) " to " __stringify(_max)
@@ -249,7 +206,6 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_THIN_BLOCK] = { DNVME_OPT_THIN_BLOCK, 1,
 		dnvme_parse_thin_block, dnvme_emit_thin_block },
 	[DNVME_OPTION_PREALLOCATE] = { DNVME_OPT_PREALLOCATE, 0, dnvme_parse_flag },
-	[DNVME_OPTION_EXTENTS] = { DNVME_OPT_EXTENTS, 1, dnvme_parse_extents, dnvme_emit_extents },
 };
 
 static int dnvme_find_option(const char *word, char **error)
@@ -352,10 +308,6 @@ static int dnvme_check_thin(const struct dnvme_options *opts, unsigned int nr_le
 		*error = "preallocate needs thin_block, and conflicts with unmap_zeroes";
 		return -EINVAL;
 	}
-	if (opts->extents.nr && (nr_legs != 1 || opts->thin_block || unmap_zeroes)) {
-		*error = "extents needs exactly one leg, and conflicts with the thin options";
-		return -EINVAL;
-	}
 	return 0;
 }
 
@@ -394,12 +346,6 @@ int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
 	return dnvme_check_conflicts(opts, nr_legs, error);
 }
 
-void dnvme_options_free(struct dnvme_options *opts)
-{
-	kvfree(opts->extents.at);
-	opts->extents = (struct dnvme_extents){ };
-}
-
 void dnvme_options_hold_on_error(struct dnvme_options *opts)
 {
 	unsigned int i;
@@ -415,7 +361,7 @@ static unsigned int dnvme_count_words(const struct dnvme_options *opts)
 
 	for (i = 0; i < opts->nr; i++)
 		words += 1 + rows[opts->order[i]].nr_args;
-	return words + opts->nr_probes + 2 * opts->extents.nr;
+	return words + opts->nr_probes;
 }
 
 unsigned int dnvme_options_emit(const struct dnvme_options *opts,

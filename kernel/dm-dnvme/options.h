@@ -8,7 +8,6 @@
 #include <linux/dm-dnvme.h>
 #include <linux/types.h>
 
-#include "map.h"
 #include "state.h"
 
 enum dnvme_option {
@@ -28,7 +27,6 @@ enum dnvme_option {
 	DNVME_OPTION_UNMAP_ZEROES,
 	DNVME_OPTION_THIN_BLOCK,
 	DNVME_OPTION_PREALLOCATE,
-	DNVME_OPTION_EXTENTS,
 	DNVME_NR_OPTIONS
 };
 
@@ -44,7 +42,6 @@ struct dnvme_options {
 	u32 lease_ms;		/* 0: not set */
 	u32 block_size;		/* in bytes; 0: not set */
 	u32 thin_block;		/* in sectors; 0: not set */
-	struct dnvme_extents extents;
 	unsigned int nr_probes;
 	const char *probe[DNVME_PROBES_MAX];
 };
@@ -52,12 +49,10 @@ struct dnvme_options {
 /*
  * Parse the words after <#opts>. Returns 0, or a negative errno with *@error
  * set. @nr_legs determines the default mode and which options conflict. The
- * names of the probe devices point into @argv. Call dnvme_options_free()
- * afterwards, also after an error.
+ * names of the probe devices point into @argv.
  */
 int dnvme_options_parse(struct dnvme_options *opts, unsigned int nr_legs,
 			unsigned int argc, char **argv, char **error);
-void dnvme_options_free(struct dnvme_options *opts);
 
 /* From now on, print hold_on_error_later as hold_on_error. */
 void dnvme_options_hold_on_error(struct dnvme_options *opts);

@@ -107,17 +107,6 @@ static int dnvme_parse_opts(struct dnvme_spec *spec, struct dm_arg_set *as, char
 	return dnvme_options_parse(&spec->opts, spec->nr_legs, as->argc, as->argv, error);
 }
 
-static int dnvme_check_extents(const struct dnvme_spec *spec, sector_t len, char **error)
-{
-	const struct dnvme_extents *extents = &spec->opts.extents;
-
-	if (extents->nr && extents->at[extents->nr - 1].start >= len) {
-		*error = "An extent starts beyond the end of the target";
-		return -EINVAL;
-	}
-	return 0;
-}
-
 static int dnvme_check_thin_legs(const struct dnvme_spec *spec, sector_t len, char **error)
 {
 	unsigned int i;
@@ -146,8 +135,6 @@ static int dnvme_check_alignment(const struct dnvme_spec *spec, sector_t len, ch
 		return 0;
 	for (i = 0; i < spec->nr_legs; i++)
 		odd |= spec->leg[i].offset;
-	for (i = 0; i < spec->opts.extents.nr; i++)
-		odd |= spec->opts.extents.at[i].start | spec->opts.extents.at[i].offset;
 	if (odd & ((spec->opts.block_size >> SECTOR_SHIFT) - 1)) {
 		*error = "Target length or a leg offset is not a multiple of block_size";
 		return -EINVAL;
@@ -176,8 +163,6 @@ int dnvme_table_parse(struct dnvme_spec *spec, sector_t len,
 		r = dnvme_parse_legs(spec, &as, error);
 	if (!r)
 		r = dnvme_parse_opts(spec, &as, error);
-	if (!r)
-		r = dnvme_check_extents(spec, len, error);
 	if (!r)
 		r = dnvme_check_thin_legs(spec, len, error);
 	if (!r)

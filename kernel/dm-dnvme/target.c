@@ -11,6 +11,7 @@
 #include "../compat/limits.h"
 #include "admission.h"
 #include "break.h"
+#include "copy.h"
 #include "gate.h"
 #include "hold.h"
 #include "io.h"
@@ -22,35 +23,21 @@
 
 /* ---- Constructor --------------------------------------------------------- */
 
-/* The part of @leg's device that starts at @sector of the leg and is contiguous. */
-static struct dnvme_extent dnvme_leg_extent(const struct dnvme_leg *leg, sector_t sector)
-{
-	const struct dnvme *d = leg->dnvme;
-
-	return dnvme_map_extents(&d->spec.opts.extents, leg->offset, d->geo.leg_len, sector);
-}
-
 /* A leg must be large enough, and the mapping must align with its logical blocks. */
 static int dnvme_check_leg(struct dnvme *d, const struct dnvme_leg *leg)
 {
 	unsigned int block = bdev_logical_block_size(leg->dev->bdev) >> SECTOR_SHIFT;
 	sector_t size = bdev_nr_sectors(leg->dev->bdev);
-	struct dnvme_extent extent;
-	sector_t sector, odd = 0;
 
-	for (sector = 0; sector < d->geo.leg_len; sector += extent.len) {
-		extent = dnvme_leg_extent(leg, sector);
-		if (extent.start > size || size - extent.start < extent.len) {
-			d->ti->error = "Leg device is too small";
-			return -EINVAL;
-		}
-		odd |= sector | extent.start;
+	if (leg->offset > size || size - leg->offset < d->geo.leg_len) {
+		d->ti->error = "Leg device is too small";
+		return -EINVAL;
 	}
 	if (d->spec.opts.block_size && block > d->spec.opts.block_size >> SECTOR_SHIFT) {
 		d->ti->error = "Logical block size of the leg exceeds block_size";
 		return -EINVAL;
 	}
-	if (odd & (block - 1)) {
+	if (leg->offset & (block - 1)) {
 		d->ti->error = "Leg offset is not a multiple of the leg's logical block size";
 		return -EINVAL;
 	}
@@ -122,7 +109,6 @@ static void dnvme_free(struct dnvme *d)
 		free_percpu(leg->cpu);
 		dnvme_thin_exit_leg(leg);
 	}
-	dnvme_options_free(&d->spec.opts);
 	kfree(d);
 }
 
@@ -145,7 +131,7 @@ static int dnvme_init_target(struct dnvme *d)
 	ti->num_discard_bios = clones;
 	ti->num_secure_erase_bios = clones;
 	ti->num_write_zeroes_bios = d->write_flags ? 0 : clones;
-	d->is_linear = d->geo.nr_legs == 1 && !d->spec.opts.extents.nr;
+	d->is_linear = d->geo.nr_legs == 1;
 	d->slow_end = d->thin_shift || d->lease.confirms;
 	d->shift = d->leg[0].offset - ti->begin;
 	if (d->geo.nr_legs < 2)
@@ -185,7 +171,6 @@ static struct dnvme *dnvme_alloc(struct dm_target *ti, struct dnvme_spec *spec)
 	d->ti = ti;
 	d->nr_all_legs = nr_all_legs;
 	d->spec = *spec;
-	spec->opts.extents = (struct dnvme_extents){ };
 	if (spec->opts.thin_block)
 		d->thin_shift = ilog2(spec->opts.thin_block);
 	if (dnvme_option_given(&spec->opts, DNVME_OPTION_WRITE_THROUGH))
@@ -237,7 +222,6 @@ static int dnvme_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 	r = dnvme_table_parse(spec, ti->len, argc, argv, &ti->error);
 	if (!r)
 		r = dnvme_create(ti, spec);
-	dnvme_options_free(&spec->opts);
 	kfree(spec);
 	return r;
 }
@@ -323,17 +307,11 @@ static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
 static int dnvme_iterate_devices(struct dm_target *ti, iterate_devices_callout_fn fn, void *data)
 {
 	struct dnvme *d = ti->private;
-	struct dnvme_extent extent;
-	sector_t sector;
 	unsigned int i;
 	int r = 0;
 
-	for (i = 0; i < d->geo.nr_legs && !r; i++) {
-		for (sector = 0; sector < d->geo.leg_len && !r; sector += extent.len) {
-			extent = dnvme_leg_extent(&d->leg[i], sector);
-			r = fn(ti, d->leg[i].dev, extent.start, extent.len, data);
-		}
-	}
+	for (i = 0; i < d->geo.nr_legs && !r; i++)
+		r = fn(ti, d->leg[i].dev, d->leg[i].offset, d->geo.leg_len, data);
 	return r;
 }
 
@@ -403,8 +381,13 @@ static int __init dnvme_init(void)
 	r = dm_register_target(&dnvme_target);
 	if (r)
 		goto exit_prealloc;
+	r = dm_register_target(&dnvme_copy_target);
+	if (r)
+		goto unregister;
 	return 0;
 
+unregister:
+	dm_unregister_target(&dnvme_target);
 exit_prealloc:
 	dnvme_prealloc_exit();
 destroy_thin_wq:
@@ -416,6 +399,7 @@ destroy_wq:
 
 static void __exit dnvme_exit(void)
 {
+	dm_unregister_target(&dnvme_copy_target);
 	dm_unregister_target(&dnvme_target);
 	dnvme_prealloc_exit();
 	destroy_workqueue(dnvme_thin_wq);
@@ -428,7 +412,8 @@ module_exit(dnvme_exit);
 #ifdef DNVME_BREAK
 MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
-MODULE_DESCRIPTION("device-mapper target for striping and I/O fencing");
+MODULE_ALIAS("dm-" DNVME_COPY_TARGET);
+MODULE_DESCRIPTION("device-mapper targets for striping, I/O fencing and online copies");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.10.0");
+MODULE_VERSION("1.11.0");
 MODULE_LICENSE("GPL");

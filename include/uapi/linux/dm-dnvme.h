@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
 /*
- * User-space interface of the device-mapper target "dnvme": the table line, the
- * messages and their replies, and the status line.
+ * User-space interface of the device-mapper targets "dnvme" and "dnvme-copy": the
+ * table lines, the messages and their replies, and the status lines.
  *
  * The grammar is described in Documentation/reference/dm-dnvme.rst.
  */
@@ -12,7 +12,7 @@
 
 /* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		10
+#define DNVME_VERSION_MINOR		11
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -43,7 +43,6 @@
 #define DNVME_OPT_UNMAP_ZEROES		"unmap_zeroes"
 #define DNVME_OPT_THIN_BLOCK		"thin_block"	/* <sectors> */
 #define DNVME_OPT_PREALLOCATE		"preallocate"
-#define DNVME_OPT_EXTENTS		"extents"	/* <#n> [<start> <offset>]{#n} */
 
 #define DNVME_MODE_HELD			"held"
 #define DNVME_MODE_LIVE			"live"
@@ -62,7 +61,6 @@
 #define DNVME_THIN_BLOCK_MIN		128
 #define DNVME_THIN_BLOCK_MAX		(1 << 21)
 #define DNVME_THIN_BLOCKS_MAX		(1 << 30)
-#define DNVME_EXTENTS_MAX		4096
 #define DNVME_UNPAUSE_MS_MIN		1
 #define DNVME_UNPAUSE_MS_MAX		600000
 
@@ -119,5 +117,25 @@
 #define DNVME_PREALLOCATION_RUNNING	'R'
 #define DNVME_PREALLOCATION_ENDED	'E'
 #define DNVME_PREALLOCATION_COMPLETE	'C'
+
+/*
+ * The target "dnvme-copy" copies a device that is in use to one that reads as
+ * zeroes. Table line:
+ *
+ * <start> <len> dnvme-copy <source> <destination> <KiB per second, 0 for no limit>
+ *
+ * Status line (INFO):
+ *
+ * <state> <copied sectors> <total sectors> <errno of the first failure, or 0>
+ */
+#define DNVME_COPY_TARGET		"dnvme-copy"
+
+/* Starts the pass of an idle target. Fails with EIO if the target has failed. */
+#define DNVME_COPY_MSG_START		"start"
+
+#define DNVME_COPY_IDLE			'-'	/* the pass has not been started */
+#define DNVME_COPY_RUNNING		'R'	/* the pass has not reached the end */
+#define DNVME_COPY_SYNCED		'S'	/* both sides hold the same data */
+#define DNVME_COPY_FAILED		'F'	/* the sides may differ; permanent */
 
 #endif /* _UAPI_LINUX_DM_DNVME_H */

@@ -23,5 +23,6 @@ without order 07-hold.sh "the writes were issued in order of arrival"
 without lease 24-lease.sh "the leg expires, though it works itself"
 without unmap 27-rewrites.sh "a write after a discard survives"
 without exclusion 28-preallocate.sh "the write was not overwritten"
+without exclusion 43-copy.sh "the write was not overwritten"
 ! suspend_keeps_order || without order 10-standby.sh "the writes were issued in order of arrival"
 end_negative
