@@ -8,7 +8,7 @@ _dnvmectl_verbs() {
 	case $1 in
 	node) echo "create add list show set maintenance drain rebalance delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
-	volume) echo "create list show attach detach activate failover set rename resize revert scrub repair delete" ;;
+	volume) echo "create list show attach detach activate failover set rename resize revert flatten scrub repair check-pool delete" ;;
 	snapshot) echo "create list show export import delete" ;;
 	host) echo "create list show connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
@@ -34,7 +34,7 @@ _dnvmectl_options() {
 	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
 	snapshot\ create) echo "--label --dry-run" ;;
 	snapshot\ export) echo "--since" ;;
-	volume\ create) echo "--size --from --legs --redundancy --chunk --actives --mode --standbys --node \
+	volume\ create) echo "--size --from --independent --wait --legs --redundancy --chunk --actives --mode --standbys --node \
 		--standby-nodes --lease-ms --thin --preallocate --label --include --exclude \
 		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
@@ -47,7 +47,10 @@ _dnvmectl_options() {
 	path\ activate | volume\ rename) echo "--dry-run" ;;
 	volume\ activate | volume\ failover | leg\ *) echo "--controller --force --force-stale --yes --dry-run" ;;
 	volume\ resize) echo "--size --dry-run" ;;
+	volume\ flatten) echo "--legs --redundancy --chunk --thin --no-thin --include --exclude \
+		--anti-affinity --place --rate --cancel --wait --dry-run" ;;
 	volume\ scrub) echo "--rate --every --cancel --wait --dry-run" ;;
+	volume\ check-pool) echo "--repair --yes --dry-run" ;;
 	volume\ repair) echo "--disk --parity --wait --yes --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
 	node\ drain | node\ rebalance) echo "--cancel --dry-run" ;;
@@ -94,7 +97,7 @@ _dnvmectl_arguments() {
 	snapshot\ export\ 1 | snapshot\ import\ 1) compgen -f -- "$current" ;;
 	volume\ revert\ 1) _dnvmectl_snapshots_of "${words[2]}" ;;
 	volume\ revert\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
-		volume\ scrub\ 0 | volume\ repair\ 0 | \
+		volume\ flatten\ 0 | volume\ scrub\ 0 | volume\ repair\ 0 | volume\ check-pool\ 0 | \
 		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
 	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
 	node\ maintenance\ 0 | node\ drain\ 0 | node\ rebalance\ 0) _dnvmectl_names node ;;

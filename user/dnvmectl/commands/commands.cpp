@@ -46,7 +46,7 @@ Exit codes:
   3  The daemon is unreachable
   4  Conflict with another change, or timeout; try again
   5  'status --check' found a warning
-  6  'status --check' found an error, or a scrub with --wait found problems
+  6  'status --check', 'volume scrub --wait' or 'check-pool' found an error
 
 Environment:
   DNVME_SOCKET  Default for --socket
@@ -124,8 +124,10 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_rename(*app.get_subcommand("volume"), line);
     add_volume_resize(*app.get_subcommand("volume"), line);
     add_volume_revert(*app.get_subcommand("volume"), line);
+    add_volume_flatten(*app.get_subcommand("volume"), line);
     add_volume_scrub(*app.get_subcommand("volume"), line);
     add_volume_repair(*app.get_subcommand("volume"), line);
+    add_volume_check_pool(*app.get_subcommand("volume"), line);
     add_snapshot_export(*app.get_subcommand("snapshot"), line);
     add_snapshot_import(*app.get_subcommand("snapshot"), line);
     add_head_set(*app.get_subcommand("head"), line);

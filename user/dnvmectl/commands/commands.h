@@ -61,7 +61,9 @@ void add_volume_rename(CLI::App& volume, CommandLine& line);
 void add_volume_resize(CLI::App& volume, CommandLine& line);
 void add_volume_scrub(CLI::App& volume, CommandLine& line);
 void add_volume_repair(CLI::App& volume, CommandLine& line);
+void add_volume_check_pool(CLI::App& volume, CommandLine& line);
 void add_volume_revert(CLI::App& volume, CommandLine& line);
+void add_volume_flatten(CLI::App& volume, CommandLine& line);
 
 void add_snapshot_create(CLI::App& snapshot, CommandLine& line);
 void add_snapshot_export(CLI::App& snapshot, CommandLine& line);

@@ -146,6 +146,7 @@ class JsonFormatter final : public Formatter {
         print(to_json(view));
     }
 
+    void flattened(const v1::VolumeView& view) override { print(to_json(view)); }
     void activated(const v1::VolumeView& view) override { print(to_json(view)); }
     void list_failovers(const v1::VolumeList& volumes) override {
         ordered_json failovers = ordered_json::array();
@@ -198,6 +199,10 @@ class JsonFormatter final : public Formatter {
         ordered_json document = to_json(view);
         document["notes"] = to_json(plan)["notes"];
         print(document);
+    }
+
+    void checked(const v1::PoolReport& report, bool /*is_repair*/) override {
+        print(to_json(report));
     }
 
     void backed_up(const BackupWritten& backup) override {

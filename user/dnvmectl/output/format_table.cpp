@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,6 +9,7 @@
 #include "base/unix_time.h"
 #include "dnvmectl/output/formatter.h"
 #include "dnvmectl/output/json.h"
+#include "dnvmectl/output/pool_report.h"
 #include "dnvmectl/output/table.h"
 #include "dnvmectl/output/text.h"
 #include "dnvmectl/output/timeline.h"
@@ -105,13 +107,25 @@ std::string and_sectors(std::uint32_t bytes) {
     return bytes > kDefaultSector ? fmt::format(", sectors of {} bytes", bytes) : "";
 }
 
-/// Name and node of a member's disk.
+std::string disk_name(const std::string& uuid, const DisksByUuid& disks) {
+    const auto found = disks.find(uuid);
+    return found == disks.end() ? uuid : found->second.name();
+}
+
+/// Names and node of a member's disks.
 std::vector<Cell> disk_cells(const v1::LogicalDisk& member, const DisksByUuid& disks) {
     const auto found = disks.find(member.disk_uuid());
     if (found == disks.end()) {
         return {member.disk_uuid(), "-"};
     }
-    return {found->second.name(), found->second.node()};
+    std::string names = found->second.name();
+    std::set<std::string> named{"", member.disk_uuid()};
+    for (const auto& slice : member.further_slices()) {
+        if (named.insert(slice.disk_uuid()).second) {
+            names += "+" + disk_name(slice.disk_uuid(), disks);
+        }
+    }
+    return {names, found->second.node()};
 }
 
 /// For example "site=a, rack!=7; anti-affinity db; preferred site a; manual". May be empty.
@@ -143,11 +157,14 @@ void add_problem(Table& table, const std::string& name, const std::string& probl
     }
 }
 
-/// The offsets of all slices of a member, in order.
-std::string offsets_cell(const v1::LogicalDisk& member) {
+/// The offsets of all slices of a member, in order. Those on other disks than the first one have
+/// the name of the disk as a prefix.
+std::string offsets_cell(const v1::LogicalDisk& member, const DisksByUuid& disks) {
     std::string cell = format_size(member.offset_bytes());
     for (const auto& slice : member.further_slices()) {
-        cell += ", " + format_size(slice.offset_bytes());
+        const std::string disk =
+            slice.disk_uuid().empty() ? "" : disk_name(slice.disk_uuid(), disks) + ":";
+        cell += ", " + disk + format_size(slice.offset_bytes());
     }
     return cell;
 }
@@ -158,7 +175,7 @@ void add_members(Table& table, int number, const v1::Leg& leg, const v1::VolumeV
         const v1::LogicalDisk& member = leg.members(i);
         const auto disk = disk_cells(member, disks);
         table.row({std::to_string(number), std::to_string(leg.epoch()), std::to_string(i), disk[0],
-                   disk[1], offsets_cell(member), format_size(member.size_bytes()),
+                   disk[1], offsets_cell(member, disks), format_size(member.size_bytes()),
                    sync_cell(member, view)});
     }
 }
@@ -369,6 +386,11 @@ void add_space(Table& table, const v1::VolumeView& view) {
     }
     if (!view.volume().source().empty()) {
         table.row({"clone of", view.volume().source()});
+    }
+    if (view.has_flattened_bytes()) {
+        const std::string& problem = view.flatten_problem();
+        table.row({"flatten", fmt::format("{} left{}{}", format_size(flatten_left_bytes(view)),
+                                          problem.empty() ? "" : "; ", problem)});
     }
     table.row({"snapshots", std::to_string(view.snapshot_count())});
 }
@@ -741,6 +763,9 @@ class TableFormatter final : public Formatter {
             format_size(volume.size_bytes()), volume.legs_size(),
             volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view), and_standbys(view),
             and_sectors(sector_bytes(volume)));
+        if (view.has_flattened_bytes()) {
+            flattened(view);
+        }
     }
 
     void created(const v1::SnapshotList& group) override {
@@ -831,6 +856,20 @@ class TableFormatter final : public Formatter {
         say("volume {} reverted to {}", view.volume().name(), snapshot);
     }
 
+    void flattened(const v1::VolumeView& view) override {
+        const v1::Volume& volume = view.volume();
+        if (view.has_flattened_bytes()) {
+            say("volume {} is being flattened: see 'dnvmectl job list' for progress",
+                volume.name());
+        } else if (has_own_legs(view)) {
+            say("volume {} has legs of its own: {} {}, redundancy {}", volume.name(),
+                volume.legs_size(), volume.legs_size() == 1 ? "leg" : "legs",
+                redundancy_word(view));
+        } else {
+            say("volume {} is no longer being flattened", volume.name());
+        }
+    }
+
     void activated(const v1::VolumeView& view) override {
         const v1::Volume& volume = view.volume();
         if (volume.fenced()) {
@@ -893,6 +932,12 @@ class TableFormatter final : public Formatter {
         say("scrub of volume {}: {}", view.volume().name(), scrub_summary(view.scrub()));
         for (const std::string& finding : view.scrub().findings()) {
             say("found: {}", finding);
+        }
+    }
+
+    void checked(const v1::PoolReport& report, bool is_repair) override {
+        for (const std::string& line : pool_report_lines(report, is_repair)) {
+            say("{}", line);
         }
     }
 

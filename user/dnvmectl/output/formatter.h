@@ -87,6 +87,8 @@ class Formatter {
     virtual void snapshot_detached(const std::string& snapshot, const std::string& host) = 0;
     /// A volume has the contents of @p snapshot again.
     virtual void reverted(const v1::VolumeView& view, const std::string& snapshot) = 0;
+    /// A flatten was started, cancelled or completed.
+    virtual void flattened(const v1::VolumeView& view) = 0;
     /// The owner of a volume was changed.
     virtual void activated(const v1::VolumeView& view) = 0;
     /// Prints the timeline of @p failover, an element of failovers_of().
@@ -102,6 +104,7 @@ class Formatter {
     virtual void resized(const v1::VolumeView& view) = 0;
     /// The state of a volume's scrub after a request, which the notes of @p plan describe.
     virtual void scrubbed(const v1::VolumeView& view, const v1::Plan& plan) = 0;
+    virtual void checked(const v1::PoolReport& report, bool is_repair) = 0;
     virtual void backed_up(const BackupWritten& backup) = 0;
     virtual void restored(const v1::RestoreResult& result) = 0;
     virtual void migrated(const v1::MigrateResult& result, const std::string& config) = 0;

@@ -167,6 +167,13 @@ void add_volumes(const v1::VolumeList& volumes, Exposition& out) {
             out.add(labels, view.preallocation_left_bytes());
         }
     });
+    out.begin("volume_flatten_left_bytes",
+              "Part of a clone that is not yet copied to its new legs.");
+    each([&](const v1::VolumeView& view, const Labels& labels) {
+        if (view.has_flattened_bytes()) {
+            out.add(labels, flatten_left_bytes(view));
+        }
+    });
     out.begin("volume_members", "Number of members of the volume, by sync state.");
     each([&](const v1::VolumeView& view, Labels labels) {
         for (const auto& [sync, count] : count_members(view.volume())) {

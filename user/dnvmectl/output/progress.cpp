@@ -55,6 +55,16 @@ void Progress::step(const v1::Step& step) {
     }
 }
 
+void Progress::percent(std::uint32_t done, const std::string& text) {
+    if (style_ == Style::bar) {
+        out_ << wipe_line << progress_line(done, 100, text, columns_ - 1) << std::flush;
+        drawn_ = true;
+    } else if (style_ == Style::lines && done != last_percent_) {
+        out_ << fmt::format("{}% {}\n", done, printable(text));
+    }
+    last_percent_ = done;
+}
+
 void Progress::finish() {
     if (drawn_) {
         out_ << wipe_line << std::flush;

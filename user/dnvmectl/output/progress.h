@@ -20,6 +20,8 @@ class Progress {
 
     void start(const v1::Plan& plan);
     void step(const v1::Step& step);
+    /// Displays the progress of a background job.
+    void percent(std::uint32_t done, const std::string& text);
     /// Erases the bar, so that later output starts on an empty line.
     void finish();
 
@@ -33,6 +35,7 @@ class Progress {
     std::ostream& out_;
     std::size_t columns_;
     bool drawn_ = false;
+    std::uint32_t last_percent_ = 0;
     v1::Plan plan_;
 };
 

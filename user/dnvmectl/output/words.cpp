@@ -275,4 +275,13 @@ std::string connect_command(const v1::Portal& portal, const std::string& subsyst
                        kLossSeconds);
 }
 
+bool has_own_legs(const v1::VolumeView& view) {
+    return view.volume().leg_set().empty() && std::ranges::all_of(view.legs(), has_own_legs);
+}
+
+std::uint64_t flatten_left_bytes(const v1::VolumeView& view) {
+    const std::uint64_t size = view.volume().size_bytes();
+    return size - std::min(size, view.flattened_bytes());
+}
+
 }  // namespace dnvme::ctl

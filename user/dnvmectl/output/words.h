@@ -63,4 +63,9 @@ inline bool is_snapshot_name(const std::string& name) {
 /// Parses an unsigned decimal number.
 std::optional<std::uint32_t> parse_number(const std::string& text);
 
+/// Whether the pools of a volume were created for it. False for a clone, until it is flattened.
+bool has_own_legs(const v1::VolumeView& view);
+/// The part of a volume that its running flatten has yet to copy.
+std::uint64_t flatten_left_bytes(const v1::VolumeView& view);
+
 }  // namespace dnvme::ctl

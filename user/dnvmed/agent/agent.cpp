@@ -445,6 +445,7 @@ Status Agent::desire(Round& round) {
         plan::build_desired(round.decided(), round.disks.uuids(), settings_, round.paths,
                             round.actual, round.decisions.leased,
                             store::offline_nodes(round.records.cluster, round.records.statuses));
+    withdraw_absent_thins(round);
     round.outcome.awaited = round.desired.awaited;
     round.outcome.down = round.desired.down;
     for (const auto& [uuid, why] : round.desired.connecting) {
@@ -469,7 +470,9 @@ Status Agent::make_plan(Round& round) {
     for (plan::Action& action : round.plan) {
         auto* abort = std::get_if<plan::AbortSnapshots>(&action);
         if (abort != nullptr && last_.failed.contains(abort->group)) {
-            abort->reason = last_.failed.at(abort->group).message();
+            const Error& error = last_.failed.at(abort->group);
+            abort->reason = error.message();
+            abort->no_space = error.code() == Code::no_space;
         }
     }
     return {};

@@ -19,6 +19,7 @@
 #include "agent/space_meter.h"
 #include "agent/watch_filter.h"
 #include "base/result.h"
+#include "plan/desired/absent_thins.h"
 #include "plan/planner/planner.h"
 #include "store/records.h"
 #include "sys/backend/backend.h"
@@ -229,6 +230,8 @@ class Agent {
     void take_alone(Round& round, const std::string& owner, std::size_t number);
     void note_resumption(const Round& round, const plan::Action& action);
     void note_access(const Round& round, const plan::Action& action);
+    void note_lost_thin(Round& round, const plan::Action& action, const Error& why);
+    void withdraw_absent_thins(Round& round);
     void note_failed_snapshots(Round& round);
     void end_stale_pauses();
     void keep(Round& round);
@@ -247,6 +250,8 @@ class Agent {
     std::function<SnapshotUsage(const model::Cluster&)> snapshot_usage_;
     std::set<std::string>
         stale_pauses_;  ///< dm uuids of frontends that failed snapshots left paused
+    /// The thin devices that a running pool turned out to lack.
+    std::set<plan::ThinId> lost_thins_;
     std::function<void(const Outcome&)> listener_;
     Outcome last_;
     bool was_member_ = false;                        ///< see identity_mismatch()

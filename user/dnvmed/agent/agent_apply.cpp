@@ -19,11 +19,20 @@
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/actions/slices.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/state/references.h"
 
 namespace dnvme::daemon {
 
 namespace {
+
+/// A copy begins only when the frontends of both sides exist.
+bool has_waiting_copy(const model::Cluster& cluster) {
+    return std::ranges::any_of(cluster.volumes, [](const auto& entry) {
+        const v1::Flatten& flatten = entry.second.flatten();
+        return flatten.has_attempt() && flatten.attempt().epoch() == 0;
+    });
+}
 
 /// Whether @p action lets another run make progress. For example, leg volumes are removed after the
 /// volume above them is erased, and ports after no gate holds I/O any more.
@@ -32,6 +41,15 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
     if (const auto* removal = std::get_if<plan::RemoveDm>(&action)) {
         const auto device = actual.dm.find(removal->uuid);
         return device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD;
+    }
+    if (const plan::DmDevice* device = plan::device_of(action)) {
+        return plan::stands_on_copy(*device) ||
+               model::is_kind(device->uuid, {model::DmKind::copy}) ||
+               (model::is_kind(device->uuid, {model::DmKind::frontend}) &&
+                has_waiting_copy(cluster));
+    }
+    if (const auto* formatted = std::get_if<plan::MarkFormatted>(&action)) {
+        return !cluster.volumes.at(formatted->volume).copy_of().empty();
     }
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
         const v1::Volume& volume = cluster.volumes.at(forgotten->name);
@@ -53,6 +71,8 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
            std::holds_alternative<plan::MarkCloned>(action) ||
            std::holds_alternative<plan::RecordSnapshot>(action) ||
            std::holds_alternative<plan::AbortSnapshots>(action) ||
+           std::holds_alternative<plan::StartCopy>(action) ||
+           std::holds_alternative<plan::RecordFlatten>(action) ||
            std::holds_alternative<plan::RecordBoot>(action);
 }
 
@@ -277,6 +297,7 @@ void Agent::take_alone(Round& round, const std::string& owner, std::size_t numbe
         spdlog::debug("{}", ran.error().message());
     } else {
         round.fail(owner, for_caller(ran.error()));
+        note_lost_thin(round, action, ran.error());
         if (const auto* load = std::get_if<plan::LoadModule>(&action)) {
             round.missing_modules.emplace(load->module, for_caller(ran.error()));
         }
@@ -305,6 +326,7 @@ class Agent::StepObserver final : public sys::BatchObserver {
             round_.fail(connect->connection.nqn, for_caller(done.error()));
         } else {
             round_.fail(owner_of(step), for_caller(done.error()));
+            agent_.note_lost_thin(round_, action, done.error());
         }
     }
 

@@ -25,9 +25,9 @@ using plan::OneOf;
 template <class A>
 concept OnDevice = OneOf<A, plan::CreateDm, plan::ReloadDm>;
 template <class A>
-concept OnDmUuid =
-    OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence, plan::FailAll,
-          plan::FailMember, plan::ReleaseMember, plan::HoldErrors, plan::Preallocate>;
+concept OnDmUuid = OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence,
+                         plan::FailAll, plan::FailMember, plan::ReleaseMember, plan::HoldErrors,
+                         plan::Preallocate, plan::StartCopy>;
 template <class A>
 concept OnSubsystem = OneOf<A, plan::CreateSubsystem, plan::RemoveSubsystem, plan::CreateNamespace,
                             plan::AnnounceSize, plan::RemoveNamespace, plan::AllowHost,
@@ -257,6 +257,8 @@ std::string FailureScopes::of(const plan::Action& action) const {
                                        plan::RecordRelease, plan::RecordServed, plan::RecordGrowth,
                                        plan::MarkCloned, plan::ForgetThins, plan::RecordBoot>) {
                 return volume_of(a.volume_uuid);
+            } else if constexpr (std::same_as<A, plan::RecordFlatten>) {
+                return "copy to " + a.destination_uuid;
             } else if constexpr (std::same_as<A, plan::GrowPools>) {
                 return of_pool_growth(volume_of(a.volume_uuid));
             } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {

@@ -22,8 +22,10 @@ constexpr const char* kStoreAdvice =
 
 bool has_slice_on(const plan::KernelState& kernel, const std::string& disk_uuid) {
     const std::string reference = plan::disk_reference(disk_uuid);
-    return std::ranges::any_of(
-        kernel.dm, [&](const auto& entry) { return plan::leg_device(entry.second) == reference; });
+    return std::ranges::any_of(kernel.dm, [&](const auto& entry) {
+        return std::ranges::count(plan::disk_extents(entry.second), reference,
+                                  &plan::Extent::disk) != 0;
+    });
 }
 
 /// A head exists only on the machine that its record names, which needs no node record.

@@ -13,6 +13,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "scrub/findings.h"
@@ -51,20 +52,17 @@ bool is_scrubbed_by(const model::Topology& topology, const v1::Volume& volume,
            model::has_served(volume);
 }
 
-/// The path is empty if the member is not available.
 scrub::MemberDevice find_member_device(const model::Topology& topology,
                                        const v1::LogicalDisk& member, const std::string& node,
                                        const FoundDisks& disks, const plan::KernelState& kernel) {
-    const v1::Disk* disk = topology.disk(member.disk_uuid());
-    scrub::MemberDevice device{.disk = disk == nullptr ? member.disk_uuid() : disk->name(),
-                               .path = "",
-                               .is_remote = topology.node_of(member) != node};
+    scrub::MemberDevice device{.disks = {}, .is_remote = topology.node_of(member) != node};
     const auto connection = kernel.connections.find(model::logical_disk_nqn(member.uuid()));
-    if (!device.is_remote) {
-        device.path = disks.path_of(member.disk_uuid());
-    } else if (connection != kernel.connections.end() &&
-               connection->second.size_bytes >= member.size_bytes()) {
-        device.path = connection->second.device;
+    const bool is_connected = connection != kernel.connections.end() &&
+                              connection->second.size_bytes >= member.size_bytes();
+    const std::string remote = is_connected ? connection->second.device : "";
+    for (const std::string& uuid : model::disks_of(member)) {
+        device.disks[uuid] = {.name = topology.disk_name(uuid),
+                              .path = device.is_remote ? remote : disks.path_of(uuid)};
     }
     return device;
 }
@@ -72,12 +70,19 @@ scrub::MemberDevice find_member_device(const model::Topology& topology,
 /// Empty if the leg can be scrubbed.
 std::string scrub_obstacle(const v1::Leg& leg, const std::vector<scrub::MemberDevice>& devices) {
     for (std::size_t i = 0; i < devices.size(); ++i) {
-        if (leg.members(static_cast<int>(i)).sync() != v1::LogicalDisk::IN_SYNC) {
-            return fmt::format("the member on disk {} is not in sync", devices[i].disk);
+        const v1::LogicalDisk& member = leg.members(static_cast<int>(i));
+        if (member.sync() != v1::LogicalDisk::IN_SYNC) {
+            return fmt::format("the member on disk {} is not in sync",
+                               devices[i].disks.at(member.disk_uuid()).name);
         }
-        if (devices[i].path.empty()) {
-            return fmt::format("the member on disk {} is not available", devices[i].disk);
+        for (const auto& [uuid, disk] : devices[i].disks) {
+            if (disk.path.empty()) {
+                return fmt::format("the member on disk {} is not available", disk.name);
+            }
         }
+    }
+    if (leg.repair().active()) {
+        return "the pool is being repaired";
     }
     return leg.formatted() ? "" : "the volume is being created";
 }

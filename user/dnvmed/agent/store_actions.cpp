@@ -8,6 +8,7 @@
 
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
+#include "model/flatten.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
@@ -295,12 +296,75 @@ Status run(Draft& draft, const plan::AbortSnapshots& action) {
     }
     const model::Cluster before = draft.cluster();
     const auto group = model::snapshot_group(before, action.group);
-    for (const v1::Volume& volume : model::discard_snapshots(before, group, action.reason)) {
+    for (const v1::Volume& volume : model::discard_snapshots(before, group, action.failure())) {
         draft.put(volume);
     }
     for (const v1::Snapshot* one : group) {
         draft.erase(*one);
     }
+    return {};
+}
+
+/// Switches all parts of a volume to their destinations.
+Status commit_flatten(Draft& draft, const v1::Volume& any_part) {
+    std::vector<v1::Volume> parts;
+    for (const v1::Volume* part : model::sibling_parts(draft.cluster(), any_part)) {
+        if (const auto why = model::why_not_switchable(draft.cluster(), *part); !why.empty()) {
+            return fail(Code::conflict, why);
+        }
+        parts.push_back(*part);
+    }
+    model::Cluster after = draft.cluster();
+    for (const v1::Volume& part : parts) {
+        const auto flattened = model::on_own_legs(after, part);
+        if (!flattened) {
+            return pass(flattened.error());
+        }
+        after.volumes.at(part.name()) = *flattened;
+    }
+    for (const v1::Volume& part : parts) {
+        draft.erase(*model::destination_of(draft.cluster(), part));
+        draft.put(after.volumes.at(part.name()));
+        if (const auto base = model::without_clone(draft.cluster(), part)) {
+            draft.put(*base);
+        }
+    }
+    return {};
+}
+
+Status run(Draft& draft, const plan::RecordFlatten& action) {
+    using Step = plan::RecordFlatten::Step;
+    const v1::Volume* destination = draft.volume(action.destination_uuid);
+    const v1::Volume* found =
+        destination == nullptr ? nullptr : draft.volume(destination->copy_of());
+    if (found == nullptr) {
+        return {};
+    }
+    v1::Volume part = *found;
+    if (part.epoch() != action.epoch) {
+        return fail(Code::conflict, kOwnerChanged);
+    }
+    if (action.step == Step::discard) {
+        draft.erase(*destination);
+    }
+    if (part.flatten().attempt().destination() != action.destination_uuid) {
+        return {};
+    }
+    switch (action.step) {
+        case Step::begin:
+            part.mutable_flatten()->mutable_attempt()->set_epoch(part.epoch());
+            break;
+        case Step::synced:
+            part.mutable_flatten()->mutable_attempt()->set_synced(true);
+            break;
+        case Step::commit:
+            return commit_flatten(draft, part);
+        case Step::abandon:
+        case Step::discard:
+            model::fail_attempt(part, action.reason, unix_now());
+            break;
+    }
+    draft.put(part);
     return {};
 }
 

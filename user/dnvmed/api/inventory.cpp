@@ -79,8 +79,9 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
     v1::VolumeList list;
     auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
         // Legs are shown with their volume, and attached snapshots among the snapshots.
-        if (request.names().empty() && (model::is_part(volume) || volume.read_only() ||
-                                        model::is_transfer_name(volume.name()))) {
+        if (request.names().empty() &&
+            (model::is_part(volume) || volume.read_only() || !volume.copy_of().empty() ||
+             model::is_transfer_name(volume.name()))) {
             return;
         }
         *list.add_volumes() = view_volume(seen, volume);

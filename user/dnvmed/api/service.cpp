@@ -11,6 +11,7 @@
 
 #include "api/detach_guard.h"
 #include "api/inventory.h"
+#include "api/pool_service.h"
 #include "core/relayed.h"
 #include "runtime/operation_events.h"
 #include "runtime/status_code.h"
@@ -155,6 +156,11 @@ grpc::Status Service::RevertVolume(Context* /*context*/, const v1::RevertVolumeR
     return change(revert_volume, *request, *events);
 }
 
+grpc::Status Service::FlattenVolume(Context* /*context*/, const v1::FlattenVolumeRequest* request,
+                                    Events* events) {
+    return change(flatten_volume, *request, *events);
+}
+
 grpc::Status Service::CreateSnapshot(Context* /*context*/, const v1::CreateSnapshotRequest* request,
                                      Events* events) {
     return change(create_snapshot, *request, *events);
@@ -220,6 +226,13 @@ grpc::Status Service::ScrubVolume(Context* /*context*/, const v1::ScrubVolumeReq
 grpc::Status Service::RepairVolume(Context* /*context*/, const v1::RepairVolumeRequest* request,
                                    Events* events) {
     return change(repair_volume, *request, *events);
+}
+
+grpc::Status Service::CheckPools(Context* context, const v1::CheckPoolsRequest* request,
+                                 Events* events) {
+    const Status done = check_pools(daemon_, *context, *request,
+                                    [&](const Burst& burst) { return write(*events, burst); });
+    return done ? grpc::Status::OK : to_grpc(done.error());
 }
 
 grpc::Status Service::ResizeVolume(Context* /*context*/, const v1::ResizeVolumeRequest* request,

@@ -55,6 +55,8 @@ class Service final : public v1::Dnvme::Service {
                               Events* events) override;
     grpc::Status RevertVolume(Context* context, const v1::RevertVolumeRequest* request,
                               Events* events) override;
+    grpc::Status FlattenVolume(Context* context, const v1::FlattenVolumeRequest* request,
+                               Events* events) override;
     grpc::Status CreateSnapshot(Context* context, const v1::CreateSnapshotRequest* request,
                                 Events* events) override;
     grpc::Status ListSnapshots(Context* context, const v1::ListRequest* request,
@@ -82,6 +84,8 @@ class Service final : public v1::Dnvme::Service {
                              Events* events) override;
     grpc::Status RepairVolume(Context* context, const v1::RepairVolumeRequest* request,
                               Events* events) override;
+    grpc::Status CheckPools(Context* context, const v1::CheckPoolsRequest* request,
+                            Events* events) override;
     grpc::Status ReplaceDisk(Context* context, const v1::ReplaceDiskRequest* request,
                              Events* events) override;
     grpc::Status DrainNode(Context* context, const v1::DrainNodeRequest* request,

@@ -2,14 +2,13 @@
 #include "api/transfer_service.h"
 
 #include <algorithm>
-#include <thread>
 
 #include <fmt/format.h>
 
+#include "api/pool_service.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
-#include "model/topology.h"
 #include "runtime/status_code.h"
 #include "thin/ranges.h"
 #include "transfer/transfer_steps.h"
@@ -18,10 +17,6 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr int kRangesPerEvent = 4096;
-constexpr std::chrono::milliseconds kFirstQueryDelay{10};
-constexpr std::chrono::milliseconds kLongestQueryDelay{1000};
-/// How long a query is repeated while the leg set has no owner that answers.
-constexpr std::chrono::minutes kOwnerTimeout{2};
 
 /// One export or import. It outlives the operations that it starts, except when the daemon stops;
 /// their planners then no longer run.
@@ -52,8 +47,6 @@ class TransferCall {
     Status send_opened(std::uint64_t mapped_bytes);
     Status end();
     Result<std::vector<v1::Volume>> pooled_parts();
-    Result<v1::PoolAnswer> query_once(const v1::PoolQuery& query);
-    Result<v1::PoolAnswer> query_owner(const v1::PoolQuery& query);
     Result<thin::Ranges> ranges_of(v1::PoolQuery query);
     Result<std::vector<thin::Ranges>> ranges_by_leg();
     Status grow_target();
@@ -141,58 +134,12 @@ Result<std::vector<v1::Volume>> TransferCall::pooled_parts() {
     });
 }
 
-/// Code::conflict means that the query can be repeated.
-Result<v1::PoolAnswer> TransferCall::query_once(const v1::PoolQuery& query) {
-    const auto records = daemon_.records();
-    if (!records) {
-        return pass(for_client(records.error()));
-    }
-    const v1::Volume* base = model::find_uuid(records->cluster.volumes, query.leg_set());
-    if (base == nullptr) {
-        return fail(Code::not_found, "the volume was deleted");
-    }
-    const std::string owner = model::Topology(records->cluster).node_of(*base);
-    if (owner == daemon_.node()) {
-        return daemon_.query_pool(query);
-    }
-    v1::RelayedRequest request;
-    *request.mutable_pool_query() = query;
-    const auto reply = daemon_.relay().ask(owner, request, [&] { return !context_.IsCancelled(); });
-    if (!reply) {
-        return fail(Code::conflict, reply.error().message());
-    }
-    if (reply->code() != grpc::StatusCode::OK) {
-        return fail(reply->code() == grpc::StatusCode::ABORTED ? Code::conflict : Code::internal,
-                    fmt::format("node '{}': {}", owner, reply->message()));
-    }
-    return reply->pool_answer();
-}
-
-Result<v1::PoolAnswer> TransferCall::query_owner(const v1::PoolQuery& query) {
-    auto answered = std::chrono::steady_clock::now();
-    for (auto delay = kFirstQueryDelay; !context_.IsCancelled();
-         delay = std::min(2 * delay, kLongestQueryDelay)) {
-        auto reply = query_once(query);
-        if (reply && !reply->pending()) {
-            return reply;
-        }
-        if (reply) {
-            answered = std::chrono::steady_clock::now();
-        } else if (reply.error().code() != Code::conflict ||
-                   std::chrono::steady_clock::now() > answered + kOwnerTimeout) {
-            return pass(reply.error(), "cannot read the pool");
-        }
-        std::this_thread::sleep_for(delay);
-    }
-    return fail(Code::conflict, "the client has disconnected");
-}
-
 /// The devices never change, so the pages may come from different owners.
 Result<thin::Ranges> TransferCall::ranges_of(v1::PoolQuery query) {
     thin::Ranges ranges;
     for (;;) {
         query.mutable_ranges()->set_skip(ranges.size());
-        const auto page = query_owner(query);
+        const auto page = query_owner(daemon_, context_, query);
         if (!page) {
             return pass(page.error());
         }
@@ -331,7 +278,7 @@ Status TransferCall::commit() {
         v1::PoolQuery query;
         query.set_leg_set(model::leg_set_of(part));
         query.set_used(true);
-        const auto reply = query_owner(query);
+        const auto reply = query_owner(daemon_, context_, query);
         if (!reply) {
             return pass(reply.error());
         }

@@ -18,8 +18,12 @@
 #include "health/host_paths.h"
 #include "health/node_status.h"
 #include "model/failover_timers.h"
+#include "model/find_uuid.h"
+#include "model/flatten.h"
 #include "model/multi_active.h"
 #include "model/names.h"
+#include "model/topology.h"
+#include "operations/snapshot/flatten.h"
 #include "plan/state/portals.h"
 #include "runtime/node_name.h"
 #include "status/cluster_events.h"
@@ -61,6 +65,13 @@ constexpr std::chrono::milliseconds kReportAfterOwnerChange{1000};
 constexpr std::chrono::milliseconds kPollPortals{1000};
 /// The resolution of the time of the first I/O after a failover.
 constexpr std::chrono::milliseconds kPollForIo{100};
+
+constexpr std::chrono::milliseconds kPollFlattens{1000};
+
+bool is_due(const model::Cluster& cluster, const std::string& part_uuid) {
+    const v1::Volume* part = model::find_uuid(cluster.volumes, part_uuid);
+    return part != nullptr && model::is_attempt_due(cluster, *part, unix_now());
+}
 
 std::string store_words(const StoreConfig& store) {
     return store.kind == "etcd"
@@ -126,7 +137,10 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       next_scrub_(thread),
       inspector_(config.node, simulated ? nullptr : PoolInspector::kernel_listing()),
       next_inspection_(thread),
+      checker_(impatient_, config.node, PoolChecker::tools(simulated)),
+      next_repair_(thread),
       next_sweep_(thread),
+      next_flatten_(thread),
       registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                     registration_listener()),
       coordinator_(observed_, registration_, config.node, config.automatic,
@@ -431,7 +445,7 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
     }
     const auto plan_and_cancel = [&](const Context& context) {
         auto intent = planner(context);
-        if (intent && !dry_run && inspector_.is_busy()) {
+        if (intent && !dry_run && (inspector_.is_busy() || checker_.is_busy())) {
             cancel_inspections(context.cluster, intent->edits);
         }
         return intent;
@@ -502,6 +516,7 @@ void Daemon::after_run(const Outcome& outcome) {
     update_scrubs();
     update_inspections();
     sweep_transfers();
+    retry_flattens();
     hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
                   is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
     devices_.hurry(hosts_wait_ && !outcome.down.empty());
@@ -579,6 +594,8 @@ void Daemon::update_inspections() {
         inspector_.update(noted_->cluster, agent_.kernel(), agent_.space(),
                           std::chrono::steady_clock::now());
         run_inspections_in(std::chrono::milliseconds(0));
+        checker_.cancel_obsolete(noted_->cluster);
+        run_repairs_in(std::chrono::milliseconds(0));
     }
 }
 
@@ -593,6 +610,46 @@ void Daemon::run_inspections_in(std::chrono::milliseconds delay) {
     }
 }
 
+/// Creates a new attempt for each volume of this node whose previous one has ended.
+void Daemon::retry_flattens() {
+    const auto is_waiting = [this](const model::Cluster& cluster, const v1::Volume& part) {
+        return part.has_flatten() && !part.flatten().has_attempt() &&
+               model::Topology(cluster).node_of(part) == node();
+    };
+    const model::Cluster& known = agent_.records().cluster;
+    if (next_flatten_.is_set() || std::ranges::none_of(known.volumes, [&](const auto& entry) {
+            return is_waiting(known, entry.second);
+        })) {
+        return;
+    }
+    const Status set = next_flatten_.set(kPollFlattens, [this, is_waiting] {
+        const model::Cluster cluster = agent_.records().cluster;
+        for (const auto& [name, part] : cluster.volumes) {
+            if (is_waiting(cluster, part) && noted_ && is_due(noted_->cluster, part.uuid())) {
+                operate(
+                    [uuid = part.uuid()](const Context& now) { return retry_flatten(now, uuid); },
+                    false, std::make_shared<QueueSink>(std::make_shared<EventQueue>()));
+            }
+        }
+        thread_.post([this] { retry_flattens(); });
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
+void Daemon::run_repairs_in(std::chrono::milliseconds delay) {
+    const Status set = next_repair_.set(delay, [this] {
+        if (const auto next =
+                checker_.run(noted_->cluster, agent_.kernel(), std::chrono::steady_clock::now())) {
+            run_repairs_in(*next);
+        }
+    });
+    if (!set) {
+        spdlog::error("{}", set.error().message());
+    }
+}
+
 /// The dry run of a request refuses to remove a device that a tool holds open.
 void Daemon::cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits) {
     for (const Edit& edit : edits) {
@@ -600,6 +657,7 @@ void Daemon::cancel_inspections(model::Cluster cluster, const std::vector<Edit>&
     }
     model::end_parts(cluster);
     inspector_.cancel_obsolete(cluster);
+    checker_.cancel_obsolete(cluster);
 }
 
 void Daemon::report() {

@@ -13,6 +13,7 @@
 #include "cluster/store_health.h"
 #include "cluster/store_watch.h"
 #include "ha/activations.h"
+#include "inspector/pool_checker.h"
 #include "inspector/pool_inspector.h"
 #include "leader/coordinator.h"
 #include "monitors/device_watch.h"
@@ -117,10 +118,12 @@ class Daemon {
     void run_scrubs_in(std::chrono::milliseconds delay);
     void update_inspections();
     void run_inspections_in(std::chrono::milliseconds delay);
+    void run_repairs_in(std::chrono::milliseconds delay);
     void cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits);
     Result<v1::PoolAnswer> measure_pools(const std::string& leg_set);
     [[nodiscard]] std::vector<std::string> abandoned_transfers() const;
     void sweep_transfers();
+    void retry_flattens();
 
     const Config config_;
     const bool simulated_;
@@ -165,8 +168,11 @@ class Daemon {
     Alarm next_scrub_;
     PoolInspector inspector_;
     Alarm next_inspection_;
+    PoolChecker checker_;
+    Alarm next_repair_;
     std::set<std::string> transfers_;  ///< names of the admitted transfers
     Alarm next_sweep_;
+    Alarm next_flatten_;
     std::map<std::string, std::weak_ptr<QueueSink>> sweeps_;  ///< in progress, by transfer
     bool in_place_ = false;
     std::optional<bool> name_is_kept_;  ///< last state that keep_name() wrote, if any

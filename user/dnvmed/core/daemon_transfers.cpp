@@ -26,6 +26,9 @@ Result<v1::PoolAnswer> Daemon::query_pool(const v1::PoolQuery& query) {
         if (query.used()) {
             return measure_pools(query.leg_set());
         }
+        if (query.has_check() && noted_) {
+            return checker_.check(noted_->cluster, query, std::chrono::steady_clock::now());
+        }
         return inspector_.find_ranges(query, std::chrono::steady_clock::now());
     });
 }

@@ -109,7 +109,7 @@ bool NodeEvacuation::has_all_on_other_nodes(const v1::Volume& volume,
             const std::string node = topology_.node_of(member);
             there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && node != node_ &&
                             is_online(node) && !without.contains(node) &&
-                            !health_.is_faulty(topology_.disk(member.disk_uuid())));
+                            !health_.is_faulty(topology_, member));
         }
         return model::survives(volume.redundancy(), there);
     });
@@ -159,7 +159,7 @@ std::string NodeEvacuation::where_to(const v1::Volume& volume) const {
 
 std::optional<Prospect> NodeEvacuation::prospect_of(const v1::Volume& volume) const {
     const int members = count_members(volume);
-    if (volume.deleting() || (!owns(volume) && members == 0)) {
+    if (volume.deleting() || !volume.copy_of().empty() || (!owns(volume) && members == 0)) {
         return std::nullopt;
     }
     Prospect prospect{.volume = volume.name(), .words = "volume " + volume.name()};

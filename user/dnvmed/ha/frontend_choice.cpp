@@ -23,8 +23,7 @@ bool gets_nothing_to(const model::Topology& topology, HealthReport health, const
                      const std::string& node) {
     const auto is_lost = [&](const v1::LogicalDisk& member) {
         return member.fault_reason() == v1::LogicalDisk::ABSENT &&
-               topology.node_of(member) == node &&
-               !health.is_faulty(topology.disk(member.disk_uuid()));
+               topology.node_of(member) == node && !health.is_faulty(topology, member);
     };
     const std::string owner = topology.node_of(leg);
     const auto reported = health.volume(owner, leg);

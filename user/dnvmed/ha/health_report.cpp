@@ -5,6 +5,7 @@
 
 #include "health/node_status.h"
 #include "model/leg_sets.h"
+#include "model/slices.h"
 
 namespace dnvme::daemon {
 
@@ -32,8 +33,22 @@ DiskHealth HealthReport::disk(const v1::Disk* disk) const {
     return is_sound(*found) ? DiskHealth::ok : DiskHealth::failed;
 }
 
-bool HealthReport::is_faulty(const v1::Disk* disk) const {
-    const DiskHealth health = this->disk(disk);
+DiskHealth HealthReport::disks(const model::Topology& topology,
+                               const v1::LogicalDisk& member) const {
+    for (const DiskHealth health :
+         {DiskHealth::unresponsive, DiskHealth::failed, DiskHealth::unknown}) {
+        if (model::any_disk(member, [&](const std::string& uuid) {
+                return (uuid == model::kUnallocated ? DiskHealth::failed
+                                                    : disk(topology.disk(uuid))) == health;
+            })) {
+            return health;
+        }
+    }
+    return DiskHealth::ok;
+}
+
+bool HealthReport::is_faulty(const model::Topology& topology, const v1::LogicalDisk& member) const {
+    const DiskHealth health = disks(topology, member);
     return health == DiskHealth::unresponsive || health == DiskHealth::failed;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "dnvme/v1/records.pb.h"
+#include "model/topology.h"
 #include "store/statuses.h"
 
 namespace dnvme::daemon {
@@ -48,8 +49,12 @@ class HealthReport {
 
     /// @p disk may be null, which gives unknown.
     [[nodiscard]] DiskHealth disk(const v1::Disk* disk) const;
-    /// Whether the disk is known to be unresponsive or failed.
-    [[nodiscard]] bool is_faulty(const v1::Disk* disk) const;
+    /// The worst health among the disks of a member. An unallocated slice counts as failed.
+    [[nodiscard]] DiskHealth disks(const model::Topology& topology,
+                                   const v1::LogicalDisk& member) const;
+    /// Whether a disk of the member is known to be unresponsive or failed.
+    [[nodiscard]] bool is_faulty(const model::Topology& topology,
+                                 const v1::LogicalDisk& member) const;
 
     /// Not set if @p node is offline or does not report the volume.
     [[nodiscard]] std::optional<VolumeReport> volume(const std::string& node,

@@ -136,9 +136,7 @@ bool PolicyPass::is_preferred_owner_eligible(const v1::Volume& volume) const {
 }
 
 model::MemberTest PolicyPass::has_sound_disk() const {
-    return [this](const v1::LogicalDisk& member) {
-        return !health_.is_faulty(topology_.disk(member.disk_uuid()));
-    };
+    return [this](const v1::LogicalDisk& member) { return !health_.is_faulty(topology_, member); };
 }
 
 /// The winning side, if the node with the legs reports that it cannot reach that side. A leg whose
@@ -361,7 +359,7 @@ std::optional<Target> PolicyPass::follow_frontends(const v1::Volume& leg) const 
 bool PolicyPass::waits_without_cause(const v1::Volume& volume) const {
     const auto is_available = [&](const v1::LogicalDisk& member) {
         const v1::Volume* leg = topology_.leg(member);
-        const DiskHealth disk = health_.disk(topology_.disk(member.disk_uuid()));
+        const DiskHealth disk = health_.disks(topology_, member);
         return member.sync() != v1::LogicalDisk::IN_SYNC ||
                (leg != nullptr ? model::has_served(*leg) : disk == DiskHealth::ok);
     };

@@ -51,7 +51,7 @@ class Stuck {
 std::optional<std::string> Stuck::fault_reason(Members members) const {
     for (const v1::Leg& leg : volume_.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (health_.disk(topology_.disk(member.disk_uuid())) == DiskHealth::unresponsive &&
+            if (health_.disks(topology_, member) == DiskHealth::unresponsive &&
                 topology_.node_of(member) == node_ &&
                 (members == Members::all || member.sync() != v1::LogicalDisk::STALE)) {
                 return topology_.where(member) + ": it does not answer";
@@ -164,7 +164,7 @@ bool has_all_without(const model::Topology& topology, HealthReport health, const
     return std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
         std::vector<bool> there;
         for (const v1::LogicalDisk& member : leg.members()) {
-            const DiskHealth disk = health.disk(topology.disk(member.disk_uuid()));
+            const DiskHealth disk = health.disks(topology, member);
             there.push_back(disk == DiskHealth::ok && topology.node_of(member) != node);
         }
         return model::is_enough(volume, leg, there);
@@ -194,7 +194,7 @@ bool misses_node(const model::Topology& topology, HealthReport health, const v1:
             const bool is_given_up = member.sync() == v1::LogicalDisk::STALE &&
                                      member.fault_reason() == v1::LogicalDisk::ABSENT && !rebuilds;
             const v1::Disk* disk = topology.disk(member.disk_uuid());
-            return disk != nullptr && disk->node() == node && !health.is_faulty(disk) &&
+            return disk != nullptr && disk->node() == node && !health.is_faulty(topology, member) &&
                    (is_given_up || reported->unreached.contains(member.uuid()));
         });
     });

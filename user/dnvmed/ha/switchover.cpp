@@ -15,7 +15,7 @@ bool are_whole(const model::Topology& topology, HealthReport health, const v1::V
                    return member.sync() == v1::LogicalDisk::IN_SYNC
                               ? health.is_online(topology.node_of(member)) &&
                                     !(model::has_parity(volume.redundancy()) &&
-                                      health.is_faulty(topology.disk(member.disk_uuid())))
+                                      health.is_faulty(topology, member))
                               : !model::has_parity(volume.redundancy());
                });
     });

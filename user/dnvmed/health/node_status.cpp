@@ -14,6 +14,7 @@
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/topology.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
@@ -50,6 +51,9 @@ v1::VolumeStatus make_volume(const Observation& seen, const v1::Volume& volume) 
     status.set_size_bytes(served_bytes(seen, volume));
     if (const auto left = plan::preallocation_left(seen.kernel, volume)) {
         status.set_preallocation_left_bytes(*left);
+    }
+    if (const auto copied = plan::flattened_bytes(seen.kernel, volume)) {
+        status.set_flattened_bytes(*copied);
     }
     if (const auto used = mapped_bytes(seen, volume)) {
         status.set_used_bytes(*used);

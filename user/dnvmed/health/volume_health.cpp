@@ -15,7 +15,9 @@
 #include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/names.h"
+#include "model/pool_repair.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "plan/layers/layer.h"
@@ -47,6 +49,50 @@ bool is_damaged(const Observation& seen, const v1::Leg& leg) {
     return pool != seen.kernel.dm.end() && pool->second.is_damaged;
 }
 
+bool is_absent(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
+    const auto thin =
+        seen.kernel.dm.find(model::dm_uuid(DmKind::thin, plan::thin_uuid(volume, leg)));
+    return thin != seen.kernel.dm.end() && plan::is_absent_thin(thin->second);
+}
+
+/// Why a thin device of the volume fails all I/O.
+std::optional<std::string> why_absent(const Observation& seen, const v1::Volume& volume) {
+    for (const v1::Leg& leg : volume.legs()) {
+        if (leg.repair().active() && leg.repair().result().verdict() == v1::PoolCheck::INCOMPLETE) {
+            return "the repair of a thin pool is incomplete: " + leg.repair().result().findings();
+        }
+    }
+    if (model::is_in_repair(volume)) {
+        return "its thin pools are being repaired";
+    }
+    if (std::ranges::any_of(volume.legs(),
+                            [&](const v1::Leg& leg) { return is_absent(seen, volume, leg); })) {
+        return "its data is missing from a thin pool, so hosts get I/O errors: revert it to a "
+               "snapshot, or delete it";
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> pool_problem(const Observation& seen, const v1::Volume& volume) {
+    const std::string command = "dnvmectl volume check-pool " + model::name_of_whole(volume);
+    const Status built = seen.last.of({volume.uuid()});
+    for (const v1::Leg& leg : volume.legs()) {
+        if (is_damaged(seen, leg)) {
+            return fmt::format(
+                "a thin pool has failed or is read-only, so hosts get I/O errors: see the kernel "
+                "log on node {}, and run '{}'",
+                seen.node, command);
+        }
+        if (!built && leg.formatted() &&
+            seen.kernel.dm.contains(model::dm_uuid(DmKind::tdata, leg.uuid())) &&
+            !seen.kernel.dm.contains(model::dm_uuid(DmKind::thin, plan::thin_uuid(volume, leg)))) {
+            return fmt::format("{}; to check its thin pool, run '{}'", built.error().message(),
+                               command);
+        }
+    }
+    return std::nullopt;
+}
+
 bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     const auto remote = seen.kernel.connections.find(model::logical_disk_nqn(member.uuid()));
     if (remote != seen.kernel.connections.end()) {
@@ -62,7 +108,21 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     if (gate != seen.kernel.dm.end() && stands_on_frontend(gate->second)) {
         return gate->second.leg != DNVME_STATE_DEAD;
     }
-    return seen.disks.is_sound(member.disk_uuid());
+    return model::all_disks(member,
+                            [&](const std::string& uuid) { return seen.disks.is_sound(uuid); });
+}
+
+/// The location and the fault reason of the first local disk of the member that is not sound. If
+/// there is none, the location of the member.
+std::pair<std::string, std::string> culprit_of(const Observation& seen,
+                                               const v1::LogicalDisk& member) {
+    const model::Topology topology(seen.cluster);
+    for (const std::string& uuid : model::disks_of(member)) {
+        if (topology.node_of(member) == seen.node && !seen.disks.is_sound(uuid)) {
+            return {topology.where(member, uuid), seen.disks.fault_reason_of(uuid)};
+        }
+    }
+    return {topology.where(member), ""};
 }
 
 bool has_lapsed(const Observation& seen, const v1::Volume& volume) {
@@ -124,7 +184,7 @@ bool runs(const Observation& seen, const v1::Volume& volume) {
            !has_stopped_array(seen, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
                return is_leg_live(seen, volume, leg) && !is_damaged(seen, leg) &&
-                      survives(seen, volume, leg);
+                      !is_absent(seen, volume, leg) && survives(seen, volume, leg);
            });
 }
 
@@ -133,6 +193,9 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     if (const auto waits = seen.down.find(volume.uuid()); waits != seen.down.end()) {
         return waits->second;
     }
+    if (auto why = why_absent(seen, volume)) {
+        return *why;
+    }
     if (volume.fenced()) {
         return "is fenced: its in-flight writes cannot reach the disks, and the other controllers "
                "continue to serve";
@@ -140,9 +203,9 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
             if (!is_there(seen, member) || is_held(seen, member)) {
-                const std::string fault_reason = seen.disks.fault_reason_of(member.disk_uuid());
-                return fmt::format("waits for {}{}{}", model::Topology(seen.cluster).where(member),
-                                   fault_reason.empty() ? "" : ": ", fault_reason);
+                const auto [where, fault_reason] = culprit_of(seen, member);
+                return fmt::format("waits for {}{}{}", where, fault_reason.empty() ? "" : ": ",
+                                   fault_reason);
             }
         }
     }
@@ -155,11 +218,8 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
                "on node " +
                seen.node;
     }
-    if (std::ranges::any_of(volume.legs(),
-                            [&](const auto& leg) { return is_damaged(seen, leg); })) {
-        return "a thin pool has failed or is read-only, so hosts get I/O errors: see the kernel "
-               "log on node " +
-               seen.node;
+    if (auto problem = pool_problem(seen, volume)) {
+        return *problem;
     }
     if (auto failed = seen.last.of({volume.uuid()}); !failed) {
         return failed.error().message();
@@ -170,6 +230,10 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
 std::string stale_words(const v1::LogicalDisk& member, bool there) {
     const std::string since =
         member.sync_since_unix_s() == 0 ? "" : " since " + time_words(member.sync_since_unix_s());
+    if (const std::uint64_t lacking = model::bytes_on(member, model::kUnallocated); lacking != 0) {
+        return fmt::format("is stale{}: it needs {} more, so free space or add a disk on that node",
+                           since, format_size(lacking));
+    }
     if (member.fault_reason() == v1::LogicalDisk::ERRORS) {
         return fmt::format("is stale{}: it returned I/O errors", since);
     }
@@ -203,8 +267,8 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
         return sync;
     }
     if (!is_there(seen, member)) {
-        return lack_words(model::Topology(seen.cluster).where(member),
-                          seen.disks.fault_reason_of(member.disk_uuid()));
+        const auto [where, fault_reason] = culprit_of(seen, member);
+        return lack_words(where, fault_reason);
     }
     if (letter == plan::RaidHealth::kFailed) {
         return model::Topology(seen.cluster).where(member) + " failed";

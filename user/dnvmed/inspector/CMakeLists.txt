@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Schedules the inspections of the thin pools that this node owns.
+# Schedules the inspections, checks and repairs of the thin pools that this node owns.
 dnvme_add_component(daemon_inspector
-    USES thin
+    USES store thin
     LIBRARIES dnvme_proto)

@@ -72,6 +72,11 @@ struct Context {
     const store::Statuses& statuses;  ///< the statuses of all nodes
     /// The result of sys::Kernel::probe_exports() on this node. Null if it is unknown.
     const plan::KernelState* exports = nullptr;
+
+    /// The same context with other records, which must outlive the result.
+    [[nodiscard]] Context with(const model::Cluster& edited) const {
+        return {edited, disks, heads, node, statuses, exports};
+    }
 };
 
 /// Returns the record called @p name. @p noun names its type in the message. Errors: not_found.
@@ -149,6 +154,7 @@ Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeReque
 Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest& request);
 Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request);
 Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeRequest& request);
+Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeRequest& request);
 
 Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotRequest& request);
 Result<Intent> delete_snapshot(const Context& context, const v1::DeleteRequest& request);

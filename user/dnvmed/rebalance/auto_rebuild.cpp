@@ -12,6 +12,7 @@
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "rebalance/rebuilds.h"
@@ -22,6 +23,7 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr std::chrono::minutes kPlacementRetry{1};
+constexpr std::chrono::seconds kAllocationRetry{5};
 
 /// A node that has lost only its daemon still serves its members, and their volumes stay healthy.
 /// After a scrub has found problems, the lost member may be the only good copy.
@@ -102,6 +104,27 @@ Result<Step> replace_lost_member(const model::Cluster& cluster, v1::Volume volum
     return Step{.volume = std::move(volume), .words = {message}, .rebuilds = true};
 }
 
+/// Allocates the first unallocated slice of @p volume for which there is space.
+std::optional<Step> allocate_missing(plan::Allocator& allocator, const v1::Volume& volume) {
+    for (int i = 0; i < volume.legs_size(); ++i) {
+        for (int j = 0; j < volume.legs(i).members_size(); ++j) {
+            if (!model::is_on(volume.legs(i).members(j), model::kUnallocated)) {
+                continue;
+            }
+            Step step{.volume = volume, .words = {}};
+            v1::LogicalDisk& member = *step.volume.mutable_legs(i)->mutable_members(j);
+            if (const auto where =
+                    allocator.extend(volume, volume.legs(i), member, member.size_bytes())) {
+                step.words.push_back(
+                    fmt::format("member {}.{} of volume {} gets its missing space {}", i, j,
+                                volume.name(), *where));
+                return step;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 std::set<std::string> AutoRebuild::overdue_disks(const model::Cluster& cluster,
@@ -123,16 +146,36 @@ std::set<std::string> AutoRebuild::overdue_disks(const model::Cluster& cluster,
     return overdue;
 }
 
+std::optional<Step> AutoRebuild::complete_member(const model::Cluster& cluster, Time now) {
+    if (now < next_allocation_) {
+        return std::nullopt;
+    }
+    next_allocation_ = now + kAllocationRetry;
+    plan::Allocator allocator(cluster);
+    for (const auto& [name, volume] : model::base_volumes(cluster)) {
+        if (auto step = volume.deleting() ? std::nullopt : allocate_missing(allocator, volume)) {
+            next_allocation_ = now;
+            return step;
+        }
+    }
+    return std::nullopt;
+}
+
 std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
                                      const store::Statuses& statuses, Time now) {
     const std::set<std::string> unusable = unusable_disks(recorded, statuses);
     const std::set<std::string> overdue = overdue_disks(recorded, unusable, now);
     std::erase_if(retry_at_, [&](const auto& entry) { return entry.second <= now; });
+    if (auto step = complete_member(recorded, now)) {
+        return {*std::move(step)};
+    }
     if (overdue.empty()) {
         return {};
     }
     const auto is_due = [&](const v1::LogicalDisk& member) {
-        return overdue.contains(member.disk_uuid()) && !retry_at_.contains(member.uuid());
+        return model::any_disk(member,
+                               [&](const std::string& uuid) { return overdue.contains(uuid); }) &&
+               !retry_at_.contains(member.uuid());
     };
     const model::Topology topology(recorded);
     model::Cluster cluster = recorded;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -35,7 +36,12 @@ class AutoRebuild {
     std::set<std::string> overdue_disks(const model::Cluster& cluster,
                                         const std::set<std::string>& unusable, Time now);
 
+    /// Gives one stale member the space that it lacked when its leg grew. This does not depend on
+    /// the delay.
+    std::optional<Step> complete_member(const model::Cluster& cluster, Time now);
+
     std::chrono::seconds delay_;
+    Time next_allocation_;
     std::map<std::string, Time> lost_since_;  ///< by disk uuid
     std::map<std::string, Time> retry_at_;    ///< by uuid of a member that could not be placed
 };

@@ -18,6 +18,7 @@
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "rebalance/rebuilds.h"
@@ -66,6 +67,9 @@ class Drain {
         const v1::Disk* disk = topology_.disk(disk_uuid);
         return disk != nullptr && !absent_.contains(disk->name());
     }
+    [[nodiscard]] bool is_there(const v1::LogicalDisk& member) const {
+        return model::all_disks(member, [this](const std::string& uuid) { return is_there(uuid); });
+    }
     Result<std::optional<Step>> evacuate_frontend(const v1::Volume& volume, bool for_good);
     Result<Step> give_away(const v1::Volume& volume);
     Result<Step> move_standby(v1::Volume volume, std::uint32_t number);
@@ -95,7 +99,8 @@ Result<std::optional<Step>> Drain::next(const std::string& name) {
 Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     const bool for_good = cluster_.nodes.at(node_).evacuation().kind() == v1::Evacuation::DRAIN;
     const bool owns = topology_.node_of(volume) == node_;
-    if (volume.deleting() || volume.retires() ||
+    // The destination of a flatten is given up instead.
+    if (volume.deleting() || volume.retires() || !volume.copy_of().empty() ||
         !(owns || (for_good && topology_.nodes_of(volume).contains(node_)))) {
         return std::nullopt;
     }
@@ -212,15 +217,16 @@ bool Drain::has_only_copy_here(const v1::Volume& volume) const {
 /// Checks that leg @p number, which has no redundancy, can be copied.
 Status Drain::check_copy(const v1::Volume& volume, int number) const {
     const v1::Leg& leg = volume.legs(number);
-    const v1::Disk& disk = *topology_.disk(leg.members(0).disk_uuid());
-    // A faulty disk may still be readable.
-    if (const auto* reported = find_disk(statuses_, &disk);
-        reported == nullptr || reported->path().empty()) {
-        return fail(
-            Code::precondition,
-            fmt::format(
-                "it has no redundancy, and disk {} is missing, so its data cannot be copied",
-                disk.name()));
+    for (const std::string& uuid : model::disks_of(leg.members(0))) {
+        // A faulty disk may still be readable.
+        if (const auto* reported = find_disk(statuses_, topology_.disk(uuid));
+            reported == nullptr || reported->path().empty()) {
+            return fail(
+                Code::precondition,
+                fmt::format(
+                    "it has no redundancy, and disk {} is missing, so its data cannot be copied",
+                    topology_.disk_name(uuid)));
+        }
     }
     if (const auto may = plan::check_may_move(volume, leg); !may) {
         return fail(Code::conflict, fmt::format("its leg {} {}", number, may.error().message()));
@@ -242,15 +248,14 @@ Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number)
     const v1::Leg& leg = volume.legs(number.leg);
     const v1::LogicalDisk& member = leg.members(number.member);
     const bool others = std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& other) {
-        return is_here(other) ||
-               (other.sync() == v1::LogicalDisk::IN_SYNC && is_there(other.disk_uuid()));
+        return is_here(other) || (other.sync() == v1::LogicalDisk::IN_SYNC && is_there(other));
     });
     const auto there = [this](const std::string& disk) { return is_there(disk); };
     if (!others || !plan::can_do_without(volume, leg, member.disk_uuid(), there)) {
         return fail(Code::conflict, "its members on other nodes are not all in sync and available");
     }
     if (plan::has_scrub_findings(volume) && member.sync() == v1::LogicalDisk::IN_SYNC &&
-        is_there(member.disk_uuid())) {
+        is_there(member)) {
         return fail(Code::precondition,
                     "a scrub has found problems, so this may be the only good copy: run 'dnvmectl "
                     "volume repair' first");
@@ -293,13 +298,13 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
     if (auto apart = check_apart(volume, number, disk.node()); !apart) {
         return pass(apart.error(), name);
     }
-    plan::replace_member(volume, number, std::move(*placed));
+    plan::replace_member(volume, number, *placed);
     // Apply the move at once, so that the placement of the next member accounts for it.
     if (auto settled = model::settle(cluster_, volume, topology_.node_of(volume, 0)); !settled) {
         return pass(settled.error(), name);
     }
     return fmt::format("{} of volume {} moves to disk {} of node {}", name, volume.name(),
-                       disk.name(), disk.node());
+                       topology_.disk_names(*placed), disk.node());
 }
 
 /// Moves the first member on this node of each leg. If a move is copying to this node, its target

@@ -5,6 +5,7 @@
 
 #include "health/node_status.h"
 #include "model/leg_sets.h"
+#include "model/slices.h"
 #include "model/topology.h"
 
 namespace dnvme::daemon {
@@ -35,8 +36,10 @@ int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuse
     const model::Topology topology(cluster);
     const std::set<std::string> absent = unusable_disks(cluster, statuses);
     const auto is_rebuilt = [&](const v1::LogicalDisk& member) {
-        const v1::Disk* disk = topology.disk(member.disk_uuid());
-        return is_due(member) && disk != nullptr && !absent.contains(disk->name());
+        return is_due(member) && model::all_disks(member, [&](const std::string& uuid) {
+                   const v1::Disk* disk = topology.disk(uuid);
+                   return disk != nullptr && !absent.contains(disk->name());
+               });
     };
     int count = 0;
     for (const auto& [name, volume] : model::base_volumes(cluster)) {

@@ -14,6 +14,7 @@
 
 #include "health/node_status.h"
 #include "model/controllers.h"
+#include "model/leg_sets.h"
 #include "model/portal_list.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -183,12 +184,12 @@ class Comparison {
     void compare_records(const v1::Node& old, const v1::Node& record);
     void compare_records(const v1::Volume& old, const v1::Volume& record);
     void compare_members(const v1::Volume& old, const v1::Volume& record);
+    void compare_flattens(const v1::Volume& old, const v1::Volume& record);
     void compare_owner_changes(const v1::Volume& old, const v1::Volume& record);
     void compare_registrations();
     void compare_disks();
     void compare_snapshots();
     void compare_health();
-    [[nodiscard]] std::string name_of_disk(const std::string& uuid) const;
 
     const store::Loaded& before_;
     const store::Loaded& now_;
@@ -265,6 +266,7 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
             fmt::format("is {} from epoch {}{}{}", what, record.epoch(), reason.empty() ? "" : ": ",
                         reason));
     }
+    compare_flattens(old, record);
     if (old.size_bytes() != record.size_bytes()) {
         add("volume", record.name(),
             fmt::format("was resized to {} bytes (was {})", record.size_bytes(), old.size_bytes()));
@@ -300,11 +302,22 @@ void Comparison::compare_owner_changes(const v1::Volume& old, const v1::Volume& 
             const v1::Disk* disk = topology_.disk(member.disk_uuid());
             if (receipt != receipts.end() && disk != nullptr) {
                 words.push_back(fmt::format("{}receipt of disk {}", receipt->drained() ? "" : "no ",
-                                            disk->name()));
+                                            topology_.disk_names(member)));
             }
         }
     }
     add("volume", record.name(), fmt::format("{}", fmt::join(words, "; ")));
+}
+
+void Comparison::compare_flattens(const v1::Volume& old, const v1::Volume& record) {
+    if (old.has_flatten() && !record.has_flatten()) {
+        add("volume", record.name(),
+            model::is_base(record) ? "has legs of its own" : "is no longer being flattened");
+    } else if (record.flatten().failures() > old.flatten().failures()) {
+        add("volume", record.name(), "must be copied again: " + record.flatten().failure());
+    } else if (record.has_flatten() && !old.has_flatten()) {
+        add("volume", record.name(), "is being flattened");
+    }
 }
 
 void Comparison::compare_members(const v1::Volume& old, const v1::Volume& record) {
@@ -317,7 +330,7 @@ void Comparison::compare_members(const v1::Volume& old, const v1::Volume& record
     for (const v1::Leg& leg : record.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             const auto sync = was.find(member.uuid());
-            const std::string disk = name_of_disk(member.disk_uuid());
+            const std::string disk = topology_.disk_names(member);
             if (sync == was.end()) {
                 add("volume", record.name(), fmt::format("has a new member on disk {}", disk));
             } else if (sync->second != member.sync()) {
@@ -390,11 +403,6 @@ void Comparison::compare_health() {
         const std::string word = health_word(is->health());
         add("volume", name, is->problem().empty() ? word : word + ": " + is->problem());
     }
-}
-
-std::string Comparison::name_of_disk(const std::string& uuid) const {
-    const v1::Disk* disk = topology_.disk(uuid);
-    return disk == nullptr ? uuid : disk->name();
 }
 
 }  // namespace

@@ -166,7 +166,7 @@ void add_volume_views(const Observation& seen, bool current, StatusBuilder& repo
                       v1::ClusterStatus& status) {
     const model::Topology topology(seen.cluster);
     for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (model::is_part(volume)) {
+        if (model::is_part(volume) || !volume.copy_of().empty()) {
             continue;
         }
         const bool is_internal =

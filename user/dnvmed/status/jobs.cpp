@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "ha/evacuation.h"
+#include "model/controllers.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
@@ -16,6 +17,7 @@
 #include "rebalance/drain.h"
 #include "rebalance/node_rebalance.h"
 #include "scrub/findings.h"
+#include "status/flatten_progress.h"
 #include "status/remote_status.h"
 
 namespace dnvme::daemon {
@@ -82,6 +84,7 @@ class JobFinder {
     void add_resize(const v1::Volume& volume, const VolumeState& state);
     void add_preallocation(const v1::Volume& volume, const VolumeState& state);
     void add_scrub(const v1::Volume& volume);
+    void add_flatten(const v1::Volume& volume);
 
     const Observation& seen_;
     const model::Topology topology_;
@@ -140,9 +143,10 @@ void JobFinder::add(const v1::Volume& volume) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
     }
-    if (model::is_invalid(topology_, volume)) {
+    if (model::is_invalid(topology_, volume) || !volume.copy_of().empty()) {
         return;
     }
+    add_flatten(volume);
     if (!model::is_base(volume)) {  // all other jobs concern its leg set
         add_resize(volume, state);
         return;
@@ -178,6 +182,20 @@ void JobFinder::add_preallocation(const v1::Volume& volume, const VolumeState& s
     set_share_done(job, volume.size_bytes(), left);
 }
 
+void JobFinder::add_flatten(const v1::Volume& volume) {
+    const auto progress = model::is_part(volume) ? std::nullopt : flatten_progress(seen_, volume);
+    if (!progress) {
+        return;
+    }
+    const std::uint64_t left =
+        volume.size_bytes() - std::min(volume.size_bytes(), progress->copied_bytes);
+    v1::Job& job = add(v1::Job::FLATTEN, "volume", volume.name(),
+                       progress->problem.empty() ? format_size(left) + " left" : progress->problem);
+    job.set_node(topology_.node_of(volume));
+    job.set_since_unix_s(progress->since_unix_s);
+    set_share_done(job, volume.size_bytes(), left);
+}
+
 void JobFinder::add_scrub(const v1::Volume& volume) {
     if (!volume.scrub().has_current()) {
         return;
@@ -210,12 +228,11 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
             if (members[i].sync() == v1::LogicalDisk::IN_SYNC) {
                 continue;
             }
-            const v1::Disk* disk = topology_.disk(members[i].disk_uuid());
             const auto* progress = progress_of(state, members[i].uuid());
-            v1::Job& job = add(v1::Job::REBUILD, "volume", volume.name(),
-                               fmt::format("member {}.{} on disk {}{}", leg, i,
-                                           disk == nullptr ? members[i].disk_uuid() : disk->name(),
-                                           progress == nullptr ? "; waiting" : ""));
+            v1::Job& job = add(
+                v1::Job::REBUILD, "volume", volume.name(),
+                fmt::format("member {}.{} on disk {}{}", leg, i, topology_.disk_names(members[i]),
+                            progress == nullptr ? "; waiting" : ""));
             job.set_node(topology_.node_of(members[i]));
             job.set_since_unix_s(members[i].sync_since_unix_s());
             if (progress != nullptr) {

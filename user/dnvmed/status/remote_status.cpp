@@ -23,6 +23,7 @@
 #include "model/owner_change.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "plan/policy/preallocation.h"
 
@@ -250,7 +251,7 @@ bool has_all_data_on(const v1::Volume& volume, const std::set<std::string>& disk
         std::vector<bool> there;
         for (const v1::LogicalDisk& member : leg.members()) {
             there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC &&
-                            disks.contains(member.disk_uuid()));
+                            model::is_within(member, disks));
         }
         return model::survives(volume.redundancy(), there);
     });
@@ -264,15 +265,16 @@ VolumeState with_disks(const Observation& seen, const model::Topology& topology,
     std::int64_t since_unix_s = 0;
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            const v1::FoundDisk* reported =
-                find_disk(seen.statuses, topology.disk(member.disk_uuid()));
-            if (member.sync() == v1::LogicalDisk::IN_SYNC &&
-                topology.node_of(member) != topology.node_of(volume) && reported != nullptr &&
-                !is_sound(*reported)) {
-                missed = lack_words(topology.where(member), reported->problem());
-                since_unix_s = reported->since_unix_s();
-            } else {
-                left.insert(member.disk_uuid());
+            for (const std::string& uuid : model::disks_of(member)) {
+                const v1::FoundDisk* reported = find_disk(seen.statuses, topology.disk(uuid));
+                if (member.sync() == v1::LogicalDisk::IN_SYNC &&
+                    topology.node_of(member) != topology.node_of(volume) && reported != nullptr &&
+                    !is_sound(*reported)) {
+                    missed = lack_words(topology.where(member, uuid), reported->problem());
+                    since_unix_s = reported->since_unix_s();
+                } else {
+                    left.insert(uuid);
+                }
             }
         }
     }

@@ -33,7 +33,10 @@ bool is_read_error(const v1::ScrubFinding& finding) {
 
 std::string repair_advice(const std::string& name, v1::Redundancy redundancy,
                           const v1::ScrubFinding& finding) {
-    if (!model::has_raid(redundancy) || finding.kind() == v1::ScrubFinding::METADATA) {
+    if (finding.kind() == v1::ScrubFinding::METADATA) {
+        return fmt::format("run 'dnvmectl volume check-pool {} --repair', then scrub again", name);
+    }
+    if (!model::has_raid(redundancy)) {
         return "no other copy exists: overwrite the affected data or restore it from a backup, "
                "then scrub again";
     }

@@ -11,9 +11,11 @@
 #include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
+#include "model/slices.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
-#include "scheduler/cluster_inventory.h"
+#include "scheduler/allocator.h"
+#include "scheduler/grow_legs.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -70,28 +72,78 @@ std::uint64_t data_members_of(const v1::Volume& volume) {
     return model::data_members(model::shape_of(volume).value_or(model::Shape()));
 }
 
-/// The size that a member reaches when its pool covers all that was promised.
-std::uint64_t provisioned_bytes(const v1::Volume& volume, const v1::Leg& leg,
-                                const v1::LogicalDisk& member) {
+/// How much each member grows until its pool covers all that was promised.
+std::uint64_t promised_bytes(const v1::Volume& volume, const v1::Leg& leg) {
     const std::uint64_t missing =
         leg.pool_demand_bytes() - std::min(leg.pool_demand_bytes(), leg.pool_data_bytes());
-    return member.size_bytes() + missing / data_members_of(volume);
+    return missing / data_members_of(volume);
 }
 
-/// The size that each pool can reach if all legs grow into the free space of their disks.
-std::uint64_t reachable_bytes(const Observation& seen, const model::Topology& topology,
-                              const v1::Volume& volume) {
-    std::map<const v1::Disk*, std::uint64_t> members;
+/// The uuid of the disk of the member's last slice. The promised growth is accounted there.
+std::string last_disk(const v1::LogicalDisk& member) {
+    std::string last;
+    for (const model::DiskSlice& slice : model::slices_of(member)) {
+        last = slice.disk_uuid == model::kUnallocated ? last : slice.disk_uuid;
+    }
+    return last;
+}
+
+/// The share of @p used, the use of all pools, that falls on @p bytes of one member.
+std::optional<std::uint64_t> used_share(std::optional<std::uint64_t> used, const v1::Volume& volume,
+                                        const v1::LogicalDisk& member, std::uint64_t bytes) {
+    if (!used || member.size_bytes() == 0) {
+        return std::nullopt;
+    }
+    const std::uint64_t each =
+        *used / (static_cast<std::uint64_t>(volume.legs_size()) * data_members_of(volume));
+    const double part = static_cast<double>(bytes) / static_cast<double>(member.size_bytes());
+    return static_cast<std::uint64_t>(static_cast<double>(each) * part);
+}
+
+/// The growth that was promised to all members that can use the same disks.
+struct Promise {
+    std::uint64_t bytes = 0;
+    std::set<std::string> last_disks;  ///< uuids
+};
+using Promises = std::map<std::set<const v1::Disk*>, Promise>;
+
+void add_promises(const plan::Allocator& allocator, const v1::Volume& volume, Promises& promises) {
     for (const v1::Leg& leg : volume.legs()) {
+        if (promised_bytes(volume, leg) == 0) {
+            continue;
+        }
         for (const v1::LogicalDisk& member : leg.members()) {
-            ++members[topology.disk(member.disk_uuid())];
+            const auto disks = allocator.disks_for(volume, leg, member);
+            Promise& promise = promises[{disks.begin(), disks.end()}];
+            promise.bytes += promised_bytes(volume, leg);
+            promise.last_disks.insert(last_disk(member));
         }
     }
-    std::uint64_t more = UINT64_MAX;
-    for (const auto& [disk, count] : members) {
-        more = std::min(more, disk == nullptr ? 0 : plan::free_bytes(seen.cluster, *disk) / count);
+}
+
+/// A disk is nearly full only if its thin members cannot continue on another disk.
+void check_disks(plan::Allocator& allocator, const Promises& promises, health::Problems& problems) {
+    std::map<std::string, std::string> messages;  // by disk name
+    for (const auto& [disks, promise] : promises) {
+        std::uint64_t free = 0;
+        for (const v1::Disk* disk : disks) {
+            free += allocator.space_of(*disk).total();
+        }
+        for (const v1::Disk* disk : disks) {
+            if (promise.last_disks.contains(disk->uuid()) && free < promise.bytes &&
+                free < disk->size_bytes() / kFreeShare) {
+                messages[disk->name()] = fmt::format(
+                    "only {} is free{}, and its thin volumes may need {} more: add a disk to node "
+                    "{}, or delete volumes",
+                    format_size(free),
+                    disks.size() == 1 ? "" : " on the suitable disks of its node",
+                    format_size(promise.bytes), disk->node());
+            }
+        }
     }
-    return volume.legs(0).pool_data_bytes() + more * data_members_of(volume);
+    for (const auto& [disk, message] : messages) {
+        problems.push_back(health::problem(health::kDiskNearlyFull, disk, message));
+    }
 }
 
 void check_pools(const Observation& seen, const Accounts& accounts, const v1::Volume& volume,
@@ -101,7 +153,8 @@ void check_pools(const Observation& seen, const Accounts& accounts, const v1::Vo
         return;
     }
     constexpr const char* kRemedy =
-        "free space on its disks, delete snapshots, or discard unused blocks with fstrim";
+        "add disks to the nodes of its members, free space on their disks, delete snapshots, or "
+        "discard unused blocks with fstrim";
     if (usage->exhausted()) {
         problems.push_back(health::problem(
             health::kPoolFull, model::name_of_whole(volume),
@@ -116,7 +169,12 @@ void check_pools(const Observation& seen, const Accounts& accounts, const v1::Vo
     if (model::has_all_blocks(leg) || !is_nearly_full(leg.pool_data_bytes())) {
         return;
     }
-    const std::uint64_t reachable = reachable_bytes(seen, accounts.topology(), volume);
+    // With this much more, the pool is no longer nearly full.
+    const std::uint64_t enough =
+        leg.pool_data_bytes() / (kFreeShare - 1) / data_members_of(volume) + model::kMiB;
+    const std::uint64_t reachable =
+        leg.pool_data_bytes() +
+        plan::growth_room(seen.cluster, volume, enough) * data_members_of(volume);
     if (reachable < leg.pool_demand_bytes() && is_nearly_full(reachable)) {
         problems.push_back(health::problem(
             health::kPoolNearlyFull, model::name_of_whole(volume),
@@ -176,16 +234,15 @@ v1::Space disk_space(const Observation& seen, const v1::Disk& disk) {
     for (const auto& [name, volume] : model::base_volumes(seen.cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
-                if (member.disk_uuid() != disk.uuid()) {
+                if (!model::is_on(member, disk.uuid())) {
                     continue;
                 }
-                space.set_allocated_bytes(space.allocated_bytes() + member.size_bytes());
-                space.set_provisioned_bytes(space.provisioned_bytes() +
-                                            provisioned_bytes(volume, leg, member));
-                const auto all = used_in(accounts.pools(volume));
-                const auto shares =
-                    static_cast<std::uint64_t>(volume.legs_size()) * data_members_of(volume);
-                add_to(used, all ? std::optional(*all / shares) : std::nullopt);
+                const std::uint64_t bytes = model::bytes_on(member, disk.uuid());
+                const std::uint64_t promised =
+                    last_disk(member) == disk.uuid() ? promised_bytes(volume, leg) : 0;
+                space.set_allocated_bytes(space.allocated_bytes() + bytes);
+                space.set_provisioned_bytes(space.provisioned_bytes() + bytes + promised);
+                add_to(used, used_share(used_in(accounts.pools(volume)), volume, member, bytes));
             }
         }
     }
@@ -229,33 +286,16 @@ v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snap
 health::Problems space_problems(const Observation& seen) {
     const Accounts accounts(seen);
     health::Problems problems;
-    std::map<std::string, std::uint64_t> promised;  // by disk uuid, beyond what is allocated
+    plan::Allocator allocator(seen.cluster);
+    Promises promises;
     for (const auto& [name, volume] : model::base_volumes(seen.cluster)) {
         if (volume.deleting() || volume.legs().empty() || model::is_multi_active(volume)) {
             continue;
         }
         check_pools(seen, accounts, volume, problems);
-        for (const v1::Leg& leg : volume.legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
-                promised[member.disk_uuid()] +=
-                    provisioned_bytes(volume, leg, member) - member.size_bytes();
-            }
-        }
+        add_promises(allocator, volume, promises);
     }
-    for (const auto& [uuid, bytes] : promised) {
-        const v1::Disk* disk = accounts.topology().disk(uuid);
-        if (disk == nullptr || bytes == 0) {
-            continue;
-        }
-        if (const std::uint64_t free = plan::free_bytes(seen.cluster, *disk);
-            free < bytes && free < disk->size_bytes() / kFreeShare) {
-            problems.push_back(health::problem(
-                health::kDiskNearlyFull, disk->name(),
-                fmt::format("only {} is free, and its thin volumes may need {} more: add a disk, "
-                            "or delete volumes",
-                            format_size(free), format_size(bytes))));
-        }
-    }
+    check_disks(allocator, promises, problems);
     return problems;
 }
 

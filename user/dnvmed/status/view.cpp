@@ -13,6 +13,7 @@
 #include "model/names.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
+#include "status/flatten_progress.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
 #include "status/space.h"
@@ -203,6 +204,10 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     }
     add_controllers(seen.cluster, volume, view);
     add_space(seen, volume, view);
+    if (auto progress = flatten_progress(seen, volume)) {
+        view.set_flattened_bytes(progress->copied_bytes);
+        view.set_flatten_problem(std::move(progress->problem));
+    }
     view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
     for (const v1::ControllerView& controller : view.controllers()) {
         if (controller.role() == v1::ROLE_ACTIVE) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "model/flatten.h"
 #include "model/leg_sets.h"
 #include "model/pool_layout.h"
 #include "model/redundancy.h"
@@ -15,6 +16,7 @@
 #include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
+#include "operations/snapshot/flatten.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
@@ -22,15 +24,6 @@
 
 namespace dnvme::daemon {
 namespace {
-
-Context with_cluster(const Context& context, const model::Cluster& cluster) {
-    return {.cluster = cluster,
-            .disks = context.disks,
-            .heads = context.heads,
-            .node = context.node,
-            .statuses = context.statuses,
-            .exports = context.exports};
-}
 
 std::string identity_of(const v1::Snapshot& snapshot) {
     return convert_identity(snapshot.uuid(), snapshot.volume_uuid());
@@ -161,7 +154,7 @@ Result<Intent> settle_import_target(const Context& context, const v1::Volume& vo
     v1::RevertVolumeRequest request;
     request.set_volume(volume.name());
     request.set_snapshot(snapshots.front()->name());
-    return revert_volume(with_cluster(context, cluster), request);
+    return revert_volume(context.with(cluster), request);
 }
 
 }  // namespace
@@ -249,7 +242,10 @@ Result<Intent> begin_import(const Context& context, const std::string& name, Tra
     if (model::is_transfer_name(volume->source()) && volume->source() != transfer.host.name()) {
         return pass(check_thins_at_rest(cluster, *volume).error());
     }
-    if (auto fresh = check_not_imported(cluster, *volume, header); !fresh) {
+    if (auto fresh = check_not_flattening(cluster, *volume).and_then([&] {
+            return check_not_imported(cluster, *volume, header);
+        });
+        !fresh) {
         return pass(fresh.error());
     }
     if (model::sector_of(*volume) != header.sector_bytes()) {
@@ -289,6 +285,10 @@ Result<Intent> commit_import(const Context& context, const Transfer& transfer,
     if (volume == nullptr || volume->retained() || volume->deleting() ||
         written == context.cluster.volumes.end() || written->second.deleting()) {
         return fail(Code::precondition, "the volume was deleted during the import");
+    }
+    if (model::is_flattening(context.cluster, *volume) ||
+        leg_sets_of(context.cluster, *volume) != leg_sets_of(context.cluster, written->second)) {
+        return fail(Code::conflict, "the volume was flattened during the import: import it again");
     }
     if (auto fresh = check_not_imported(context.cluster, *volume, header); !fresh) {
         return pass(fresh.error());
@@ -357,7 +357,7 @@ Result<Intent> end_transfer(const Context& context, const std::string& name) {
     if (context.cluster.volumes.contains(name)) {
         model::Cluster cluster = context.cluster;
         cluster.volumes.at(name).clear_hosts();
-        return delete_volume(with_cluster(context, cluster), request);
+        return delete_volume(context.with(cluster), request);
     }
     const v1::Volume* target = nullptr;
     for (const auto& [other, volume] : context.cluster.volumes) {

@@ -24,6 +24,10 @@ struct Cluster {
     std::set<std::string> isolated{};
     /// v1::NodeStatus::busy_port_offsets by node name. Not from a record.
     std::map<std::string, std::set<std::uint32_t>> busy_port_offsets{};
+    /// Uuids of the disks that their nodes report as missing, and of those that are faulty or not
+    /// reported yet. Not from a record.
+    std::set<std::string> missing_disks{};
+    std::set<std::string> unusable_disks{};
 };
 
 }  // namespace dnvme::model

@@ -4,35 +4,13 @@
 #include <algorithm>
 
 #include "model/controllers.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
 
 /// More resizes than these are never pending at the same time.
 constexpr int kEarlierSizes = 16;
-
-std::uint64_t first_slice_bytes(const v1::LogicalDisk& member) {
-    std::uint64_t bytes = member.size_bytes();
-    for (const v1::Slice& slice : member.further_slices())
-        bytes -= slice.size_bytes();
-    return bytes;
-}
-
-/// Gives up what is behind @p bytes.
-void cut(v1::LogicalDisk& member, std::uint64_t bytes) {
-    std::uint64_t left = bytes - std::min(bytes, first_slice_bytes(member));
-    google::protobuf::RepeatedPtrField<v1::Slice> kept;
-    for (const v1::Slice& slice : member.further_slices()) {
-        const std::uint64_t size = std::min(left, slice.size_bytes());
-        if (size == 0)
-            break;
-        v1::Slice& part = *kept.Add() = slice;
-        part.set_size_bytes(size);
-        left -= size;
-    }
-    *member.mutable_further_slices() = std::move(kept);
-    member.set_size_bytes(bytes);
-}
 
 /// The sizes of the pool at the end of each pair of extents, the current ones last.
 std::vector<v1::PoolSpace> pool_history(const v1::Leg& leg) {
@@ -83,13 +61,6 @@ void end_growth(v1::Volume& volume) {
 
 }  // namespace
 
-std::vector<Piece> slices_of(const v1::LogicalDisk& member) {
-    std::vector<Piece> slices{{member.offset_bytes(), first_slice_bytes(member)}};
-    for (const v1::Slice& slice : member.further_slices())
-        slices.push_back({slice.offset_bytes(), slice.size_bytes()});
-    return slices;
-}
-
 std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset) {
     for (const Piece& piece : pieces) {
         if (offset < piece.size)
@@ -97,18 +68,6 @@ std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint6
         offset -= piece.size;
     }
     return std::nullopt;
-}
-
-void add_slice(v1::LogicalDisk& member, std::uint64_t offset, std::uint64_t bytes) {
-    const Piece last = slices_of(member).back();
-    member.set_size_bytes(member.size_bytes() + bytes);
-    const bool behind = last.offset + last.size == offset;
-    if (behind && member.further_slices().empty())
-        return;
-    v1::Slice& slice =
-        behind ? *member.mutable_further_slices()->rbegin() : *member.add_further_slices();
-    slice.set_offset_bytes(behind ? last.offset : offset);
-    slice.set_size_bytes((behind ? last.size : 0) + bytes);
 }
 
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes) {
@@ -127,7 +86,7 @@ v1::Volume on_members_of(v1::Volume volume, std::uint64_t member_bytes) {
         has_raid(volume.redundancy()) ? raid_bytes(member_bytes, *shape_of(volume)) : member_bytes;
     for (v1::Leg& leg : *volume.mutable_legs()) {
         for (v1::LogicalDisk& member : *leg.mutable_members())
-            cut(member, member_bytes);
+            cut_member(member, member_bytes);
         if (!is_multi_active(volume))
             cut_pool(leg, capacity);
     }

@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "model/layout.h"
 
-/// The extents of members and pools, and the progress of a resize. Pure. pool_layout.h decides how
+/// The extents of pools, and the progress of a resize. Pure. pool_layout.h decides how
 /// much a pool grows.
 namespace dnvme::model {
 
@@ -20,15 +20,9 @@ struct Piece {
     bool operator==(const Piece&) const = default;
 };
 
-/// Returns the disk extents of a member, in order. Their sizes add up to the member's size.
-std::vector<Piece> slices_of(const v1::LogicalDisk& member);
 /// Translates an offset in the concatenation of @p pieces. Returns nullopt if it is beyond their
 /// end.
 std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset);
-
-/// Extends a member by @p bytes at @p offset. Extends the last slice if it ends at @p offset, and
-/// appends a new slice otherwise.
-void add_slice(v1::LogicalDisk& member, std::uint64_t offset, std::uint64_t bytes);
 
 /// Returns the volume with a size of @p size_bytes.
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes);

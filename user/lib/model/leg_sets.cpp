@@ -63,6 +63,8 @@ void copy_device_fields(const From& from, To& to) {
         *to.mutable_pending_thin() = from.pending_thin();
     if (from.has_growth())
         *to.mutable_growth() = from.growth();
+    if (from.has_flatten())
+        *to.mutable_flatten() = from.flatten();
 }
 
 /// Copies in either direction between the main v1::Volume and its v1::VolumeRecord.
@@ -74,6 +76,7 @@ void copy_settings(const From& from, To& to) {
     to.set_mode(from.mode());
     to.set_retained(from.retained());
     to.set_source(from.source());
+    to.set_copy_of(from.copy_of());
 }
 
 /// The inverse of leg_name().

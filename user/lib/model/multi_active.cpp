@@ -8,6 +8,7 @@
 
 #include "base/uuid.h"
 #include "model/controllers.h"
+#include "model/flatten.h"
 #include "model/frontends.h"
 #include "model/growth.h"
 #include "model/owner_change.h"
@@ -65,6 +66,7 @@ v1::Volume gathered(const Cluster& cluster, const v1::Volume& volume) {
         return whole;
     whole.set_redundancy(legs[0]->redundancy());
     whole.set_members(legs[0]->members());
+    *whole.mutable_placement() = legs[0]->placement();
     whole.clear_legs();
     for (const v1::Volume* leg : legs)
         whole.mutable_legs()->MergeFrom(leg->legs());
@@ -123,6 +125,7 @@ void end_parts(Cluster& cluster) {
         if (leg_ends || front_ends)
             part.set_deleting(true);
     }
+    end_destinations(cluster);
 }
 
 }  // namespace dnvme::model

@@ -43,7 +43,7 @@ std::string path_uuid(const v1::Leg& above, const std::string& node);
 bool is_ready_as_leg(const v1::Volume& leg);
 
 /// Marks internal records for deletion: additional frontends together with their volume, and legs
-/// after the last frontend that used them is gone. Includes end_unused().
+/// after the last frontend that used them is gone. Includes end_unused() and end_destinations().
 void end_parts(Cluster& cluster);
 
 }  // namespace dnvme::model

@@ -13,13 +13,29 @@
 namespace dnvme::model {
 
 /// The role of a dnvme device-mapper device. It is part of the device's name and uuid.
-enum class DmKind { gate, rmeta, rdata, zero, raid, tmeta, tdata, pool, thin, leg, frontend };
+enum class DmKind {
+    slices,
+    gate,
+    rmeta,
+    rdata,
+    zero,
+    raid,
+    tmeta,
+    tdata,
+    pool,
+    thin,
+    leg,
+    stripe,
+    copy,
+    frontend
+};
 
 std::string_view to_string(DmKind kind);
 
-/// Returns "DNVME-<kind>-<uuid>". gate, rmeta and rdata use the uuid of the logical disk. zero,
-/// raid, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the uuid of the
-/// controller, which is the volume's uuid for controller 0.
+/// Returns "DNVME-<kind>-<uuid>". slices, gate, rmeta and rdata use the uuid of the logical disk.
+/// zero, raid, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the uuid of
+/// the controller, which is the volume's uuid for controller 0. stripe and copy use the uuid of the
+/// volume that receives the copy.
 std::string dm_uuid(DmKind kind, std::string_view uuid);
 /// Returns "dnvme-<kind>-<uuid>", the name under /dev/mapper.
 std::string dm_name(DmKind kind, std::string_view uuid);

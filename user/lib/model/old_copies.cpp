@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "model/redundancy.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
@@ -29,8 +30,8 @@ std::vector<Members> copies_of(v1::Redundancy redundancy, v1::Leg& leg) {
 LogicalDisk* newest(const Members& copies, const std::set<std::string>& disks) {
     LogicalDisk* found = nullptr;
     for (LogicalDisk* copy : copies) {
-        const bool usable = copy->sync() == LogicalDisk::STALE && !copy->partial() &&
-                            disks.contains(copy->disk_uuid());
+        const bool usable =
+            copy->sync() == LogicalDisk::STALE && !copy->partial() && is_within(*copy, disks);
         if (usable && (found == nullptr || copy->sync_since_unix_s() > found->sync_since_unix_s()))
             found = copy;
     }
@@ -58,8 +59,7 @@ Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<
         for (const Members& copies : copies_of(volume.redundancy(), *volume.mutable_legs(leg))) {
             const bool is_there =
                 std::any_of(copies.begin(), copies.end(), [&](const LogicalDisk* copy) {
-                    return copy->sync() == LogicalDisk::IN_SYNC &&
-                           disks.contains(copy->disk_uuid());
+                    return copy->sync() == LogicalDisk::IN_SYNC && is_within(*copy, disks);
                 });
             if (is_there)
                 continue;

@@ -5,6 +5,7 @@
 
 #include "model/controllers.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 
@@ -27,8 +28,7 @@ Result<std::vector<Gap>> find_gaps(const v1::Volume& volume, const std::set<std:
             return fail(Code::precondition, fmt::format("leg {} has never run", leg));
         std::vector<bool> there;
         for (const v1::LogicalDisk& member : volume.legs(leg).members()) {
-            there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC &&
-                            disks.contains(member.disk_uuid()));
+            there.push_back(member.sync() == v1::LogicalDisk::IN_SYNC && is_within(member, disks));
             if (!there.back())
                 gaps.push_back({.leg = leg, .member = member});
         }

@@ -86,7 +86,7 @@ bool has_dependents(const Cluster& cluster, const v1::Volume& volume) {
 
 std::vector<v1::Volume> discard_snapshots(Cluster cluster,
                                           const std::vector<const v1::Snapshot*>& snapshots,
-                                          const std::string& failure) {
+                                          const std::optional<v1::SnapshotFailure>& failure) {
     std::set<std::string> changed;
     for (const v1::Snapshot* snapshot : snapshots) {
         const v1::Volume* clone = find_uuid(cluster.volumes, snapshot->clone_uuid());
@@ -101,10 +101,8 @@ std::vector<v1::Volume> discard_snapshots(Cluster cluster,
             v1::Volume base = *found;
             if (clone == nullptr)  // otherwise they are deleted with the clone
                 base.add_deleted_thin_ids(part.thin_id());
-            if (!failure.empty()) {
-                base.mutable_snapshot_failure()->set_group(snapshot->group());
-                base.mutable_snapshot_failure()->set_reason(failure);
-            }
+            if (failure)
+                *base.mutable_snapshot_failure() = *failure;
             put(cluster, base);
             changed.insert(base.name());
         }

@@ -45,10 +45,10 @@ bool has_dependents(const Cluster& cluster, const v1::Volume& volume);
 
 /// Returns the changed volumes that delete the thin devices of @p snapshots, whose records the
 /// caller erases in the same transaction. A clone that awaits one of them is deleted, too.
-/// @p failure is recorded in the leg sets unless it is empty.
+/// @p failure is recorded in the leg sets.
 std::vector<v1::Volume> discard_snapshots(Cluster cluster,
                                           const std::vector<const v1::Snapshot*>& snapshots,
-                                          const std::string& failure = "");
+                                          const std::optional<v1::SnapshotFailure>& failure = {});
 
 /// Returns the base volume, changed so that it deletes the thin devices of @p clone, whose record
 /// the caller erases. Returns nullopt if @p clone is itself a base volume.

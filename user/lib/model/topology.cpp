@@ -11,6 +11,7 @@
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
@@ -84,7 +85,27 @@ std::string Topology::where(const v1::LogicalDisk& member) const {
         return fmt::format("leg {} on node {}", below->name(), node_of(*below));
     const v1::Disk* its = disk(member.disk_uuid());
     return its == nullptr ? fmt::format("disk {}, which is not in the store", member.disk_uuid())
+                          : fmt::format("disk {} on node {}", disk_names(member), its->node());
+}
+
+std::string Topology::where(const v1::LogicalDisk& member, const std::string& disk_uuid) const {
+    const v1::Disk* its = disk(disk_uuid);
+    return its == nullptr ? where(member)
                           : fmt::format("disk {} on node {}", its->name(), its->node());
+}
+
+std::string Topology::disk_name(const std::string& uuid) const {
+    const v1::Disk* found = disk(uuid);
+    return found == nullptr ? uuid : found->name();
+}
+
+std::string Topology::disk_names(const v1::LogicalDisk& member) const {
+    std::string names;
+    for (const std::string& uuid : disks_of(member)) {
+        if (uuid != kUnallocated)
+            names += (names.empty() ? "" : "+") + disk_name(uuid);
+    }
+    return names;
 }
 
 std::string Topology::node_of(const v1::LogicalDisk& member) const {

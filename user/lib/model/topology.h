@@ -38,8 +38,15 @@ class Topology {
     [[nodiscard]] std::vector<const v1::Volume*> legs_of_whole(const v1::Volume& part) const;
     /// Returns the node of the member's disk. Empty if the disk has no record.
     [[nodiscard]] std::string node_of(const v1::LogicalDisk& member) const;
+    /// Returns the name of a disk, or its uuid if it has no record.
+    [[nodiscard]] std::string disk_name(const std::string& uuid) const;
+    /// Returns the names of the member's disks: "d2", or "d2+d5".
+    [[nodiscard]] std::string disk_names(const v1::LogicalDisk& member) const;
     /// Describes the location of a member: "disk d2 on node n1" or "leg v1/0 on node n1".
     [[nodiscard]] std::string where(const v1::LogicalDisk& member) const;
+    /// Like where(), but names only the disk with this uuid.
+    [[nodiscard]] std::string where(const v1::LogicalDisk& member,
+                                    const std::string& disk_uuid) const;
     /// Returns the node of the volume's owner. Empty if unknown.
     [[nodiscard]] std::string node_of(const v1::Volume& volume) const {
         return node_of(volume, volume.owner());

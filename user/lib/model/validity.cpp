@@ -11,6 +11,7 @@
 #include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
@@ -35,6 +36,9 @@ std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1
     for (const v1::LogicalDisk& member : leg.members()) {
         if (member.disk_uuid() == volume.uuid())
             return "is stacked on itself";
+        if (!member.further_slices().empty() &&
+            slices_of(member).front().size > member.size_bytes())
+            return "has a member whose slices exceed its size";
         const v1::Volume* below = topology.leg(member);
         if (below != nullptr
                 ? !is_multi_active(volume) || below->leg_of() != namespace_of(volume)

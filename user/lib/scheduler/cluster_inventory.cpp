@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
-#include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/sectors.h"
+#include "model/slices.h"
 
 namespace dnvme::plan {
 namespace {
@@ -38,19 +38,21 @@ using Names = std::map<std::string, std::string>;
 
 /// The slices on disks of @p names. Those of volumes being deleted still hold data.
 std::vector<placement::Slice> slices_on(const model::Cluster& cluster, const Names& names) {
+    const auto is_named = [&](const std::string& uuid) { return names.contains(uuid); };
     std::vector<placement::Slice> slices;
     for (const auto& [name, volume] : model::base_volumes(cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
-                const auto disk = names.find(member.disk_uuid());
-                if (disk == names.end())
+                if (!model::any_disk(member, is_named))
                     continue;
                 // One member counts once, however many slices it has.
                 std::string key = volume.placement().anti_affinity();
-                for (const model::Piece& piece : model::slices_of(member))
-                    slices.push_back({.disk = disk->second,
-                                      .extent = {piece.offset, piece.offset + piece.size},
-                                      .anti_affinity = std::exchange(key, "")});
+                for (const model::DiskSlice& slice : model::slices_of(member)) {
+                    if (const auto disk = names.find(slice.disk_uuid); disk != names.end())
+                        slices.push_back({.disk = disk->second,
+                                          .extent = {slice.offset, slice.offset + slice.size},
+                                          .anti_affinity = std::exchange(key, "")});
+                }
             }
         }
     }

@@ -2,93 +2,59 @@
 #include "scheduler/grow_legs.h"
 
 #include <algorithm>
-#include <map>
-#include <optional>
 
 #include <fmt/format.h>
-#include <linux/dm-dnvme.h>
 
 #include "base/size.h"
 #include "model/growth.h"
 #include "model/pool_layout.h"
 #include "model/redundancy.h"
-#include "model/topology.h"
-#include "scheduler/place_legs.h"
+#include "model/slices.h"
+#include "scheduler/allocator.h"
 
 namespace dnvme::plan {
 namespace {
 
-/// Gives the members of one volume more of their disks.
-class Grower {
-  public:
-    explicit Grower(const model::Cluster& cluster) : cluster_(cluster), topology_(cluster) {}
+/// What happens to a stale member of a mirror whose node lacks the space.
+enum class Stale { must_grow, may_lack_space };
 
-    Status grow(v1::Leg& leg, const std::string& number, std::uint64_t member_bytes) {
-        for (int i = 0; i < leg.members_size(); i++) {
-            v1::LogicalDisk& member = *leg.mutable_members(i);
-            const std::string name = fmt::format("member {}.{}", number, i);
-            if (member.size_bytes() == member_bytes)
+/// Extends the members that are in-sync, or the others, to @p bytes.
+Status extend_members(Allocator& allocator, GrownVolume& grown, std::uint64_t bytes, bool in_sync,
+                      Stale stale) {
+    for (int i = 0; i < grown.volume.legs_size(); i++) {
+        v1::Leg& leg = *grown.volume.mutable_legs(i);
+        for (int j = 0; j < leg.members_size(); j++) {
+            v1::LogicalDisk& member = *leg.mutable_members(j);
+            if (member.size_bytes() >= bytes ||
+                (member.sync() == v1::LogicalDisk::IN_SYNC) != in_sync)
                 continue;
-            if (Status grown = grow(member, name, member_bytes - member.size_bytes()); !grown)
-                return grown;
+            const std::uint64_t more = bytes - member.size_bytes();
+            const std::uint64_t lacking = model::bytes_on(member, model::kUnallocated);
+            member.set_bitmap_covers(false);  // made for an array of another size
+            if (const auto where = allocator.extend(grown.volume, leg, member, bytes))
+                grown.notes.push_back(
+                    fmt::format("member {}.{} grows by {} {}", i, j, format_size(more), *where));
+            else if (!in_sync && (stale == Stale::may_lack_space || lacking != 0))
+                model::add_slice(member, {model::kUnallocated, lacking, more});
+            else
+                return fail(where.error().code(),
+                            fmt::format("member {}.{} {}", i, j, where.error().message()));
         }
-        return {};
     }
+    return {};
+}
 
-    std::vector<std::string> notes;
-
-  private:
-    Status grow(v1::LogicalDisk& member, const std::string& name, std::uint64_t more) {
-        const v1::Disk* disk = topology_.disk(member.disk_uuid());
-        if (disk == nullptr)
-            return fail(Code::precondition, fmt::format("{}: its disk {} is not in the store", name,
-                                                        member.disk_uuid()));
-        placement::FreeSpace& space = space_of(*disk);
-        const model::Piece last = model::slices_of(member).back();
-        const std::uint64_t end = last.offset + last.size;
-        if (space.total() < more)
-            return fail(Code::no_space,
-                        fmt::format("{} needs {} more on disk {} of node {}, which has {} free: "
-                                    "free space on that disk, or move the member with 'dnvmectl "
-                                    "disk replace'",
-                                    name, format_size(more), disk->name(), disk->node(),
-                                    format_size(space.total())));
-        member.set_bitmap_covers(false);  // made for an array of another size
-        const std::string grows = fmt::format("{} grows by {} on disk {} of node {}", name,
-                                              format_size(more), disk->name(), disk->node());
-        if (space.take({end, end + more})) {
-            model::add_slice(member, end, more);
-            notes.push_back(grows + ", directly after its current extent");
-            return {};
-        }
-        std::vector<std::string> offsets;
-        for (std::uint64_t left = more; left != 0;) {
-            const std::uint64_t bytes = std::min(left, space.largest());
-            const auto offset = bytes == 0 ? std::nullopt : space.take_first(bytes);
-            if (!offset || member.further_slices_size() == DNVME_EXTENTS_MAX)
-                return fail(Code::no_space,
-                            fmt::format("{} cannot use the fragmented free space of disk {}: move "
-                                        "the member with 'dnvmectl disk replace'",
-                                        name, disk->name()));
-            model::add_slice(member, *offset, bytes);
-            offsets.push_back(format_size(*offset));
-            left -= bytes;
-        }
-        notes.push_back(fmt::format("{}, at offset {}", grows, fmt::join(offsets, " and ")));
-        return {};
+/// The in-sync members get their space first.
+Result<GrownVolume> grow_members(const model::Cluster& cluster, v1::Volume volume,
+                                 std::uint64_t bytes, Stale stale) {
+    Allocator allocator(cluster);
+    GrownVolume grown{.volume = std::move(volume), .notes = {}};
+    for (const bool in_sync : {true, false}) {
+        if (Status extended = extend_members(allocator, grown, bytes, in_sync, stale); !extended)
+            return pass(extended.error());
     }
-
-    placement::FreeSpace& space_of(const v1::Disk& disk) {
-        const auto known = spaces_.find(disk.uuid());
-        return known != spaces_.end()
-                   ? known->second
-                   : spaces_.emplace(disk.uuid(), free_space(cluster_, disk)).first->second;
-    }
-
-    const model::Cluster& cluster_;
-    const model::Topology topology_;
-    std::map<std::string, placement::FreeSpace> spaces_;  ///< by uuid of the disk
-};
+    return grown;
+}
 
 /// An array does not change its size in the middle of one: they begin anew when it has.
 void end_rebuilds(v1::Volume& volume) {
@@ -100,10 +66,8 @@ void end_rebuilds(v1::Volume& volume) {
     }
 }
 
-}  // namespace
-
-Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
-                               const model::LegLayout& layout) {
+Result<GrownVolume> grow(const model::Cluster& cluster, v1::Volume volume,
+                         const model::LegLayout& layout, Stale stale) {
     const bool grows = std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
         return leg.members(0).size_bytes() < layout.member;
     });
@@ -112,14 +76,28 @@ Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
         return pass(whole.error(), "its pools cannot grow");
     if (grows)
         end_rebuilds(volume);
-    Grower grower(cluster);
-    for (int i = 0; i < volume.legs_size(); i++) {
-        v1::Leg& leg = *volume.mutable_legs(i);
+    for (v1::Leg& leg : *volume.mutable_legs())
         model::set_pool_sizes(leg, layout);
-        if (Status grown = grower.grow(leg, std::to_string(i), layout.member); !grown)
-            return pass(grown.error());
+    return grow_members(cluster, std::move(volume), layout.member, stale);
+}
+
+Result<v1::Volume> refill(const model::Cluster& cluster, const v1::Volume& volume, Stale stale) {
+    constexpr std::uint64_t kLeast = 4 * model::kMiB;
+    const bool is_spare = model::has_all_blocks(volume.legs(0));
+    for (std::uint64_t bytes = model::pool_increment(volume.legs(0));; bytes /= 2) {
+        auto grown =
+            (is_spare ? model::layout_with_spare(volume) : model::layout_filled(volume, bytes))
+                .and_then([&](const auto& layout) { return grow(cluster, volume, layout, stale); });
+        if (grown || is_spare || grown.error().code() != Code::no_space || bytes <= kLeast)
+            return grown.map(&GrownVolume::volume);
     }
-    return GrownVolume{.volume = std::move(volume), .notes = std::move(grower.notes)};
+}
+
+}  // namespace
+
+Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
+                               const model::LegLayout& layout) {
+    return grow(cluster, std::move(volume), layout, Stale::must_grow);
 }
 
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
@@ -138,15 +116,25 @@ Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& v
 }
 
 Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume) {
-    constexpr std::uint64_t kLeast = 4 * model::kMiB;
-    const bool is_spare = model::has_all_blocks(volume.legs(0));
-    for (std::uint64_t bytes = model::pool_increment(volume.legs(0));; bytes /= 2) {
-        auto grown =
-            (is_spare ? model::layout_with_spare(volume) : model::layout_filled(volume, bytes))
-                .and_then([&](const auto& layout) { return grow_pools(cluster, volume, layout); });
-        if (grown || is_spare || grown.error().code() != Code::no_space || bytes <= kLeast)
-            return grown.map(&GrownVolume::volume);
+    auto grown = refill(cluster, volume, Stale::must_grow);
+    return grown || model::is_in_sync(volume) ? grown
+                                              : refill(cluster, volume, Stale::may_lack_space);
+}
+
+std::uint64_t growth_room(const model::Cluster& cluster, const v1::Volume& volume,
+                          std::uint64_t most) {
+    const std::uint64_t size = volume.legs(0).members(0).size_bytes();
+    const Stale stale =
+        model::has_parity(volume.redundancy()) ? Stale::must_grow : Stale::may_lack_space;
+    std::uint64_t fits = 0;
+    std::uint64_t limit = (most + model::kMiB - 1) / model::kMiB;
+    for (std::uint64_t tried = limit; fits < limit; tried = (fits + limit + 1) / 2) {
+        if (grow_members(cluster, volume, size + tried * model::kMiB, stale))
+            fits = tried;
+        else
+            limit = tried - 1;
     }
+    return fits * model::kMiB;
 }
 
 Status check_whole(const v1::Volume& volume) {

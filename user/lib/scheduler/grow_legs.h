@@ -17,10 +17,9 @@ struct GrownVolume {
 };
 
 /// Returns @p volume, a volume of @p cluster, with the pools of @p layout. Each member is extended
-/// on its own disk: in place if the following space is free, otherwise by as few slices as
-/// possible. Members that were rebuilding become stale. Errors: no_space (names the member, the
-/// disk and the missing amount), precondition (a member's disk has no record; a member of a parity
-/// leg is not in-sync).
+/// on the disks of its node (allocator.h). Members that were rebuilding become stale. Errors:
+/// no_space (names the member, the disk and the missing amount), precondition (a member's disk has
+/// no record; a member of a parity leg is not in-sync).
 Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
                                const model::LegLayout& layout);
 
@@ -34,8 +33,14 @@ Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& v
                               bool is_generous = false);
 
 /// Grows pools that are running out of space. A thin pool gets one increment, or the part of it
-/// that the disks have. A pool that covers its demand gets spare blocks. Errors: as grow_pools().
+/// that the disks have. A pool that covers its demand gets spare blocks. As a last resort, a stale
+/// member gets an unallocated slice (model/slices.h). Errors: as grow_pools().
 Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume);
+
+/// Returns how much refill_pools() can still add to each member. The search ends at @p most,
+/// rounded up to whole MiB.
+std::uint64_t growth_room(const model::Cluster& cluster, const v1::Volume& volume,
+                          std::uint64_t most);
 
 /// Checks that all members are in-sync, which is required for new space to be consistent on all of
 /// them. Errors: precondition.

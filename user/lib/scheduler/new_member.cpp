@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scheduler/new_member.h"
 
+#include <utility>
 #include <vector>
 
 #include "base/uuid.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "placement/place_one.h"
 #include "scheduler/place_legs.h"
 
@@ -25,10 +27,36 @@ placement::Others others_of(const model::Cluster& cluster, const v1::Volume& vol
         if (i == number.member || disk == names.end())
             continue;
         others.disks.push_back(disk->second);
+        for (const std::string& uuid : model::disks_of(members[i])) {
+            if (names.contains(uuid))
+                others.absent.insert(names.at(uuid));
+        }
         if (volume.redundancy() == v1::REDUNDANCY_RAID10 && i == (number.member ^ 1))
             others.mirror = disk->second;
     }
     return others;
+}
+
+/// Places a member that fits into no single free extent. @p wanted describes the whole member.
+Result<v1::LogicalDisk> place_in_slices(const model::Cluster& cluster, v1::Volume volume,
+                                        MemberNumber number, LegsWanted wanted,
+                                        placement::Others others, std::int64_t now_unix_s) {
+    const std::uint64_t bytes = std::exchange(wanted.layout.member, placement::kAlignment);
+    Allocator allocator(cluster, others.absent);
+    const v1::Leg& leg = vacate(allocator, volume, number);
+    std::map<std::string, std::uint64_t> room;  // by node name
+    for (const auto& [name, disk] : cluster.disks) {
+        if (allocator.suits(volume, leg, disk))
+            room[disk.node()] += allocator.space_of(disk).total();
+    }
+    for (const auto& [name, disk] : cluster.disks) {
+        if (room[disk.node()] < bytes || !allocator.suits(volume, leg, disk))
+            others.absent.insert(name);
+    }
+    return place_one(cluster, wanted, others).and_then([&](const placement::Member& first) {
+        v1::LogicalDisk member = new_member(cluster.disks.at(first.disk), 0, 0, now_unix_s);
+        return allocator.allocate(volume, leg, member, bytes).map([&] { return member; });
+    });
 }
 
 }  // namespace
@@ -37,7 +65,7 @@ bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::str
                     const std::function<bool(const std::string&)>& is_there) {
     std::vector<bool> rest;
     for (const v1::LogicalDisk& member : leg.members())
-        rest.push_back(member.disk_uuid() != disk_uuid && is_there(member.disk_uuid()) &&
+        rest.push_back(!model::is_on(member, disk_uuid) && model::all_disks(member, is_there) &&
                        member.sync() == v1::LogicalDisk::IN_SYNC);
     return leg.formatted() && model::survives(volume.redundancy(), rest);
 }
@@ -54,6 +82,15 @@ void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk mem
     v1::Leg& leg = *volume.mutable_legs(number.leg);
     *(is_only_copy(volume, number) ? leg.add_members() : leg.mutable_members(number.member)) =
         std::move(member);
+}
+
+const v1::Leg& vacate(Allocator& allocator, v1::Volume& volume, MemberNumber number) {
+    v1::Leg& leg = *volume.mutable_legs(number.leg);
+    if (!is_only_copy(volume, number)) {
+        allocator.release(leg.members(number.member));
+        leg.mutable_members(number.member)->Clear();
+    }
+    return leg;
 }
 
 Status check_may_move(const v1::Volume& volume, const v1::Leg& leg) {
@@ -88,11 +125,12 @@ Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Vo
     wanted.layout.member = bytes;
     wanted.sector_bytes = model::sector_of(volume);
     placement::Others others = others_of(cluster, volume, number);
-    others.absent = absent;
+    others.absent.insert(absent.begin(), absent.end());
     const auto placed = place_one(cluster, wanted, others);
-    if (!placed)
-        return pass(placed.error());
-    return new_member(cluster.disks.at(placed->disk), placed->offset_bytes, bytes, now_unix_s);
+    if (placed)
+        return new_member(cluster.disks.at(placed->disk), placed->offset_bytes, bytes, now_unix_s);
+    auto sliced = place_in_slices(cluster, volume, number, wanted, others, now_unix_s);
+    return sliced ? sliced : pass(placed.error());
 }
 
 }  // namespace dnvme::plan

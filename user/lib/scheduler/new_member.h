@@ -8,14 +8,15 @@
 
 #include "base/result.h"
 #include "model/cluster.h"
+#include "scheduler/allocator.h"
 
 /// Replaces a member of a leg. The new member is rebuilt online from the other members or, if there
 /// are none, copied from the old one (model/moves.h). Pure, except that it generates uuids.
 namespace dnvme::plan {
 
 /// Whether the leg keeps all its data without its members on disk @p disk_uuid. Only members for
-/// whose disk uuid @p is_there returns true are counted. A lost member stays in-sync in the record
-/// until an owner notices, and the owner may be lost too.
+/// all of whose disk uuids @p is_there returns true are counted. A lost member stays in-sync in the
+/// record until an owner notices, and the owner may be lost too.
 bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::string& disk_uuid,
                     const std::function<bool(const std::string&)>& is_there);
 
@@ -39,13 +40,17 @@ bool is_only_copy(const v1::Volume& volume, MemberNumber number);
 /// Checks that the only copy of @p leg can get a successor now. Errors: conflict (the message is
 /// worded to follow the name of the leg).
 Status check_may_move(const v1::Volume& volume, const v1::Leg& leg);
+/// Clears the member @p number and frees its slices for its replacement, unless it is the only
+/// copy. Returns its leg.
+const v1::Leg& vacate(Allocator& allocator, v1::Volume& volume, MemberNumber number);
 /// Replaces the member @p number by @p member immediately. If it is the only copy, @p member
 /// becomes its successor instead.
 void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member);
 
 /// Creates a replacement for the member @p number, placed according to the volume's rules and the
-/// failure domains. @p cluster must contain the volume. @p absent names disks that must not be
-/// used. Errors: as placement::place_one().
+/// failure domains. It gets several slices if no free extent is large enough. @p cluster must
+/// contain the volume. @p absent names disks that must not be used. Errors: as
+/// placement::place_one().
 Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Volume& volume,
                                      MemberNumber number, const std::set<std::string>& absent,
                                      std::int64_t now_unix_s);

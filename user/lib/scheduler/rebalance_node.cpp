@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <map>
 
-#include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "model/slices.h"
 #include "model/validity.h"
 #include "placement/rebalance.h"
 #include "scheduler/cluster_inventory.h"
@@ -22,8 +22,7 @@ bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
                          model::is_taken_over(volume) && !has_scrub_findings(volume);
     return is_calm && !volume.placement().pinned() && model::has_raid(volume.redundancy()) &&
            std::ranges::all_of(leg.members(), [](const v1::LogicalDisk& member) {
-               return member.sync() == v1::LogicalDisk::IN_SYNC &&
-                      model::slices_of(member).size() == 1;
+               return member.sync() == v1::LogicalDisk::IN_SYNC && member.further_slices().empty();
            });
 }
 
@@ -79,7 +78,7 @@ class Legs {
                                                           const v1::Leg& leg) const {
         std::vector<placement::Slice> slices;
         for (const v1::LogicalDisk& member : leg.members()) {
-            const model::Piece piece = model::slices_of(member).front();
+            const model::DiskSlice piece = model::slices_of(member).front();
             slices.push_back({.disk = disks_.at(member.disk_uuid()),
                               .extent = {piece.offset, piece.offset + piece.size},
                               .anti_affinity = volume.placement().anti_affinity()});

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "model/growth.h"
 #include "model/layout.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "scrub/step.h"
 #include "scrub/thin_metadata.h"
 #include "sys/dm/dm_task.h"
@@ -66,21 +66,24 @@ class KernelLegIo final : public LegIo {
 
     Status open() {
         for (const MemberDevice& member : step_.members) {
-            Fd fd(::open(member.path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
-            if (!fd.valid())
-                return fail_errno(errno,
-                                  fmt::format("open {} (disk {})", member.path, member.disk));
-            fds_.push_back(std::move(fd));
+            for (const auto& [uuid, disk] : member.disks) {
+                Fd fd(::open(disk.path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+                if (!fd.valid())
+                    return fail_errno(errno,
+                                      fmt::format("open {} (disk {})", disk.path, disk.name));
+                fds_.emplace(disk.path, std::move(fd));
+            }
         }
         return {};
     }
 
     bool read(std::size_t member, std::uint64_t offset, std::span<char> buffer) override {
-        const auto slices = model::slices_of(step_.leg.members(static_cast<int>(member)));
-        const auto at =
-            step_.members[member].is_remote ? std::optional(offset) : model::locate(slices, offset);
-        if (!at || ::pread(fds_[member].get(), aligned_->bytes.data(), buffer.size(),
-                           static_cast<off_t>(*at)) != std::ssize(buffer))
+        const MemberDevice& device = step_.members[member];
+        const auto at = model::locate(step_.leg.members(static_cast<int>(member)), offset);
+        if (!at ||
+            ::pread(fds_.at(device.disks.at(at->disk_uuid).path).get(), aligned_->bytes.data(),
+                    buffer.size(), static_cast<off_t>(device.is_remote ? offset : at->offset)) !=
+                std::ssize(buffer))
             return false;
         std::copy_n(aligned_->bytes.begin(), buffer.size(), buffer.begin());
         return true;
@@ -115,7 +118,7 @@ class KernelLegIo final : public LegIo {
     }
 
     const Step& step_;
-    std::vector<Fd> fds_;
+    std::map<std::string, Fd> fds_;  ///< by path
     const std::unique_ptr<Chunk> aligned_ = std::make_unique<Chunk>();
 };
 

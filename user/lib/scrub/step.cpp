@@ -12,6 +12,7 @@
 #include "model/growth.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
@@ -102,6 +103,8 @@ class LegScan {
     Result<std::string> read_metadata(std::uint64_t number);
     void report(const Extent& extent, std::size_t at, const Fault& fault);
     void report_damaged_metadata();
+    [[nodiscard]] std::pair<std::string, std::uint64_t> locate(std::size_t member,
+                                                               std::uint64_t offset) const;
 
     const Step& step_;
     LegIo& io_;
@@ -219,7 +222,7 @@ Result<Content> LegScan::read_member(std::size_t member, const Extent& extent) {
     const std::uint64_t last = step_.leg.members(static_cast<int>(member)).size_bytes() - kBlock;
     if (!io_.read(member, last, probe) && !io_.read(member, 0, probe))
         return fail(Code::unavailable,
-                    fmt::format("disk {} fails all reads", step_.members[member].disk));
+                    fmt::format("disk {} fails all reads", locate(member, extent.offset).first));
     for (std::size_t at = 0; at < extent.size; at += kBlock)
         content.unreadable[at / kBlock] =
             !io_.read(member, extent.offset + at, std::span(content.bytes).subspan(at, kBlock));
@@ -314,6 +317,14 @@ Status LegScan::confirm_suspects() {
     return {};
 }
 
+/// The name of the disk that holds @p offset of a member, and the offset on that disk.
+std::pair<std::string, std::uint64_t> LegScan::locate(std::size_t member,
+                                                      std::uint64_t offset) const {
+    const v1::LogicalDisk& record = step_.leg.members(static_cast<int>(member));
+    const auto place = model::locate(record, offset).value_or(model::DiskSlice{record.disk_uuid()});
+    return {step_.members[member].disks.at(place.disk_uuid).name, place.offset};
+}
+
 void LegScan::report(const Extent& extent, std::size_t at, const Fault& fault) {
     v1::ScrubFinding finding;
     finding.set_kind(fault.kind);
@@ -321,9 +332,9 @@ void LegScan::report(const Extent& extent, std::size_t at, const Fault& fault) {
     finding.set_size_bytes(kBlock);
     for (const std::size_t index : fault.members) {
         const std::size_t member = extent.first_member + index;
-        const auto slices = model::slices_of(step_.leg.members(static_cast<int>(member)));
-        finding.add_disks(step_.members[member].disk);
-        finding.add_offsets_bytes(model::locate(slices, extent.offset + at).value_or(0));
+        const auto [disk, offset] = locate(member, extent.offset + at);
+        finding.add_disks(disk);
+        finding.add_offsets_bytes(offset);
     }
     add_finding(*pass_.mutable_findings(), finding);
 }

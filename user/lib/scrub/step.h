@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,11 +24,16 @@ class LegIo {
     virtual Status drain() = 0;
 };
 
-/// The device through which the owner reads a member.
+/// The devices through which the owner reads a member.
 struct MemberDevice {
-    std::string disk;        ///< the name of the member's disk
-    std::string path;        ///< a block device
-    bool is_remote = false;  ///< the device is the member itself; otherwise it is the whole disk
+    struct Disk {
+        std::string name;
+        std::string path;  ///< a block device; empty if it is not available
+
+        bool operator==(const Disk&) const = default;
+    };
+    std::map<std::string, Disk> disks;  ///< by uuid
+    bool is_remote = false;  ///< each path is the member itself; otherwise it is the whole disk
 
     bool operator==(const MemberDevice&) const = default;
 };

@@ -63,6 +63,7 @@ void Simulator::ask_members(plan::KernelState& state) {
         if (const auto asked = state.dm.find(uuid); asked != state.dm.end()) {
             asked->second.leg = device.leg;
             asked->second.raid = device.raid;
+            asked->second.copy = device.copy;
             asked->second.is_low = device.is_low;
             asked->second.is_exhausted = device.is_exhausted;
         }
@@ -160,6 +161,8 @@ void Simulator::apply(const plan::Action& action) {
         gates_.forget(remove->uuid);
     }
     plan::apply_to(kernel_, action);
+    if (std::holds_alternative<plan::StartCopy>(action) && !has_slow_copies_)
+        end_copies(DNVME_COPY_SYNCED);
     if (const auto* connect = std::get_if<plan::Connect>(&action))
         remotes_.find_device(connect->connection.nqn);
 }
@@ -196,6 +199,15 @@ Result<v1::PoolSpace> Simulator::space_used(const std::string& dm_uuid) {
     v1::PoolSpace space;
     space.set_data_bytes(used_[dm_uuid]);
     return space;
+}
+
+void Simulator::end_copies(char state) {
+    for (auto& [uuid, device] : kernel_.dm) {
+        if (device.copy.state == DNVME_COPY_RUNNING || device.copy.state == DNVME_COPY_SYNCED)
+            device.copy = {.state = state,
+                           .copied_sectors = device.sectors(),
+                           .sys_errno = state == DNVME_COPY_FAILED ? EIO : 0};
+    }
 }
 
 void Simulator::end_pauses() {

@@ -104,6 +104,11 @@ class Simulator final : public Kernel {
     void renew_lease(const std::string& dm_uuid) { gates_fenced_.erase(dm_uuid); }
     /// Completes all rebuilds in all arrays.
     void finish_rebuilds() { rebuilding_.clear(); }
+    /// Makes copy devices that are started from now on run until end_copies(). By default, they
+    /// take no time.
+    void slow_copies() { has_slow_copies_ = true; }
+    /// Puts all started copy devices into @p state: DNVME_COPY_SYNCED or DNVME_COPY_FAILED.
+    void end_copies(char state);
     /// Leaves @p bios in flight below a gate, so that a fence does not drain.
     void leave_in_flight(const std::string& dm_uuid, std::uint64_t bios) {
         gates_.leave_in_flight(dm_uuid, bios);
@@ -162,6 +167,7 @@ class Simulator final : public Kernel {
     std::map<std::string, int> foreign_opens_;        ///< by dm uuid
     std::vector<std::string> history_;
     Fd module_end_;
+    bool has_slow_copies_ = false;
     int countdown_ = 0;
     int countdown_errno_ = 0;
     std::string fail_text_;

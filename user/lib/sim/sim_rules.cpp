@@ -58,6 +58,7 @@ class Rules {
     Status operator()(const plan::Pause& a) const;
     Status operator()(const plan::Unpause& a) const;
     Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
+    Status operator()(const plan::StartCopy& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateNvmetHost& a) const;
     Status operator()(const plan::RemoveNvmetHost& a) const;
     Status operator()(const plan::CreateSubsystem& a) const;

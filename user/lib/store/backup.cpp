@@ -80,7 +80,7 @@ Result<Backup> take_backup(const Snapshot& snapshot, const std::string& taken_at
     backup.header.set_cluster_uuid(cluster->cluster().uuid());
     backup.header.set_revision(static_cast<std::uint64_t>(total_revision(snapshot)));
     backup.header.set_taken_at(taken_at);
-    backup.header.set_records(static_cast<std::uint32_t>(backup.records.size()));
+    backup.header.set_records(static_cast<std::uint32_t>(count_reported(backup.records)));
     return backup;
 }
 

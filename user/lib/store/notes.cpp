@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <string_view>
 
 #include "store/codec.h"
 #include "store/statuses.h"
@@ -20,7 +21,7 @@ std::int64_t to_number(const std::string& text) {
 }  // namespace
 
 bool is_note(const std::string& key) {
-    return key.starts_with(std::string(kRoot) + ".");
+    return key.starts_with(kRoot) && key[std::string_view(kRoot).size()] == '.';
 }
 
 bool is_lasting_record(const Entry& entry) {
@@ -46,6 +47,11 @@ RevisionBase::RevisionBase(const Snapshot& snapshot) {
 
 std::int64_t total_revision(const Snapshot& snapshot) {
     return snapshot.revision + RevisionBase(snapshot).base();
+}
+
+std::size_t count_reported(const std::vector<Entry>& records) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        records, [](const Entry& entry) { return !entry.key.starts_with(kLegSetPrefix); }));
 }
 
 Result<std::vector<Entry>> records_of(const Snapshot& snapshot) {

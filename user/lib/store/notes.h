@@ -57,4 +57,7 @@ std::int64_t total_revision(const Snapshot& snapshot);
 /// so that load() rejects an interrupted copy. Errors: precondition (there is no cluster record).
 Result<std::vector<Entry>> records_of(const Snapshot& snapshot);
 
+/// The number of records that is shown to the user, to whom a leg set is a part of its volume.
+std::size_t count_reported(const std::vector<Entry>& records);
+
 }  // namespace dnvme::store

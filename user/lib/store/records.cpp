@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include <google/protobuf/util/message_differencer.h>
@@ -11,9 +13,9 @@
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/find_uuid.h"
-#include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
+#include "model/slices.h"
 #include "model/snapshots.h"
 #include "store/codec.h"
 #include "store/notes.h"
@@ -55,8 +57,8 @@ std::set<Claim> claims_of(const v1::Volume& volume) {
             if (member.has_port_offset()) {
                 claims.emplace("port", member.port_offset(), 0, "");
             }
-            for (const model::Piece& slice : model::slices_of(member)) {
-                claims.emplace(member.disk_uuid(), slice.offset, slice.size, "");
+            for (const model::DiskSlice& slice : model::slices_of(member)) {
+                claims.emplace(slice.disk_uuid, slice.offset, slice.size, "");
             }
         }
     }
@@ -64,6 +66,23 @@ std::set<Claim> claims_of(const v1::Volume& volume) {
         claims.emplace("host", 0, 0, host);
     }
     return claims;
+}
+
+/// Fills the fields of @p cluster that come from the status of a node.
+void add_reported(model::Cluster& cluster, const std::string& node, const v1::NodeStatus& status) {
+    if (status.isolated()) {
+        cluster.isolated.insert(node);
+    }
+    for (const std::uint32_t offset : status.busy_port_offsets()) {
+        cluster.busy_port_offsets[node].insert(offset);
+    }
+    for (const v1::FoundDisk& disk : status.disks()) {
+        if (disk.path().empty()) {
+            cluster.missing_disks.insert(disk.uuid());
+        } else if (!disk.problem().empty()) {
+            cluster.unusable_disks.insert(disk.uuid());
+        }
+    }
 }
 
 /// A new name counts, too: records are keyed by uuid, so nothing else keeps names unique.
@@ -83,7 +102,7 @@ class Joiner {
             const std::string uuid = record.leg_set().uuid();
             leg_sets_[uuid] = std::move(*record.mutable_leg_set());
         } else if (record.has_snapshot()) {
-            snapshots_.push_back(std::move(*record.mutable_snapshot()));
+            snapshots_.emplace_back(record.release_snapshot());
         }
     }
 
@@ -96,26 +115,29 @@ class Joiner {
                 insert(cluster.volumes, model::join(record, device, leg_sets_[device.leg_set()]));
             }
         }
-        for (v1::Snapshot& snapshot : snapshots_) {
-            snapshot.set_name(model::snapshot_name(names[snapshot.volume_uuid()], snapshot.name()));
-            insert(cluster.snapshots, std::move(snapshot));
+        for (const auto& snapshot : snapshots_) {
+            snapshot->set_name(
+                model::snapshot_name(names[snapshot->volume_uuid()], snapshot->name()));
+            insert(cluster.snapshots, std::move(*snapshot));
         }
     }
 
   private:
     /// Only a damaged store has a name twice. No record may get lost even then.
     template <class Record>
-    static void insert(std::map<std::string, Record>& records, Record record) {
-        if (records.contains(record.name())) {
+    static void insert(std::map<std::string, Record>& records,
+                       std::type_identity_t<Record>&& record) {
+        auto [entry, is_new] = records.try_emplace(record.name());
+        if (!is_new) {
             record.set_name(record.name() + "~" + record.uuid());
+            entry = records.try_emplace(record.name()).first;
         }
-        const std::string name = record.name();
-        records.emplace(name, std::move(record));
+        entry->second = std::move(record);
     }
 
     std::vector<v1::VolumeRecord> volumes_;
     std::map<std::string, v1::LegSet> leg_sets_;
-    std::vector<v1::Snapshot> snapshots_;
+    std::vector<std::unique_ptr<v1::Snapshot>> snapshots_;
 };
 
 v1::VolumeRecord record_of(const std::map<std::string, const v1::Volume*>& devices) {
@@ -195,15 +217,17 @@ Result<Loaded> decode_all(const Snapshot& snapshot) {
         }
         joiner.take(*record);
         put(loaded.cluster, std::move(*record));
-        loaded.revisions[entry.key] = entry.mod_revision;
+        loaded.revisions.emplace_hint(loaded.revisions.end(), entry.key, entry.mod_revision);
     }
     joiner.join_into(loaded.cluster);
     for (const auto& [node, status] : loaded.statuses.online) {
-        if (status.isolated()) {
-            loaded.cluster.isolated.insert(node);
-        }
-        for (const std::uint32_t offset : status.busy_port_offsets()) {
-            loaded.cluster.busy_port_offsets[node].insert(offset);
+        add_reported(loaded.cluster, node, status);
+    }
+    // A node that has not reported its disks may have lost any of them.
+    for (const auto& [name, disk] : loaded.cluster.disks) {
+        const auto status = loaded.statuses.online.find(disk.node());
+        if (status == loaded.statuses.online.end() || status->second.disks().empty()) {
+            loaded.cluster.unusable_disks.insert(disk.uuid());
         }
     }
     model::end_parts(loaded.cluster);

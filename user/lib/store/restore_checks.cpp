@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 
 #include "model/find_uuid.h"
-#include "model/growth.h"
 #include "model/layout.h"
 #include "model/leg_sets.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 
 namespace dnvme::store {
 
@@ -43,17 +43,17 @@ Status check_name_free(const std::map<std::string, Record>& records, const Recor
                : Status();
 }
 
-bool overlap(const model::Piece& a, const model::Piece& b) {
-    return a.offset < b.offset + b.size && b.offset < a.offset + a.size;
+bool overlap(const model::DiskSlice& a, const model::DiskSlice& b) {
+    return a.disk_uuid == b.disk_uuid && a.disk_uuid != model::kUnallocated &&
+           a.offset < b.offset + b.size && b.offset < a.offset + a.size;
 }
 
 bool overlap(const v1::LogicalDisk& a, const v1::LogicalDisk& b) {
     const auto theirs = model::slices_of(b);
-    return a.disk_uuid() == b.disk_uuid() &&
-           std::ranges::any_of(model::slices_of(a), [&](const model::Piece& mine) {
-               return std::ranges::any_of(
-                   theirs, [&](const model::Piece& other) { return overlap(mine, other); });
-           });
+    return std::ranges::any_of(model::slices_of(a), [&](const model::DiskSlice& mine) {
+        return std::ranges::any_of(
+            theirs, [&](const model::DiskSlice& other) { return overlap(mine, other); });
+    });
 }
 
 template <class Visit>
@@ -91,7 +91,10 @@ Status check_disks(const model::Cluster& cluster, const v1::Volume& volume) {
     }
     bool all = true;
     for_each_member(volume, [&](const v1::LogicalDisk& member) {
-        all = all && model::find_uuid(cluster.disks, member.disk_uuid()) != nullptr;
+        all = all && model::all_disks(member, [&](const std::string& uuid) {
+                  return uuid == model::kUnallocated ||
+                         model::find_uuid(cluster.disks, uuid) != nullptr;
+              });
     });
     return all ? Status() : in_the_way("one of its disks was removed from dnvme after the backup");
 }

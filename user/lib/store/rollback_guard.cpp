@@ -54,7 +54,8 @@ bool Testimony::hear(const Snapshot& snapshot) {
     reported_.clear();
     bool has_changed = false;
     for (const Entry& entry : snapshot.entries) {
-        if (!is_record(entry.key)) {
+        // Every transaction that writes a snapshot also writes one of its leg sets.
+        if (entry.key.starts_with(kSnapshotPrefix) || !is_record(entry.key)) {
             continue;
         }
         auto known = before.extract(entry.key);

@@ -16,8 +16,8 @@ struct RollbackGuard {
     std::string cluster_uuid;                     ///< empty: nothing has been seen yet
     std::int64_t revision = 0;                    ///< see total_revision()
     std::map<std::string, std::uint64_t> epochs;  ///< frontend and leg epochs, by uuid
-    /// Revision of each record, by key; see RevisionBase::written(). Needed because a member that
-    /// becomes stale increases no epoch.
+    /// Revision of each record except snapshots, by key; see RevisionBase::written(). Needed
+    /// because a member that becomes stale increases no epoch.
     std::map<std::string, std::int64_t> written{};
     std::uint64_t forgotten_epoch = 0;  ///< highest epoch of any deleted volume or leg
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/sqlite_entries.h"
 
+#include <utility>
+
 #include <SQLiteCpp/Statement.h>
 #include <SQLiteCpp/Transaction.h>
 
@@ -16,19 +18,44 @@ Snapshot SqliteEntries::read(const std::string& prefix) {
     // One read transaction, so that the entries and the revision belong together.
     SQLite::Transaction transaction(database_);
     Snapshot snapshot{.revision = revision(), .entries = {}};
-    SQLite::Statement select(database_,
-                             "SELECT entries.key, value, mod_revision, ifnull(lease, 0) "
-                             "FROM entries LEFT JOIN leased ON leased.key = entries.key "
-                             "WHERE entries.key >= ?1 "
-                             "AND substr(entries.key, 1, length(?1)) = ?1 ORDER BY entries.key");
-    select.bind(1, prefix);
-    while (select.executeStep()) {
-        snapshot.entries.push_back({.key = select.getColumn(0).getString(),
-                                    .value = select.getColumn(1).getString(),
-                                    .mod_revision = select.getColumn(2).getInt64(),
-                                    .lease = select.getColumn(3).getInt64()});
+    if (cached_revision_ != snapshot.revision) {
+        fill_cache(snapshot.revision);
+    }
+    for (auto entry = cache_.lower_bound(prefix);
+         entry != cache_.end() && entry->first.starts_with(prefix); ++entry) {
+        snapshot.entries.push_back(entry->second);
     }
     return snapshot;
+}
+
+void SqliteEntries::fill_cache(std::int64_t revision) {
+    cached_revision_.reset();
+    cache_.clear();
+    SQLite::Statement select(database_,
+                             "SELECT entries.key, value, mod_revision, ifnull(lease, 0) "
+                             "FROM entries LEFT JOIN leased ON leased.key = entries.key");
+    while (select.executeStep()) {
+        const std::string key = select.getColumn(0).getString();
+        cache_[key] = {.key = key,
+                       .value = select.getColumn(1).getString(),
+                       .mod_revision = select.getColumn(2).getInt64(),
+                       .lease = select.getColumn(3).getInt64()};
+    }
+    cached_revision_ = revision;
+}
+
+void SqliteEntries::update_cache(const std::vector<Write>& writes, std::int64_t revision) {
+    for (const Write& write : writes) {
+        if (write.value) {
+            cache_[write.key] = {.key = write.key,
+                                 .value = *write.value,
+                                 .mod_revision = revision,
+                                 .lease = write.lease};
+        } else {
+            cache_.erase(write.key);
+        }
+    }
+    cached_revision_ = revision;
 }
 
 Result<SqliteEntries::Written> SqliteEntries::write(const std::vector<Compare>& compares,
@@ -51,7 +78,12 @@ Result<SqliteEntries::Written> SqliteEntries::write(const std::vector<Compare>& 
     SQLite::Statement raise(database_, "UPDATE store SET revision = ?1");
     raise.bind(1, written.revision);
     raise.exec();
+    // A commit that fails leaves the cache invalid.
+    const bool was_cached = std::exchange(cached_revision_, std::nullopt) == written.revision - 1;
     transaction.commit();
+    if (was_cached) {
+        update_cache(writes, written.revision);
+    }
     return written;
 }
 

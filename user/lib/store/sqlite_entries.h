@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,12 +32,17 @@ class SqliteEntries {
     std::vector<Write> end_of(std::optional<LeaseId> lease);
 
   private:
+    void fill_cache(std::int64_t revision);
+    void update_cache(const std::vector<Write>& writes, std::int64_t revision);
     Status check(const std::vector<Compare>& compares);
     std::optional<Event> apply(const Write& write, std::int64_t revision);
     bool put(const Write& write, std::int64_t revision);
     bool erase(const std::string& key);
 
     SQLite::Database database_;
+    /// All entries at cached_revision_, by key. A query costs several times as much as a copy.
+    std::map<std::string, Entry> cache_;
+    std::optional<std::int64_t> cached_revision_;
 };
 
 }  // namespace dnvme::store

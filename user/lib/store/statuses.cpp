@@ -2,12 +2,13 @@
 #include "store/statuses.h"
 
 #include <algorithm>
+#include <string_view>
 
 namespace dnvme::store {
 
 namespace {
 
-bool is_below(const std::string& key, const std::string& prefix) {
+bool is_below(std::string_view key, std::string_view prefix) {
     return key.starts_with(prefix);
 }
 
@@ -27,10 +28,9 @@ v1::NodeStatus parse_status(const Entry& entry, const std::string& node) {
 }  // namespace
 
 bool is_record(const std::string& key) {
-    const auto prefixes = {kStatusPrefix, kOfflineMarkerPrefix, kRequestPrefix, kAnswerPrefix};
-    return key != kLeaderKey && std::ranges::none_of(prefixes, [&](const char* prefix) {
-               return is_below(key, prefix);
-           });
+    return key != std::string_view(kLeaderKey) && !is_below(key, kStatusPrefix) &&
+           !is_below(key, kOfflineMarkerPrefix) && !is_below(key, kRequestPrefix) &&
+           !is_below(key, kAnswerPrefix);
 }
 
 std::string status_key(const std::string& node) {

@@ -169,7 +169,7 @@ Result<std::size_t> check_copy(Store& from, Store& to) {
     if (auto possible = is_done(*both) ? Status() : check_free(*both); !possible) {
         return pass(possible.error(), "copy the store");
     }
-    return both->records.size();
+    return count_reported(both->records);
 }
 
 }  // namespace dnvme::store

@@ -25,15 +25,32 @@ Result<Listing> parse_listing(std::string_view text) {
     return listing;
 }
 
-Result<Listing> list_thins(const std::string& leg, ToolRunner& runner) {
+namespace {
+
+template <class Run>
+Result<Listing> run_thin_ls(const Run& run) {
     std::string text;
-    return inspect_pool(leg, runner,
-                        {"thin_ls", "--no-headers", "--format", "DEV,MAPPED_BYTES,EXCLUSIVE_BYTES"},
-                        [&](std::string_view piece) {
-                            text += piece;
-                            return Status();
-                        })
+    return run({"thin_ls", "--no-headers", "--format", "DEV,MAPPED_BYTES,EXCLUSIVE_BYTES"},
+               [&](std::string_view piece) {
+                   text += piece;
+                   return Status();
+               })
         .and_then([&] { return parse_listing(text); });
+}
+
+}  // namespace
+
+Result<Listing> list_thins(const std::string& leg, ToolRunner& runner) {
+    return run_thin_ls([&](std::vector<std::string> arguments, const OutputSink& sink) {
+        return inspect_pool(leg, runner, std::move(arguments), sink);
+    });
+}
+
+Result<Listing> list_thins_in(const std::string& image, ToolRunner& runner) {
+    return run_thin_ls([&](std::vector<std::string> arguments, const OutputSink& sink) {
+        arguments.push_back(image);
+        return runner.run(std::move(arguments), sink);
+    });
 }
 
 }  // namespace dnvme::thin

@@ -26,4 +26,7 @@ Result<Listing> parse_listing(std::string_view text);
 /// Runs thin_ls on the pool of the leg with this uuid. Blocks and fails like inspect_pool().
 Result<Listing> list_thins(const std::string& leg, ToolRunner& runner);
 
+/// Runs thin_ls on a file with metadata. Errors: as ToolRunner::run().
+Result<Listing> list_thins_in(const std::string& image, ToolRunner& runner);
+
 }  // namespace dnvme::thin

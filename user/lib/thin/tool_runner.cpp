@@ -69,13 +69,17 @@ Status forward_output(const Fd& from, const OutputSink& sink) {
 }
 
 std::string first_words(const Fd& file) {
-    std::array<char, 300> text{};
+    std::array<char, 600> text{};
     const ssize_t got = ::pread(file.get(), text.data(), text.size(), 0);
     return got <= 0 ? "no message"
                     : join_words(split_words({text.data(), static_cast<std::size_t>(got)}));
 }
 
 }  // namespace
+
+bool is_tool_failure(const Error& error) {
+    return error.sys_errno() == EUCLEAN;
+}
 
 Status ToolRunner::run(std::vector<std::string> arguments, const OutputSink& sink) {
     std::array<int, 2> ends{};
@@ -97,9 +101,13 @@ Status ToolRunner::run(std::vector<std::string> arguments, const OutputSink& sin
         return wanted;
     if (!forwarded)
         return pass(forwarded.error(), arguments[0]);
-    if (status != 0)
-        return fail(Code::internal, fmt::format("{} failed: {}", arguments[0], first_words(err)));
-    return {};
+    if (status == 0)
+        return {};
+    if (WIFSIGNALED(status) && WTERMSIG(status) != SIGABRT)
+        return fail(Code::internal, fmt::format("{} failed: it was ended by signal {}",
+                                                arguments[0], WTERMSIG(status)));
+    return pass(
+        {Code::internal, fmt::format("{} failed: {}", arguments[0], first_words(err)), EUCLEAN});
 }
 
 void ToolRunner::adopt(pid_t child) {

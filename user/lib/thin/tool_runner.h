@@ -17,6 +17,9 @@ namespace dnvme::thin {
 /// Receives the output of a program in pieces of any size. An error ends the program.
 using OutputSink = std::function<Status(std::string_view)>;
 
+/// Whether the program ran and reported a failure, as opposed to being killed or missing.
+bool is_tool_failure(const Error& error);
+
 /// Runs one child process at a time, which another thread can kill.
 class ToolRunner {
   public:

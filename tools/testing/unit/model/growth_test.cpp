@@ -6,6 +6,7 @@
 
 #include "model/leg_sets.h"
 #include "model/pool_layout.h"
+#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
@@ -43,8 +44,9 @@ void extend(v1::Volume& volume, const LegLayout& layout) {
     for (v1::Leg& leg : *volume.mutable_legs()) {
         set_pool_sizes(leg, layout);
         for (v1::LogicalDisk& member : *leg.mutable_members()) {
-            const Piece last = slices_of(member).back();
-            add_slice(member, last.offset + last.size, layout.member - member.size_bytes());
+            const DiskSlice last = slices_of(member).back();
+            add_slice(member, {last.disk_uuid, last.offset + last.size,
+                               layout.member - member.size_bytes()});
         }
     }
 }
@@ -62,16 +64,21 @@ Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_b
 
 TEST(Growth, SlicesJoinWhereTheyTouch) {
     v1::LogicalDisk member;
+    member.set_disk_uuid("a");
     member.set_offset_bytes(10);
     member.set_size_bytes(5);
-    add_slice(member, 15, 5);
-    EXPECT_THAT(slices_of(member), ElementsAre(Piece{10, 10}));
-    add_slice(member, 40, 5);
-    add_slice(member, 45, 5);
-    EXPECT_THAT(slices_of(member), ElementsAre(Piece{10, 10}, Piece{40, 10}));
-    add_slice(member, 2, 1);
-    EXPECT_THAT(slices_of(member), ElementsAre(Piece{10, 10}, Piece{40, 10}, Piece{2, 1}));
-    EXPECT_EQ(member.size_bytes(), 21U);
+    for (const DiskSlice& slice :
+         {DiskSlice{"a", 15, 5}, {"a", 40, 5}, {"a", 45, 5}, {"b", 50, 3}, {"a", 2, 1}})
+        add_slice(member, slice);
+    EXPECT_THAT(slices_of(member), ElementsAre(DiskSlice{"a", 10, 10}, DiskSlice{"a", 40, 10},
+                                               DiskSlice{"b", 50, 3}, DiskSlice{"a", 2, 1}));
+    EXPECT_EQ(member.size_bytes(), 24U);
+    EXPECT_THAT(disks_of(member), ElementsAre("a", "b"));
+    EXPECT_EQ(bytes_on(member, "a"), 21U);
+    EXPECT_EQ(locate(member, 21), (DiskSlice{"b", 51, 2}));
+    EXPECT_FALSE(is_within(member, {"a"}));
+    cut_member(member, 20);
+    EXPECT_THAT(slices_of(member), ElementsAre(DiskSlice{"a", 10, 10}, DiskSlice{"a", 40, 10}));
 }
 
 TEST(Growth, AThinVolumeFillsInSteps) {
@@ -99,8 +106,8 @@ TEST(Growth, AVolumeOnItsEarlierMembersIsTheOneThatWasThere) {
             // The disk of member 0 has a hole somewhere.
             v1::LogicalDisk& member = *volume.mutable_legs(0)->mutable_members(0);
             v1::LogicalDisk moved = history.back().legs(0).members(0);
-            add_slice(moved, static_cast<std::uint64_t>(i + 1) * 100 * kGiB,
-                      member.size_bytes() - moved.size_bytes());
+            add_slice(moved, {moved.disk_uuid(), static_cast<std::uint64_t>(i + 1) * 100 * kGiB,
+                              member.size_bytes() - moved.size_bytes()});
             member = moved;
         }
         history.push_back(volume);

@@ -14,9 +14,9 @@ using testing::HasSubstr;
 
 const std::string kUuid = "0b5bf8a4-6a2c-4a45-9d1e-8d3ae02a4c11";
 
-constexpr DmKind kAllKinds[] = {DmKind::gate, DmKind::rmeta, DmKind::rdata,
-                                DmKind::raid, DmKind::tmeta, DmKind::tdata,
-                                DmKind::pool, DmKind::thin,  DmKind::frontend};
+constexpr DmKind kAllKinds[] = {DmKind::slices, DmKind::gate,    DmKind::rmeta, DmKind::rdata,
+                                DmKind::raid,   DmKind::tmeta,   DmKind::tdata, DmKind::pool,
+                                DmKind::thin,   DmKind::frontend};
 
 TEST(DmNames, SayWhatTheDeviceIsFor) {
     EXPECT_EQ(dm_uuid(DmKind::gate, kUuid), "DNVME-gate-" + kUuid);

@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "model/layout.h"
+#include "model/slices.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
@@ -50,7 +51,7 @@ class MirrorScrub : public testing::Test, public LegIo {
     }
     void add_member(const std::string& disk) {
         step_.leg.add_members()->set_size_bytes(kData + kMiB);
-        step_.members.push_back({.disk = disk, .path = "", .is_remote = false});
+        step_.members.push_back({.disks = {{"", {.name = disk, .path = ""}}}, .is_remote = false});
         members_.emplace_back(kData + kMiB, disk[0]);
     }
     void write(std::uint64_t offset, const std::string& bytes) {
@@ -166,6 +167,18 @@ TEST_F(MirrorScrub, ResumesWithinALargePoolBlock) {
     members_[0][kData + 11 * kRaidChunk] ^= 1;
     EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB differ")));
     EXPECT_EQ(step_.pass.checked_bytes(), 2 * (kAllocated + 5 * kRaidChunk));
+}
+
+TEST_F(MirrorScrub, ReportsTheDiskOfAFurtherSlice) {
+    v1::LogicalDisk& member = *step_.leg.mutable_members(1);
+    member.set_size_bytes(kData);
+    model::add_slice(member, {"uuid-c", 8 * kMiB, kMiB});
+    step_.members[1].disks["uuid-c"].name = "c";
+    members_[1][kData + 6 * kRaidChunk - 1] ^= 1;
+    EXPECT_THAT(
+        findings(),
+        ElementsAre(
+            "4 KiB differ between disks a, c (leg 0, first at disk offset 5632000, 8777728)"));
 }
 
 TEST_F(MirrorScrub, FindsOneBitAndReportsItsDiskOffsets) {

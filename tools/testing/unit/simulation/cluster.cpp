@@ -8,11 +8,15 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
+#include "base/unix_time.h"
 #include "data_path.h"
 #include "ha/failover.h"
 #include "health/node_status.h"
 #include "leader/coordinator.h"
+#include "model/flatten.h"
 #include "model/leg_sets.h"
+#include "model/topology.h"
+#include "operations/snapshot/flatten.h"
 #include "rebalance/drain.h"
 #include "requests.h"
 #include "store/codec.h"
@@ -123,6 +127,17 @@ void Node::work(const std::function<void()>& what) {
 daemon::Outcome Node::reconcile() {
     daemon::Outcome outcome;
     work([&] { outcome = agent_->reconcile(); });
+    const model::Cluster known = is_free() ? agent_->records().cluster : model::Cluster();
+    for (const auto& [volume, part] : known.volumes) {
+        // Only let_time_pass() ends the delay, because the real clock would make runs differ.
+        if (is_free() && part.has_flatten() && part.flatten().failed_unix_s() == 0 &&
+            model::is_attempt_due(known, part, unix_now()) &&
+            model::Topology(known).node_of(part) == name) {
+            (void)ask([uuid = part.uuid()](const daemon::Context& context) {
+                return daemon::retry_flatten(context, uuid);
+            });
+        }
+    }
     return outcome;
 }
 
@@ -276,6 +291,14 @@ void Cluster::let_time_pass() {
     now_ += std::chrono::hours(1);
     for (auto& [name, node] : nodes)
         node.machine.age_pauses();
+    for (const auto& [name, part] : records().volumes) {
+        if (part.flatten().failed_unix_s() == 0)
+            continue;
+        const store::Loaded now = store::load(*store_).value();
+        v1::Volume rested = now.cluster.volumes.at(name);
+        rested.mutable_flatten()->clear_failed_unix_s();
+        record(now, {rested});
+    }
     const store::Loaded loaded = store::load(*store_).value();
     for (auto [name, volume] : model::base_volumes(loaded.cluster)) {
         bool has_changed = false;

@@ -2,6 +2,7 @@
 #include "data_path.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include <linux/dm-dnvme.h>
@@ -36,6 +37,11 @@ bool has_option(const plan::DmDevice& gate, const std::string& option) {
     return std::ranges::find(words, option) != words.end();
 }
 
+ThinLedger::Thin thin_of(const plan::DmDevice& thin) {
+    return {model::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid,
+            static_cast<std::uint32_t>(std::stoul(split_words(thin.table[0].params).at(1)))};
+}
+
 }  // namespace
 
 DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
@@ -44,16 +50,16 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
         return Fate::fails;
     switch (model::parse_dm_uuid(uuid)->kind) {
         case DmKind::frontend:
-            is_read_only_ = is_read_only_ || has_option(device, DNVME_OPT_READ_ONLY);
-            return machine.is_fenced(uuid) || plan::dm_devices_below(device).empty() ||
-                           (device.is_paused && network_.protections.pauses)
-                       ? Fate::waits
-                       : send_below(machine, device);
+            return through_frontend(machine, device);
+        case DmKind::copy:
+            return through_copy(machine, device);
         case DmKind::gate:
             if (machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos)
                 return Fate::fails;
             return plan::dm_devices_below(device).empty() ? to_disk(machine, device)
                                                           : send_below(machine, device);
+        case DmKind::slices:
+            return to_disk(machine, device);
         case DmKind::rmeta:
         case DmKind::rdata:
             return through_member_gate(machine, device);
@@ -80,8 +86,10 @@ DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& devi
 }
 
 DataPath::Fate DataPath::to_disk(Machine& machine, const plan::DmDevice& gate) {
-    if (machine.drives.size_of(sys::references_in(gate.table[0].params).at(0)) == 0)
-        return Fate::fails;
+    for (const plan::DmTarget& target : gate.table) {
+        if (machine.drives.size_of(sys::references_in(target.params).at(0)) == 0)
+            return Fate::fails;
+    }
     took_.insert(id_of(gate));
     return Fate::done;
 }
@@ -142,6 +150,29 @@ DataPath::Fate DataPath::enter(Machine& machine, const std::string& exported) {
     return fate;
 }
 
+DataPath::Fate DataPath::through_frontend(Machine& machine, plan::DmDevice& frontend) {
+    is_read_only_ = is_read_only_ || has_option(frontend, DNVME_OPT_READ_ONLY);
+    if (machine.is_fenced(frontend.uuid) || plan::dm_devices_below(frontend).empty() ||
+        (frontend.is_paused && network_.protections.pauses) || frontend.leg == DNVME_STATE_HELD)
+        return Fate::waits;
+    const Fate fate = send_below(machine, frontend);
+    if (fate != Fate::fails || !has_option(frontend, DNVME_OPT_HOLD_ON_ERROR))
+        return fate;
+    frontend.leg = DNVME_STATE_HELD;
+    return Fate::waits;
+}
+
+DataPath::Fate DataPath::through_copy(Machine& machine, plan::DmDevice& copy) {
+    if (copy.copy.state == DNVME_COPY_FAILED)
+        return Fate::fails;
+    const Fate fate = network_.protections.mirrors
+                          ? send_below(machine, copy)
+                          : send(machine, model::dm_uuid(DmKind::stripe, id_of(copy)));
+    if (fate == Fate::fails)
+        copy.copy = {.state = DNVME_COPY_FAILED, .sys_errno = EIO};
+    return fate;
+}
+
 DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
     if (gate.leg == DNVME_STATE_HELD)
         return Fate::waits;
@@ -194,7 +225,7 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
     const Fate fate = send_below(machine, thin);
     if (!is_of_host_)
         return fate;
-    const std::string leg = model::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid;
+    const std::string leg = thin_of(thin).first;
     const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, leg));
     may_fail_ |= fate == Fate::fails &&
                  model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
@@ -205,8 +236,7 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
         return fate;
     done_[leg] = took_;
     if (!is_read_only_)
-        network_.thin_ledger.land(
-            {leg, static_cast<std::uint32_t>(std::stoul(split_words(thin.table[0].params).at(1)))});
+        network_.thin_ledger.land(thin_of(thin));
     return fate;
 }
 
@@ -279,8 +309,27 @@ void DataPath::renew_leases(Machine& machine) {
     }
 }
 
+void DataPath::finish_copy(Machine& machine, plan::DmDevice& copy) {
+    if (!touch(machine, copy.uuid))
+        return;
+    const auto thins_below = [&](DmKind kind) {
+        std::vector<ThinLedger::Thin> thins;
+        const auto& legs = machine.kernel.dm.at(model::dm_uuid(kind, id_of(copy)));
+        for (const std::string& leg : plan::dm_devices_below(legs)) {
+            thins.push_back(thin_of(machine.kernel.dm.at(
+                model::dm_uuid(DmKind::thin, model::parse_dm_uuid(leg)->uuid))));
+        }
+        return thins;
+    };
+    for (const ThinLedger::Thin& destination : thins_below(DmKind::frontend))
+        network_.thin_ledger.flatten(thins_below(DmKind::stripe).front(), destination);
+    copy.copy = {.state = DNVME_COPY_SYNCED, .copied_sectors = copy.sectors()};
+}
+
 void DataPath::finish_rebuilds(Machine& machine) {
     for (auto& [uuid, device] : machine.kernel.dm) {
+        if (device.copy.state == DNVME_COPY_RUNNING)
+            finish_copy(machine, device);
         if (!device.raid || device.raid->idle || !touch(machine, uuid))
             continue;
         const std::vector<std::string> members = members_of(device);

@@ -27,7 +27,7 @@ class DataPath {
     void probe_members(Machine& machine);
     /// Those that have run out, and whose members all answer again.
     void renew_leases(Machine& machine);
-    /// All arrays have done what they can.
+    /// All arrays and copy devices have done what they can.
     void finish_rebuilds(Machine& machine);
 
   private:
@@ -43,6 +43,9 @@ class DataPath {
     Fate through_head(Machine& machine, const std::string& member);
     static bool is_acknowledged(Machine& machine, const plan::Connection& path,
                                 Machine::Choice& choice);
+    Fate through_frontend(Machine& machine, plan::DmDevice& frontend);
+    Fate through_copy(Machine& machine, plan::DmDevice& copy);
+    void finish_copy(Machine& machine, plan::DmDevice& copy);
     Fate through_member_gate(Machine& machine, plan::DmDevice& gate);
     Fate through_array(Machine& machine, plan::DmDevice& array);
     Fate through_lease(Machine& machine, plan::DmDevice& gate);

@@ -31,6 +31,8 @@ std::string drained_by(const plan::Action& action) {
 /// Whether a frontend stands on thin devices in the pools of another volume.
 bool is_clone(const plan::KernelState& kernel, const std::string& uuid) {
     return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
+        if (model::is_kind(below, {DmKind::copy}))
+            return true;
         return model::is_kind(below, {DmKind::leg, DmKind::thin}) &&
                !kernel.dm.contains(model::dm_uuid(DmKind::pool, model::parse_dm_uuid(below)->uuid));
     });
@@ -132,6 +134,7 @@ void Machine::ask_members(plan::KernelState& state) {
         if (const auto there = kernel.dm.find(uuid); there != kernel.dm.end()) {
             device.leg = there->second.leg;
             device.raid = there->second.raid;
+            device.copy = there->second.copy;
             device.is_low = there->second.is_low;
         }
     }

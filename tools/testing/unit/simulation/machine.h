@@ -25,6 +25,7 @@ struct Protections {
     bool holds = true;      ///< else gates pass errors on
     bool leases = true;     ///< else none ever runs out
     bool takeovers = true;  ///< else the leader replaces no owner
+    bool mirrors = true;    ///< else a copy device writes to its source only
     bool pauses = true;     ///< else a paused frontend admits writes
 };
 

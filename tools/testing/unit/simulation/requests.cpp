@@ -40,13 +40,6 @@ Planner activate(const v1::Volume& volume) {
     return bind("activate", daemon::activate_volume, request);
 }
 
-Planner resize(const std::string& volume) {
-    v1::ResizeVolumeRequest request;
-    request.set_name(volume);
-    request.set_add_bytes(kGiB);
-    return bind("resize", daemon::resize_volume, request);
-}
-
 Planner set_numbers(const std::string& volume, bool of_controllers) {
     v1::SetVolumeRequest request;
     request.set_name(volume);
@@ -144,6 +137,13 @@ Planner delete_volume(const std::string& volume) {
     return bind("delete", daemon::delete_volume, request);
 }
 
+Planner resize(const std::string& volume, std::uint64_t add_bytes) {
+    v1::ResizeVolumeRequest request;
+    request.set_name(volume);
+    request.set_add_bytes(add_bytes);
+    return bind("resize", daemon::resize_volume, request);
+}
+
 Planner cancel_drain(const std::string& node) {
     return drain(node, true);
 }
@@ -203,6 +203,34 @@ Planner revert(const std::string& volume, const std::string& snapshot) {
 }
 
 /// There are few names, which keeps the cluster small.
+Planner flatten(const std::string& volume, v1::Redundancy redundancy) {
+    v1::FlattenVolumeRequest request;
+    request.set_name(volume);
+    request.set_redundancy(redundancy);
+    return bind("flatten", daemon::flatten_volume, request);
+}
+
+Planner cancel_flatten(const std::string& volume) {
+    v1::FlattenVolumeRequest request;
+    request.set_name(volume);
+    request.set_cancel(true);
+    return bind("flatten", daemon::flatten_volume, request);
+}
+
+Planner any_flatten_request(const model::Cluster& cluster) {
+    const std::string name = one_in(4) ? "c2" : "c1";
+    const auto found = cluster.volumes.find(name);
+    if (found == cluster.volumes.end())
+        return clone(name, "v1");
+    if (found->second.hosts().empty() && one_in(2))
+        return attach(name);
+    if (one_in(6))
+        return cancel_flatten(name);
+    constexpr std::array kLevels{v1::REDUNDANCY_UNSPECIFIED, v1::REDUNDANCY_NONE,
+                                 v1::REDUNDANCY_RAID1};
+    return flatten(name, one_of(kLevels));
+}
+
 Planner any_snapshot_request(const model::Cluster& cluster) {
     if (cluster.volumes.empty())
         return create_volume("v1");
@@ -241,7 +269,7 @@ Planner any_request(const model::Cluster& cluster, bool changes_controllers) {
     const std::string volume = model::name_of_whole(part);
     switch (below(8)) {
         case 0:
-            return resize(volume);
+            return resize(volume, kGiB);
         case 1:
             return set_numbers(volume, changes_controllers && model::is_part(part));
         case 2:

@@ -19,6 +19,7 @@ daemon::Planner create_volume(const std::string& name);
 daemon::Planner attach(const std::string& volume);
 daemon::Planner detach(const std::string& volume);
 daemon::Planner delete_volume(const std::string& volume);
+daemon::Planner resize(const std::string& volume, std::uint64_t add_bytes);
 daemon::Planner cancel_drain(const std::string& node);
 daemon::Planner set_maintenance(const std::string& node, bool on);
 /// What a volume with parity that is down tells people to do.
@@ -29,6 +30,11 @@ daemon::Planner delete_snapshot(const std::string& snapshot);
 daemon::Planner clone(const std::string& name, const std::string& source,
                       std::uint64_t size_bytes = 0);
 daemon::Planner revert(const std::string& volume, const std::string& snapshot);
+/// Keeps the redundancy if @p redundancy is unspecified.
+daemon::Planner flatten(const std::string& volume, v1::Redundancy redundancy = {});
+daemon::Planner cancel_flatten(const std::string& volume);
+/// Creates, attaches or flattens a clone of v1, or cancels that.
+daemon::Planner any_flatten_request(const model::Cluster& cluster);
 /// Any request about snapshots and clones, whether it is possible or not.
 daemon::Planner any_snapshot_request(const model::Cluster& cluster);
 /// Any request about what is in @p cluster, whether it is possible or not.

@@ -12,6 +12,7 @@
 #include "data_path.h"
 #include "health/node_status.h"
 #include "model/frontends.h"
+#include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/snapshots.h"
@@ -76,7 +77,9 @@ class Life {
         : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
           changes_controllers_(seed % 2 == 0),
           changes_rates_(seed % 4 == 2),
-          takes_snapshots_(seed % 5 == 2 || seed % 5 == 3) {}
+          takes_snapshots_(seed % 5 == 2 || seed % 5 == 3),
+          spans_disks_(seed % 7 == 3),
+          flattens_(seed % 5 == 2) {}
 
     Verdict live();
 
@@ -126,6 +129,8 @@ class Life {
     const bool changes_controllers_;
     const bool changes_rates_;
     const bool takes_snapshots_;
+    const bool spans_disks_;
+    const bool flattens_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< something happens between two steps of a daemon
     std::size_t writes_ = 0;
@@ -195,7 +200,9 @@ void Life::request(Node& node, const daemon::Planner& planner) {
 void Life::ask(Node& node) {
     if (node.is_free() && changes_rates_ && one_in(3))
         request(node, set_rebuild_rate("v1"));
-    if (node.is_free() && takes_snapshots_ && !one_in(3))
+    if (node.is_free() && flattens_ && one_in(2))
+        request(node, any_flatten_request(cluster_.records()));
+    else if (node.is_free() && takes_snapshots_ && !one_in(3))
         request(node, any_snapshot_request(cluster_.records()));
     else if (node.is_free())
         request(node, any_request(cluster_.records(), changes_controllers_));
@@ -381,6 +388,12 @@ void Life::expect_well(const v1::Volume& volume) {
     const bool is_fenced_frontend =
         volume.fenced() && model::Topology(records).is_evacuating(owner.name);
     expect(!volume.deleting(), "is not gone");
+    expect(!volume.has_flatten() ||
+               std::ranges::any_of(records.nodes,
+                                   [](const auto& node) { return node.second.has_evacuation(); }),
+           "is still being flattened");
+    if (!volume.copy_of().empty())
+        return;
     expect(is_fenced_frontend || !volume.leg_of().empty() || model::is_retained(records, volume) ||
                cluster_.write(owner).contains(model::namespace_of(volume)),
            "does not serve");
@@ -423,8 +436,15 @@ Verdict Life::live() {
     draw_events();
     request(create_volume("v1"));
     request(attach("v1"));
+    // Most members then exceed one disk. A request is refused if they would exceed both.
+    for (int i = 0; spans_disks_ && i < 2; i++)
+        request(resize("v1", 1000 * model::kGiB));
     if (writes_ == 0)
         ledger().note("the first volume takes no write while all is well");
+    if (flattens_) {
+        request(clone("c1", "v1"));
+        request(attach("c1"));
+    }
     for (auto& [name, node] : cluster_.nodes) {
         node.between_steps = [this, name = name] {
             if (is_interrupted_ || !one_in(20))

@@ -14,6 +14,7 @@
 #include "chance.h"
 #include "cluster.h"
 #include "data_path.h"
+#include "model/flatten.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -484,16 +485,162 @@ TEST_P(Snapshots, CreationIsNotRolledBackUnderASnapshot) {
     EXPECT_TRUE(records().volumes.contains("v2"));
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Of, Snapshots,
-    testing::Values(Kind{"local", "redundancy: REDUNDANCY_NONE legs: 2 node: 'n1' standbys: 0"},
-                    Kind{"mirror", "redundancy: REDUNDANCY_RAID1 legs: 2 standbys: 1 node: 'n1'"},
-                    Kind{"multi_active",
-                         "redundancy: REDUNDANCY_RAID1 legs: 2 actives: 2 standbys: 1"},
-                    Kind{"active_active",
-                         "redundancy: REDUNDANCY_RAID1 legs: 2 actives: 2 standbys: 1 "
-                         "mode: MODE_ACTIVE_ACTIVE"}),
-    testing::PrintToStringParamName());
+/// Clone c1 of v1 is attached.
+class Flatten : public Snapshots {
+  protected:
+    void SetUp() override { begin_with_clone({}); }
+    void begin_with_clone(Protections protections) {
+        begin(protections);
+        have_clone();
+    }
+    void have_clone() {
+        ASSERT_OK(ask(clone("c1", "v1")));
+        ASSERT_OK(ask(attach("c1")));
+    }
+    /// Stops while the pass is running, because only run_all() ends it.
+    void begin_copy(v1::Redundancy redundancy = {}) {
+        cluster_->tell_statuses();
+        ASSERT_OK(cluster_->nodes.at("n4").ask(flatten("c1", redundancy)));
+        for (int round = 0; round < 5; round++) {
+            for (auto& [name, node] : cluster_->nodes)
+                node.reconcile();
+        }
+        ASSERT_TRUE(model::is_mirroring(first_part("c1")));
+        EXPECT_TRUE(serves("c1"));
+    }
+    void expect_flattened() {
+        EXPECT_THAT(names(), testing::ElementsAre("c1", "v1"));
+        EXPECT_TRUE(model::is_base(first_part("c1")));
+        EXPECT_TRUE(serves("c1") && serves("v1"));
+        for (const auto& [name, node] : cluster_->nodes) {
+            for (const auto& [uuid, device] : node.machine.kernel.dm)
+                EXPECT_FALSE(model::is_kind(uuid, {model::DmKind::copy, model::DmKind::stripe}));
+        }
+    }
+    void flatten_with_fault_at_each_step(const std::function<void(Node&)>& fault) {
+        fail_each_step(flatten("c1"), fault, [this](const Status& answer) {
+            if (!answer && !model::is_base(first_part("c1")))
+                return;
+            expect_flattened();
+            ASSERT_OK(ask(detach("c1")));
+            ASSERT_OK(ask(delete_volume("c1")));
+            have_clone();
+        });
+    }
+};
+
+TEST_P(Flatten, KeepsTheHostsServedAndOutlivesTheSource) {
+    const v1::Volume before = volume("c1");
+    for (auto& [name, node] : cluster_->nodes)
+        node.between_steps = [this] { EXPECT_TRUE(serves("c1")); };
+    ASSERT_OK(ask(flatten("c1", v1::REDUNDANCY_RAID5)));
+    repair();
+    expect_flattened();
+    EXPECT_EQ(first_part("c1").redundancy(), v1::REDUNDANCY_RAID5);
+    EXPECT_EQ(volume("c1").epoch(), before.epoch());
+    EXPECT_EQ(volume("c1").port_offset(), before.port_offset());
+    ASSERT_OK(ask(detach("v1")));
+    ASSERT_OK(ask(delete_volume("v1")));
+    EXPECT_THAT(names(), testing::ElementsAre("c1"));
+    ASSERT_OK(ask(create_snapshot({"c1"}, "s")));
+    ASSERT_OK(ask(from_text(daemon::resize_volume, "name: 'c1' size_bytes: 0x80000000")));
+    EXPECT_TRUE(serves("c1"));
+}
+
+TEST_P(Flatten, WithoutMirroringAWriteIsLost) {
+    begin_with_clone({.mirrors = false});
+    write_between_steps();
+    ASSERT_OK(ask(flatten("c1")));
+    EXPECT_THAT(cluster_->network.ledger.violations(),
+                testing::Contains(testing::StartsWith("S5")));
+    cluster_.emplace(Protections(), false);
+}
+
+TEST_P(Flatten, ReleasesThePoolsOfADeletedSource) {
+    ASSERT_OK(ask(detach("v1")));
+    ASSERT_OK(ask(delete_volume("v1")));
+    ASSERT_OK(ask(flatten("c1")));
+    EXPECT_THAT(names(), testing::ElementsAre("c1"));
+    EXPECT_TRUE(serves("c1"));
+}
+
+TEST_P(Flatten, IndependentCloneHasTheContentsOfItsSource) {
+    ASSERT_OK(ask(from_text(daemon::create_volume, "name: 'c2' source: 'v1' independent: true")));
+    EXPECT_TRUE(model::is_base(first_part("c2")));
+    EXPECT_EQ(contents("c2"), contents("v1"));
+}
+
+TEST_P(Flatten, DaemonEndsAtEachStep) {
+    if (!model::is_multi_active(volume("v1")))
+        flatten_with_fault_at_each_step(end_daemon);
+}
+
+TEST_P(Flatten, StartsAgainAfterTheLossOfTheOwner) {
+    begin_copy();
+    const std::string lost = owner_of("c1");
+    cluster_->nodes.at(lost).lose_power();
+    settle();
+    if (model::is_multi_node(first_part("v1")))
+        expect_flattened();
+    repair();
+    expect_flattened();
+}
+
+TEST_P(Flatten, HostsContinueWhenTheNewLegsAreLost) {
+    if (model::is_multi_active(volume("v1")))
+        return;
+    begin_copy(v1::REDUNDANCY_NONE);
+    const model::Cluster all = records();
+    const v1::Volume& destination = *model::destination_of(all, all.volumes.at("c1"));
+    const v1::Disk& disk = *model::Topology(all).disk(destination.legs(0).members(0).disk_uuid());
+    cluster_->nodes.at(disk.node()).machine.drives.unplug(disk.path());
+    EXPECT_FALSE(serves("c1"));
+    run_all();
+    EXPECT_EQ(volume("c1").flatten().failures(), 1U);
+    EXPECT_TRUE(serves("c1"));
+    cluster_->nodes.at(disk.node()).machine.drives.plug(disk.path());
+    repair();
+    expect_flattened();
+}
+
+TEST_P(Flatten, RefusesOtherChangesUntilItIsCancelled) {
+    begin_copy();
+    Node& node = cluster_->nodes.at("n4");
+    for (const daemon::Planner& planner :
+         {create_snapshot({"c1"}, "s"), clone("c2", "c1"), flatten("c1"),
+          from_text(daemon::resize_volume, "name: 'c1' size_bytes: 0x80000000")}) {
+        const Status answer = node.ask(planner);
+        EXPECT_THAT(answer ? "" : answer.error().message(), testing::HasSubstr("being flattened"));
+    }
+    ASSERT_OK(ask(cancel_flatten("c1")));
+    EXPECT_THAT(names(), testing::ElementsAre("c1", "v1"));
+    EXPECT_FALSE(model::is_base(first_part("c1")));
+    EXPECT_TRUE(serves("c1"));
+    ASSERT_OK(ask(create_snapshot({"c1"}, "s")));
+    EXPECT_FALSE(ask(flatten("c1")));
+    EXPECT_FALSE(ask(flatten("v1")));
+}
+
+TEST_P(Flatten, EndsWithItsVolume) {
+    begin_copy();
+    Node& node = cluster_->nodes.at("n4");
+    cluster_->tell_statuses();
+    ASSERT_OK(node.ask(detach("c1")));
+    ASSERT_OK(node.ask(delete_volume("c1")));
+    settle();
+    EXPECT_THAT(names(), testing::ElementsAre("v1"));
+}
+
+constexpr std::array kKinds{
+    Kind{"local", "redundancy: REDUNDANCY_NONE legs: 2 node: 'n1' standbys: 0"},
+    Kind{"mirror", "redundancy: REDUNDANCY_RAID1 legs: 2 standbys: 1 node: 'n1'"},
+    Kind{"multi_active", "redundancy: REDUNDANCY_RAID1 legs: 2 actives: 2 standbys: 1"},
+    Kind{"active_active",
+         "redundancy: REDUNDANCY_RAID1 legs: 2 actives: 2 standbys: 1 mode: MODE_ACTIVE_ACTIVE"}};
+
+INSTANTIATE_TEST_SUITE_P(Of, Snapshots, testing::ValuesIn(kKinds),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Of, Flatten, testing::ValuesIn(kKinds), testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace dnvme::lives

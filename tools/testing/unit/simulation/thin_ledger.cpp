@@ -56,6 +56,8 @@ void ThinLedger::expect(const model::Cluster& cluster, const std::vector<daemon:
         if (const auto* snapshot = std::get_if<v1::Snapshot>(&edit))
             expect(cluster, *snapshot);
         const auto* volume = std::get_if<v1::Volume>(&edit);
+        if (volume != nullptr && volume->has_flatten())
+            sources_[volume->uuid()] = {volume->legs(0).uuid(), volume->thin_id()};
         if (volume == nullptr || !volume->has_pending_thin() ||
             volume->pending_thin().awaits_snapshot())
             continue;
@@ -104,7 +106,24 @@ void ThinLedger::check_copy(const std::string& name, const std::string& owner, c
     }
 }
 
+/// A revert gives the volume other thin devices.
+void ThinLedger::check_flattened(const model::Cluster& cluster) {
+    for (const auto& [uuid, source] : sources_) {
+        const v1::Volume* volume = model::find_uuid(cluster.volumes, uuid);
+        if (volume == nullptr || !model::is_base(*volume) || volume->thin_id() != 0)
+            continue;
+        for (const std::uint64_t write : contents_[source]) {
+            for (const Thin& thin : thins_of(cluster, *volume)) {
+                if (acknowledged_.contains(write) && !contents_[thin].contains(write))
+                    return ledger_.note(
+                        fmt::format("S5: {} lacks write {}", volume->name(), write));
+            }
+        }
+    }
+}
+
 void ThinLedger::check(const model::Cluster& cluster) {
+    check_flattened(cluster);
     if (requests_.empty())
         return;
     for (const auto& [name, snapshot] : cluster.snapshots) {

@@ -20,6 +20,7 @@ namespace dnvme::lives {
 /// - S2: a copy lacks a write that was acknowledged before another one in its group was issued.
 /// - S3: a copy has data from elsewhere, or a snapshot has changed.
 /// - S4: the thin devices in a pool differ from the records.
+/// - S5: a flattened volume lacks an acknowledged write.
 class ThinLedger {
   public:
     /// The uuid of a leg, and a thin id in its pool.
@@ -34,6 +35,10 @@ class ThinLedger {
     void acknowledge() { acknowledged_.insert(issued_); }
     void copy(const Thin& origin, const Thin& thin) {
         initial_[thin] = contents_[thin] = contents_[origin];
+    }
+    /// The pass of a copy device has ended. In this model, each leg gets every write.
+    void flatten(const Thin& source, const Thin& destination) {
+        contents_[destination].merge(Writes(contents_[source]));
     }
     /// Notes the copies that a request is about to record.
     void expect(const model::Cluster& cluster, const std::vector<daemon::Edit>& edits);
@@ -56,6 +61,7 @@ class ThinLedger {
 
     void expect(const model::Cluster& cluster, const v1::Snapshot& snapshot);
     void check_copy(const std::string& name, const std::string& owner, const Thin& thin);
+    void check_flattened(const model::Cluster& cluster);
     std::uint64_t last_write_in(const std::string& group);
     [[nodiscard]] std::set<std::uint32_t> ids_in(const std::string& leg) const;
 
@@ -64,7 +70,8 @@ class ThinLedger {
     std::uint64_t issued_ = 0;
     Writes acknowledged_;
     std::map<Thin, Writes> contents_;
-    std::map<Thin, Writes> initial_;  ///< of copies, when they were created
+    std::map<std::string, Thin> sources_;  ///< of flattened volumes, by their uuid
+    std::map<Thin, Writes> initial_;       ///< of copies, when they were created
     /// By the uuid of the snapshot or volume record too: a refused request does not use up its ids.
     std::map<std::pair<std::string, Thin>, Request> requests_;
 };

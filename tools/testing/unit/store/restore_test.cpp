@@ -147,6 +147,13 @@ TEST_F(RestoreTest, NewestBackupComesBackByteByByte) {
     EXPECT_EQ(cluster().self.uuid(), uuid);
 }
 
+TEST_F(RestoreTest, CountsTheSameRecordsAsTheBackup) {
+    const Backup backup = take();
+    EXPECT_EQ(plan(backup, /*force=*/true)->kept, backup.header.records());
+    lose_store();
+    EXPECT_EQ(plan(backup)->added, backup.header.records());
+}
+
 TEST_F(RestoreTest, RevisionsGoOnSoThatOtherNodesTakeTheStoreToo) {
     for (std::uint64_t epoch = 5; epoch < 20; ++epoch) {
         put(volume("v1", epoch));

@@ -18,7 +18,7 @@ Status list_jobs(Session& session) {
 constexpr auto kJobListHelp =
     R"(Jobs include evacuations, node rebalances, owner changes, rebuilds,
 preallocations, resynchronisations and scrubs, and volumes being created,
-resized or deleted.
+resized, flattened or deleted.
 
 The progress of a node counts controllers and members, regardless of size. A
 member counts as moved when its rebuild, a separate job, has been scheduled.

@@ -5,6 +5,8 @@
 #include "base/size.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/volume/leg_options.h"
+#include "dnvmectl/commands/volume/wait.h"
 #include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
@@ -15,9 +17,9 @@ struct VolumeCreateOptions {
     std::string name;
     std::string source;  ///< empty: not a clone
     std::uint64_t size_bytes = 0;
-    std::uint32_t legs = 0;  ///< 0: the daemon's default
-    RedundancySpec redundancy;
-    std::uint64_t chunk_bytes = 0;   ///< 0: the daemon's default
+    bool independent = false;
+    bool wait = false;
+    LegOptions legs;
     std::uint32_t sector_bytes = 0;  ///< 0: the daemon's default
     bool thin = false;
     bool preallocate = false;
@@ -28,10 +30,7 @@ struct VolumeCreateOptions {
     std::optional<std::uint32_t> lease_ms;
     std::string node;                        ///< empty: the daemon's choice
     std::vector<std::string> standby_nodes;  ///< empty: the daemon's choice
-    std::vector<std::string> rules;
-    std::string anti_affinity;
     std::string preferred_site;
-    std::vector<v1::Pin> pins;
     std::map<std::string, std::string> labels;
     bool dry_run = false;
 };
@@ -41,10 +40,8 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_name(arguments.name);
     request.set_source(arguments.source);
     request.set_size_bytes(arguments.size_bytes);
-    request.set_legs(arguments.legs);
-    request.set_redundancy(arguments.redundancy.kind);
-    request.set_members(arguments.redundancy.members);
-    request.set_chunk_bytes(arguments.chunk_bytes);
+    request.set_independent(arguments.independent);
+    arguments.legs.copy_to(request);
     request.set_sector_bytes(arguments.sector_bytes);
     request.set_thin(arguments.thin);
     request.set_preallocate(arguments.preallocate);
@@ -60,28 +57,21 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_node(arguments.node);
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
-    v1::PlacementRules& placement = *request.mutable_placement();
-    placement.mutable_rules()->Assign(arguments.rules.begin(), arguments.rules.end());
-    placement.set_anti_affinity(arguments.anti_affinity);
-    placement.set_preferred_site(arguments.preferred_site);
-    // The daemon refuses a clone with any placement, even an empty one.
-    if (!arguments.source.empty() && placement.ByteSizeLong() == 0) {
-        request.clear_placement();
+    if (!arguments.preferred_site.empty()) {
+        request.mutable_placement()->set_preferred_site(arguments.preferred_site);
     }
-    request.mutable_pins()->Assign(arguments.pins.begin(), arguments.pins.end());
     request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
     request.set_dry_run(arguments.dry_run);
     return request;
 }
 
 Status create(Session& session, const VolumeCreateOptions& arguments) {
-    return run_create(session, &Client::Stub::CreateVolume, make_request(arguments),
-                      &v1::Event::volume);
-}
-
-// Rejects 0, which the API would treat as the default.
-Result<std::uint32_t> parse_legs(const std::string& text) {
-    return parse_number_as(text, "number of legs", "1 to 64", 1);
+    const auto show = [&](const Outcome& outcome) {
+        const v1::VolumeView& first = outcome.object.volume();
+        const auto view = arguments.wait ? wait_for_flatten(session, first) : first;
+        return view.map([&](const v1::VolumeView& last) { session.formatter.created(last); });
+    };
+    return run_and_show(session, &Client::Stub::CreateVolume, make_request(arguments), show);
 }
 
 Result<std::uint32_t> parse_actives(const std::string& text) {
@@ -101,99 +91,25 @@ Result<std::uint32_t> parse_sector(const std::string& text) {
     return static_cast<std::uint32_t>(bytes);
 }
 
-/// Converts KEY=VALUE arguments to placement rules: KEY=VALUE if @p Equal, otherwise KEY!=VALUE.
-template <bool Equal>
-Result<std::vector<std::string>> parse_rules(const std::vector<std::string>& texts) {
-    std::vector<std::string> rules;
-    for (std::string rule : texts) {
-        const auto equals = rule.find('=');
-        if (equals == std::string::npos || equals == 0 || equals + 1 == rule.size()) {
-            return fail(
-                Code::invalid,
-                fmt::format("'{}' is not a valid label: use KEY=VALUE, such as site=a", rule));
-        }
-        rules.push_back(Equal ? rule : rule.insert(equals, "!"));
-    }
-    return rules;
-}
-
-Result<v1::Pin> parse_pin(const std::string& text) {
-    const auto dot = text.find('.');
-    const auto equals = text.find('=');
-    if (dot < equals && equals != std::string::npos && equals + 1 < text.size()) {
-        const auto leg = parse_number(text.substr(0, dot));
-        const auto member = parse_number(text.substr(dot + 1, equals - dot - 1));
-        if (leg && member) {
-            v1::Pin pin;
-            pin.set_leg(*leg);
-            pin.set_member(*member);
-            pin.set_disk(text.substr(equals + 1));
-            return pin;
-        }
-    }
-    return fail(Code::invalid,
-                fmt::format("'{}' is not a valid placement: use LEG.MEMBER=DISK, both counted "
-                            "from 0, such as 0.1=d3",
-                            text));
-}
-
-Result<std::vector<v1::Pin>> parse_pins(const std::vector<std::string>& texts) {
-    std::vector<v1::Pin> pins;
-    for (const std::string& text : texts) {
-        const auto pin = parse_pin(text);
-        if (!pin) {
-            return tl::unexpected(pin.error());
-        }
-        pins.push_back(*pin);
-    }
-    return pins;
-}
-
 void add_size_and_source(CLI::App& verb, VolumeCreateOptions& arguments) {
     add_size(verb, "--size", arguments.size_bytes,
              "Size, such as 10G or 10Gi; rounded up; required without --from");
-    verb.add_option("--from", arguments.source,
-                    "Create a clone of this volume or snapshot (VOLUME@NAME)")
-        ->type_name("SOURCE")
-        ->check(
-            [](const std::string& source) { return source.empty() ? "the name is empty" : ""; });
+    CLI::Option* from = verb.add_option("--from", arguments.source,
+                                        "Create a clone of this volume or snapshot (VOLUME@NAME)")
+                            ->type_name("SOURCE")
+                            ->check([](const std::string& source) {
+                                return source.empty() ? "the name is empty" : "";
+                            });
+    CLI::Option* independent = verb.add_flag("--independent", arguments.independent,
+                                             "Copy the clone to legs of its own in the background")
+                                   ->needs(from);
+    verb.add_flag("--wait", arguments.wait, "Wait for the copy of --independent")
+        ->needs(independent);
     verb.parse_complete_callback([&arguments] {
         if (arguments.size_bytes == 0 && arguments.source.empty()) {
             throw CLI::RequiredError("--size");
         }
     });
-}
-
-void add_rules(CLI::App& verb, VolumeCreateOptions& arguments) {
-    const auto add = [&arguments](const std::vector<std::string>& rules) {
-        arguments.rules.insert(arguments.rules.end(), rules.begin(), rules.end());
-    };
-    add_taken<std::vector<std::string>>(
-        verb, "--include", parse_rules<true>, add,
-        "Use only disks that have this label, or whose node has it; repeatable")
-        ->type_name("KEY=VALUE")
-        ->allow_extra_args(false);
-    add_taken<std::vector<std::string>>(
-        verb, "--exclude", parse_rules<false>, add,
-        "Do not use disks that have this label, or whose node has it; repeatable")
-        ->type_name("KEY=VALUE")
-        ->allow_extra_args(false);
-}
-
-void add_placement(CLI::App& verb, VolumeCreateOptions& arguments) {
-    add_rules(verb, arguments);
-    verb.add_option("--anti-affinity", arguments.anti_affinity,
-                    "Place volumes with the same key on different nodes where possible")
-        ->type_name("KEY");
-    verb.add_option("--preferred-site", arguments.preferred_site,
-                    "Prefer an owner on a node labelled site=SITE")
-        ->type_name("SITE");
-    add_parsed(
-        verb, "--place", arguments.pins,
-        "Place a member manually, counting from 0; repeat for every member (default: automatic)",
-        parse_pins)
-        ->type_name("LEG.MEMBER=DISK")
-        ->allow_extra_args(false);
 }
 
 void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
@@ -256,13 +172,17 @@ NAME/1, ...) has its own owner and standbys and fails over separately. With
 
 With --from, the volume is a writable clone. It shares the pools of its source,
 so both fail over together and are lost together. Only --size and --label apply.
-The size defaults to that of the source and cannot be smaller.
+The size defaults to that of the source and cannot be smaller. With
+--independent, the clone is then flattened: see 'dnvmectl volume flatten'. The
+layout and placement options apply to its new legs and default to those of the
+source.
 
 Examples:
   dnvmectl volume create v1 --size 100Gi
   dnvmectl volume create v2 --size 1T --redundancy raid5:4 --thin
   dnvmectl volume create v3 --size 4T --legs 4 --actives 2 --include media=tlc
-  dnvmectl volume create v4 --from v1@monday)";
+  dnvmectl volume create v4 --from v1@monday
+  dnvmectl volume create v5 --from v1 --independent --redundancy raid6 --wait)";
 
 }  // namespace
 
@@ -274,16 +194,9 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
     verb->footer(kVolumeCreateHelp);
     add_name(*verb, arguments->name, "Name of the volume");
     add_size_and_source(*verb, *arguments);
-    add_parsed(*verb, "--legs", arguments->legs, "Number of legs to stripe over, 1-64 (default: 1)",
-               parse_legs)
-        ->type_name("N");
-    add_parsed(*verb, "--redundancy", arguments->redundancy,
-               "Redundancy of each leg: none, raid1, raid5, raid6 or raid10 (default: raid1, or "
-               "none if only one disk is eligible)",
-               parse_redundancy)
-        ->type_name("WORD[:MEMBERS]");
-    add_size(*verb, "--chunk", arguments->chunk_bytes,
-             "Stripe unit, a power of 2 from 4K to 1G (default: 64K)");
+    add_layout(
+        *verb, arguments->legs,
+        {.legs = "1", .redundancy = "raid1, or none if only one disk is eligible", .chunk = "64K"});
     add_parsed(*verb, "--sector-size", arguments->sector_bytes,
                "Logical block size, 512 or 4096 (default: the largest of any disk in the cluster)",
                parse_sector)
@@ -295,7 +208,10 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
     add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Set a label, such as app=db; repeatable");
     add_controllers(*verb, *arguments);
-    add_placement(*verb, *arguments);
+    verb->add_option("--preferred-site", arguments->preferred_site,
+                     "Prefer an owner on a node labelled site=SITE")
+        ->type_name("SITE");
+    add_placement(*verb, arguments->legs);
     add_dry_run(*verb, arguments->dry_run);
 }
 

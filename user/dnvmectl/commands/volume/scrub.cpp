@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <limits>
-#include <thread>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,6 +7,7 @@
 #include "base/size.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/volume/wait.h"
 
 namespace dnvme::ctl {
 
@@ -42,29 +42,15 @@ Result<std::uint32_t> parse_scrub_interval(const std::string& text) {
     return static_cast<std::uint32_t>(seconds);
 }
 
-Result<v1::VolumeView> wait_for_scrub(Session& session, v1::VolumeView view) {
-    v1::ListRequest request;
-    request.add_names(view.volume().name());
-    const auto began = std::chrono::steady_clock::now();
-    while (view.scrub().running()) {
-        const auto& timeout = session.options.timeout;
-        if (timeout && std::chrono::steady_clock::now() - began >= *timeout) {
-            return fail(Code::conflict, fmt::format("the scrub did not end within {} s, and "
-                                                    "continues: see 'dnvmectl job list'",
-                                                    timeout->count()));
+Result<v1::VolumeView> wait_for_scrub(Session& session, const v1::VolumeView& view) {
+    std::string paused = view.scrub().paused();
+    return wait_for_job(session, view, "scrub", [&](const v1::VolumeView& now) {
+        if (!now.scrub().paused().empty() && now.scrub().paused() != paused) {
+            session.streams.err << "scrub is paused: " << now.scrub().paused() << std::endl;
         }
-        std::this_thread::sleep_for(std::chrono::seconds(1));
-        const auto list = session.client.ask(&Client::Stub::ListVolumes, request);
-        if (!list || list->volumes().empty()) {
-            return list ? fail(Code::not_found, "the volume was deleted") : pass(list.error());
-        }
-        const std::string paused_before = view.scrub().paused();
-        view = list->volumes(0);
-        if (!view.scrub().paused().empty() && view.scrub().paused() != paused_before) {
-            session.streams.err << "scrub is paused: " << view.scrub().paused() << std::endl;
-        }
-    }
-    return view;
+        paused = now.scrub().paused();
+        return now.scrub().running();
+    });
 }
 
 /// Returns the latest scrub completion time of the volume and its legs.

@@ -11,6 +11,7 @@
 #include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/sectors.h"
+#include "model/slices.h"
 #include "status/remote_status.h"
 
 namespace dnvme::daemon {
@@ -104,7 +105,9 @@ bool has_unrecorded_label(const model::Cluster& cluster, const sys::BlockDevice&
 
 bool has_member_on(const v1::Volume& volume, const v1::Disk& disk) {
     return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return std::ranges::count(leg.members(), disk.uuid(), &v1::LogicalDisk::disk_uuid) != 0;
+        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+            return model::is_on(member, disk.uuid());
+        });
     });
 }
 

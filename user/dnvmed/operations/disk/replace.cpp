@@ -15,6 +15,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "operations/completion.h"
@@ -36,7 +37,7 @@ class Replacement {
           from_(from),
           to_(to),
           present_(std::move(present)),
-          space_(plan::free_space(cluster, to)) {}
+          allocator_(cluster, unusable(cluster)) {}
 
     Status replace_all() {
         for (const auto& [name, record] : model::base_volumes(cluster_)) {
@@ -76,7 +77,18 @@ class Replacement {
 
   private:
     [[nodiscard]] bool is_on(const v1::LogicalDisk& member, const v1::Disk& disk) const {
-        return member.disk_uuid() == disk.uuid();
+        return model::is_on(member, disk.uuid());
+    }
+
+    /// Names of the disks that get no slice of a new member.
+    [[nodiscard]] std::set<std::string> unusable(const model::Cluster& cluster) const {
+        std::set<std::string> names{from_.name()};
+        for (const auto& [name, disk] : cluster.disks) {
+            if (!present_.contains(disk.uuid())) {
+                names.insert(name);
+            }
+        }
+        return names;
     }
 
     Status replace_in(v1::Volume& volume, int number) {
@@ -126,13 +138,15 @@ class Replacement {
                             fmt::join(volume.placement().rules(), ", "), to_.name()));
         }
         const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
-        const bool is_copied = is_there(from_.uuid()) && plan::is_only_copy(volume, number);
+        const v1::LogicalDisk& old = leg.members(number.member);
+        const bool is_present = model::is_within(old, present_);
+        const bool is_copied = is_present && plan::is_only_copy(volume, number);
         if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
             return fail(Code::conflict, fmt::format("leg {} {}: see 'dnvmectl job list'",
                                                     number.leg, may.error().message()));
         }
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (is_on(member, to_)) {
+            if (&member != &old && is_on(member, to_)) {
                 return fail(
                     Code::invalid,
                     fmt::format("leg {} already has a member on disk '{}': choose another disk",
@@ -145,9 +159,8 @@ class Replacement {
                                     "rebuild needs enough members that are in sync and available",
                                     number.leg, from_.name()));
         }
-        if (model::has_parity(volume.redundancy()) && !model::has_served(volume) &&
-            is_there(from_.uuid()) &&
-            leg.members(number.member).sync() == v1::LogicalDisk::IN_SYNC) {
+        if (model::has_parity(volume.redundancy()) && !model::has_served(volume) && is_present &&
+            old.sync() == v1::LogicalDisk::IN_SYNC) {
             return fail(Code::conflict,
                         "an owner change is in progress, and with parity the new owner needs all "
                         "members to start: try again when it serves the volume");
@@ -159,20 +172,23 @@ class Replacement {
     [[nodiscard]] Status check_keeps_good_copy(const v1::Volume& volume,
                                                plan::MemberNumber number) const {
         const v1::Leg& leg = volume.legs(number.leg);
-        if (!model::has_raid(volume.redundancy()) || !present_.contains(from_.uuid()) ||
-            leg.members(number.member).sync() != v1::LogicalDisk::IN_SYNC) {
+        const v1::LogicalDisk& old = leg.members(number.member);
+        if (!model::has_raid(volume.redundancy()) || !model::is_within(old, present_) ||
+            old.sync() != v1::LogicalDisk::IN_SYNC) {
             return {};
         }
+        const model::Topology topology(cluster_);
         for (const v1::ScrubFinding& finding : scrub::known_findings(volume.scrub())) {
             const auto is_good = [&](const std::string& uuid) {
                 const v1::Disk* disk = model::find_uuid(cluster_.disks, uuid);
                 return disk != nullptr && !scrub::blames(finding, disk->name());
             };
-            if (std::cmp_not_equal(finding.leg(), number.leg) ||
-                scrub::blames(finding, from_.name())) {
+            if (std::cmp_not_equal(finding.leg(), number.leg) || !model::all_disks(old, is_good)) {
                 continue;
             }
-            const bool is_undecided = std::ranges::count(finding.disks(), from_.name()) != 0;
+            const bool is_undecided = model::any_disk(old, [&](const std::string& uuid) {
+                return std::ranges::count(finding.disks(), topology.disk_name(uuid)) != 0;
+            });
             if (is_undecided || !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
                 return fail(Code::precondition,
                             fmt::format("disk '{}' {} needed, because {}: run 'dnvmectl volume "
@@ -187,21 +203,24 @@ class Replacement {
     Status move(v1::Volume& volume, plan::MemberNumber number) {
         const std::string name = fmt::format("member {}.{}", number.leg, number.member);
         const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
-        const auto offset = space_.take_first(bytes);
-        if (!offset) {
-            return fail(Code::no_space, fmt::format("{} needs {} of contiguous space on disk '{}', "
-                                                    "but the largest free extent has {}",
-                                                    name, format_size(bytes), to_.name(),
-                                                    format_size(space_.largest())));
-        }
         const bool shares =
             from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
             model::Topology(cluster_).has_member_on(volume.legs(number.leg), to_.node());
-        plan::replace_member(volume, number, plan::new_member(to_, *offset, bytes, unix_now()));
+        v1::LogicalDisk member = plan::new_member(to_, 0, 0, unix_now());
+        const v1::Leg& leg = plan::vacate(allocator_, volume, number);
+        if (const auto taken = allocator_.allocate(volume, leg, member, bytes); !taken) {
+            return fail(
+                taken.error().code(),
+                fmt::format("{} needs {}, which do not fit on disk '{}' and the other suitable "
+                            "disks of node {}: choose another disk, or add one",
+                            name, format_size(bytes), to_.name(), to_.node()));
+        }
         notes.push_back(fmt::format("{} of volume {} moves to disk {} of node {}, at offset {}{}",
-                                    name, volume.name(), to_.name(), to_.node(),
-                                    format_size(*offset),
+                                    name, volume.name(),
+                                    model::Topology(cluster_).disk_names(member), to_.node(),
+                                    format_size(member.offset_bytes()),
                                     shares ? ": it shares that node with another member" : ""));
+        plan::replace_member(volume, number, std::move(member));
         return {};
     }
 
@@ -209,7 +228,7 @@ class Replacement {
     const v1::Disk& from_;
     const v1::Disk& to_;
     const std::set<std::string> present_;  ///< uuids of the readable disks
-    plan::placement::FreeSpace space_;
+    plan::Allocator allocator_;
     model::Cluster edited_ = cluster_;
 };
 

@@ -16,6 +16,7 @@
 #include "model/validity.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
+#include "operations/snapshot/flatten.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
@@ -180,16 +181,46 @@ Result<v1::Volume> volume_of(const model::Cluster& cluster, const v1::Snapshot& 
 }
 
 Status check_only_clone_options(v1::CreateVolumeRequest request) {
+    const bool is_independent = request.independent();
     request.clear_name();
     request.clear_size_bytes();
     request.clear_labels();
     request.clear_dry_run();
     request.clear_source();
-    return request.ByteSizeLong() == 0
-               ? Status()
-               : fail(Code::invalid,
-                      "a clone shares the legs of its source: only its size and its labels can be "
-                      "chosen");
+    if (is_independent) {
+        request.clear_independent();
+        request.clear_legs();
+        request.clear_chunk_bytes();
+        request.clear_redundancy();
+        request.clear_members();
+        request.clear_thin();
+        request.clear_placement();
+        request.clear_pins();
+    }
+    if (request.ByteSizeLong() == 0) {
+        return {};
+    }
+    return fail(Code::invalid,
+                is_independent
+                    ? "an independent clone has the controllers and the sector size of its source: "
+                      "only its size, labels, layout and placement can be chosen"
+                    : "a clone shares the legs of its source: only its size and its labels can be "
+                      "chosen, unless you add --independent");
+}
+
+v1::FlattenVolumeRequest as_flatten(const v1::CreateVolumeRequest& request) {
+    v1::FlattenVolumeRequest flatten;
+    flatten.set_name(request.name());
+    flatten.set_legs(request.legs());
+    flatten.set_chunk_bytes(request.chunk_bytes());
+    flatten.set_redundancy(request.redundancy());
+    flatten.set_members(request.members());
+    if (request.thin()) {
+        flatten.set_thin(true);
+    }
+    *flatten.mutable_placement() = request.placement();
+    *flatten.mutable_pins() = request.pins();
+    return flatten;
 }
 
 /// Rounds up as for a new volume.
@@ -208,6 +239,26 @@ Result<std::uint64_t> size_of_clone(const model::Cluster& cluster, const v1::Vol
                                 format_size(origin.size_bytes())));
     }
     return layout.map(&model::VolumeLayout::size);
+}
+
+/// Rounds @p size up until it suits the legs of @p source and those that @p request asks for.
+Result<std::uint64_t> size_for_both(const v1::Volume& source,
+                                    const v1::CreateVolumeRequest& request, std::uint64_t size) {
+    const auto legs = static_cast<std::uint32_t>(source.legs_size());
+    const model::Shape plain{.redundancy = v1::REDUNDANCY_NONE, .members = 1};
+    while (true) {
+        const auto layout =
+            model::layout_volume(
+                size, request.legs() == 0 ? legs : request.legs(),
+                request.chunk_bytes() == 0 ? source.chunk_bytes() : request.chunk_bytes(), plain)
+                .and_then([&](const model::VolumeLayout& wanted) {
+                    return model::layout_volume(wanted.size, legs, source.chunk_bytes(), plain);
+                });
+        if (!layout || layout->size == size) {
+            return layout.map(&model::VolumeLayout::size);
+        }
+        size = layout->size;
+    }
 }
 
 /// The snapshot to clone. For a volume, this is a new one that is added to @p cluster.
@@ -249,9 +300,16 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
     Cloner cloner(context, cluster, *source, *origin);
     const auto names =
         size_of_clone(context.cluster, *source, *origin, request.size_bytes())
+            .and_then([&](std::uint64_t size) { return size_for_both(*source, request, size); })
             .and_then([&](std::uint64_t size) { return cloner.make(request.name(), size, false); });
-    if (!names) {
-        return pass(names.error(), fmt::format("cannot clone '{}'", request.source()));
+    intent.notes = std::move(cloner.notes);
+    if (const Status made = names.and_then([&](const auto& /*names*/) {
+            return request.independent()
+                       ? begin_flatten(context, cluster, as_flatten(request), intent)
+                       : Status();
+        });
+        !made) {
+        return pass(made.error(), fmt::format("cannot clone '{}'", request.source()));
     }
     v1::Volume& clone = cluster.volumes.at(request.name());
     *clone.mutable_labels() = request.labels();
@@ -260,7 +318,6 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
         intent.owners.push_back(cluster.volumes.at(name).uuid());
     }
     intent.what = fmt::format("create volume '{}' from '{}'", clone.name(), request.source());
-    intent.notes = std::move(cloner.notes);
     intent.is_awaited = true;
     intent.finish = show_served(clone);
     if (is_live) {

@@ -201,7 +201,7 @@ Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeReque
                     fmt::format("volume '{}' is attached: detach it first from {}", volume->name(),
                                 fmt::join(volume->hosts(), ", ")));
     }
-    auto parts = check_thins_at_rest(context.cluster, *volume).and_then([&] {
+    auto parts = check_thins_at_rest(context.cluster, *volume, /*replaces=*/true).and_then([&] {
         return replace_thins(context.cluster, *volume, &*snapshot);
     });
     if (!parts) {
@@ -228,9 +228,10 @@ Result<Intent> retain_volume(const Context& context, const v1::Volume& volume) {
                                 "its snapshots and clones",
                                 volume.name()));
     }
-    const auto parts = check_thins_at_rest(context.cluster, volume).and_then([&] {
-        return replace_thins(context.cluster, volume, nullptr);
-    });
+    const auto parts =
+        check_thins_at_rest(context.cluster, volume, /*replaces=*/true).and_then([&] {
+            return replace_thins(context.cluster, volume, nullptr);
+        });
     if (!parts) {
         return pass(parts.error());
     }

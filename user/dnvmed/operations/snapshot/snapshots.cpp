@@ -14,20 +14,25 @@
 #include "model/topology.h"
 #include "model/transfers.h"
 #include "operations/completion.h"
+#include "operations/snapshot/flatten.h"
+#include "operations/volume/pool_repair.h"
 #include "operations/volume/volumes.h"
 
 namespace dnvme::daemon {
 namespace {
 
-/// Why the snapshots of @p group were discarded.
-std::string why_discarded(const model::Cluster& cluster, const v1::Snapshot& snapshot) {
+/// Why the group of @p snapshot was discarded.
+Error why_discarded(const model::Cluster& cluster, const v1::Snapshot& snapshot) {
+    constexpr const char* kResult = " (no snapshot was taken)";
     for (const v1::Snapshot::Part& part : snapshot.parts()) {
         const v1::Volume* base = model::find_uuid(cluster.volumes, part.leg_set());
         if (base != nullptr && base->snapshot_failure().group() == snapshot.group()) {
-            return base->snapshot_failure().reason();
+            const v1::SnapshotFailure& failure = base->snapshot_failure();
+            return {failure.no_space() ? Code::no_space : Code::conflict,
+                    failure.reason() + kResult};
         }
     }
-    return "it was deleted during the operation";
+    return {Code::conflict, fmt::format("it was deleted during the operation{}", kResult)};
 }
 
 /// Whether the snapshot has become its clone.
@@ -49,10 +54,15 @@ Result<v1::Snapshot> find_snapshot(const model::Cluster& cluster, const std::str
         return fail(Code::conflict,
                     fmt::format("snapshot '{}' is still being taken: try again", name));
     }
-    return snapshot;
+    return snapshot.and_then([&](const v1::Snapshot& found) {
+        return check_in_pools(cluster, found).map([&] { return found; });
+    });
 }
 
-Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volume) {
+Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volume, bool replaces) {
+    if (Status rests = check_not_in_repair(cluster, volume); !rests) {
+        return rests;
+    }
     if (model::is_transfer_name(volume.source())) {
         return fail(Code::conflict,
                     fmt::format("volume '{}' is being imported: try again when that has ended",
@@ -65,12 +75,15 @@ Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volu
                                                     snapshot->name()));
         }
     }
-    if (std::ranges::any_of(model::pooled_parts(cluster, volume), &v1::Volume::has_pending_thin)) {
+    const auto is_pending = [replaces](const v1::Volume* part) {
+        return part->has_pending_thin() && !(replaces && part->pending_thin().has_origin_thin_id());
+    };
+    if (std::ranges::any_of(model::pooled_parts(cluster, volume), is_pending)) {
         return fail(Code::conflict, fmt::format("volume '{0}' is being cloned or reverted: see "
                                                 "'dnvmectl volume show {0}', and try again",
                                                 volume.name()));
     }
-    return {};
+    return check_not_flattening(cluster, volume);
 }
 
 Result<v1::Snapshot> add_snapshot(model::Cluster& cluster, const v1::Volume& volume,
@@ -141,7 +154,7 @@ void await_snapshots(const Context& context, const std::vector<v1::Snapshot>& gr
         if (model::find_uuid(cluster.snapshots, first.uuid()) != nullptr || is_done(cluster)) {
             return {};
         }
-        return fail(Code::conflict, why_discarded(cluster, first) + " (no snapshot was taken)");
+        return pass(why_discarded(cluster, first));
     };
     intent.undo = [first, is_done](const model::Cluster& cluster) -> Result<std::vector<Edit>> {
         if (is_done(cluster)) {

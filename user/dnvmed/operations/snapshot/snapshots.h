@@ -14,8 +14,10 @@ namespace dnvme::daemon {
 Result<v1::Snapshot> find_snapshot(const model::Cluster& cluster, const std::string& name);
 
 /// Checks that no snapshot of @p volume is being taken, and that its thin devices exist. Errors:
-/// conflict.
-Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volume);
+/// conflict. A caller that @p replaces the thin devices supersedes a pending revert, whose snapshot
+/// may be lost.
+Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volume,
+                           bool replaces = false);
 
 /// Adds a pending snapshot of @p volume to @p cluster, and returns it. Reserves its thin ids,
 /// and ends a preallocation with a warning in @p intent. Errors: conflict (the volume is still

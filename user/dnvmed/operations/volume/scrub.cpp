@@ -10,6 +10,7 @@
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/volume/volumes.h"
@@ -83,12 +84,11 @@ class RepairPlanner {
 
   private:
     [[nodiscard]] Status check_healthy(const v1::Volume& part) const;
-    [[nodiscard]] std::string disk_of(const v1::LogicalDisk& member) const {
-        const v1::Disk* disk = topology_.disk(member.disk_uuid());
-        return disk == nullptr ? member.disk_uuid() : disk->name();
-    }
-    [[nodiscard]] bool is_named(const std::string& disk) const {
-        return std::ranges::count(request_.disks(), disk) != 0;
+    /// A member is named by any of its disks.
+    [[nodiscard]] bool is_named(const v1::LogicalDisk& member) const {
+        return model::any_disk(member, [this](const std::string& uuid) {
+            return std::ranges::count(request_.disks(), topology_.disk_name(uuid)) != 0;
+        });
     }
     [[nodiscard]] Status check_sources(const v1::Volume& part, const v1::Leg& leg,
                                        const std::vector<v1::ScrubFinding>& findings) const;
@@ -128,15 +128,18 @@ Status RepairPlanner::check_sources(const v1::Volume& part, const v1::Leg& leg,
                                     const std::vector<v1::ScrubFinding>& findings) const {
     std::vector<bool> kept;
     for (const v1::LogicalDisk& member : leg.members()) {
-        const std::string disk = disk_of(member);
-        kept.push_back(!is_named(disk));
-        const auto fault = std::ranges::find_if(findings, [&](const v1::ScrubFinding& finding) {
-            return scrub::blames(finding, disk);
-        });
-        if (kept.back() && fault != findings.end()) {
-            return fail(Code::precondition,
-                        fmt::format("the rebuild would read from disk {0}, but {1}: name disk {0}",
-                                    disk, scrub::describe(*fault, part.redundancy())));
+        kept.push_back(!is_named(member));
+        for (const std::string& uuid : model::disks_of(member)) {
+            const std::string disk = topology_.disk_name(uuid);
+            const auto fault = std::ranges::find_if(findings, [&](const v1::ScrubFinding& finding) {
+                return scrub::blames(finding, disk);
+            });
+            if (kept.back() && fault != findings.end()) {
+                return fail(
+                    Code::precondition,
+                    fmt::format("the rebuild would read from disk {0}, but {1}: name disk {0}",
+                                disk, scrub::describe(*fault, part.redundancy())));
+            }
         }
     }
     if (!model::survives(part.redundancy(), kept)) {
@@ -158,13 +161,15 @@ Result<bool> RepairPlanner::plan_rebuild(const v1::Volume& part, v1::Leg& leg,
         });
     bool is_changed = false;
     for (v1::LogicalDisk& member : *leg.mutable_members()) {
-        member_disks_.insert(disk_of(member));
-        if (is_affected && is_named(disk_of(member))) {
+        for (const std::string& uuid : model::disks_of(member)) {
+            member_disks_.insert(topology_.disk_name(uuid));
+        }
+        if (is_affected && is_named(member)) {
             member.set_sync(v1::LogicalDisk::STALE);
             member.set_sync_since_unix_s(unix_now());
             member.set_bitmap_covers(false);
             intent_.notes.push_back(fmt::format("the member of leg {} on disk {} is rebuilt",
-                                                leg_number_, disk_of(member)));
+                                                leg_number_, topology_.disk_names(member)));
             is_changed = true;
         }
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <google/protobuf/util/message_differencer.h>
 
 #include "ha/switchover.h"
 #include "model/controller_nodes.h"
@@ -9,6 +11,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
 #include "operations/volume/controllers.h"
@@ -204,6 +207,33 @@ Status set_numbers(const Context& context, v1::Volume& volume, const v1::SetVolu
     return request.has_standbys() ? set_standbys(context, volume, request, intent) : Status();
 }
 
+/// Names the other volumes on the leg sets that @p intent changes.
+void note_shared(const model::Cluster& cluster, const v1::Volume& volume, Intent& intent) {
+    std::set<std::string> names;
+    for (const Edit& edit : intent.edits) {
+        const auto* changed = std::get_if<v1::Volume>(&edit);
+        if (changed == nullptr) {
+            continue;
+        }
+        for (const v1::Volume* other : model::volumes_on(cluster, model::leg_set_of(*changed))) {
+            if (!google::protobuf::util::MessageDifferencer::Equals(
+                    model::split_leg_set(*other), model::split_leg_set(*changed))) {
+                names.insert(model::name_of_whole(*other));
+            }
+        }
+    }
+    std::erase_if(names, [&](const std::string& name) {
+        const auto whole = cluster.volumes.find(name);
+        return name == volume.name() || model::is_transfer_name(name) ||
+               whole == cluster.volumes.end() || whole->second.retained();
+    });
+    if (!names.empty()) {
+        intent.warnings.push_back(
+            fmt::format("the change also applies to the volumes that share the pools of '{}': {}",
+                        volume.name(), fmt::join(names, ", ")));
+    }
+}
+
 }  // namespace
 
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request) {
@@ -229,6 +259,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     }
     intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits.emplace_back(*volume);
+    note_shared(context.cluster, *volume, intent);
     return intent;
 }
 

@@ -9,6 +9,7 @@
 #include "health/node_status.h"
 #include "model/busy_ports.h"
 #include "model/controllers.h"
+#include "model/flatten.h"
 #include "model/frontends.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
@@ -19,6 +20,7 @@
 #include "operations/completion.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
+#include "operations/volume/pool_repair.h"
 #include "operations/volume/volumes.h"
 
 namespace dnvme::daemon {
@@ -84,6 +86,9 @@ Result<std::vector<Edit>> deletion(const Context& context, v1::Volume volume, bo
                                     model::Topology(context.cluster).node_of(*part), part->name()));
         }
         edits.emplace_back(Erase<v1::Volume>{*part});
+        for (const v1::Volume* destination : model::destinations_of(context.cluster, *part)) {
+            edits.emplace_back(Erase<v1::Volume>{*destination});
+        }
         if (auto base = model::without_clone(context.cluster, *part)) {
             edits.emplace_back(*std::move(base));
         }
@@ -253,7 +258,7 @@ Status check_attachable(const Context& context, const v1::Volume& volume) {
     return std::ranges::any_of(parts, &v1::Volume::has_pending_thin) ||
                    model::is_transfer_name(volume.source())
                ? check_thins_at_rest(context.cluster, volume)
-               : Status();
+               : check_not_in_repair(context.cluster, volume);
 }
 
 /// The first attach of a snapshot creates its read-only volume, which ends with the last detach.
@@ -315,6 +320,9 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
     }
     if (!request.source().empty()) {
         return clone_volume(context, request);
+    }
+    if (request.independent()) {
+        return fail(Code::invalid, "only a clone can be independent: name its source with --from");
     }
     auto designed = design_volume(context, request);
     if (!designed) {

@@ -15,6 +15,12 @@
 namespace dnvme::daemon {
 
 Status check_own(const v1::Volume& volume) {
+    if (!volume.copy_of().empty()) {
+        return fail(Code::precondition,
+                    fmt::format("'{}' holds the new legs of a volume that is being flattened: run "
+                                "the command on that volume",
+                                volume.name()));
+    }
     if (!model::is_part(volume)) {
         return {};
     }

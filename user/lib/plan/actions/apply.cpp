@@ -18,6 +18,8 @@ DmDevice as_probed(DmDevice device) {
     device.suspended = false;
     device.leg = 0;
     device.raid.reset();
+    if (model::is_kind(device.uuid, {model::DmKind::copy}))
+        device.copy = {.state = DNVME_COPY_IDLE};
     return device;
 }
 
@@ -53,6 +55,7 @@ class Applier {
             states[a.leg] =
                 a.is_complete ? DNVME_PREALLOCATION_COMPLETE : DNVME_PREALLOCATION_RUNNING;
     }
+    void operator()(const StartCopy& a) const { state_.dm[a.uuid].copy.state = DNVME_COPY_RUNNING; }
     void operator()(const CreateNvmetHost& a) const { state_.hosts.insert(a.nqn); }
     void operator()(const RemoveNvmetHost& a) const { state_.hosts.erase(a.nqn); }
     void operator()(const CreateSubsystem& a) const {

@@ -108,6 +108,25 @@ std::string sentence(const Preallocate& a) {
     return fmt::format("preallocate leg {} of {} from sector {}", a.leg, name_of(a.uuid), a.sector);
 }
 
+std::string sentence(const StartCopy& a) {
+    return fmt::format("start copying the data through {}", name_of(a.uuid));
+}
+
+std::string sentence(const RecordFlatten& a) {
+    switch (a.step) {
+        case RecordFlatten::Step::begin:
+            return fmt::format("record that volume {} writes to its new legs too", a.volume);
+        case RecordFlatten::Step::synced:
+            return fmt::format("record that the new legs of volume {} have all data", a.volume);
+        case RecordFlatten::Step::commit:
+            return fmt::format("record that volume {} has legs of its own", a.volume);
+        case RecordFlatten::Step::abandon:
+        case RecordFlatten::Step::discard:
+            break;
+    }
+    return fmt::format("give up the new legs of volume {}: {}", a.volume, a.reason);
+}
+
 std::string sentence(const CreateThin& a) {
     return fmt::format(
         "create thin volume {} in dm device {}{}", a.thin_id, name_of(a.pool_uuid),

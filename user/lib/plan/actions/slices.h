@@ -6,8 +6,9 @@
 
 namespace dnvme::plan {
 
-/// Returns a gate in @p actual whose disk sectors overlap those of the gate that @p action
-/// creates or reloads, or null. Pure.
+/// Returns a device of another member in @p actual whose disk sectors overlap those of the device
+/// that
+/// @p action creates or reloads, or null. Pure.
 ///
 /// The store can reallocate the space of a logical disk as soon as its record is gone. But writes
 /// to the old logical disk can still reach the disk for as long as its gate exists.

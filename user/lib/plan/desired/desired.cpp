@@ -85,6 +85,10 @@ void DesiredBuilder::build_clone(const v1::Volume& volume) {
             desired_.down[volume.uuid()] = "waits for the snapshot of its source";
         return;
     }
+    if (is_owner && has_lost_copy(volume)) {
+        desired_.down[volume.uuid()] = "waits until the interruption of its copy is recorded";
+        return;
+    }
     for (auto* reasons : {&desired_.down, &desired_.lacking}) {
         if (const auto why = reasons->find(volume.leg_set()); why != reasons->end())
             reasons->emplace(volume.uuid(), why->second);
@@ -102,6 +106,7 @@ void DesiredBuilder::serve(const v1::Volume& volume, const v1::Volume& grown) {
     for (const v1::Leg& leg : grown.legs())
         add(grown, leg, remote);
     add_controllers(volume, grown.size_bytes());
+    add_copy(volume);
     keep_grown(volume);
     desired_.built.insert(volume.uuid());
     if (!volume.leg_of().empty())
@@ -121,9 +126,25 @@ void DesiredBuilder::keep_grown(const v1::Volume& volume) {
             if (wanted != desired_.kernel.dm.end() && wanted->second.sectors() < sectors)
                 add(cut_to(std::move(device), sectors));
         }
-        if (model::is_base(volume))
+        if (model::is_base(volume)) {
             add_entering_whole(volume, leg, remote);
+            add_whole_slices(volume, leg);
+        }
     }
+}
+
+/// The device below a gate is never truncated, so it suits a gate of any size.
+void DesiredBuilder::add_whole_slices(const v1::Volume& volume, const v1::Leg& leg) {
+    const LeftOut without = left_out(volume, leg);
+    for (const v1::LogicalDisk& member : leg.members()) {
+        if (reach_.has(member) && reach_.is_there(member) && !without.contains(member.uuid()))
+            add_slices(member);
+    }
+}
+
+void DesiredBuilder::add_slices(const v1::LogicalDisk& member) {
+    if (auto slices = slices_device(member))
+        add(*std::move(slices));
 }
 
 /// The array that takes them in may have grown already.
@@ -199,6 +220,8 @@ void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
             const std::uint64_t sectors = sectors_there(device.uuid);
             add(cut_to(std::move(device), sectors != 0 ? sectors : in_use));
         }
+        if (reach_.has(member))
+            add_slices(member);
     }
 }
 

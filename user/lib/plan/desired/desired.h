@@ -74,6 +74,10 @@ struct Desired {
     std::vector<RecordGrowth> grown;
     /// Thin volumes on this node whose pools are running out of space.
     std::vector<GrowPools> filling;
+    /// Progress of the volumes that are being flattened, which is not recorded yet.
+    std::vector<RecordFlatten> flattening;
+    /// Copy devices that are in the path of all writes and have not been started.
+    std::vector<StartCopy> copies;
     /// Uuids of the volumes whose thin devices are desired on this node.
     std::set<std::string> built;
     /// Volumes that this node serves with remote members, and whose record lacks the current boot

@@ -56,6 +56,7 @@ class DesiredBuilder {
     Desired build() {
         for (const v1::Volume* volume : model::bottom_up(cluster_))
             build(*volume);
+        advance_copies();
         return std::move(desired_);
     }
 
@@ -65,6 +66,13 @@ class DesiredBuilder {
     void build_part(const v1::Volume& volume);
     void build_clone(const v1::Volume& volume);
     void serve(const v1::Volume& volume, const v1::Volume& grown);
+    [[nodiscard]] bool has_lost_copy(const v1::Volume& volume) const;
+    void add_copy(const v1::Volume& volume);
+    [[nodiscard]] std::string why_copy_fails(const v1::Volume& volume,
+                                             const v1::Volume& destination) const;
+    std::optional<RecordFlatten::Step> next_copy_step(const v1::Volume& volume,
+                                                      const v1::Volume& destination);
+    void advance_copies();
     void build_exports(const v1::Volume& volume, const std::string& node);
     void add_fences(const v1::Volume& volume);
     [[nodiscard]] std::vector<RecordReceipt> pending_receipts(const v1::Volume& volume) const;
@@ -89,6 +97,8 @@ class DesiredBuilder {
     [[nodiscard]] std::vector<DmDevice> devices_on(const v1::Volume& volume, const v1::Leg& leg,
                                                    const v1::LogicalDisk& member,
                                                    const RemoteMembers& remote) const;
+    void add_whole_slices(const v1::Volume& volume, const v1::Leg& leg);
+    void add_slices(const v1::LogicalDisk& member);
     [[nodiscard]] DmDevice offered(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
     void add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,

@@ -104,8 +104,8 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
     report_growth(recorded, number, volume.size_bytes());
     need_for_legs(volume);
     add(frontend_device(volume, number, settings_.drain_ms));
-    // Who uses a leg has a gate of its own on the frontend.
-    if (!volume.leg_of().empty())
+    // A gate is stacked on the frontend of a leg, and a copy device on that of a destination.
+    if (!volume.leg_of().empty() || !volume.copy_of().empty())
         return;
     const v1::Controller controller = model::controllers_of(volume)[number];
     const std::string uuid = model::exported_uuid(volume, controller);
@@ -145,6 +145,7 @@ void DesiredBuilder::add_member(const v1::Volume& volume, const v1::Leg& leg,
         gate.table = there->second.table;
         member.set_size_bytes(gate.sectors() * model::kSector);
     }
+    add_slices(recorded);
     add(std::move(gate));
     if (client.name() != settings_.node)
         add_export(export_of(member, client));

@@ -125,7 +125,7 @@ std::string DesiredBuilder::why_unreachable(const v1::Volume& volume) const {
 
 std::string DesiredBuilder::why_not_exported(const v1::LogicalDisk& member) const {
     if (!reach_.has(member))
-        return reach_.where(member);
+        return reach_.what_lacks(member);
     return why_not_served(member.port_offset());
 }
 

@@ -7,21 +7,12 @@
 #include <fmt/format.h>
 
 #include "model/layout.h"
-#include "plan/layers/gate_table.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
 
 using model::DmKind;
 using model::kSector;
-
-namespace {
-
-std::string linear(const std::string& below, std::uint64_t offset_bytes) {
-    return fmt::format("{} {}", below, offset_bytes / kSector);
-}
-
-}  // namespace
 
 DmDevice make_device(DmKind kind, const std::string& uuid, std::uint64_t bytes, std::string type,
                      std::string params) {
@@ -41,23 +32,22 @@ DmDevice linear_device(DmKind kind, const std::string& uuid, const std::string& 
                        const std::vector<model::Piece>& pieces) {
     DmDevice made{
         .uuid = model::dm_uuid(kind, uuid), .name = model::dm_name(kind, uuid), .table = {}};
-    std::uint64_t start = 0;
-    for (const model::Piece& piece : pieces) {
-        made.table.push_back({.start_sectors = start / kSector,
-                              .length_sectors = piece.size / kSector,
-                              .type = "linear",
-                              .params = linear(below, piece.offset)});
-        start += piece.size;
-    }
+    for (const model::Piece& piece : pieces)
+        append_linear(made, below, piece);
     return made;
+}
+
+void append_linear(DmDevice& device, const std::string& below, const model::Piece& piece) {
+    device.table.push_back({.start_sectors = device.sectors(),
+                            .length_sectors = piece.size / kSector,
+                            .type = "linear",
+                            .params = fmt::format("{} {}", below, piece.offset / kSector)});
 }
 
 DmDevice cut_to(DmDevice device, std::uint64_t sectors) {
     std::erase_if(device.table, [&](const DmTarget& one) { return one.start_sectors >= sectors; });
-    for (DmTarget& target : device.table) {
+    for (DmTarget& target : device.table)
         target.length_sectors = std::min(target.length_sectors, sectors - target.start_sectors);
-        drop_unused_extents(target);
-    }
     return device;
 }
 

@@ -18,6 +18,8 @@ DmDevice make_device(model::DmKind kind, const std::string& uuid, std::uint64_t 
 /// A device that concatenates @p pieces of the device with the reference @p below.
 DmDevice linear_device(model::DmKind kind, const std::string& uuid, const std::string& below,
                        const std::vector<model::Piece>& pieces);
+/// Extends @p device by @p piece of the device with the reference @p below.
+void append_linear(DmDevice& device, const std::string& below, const model::Piece& piece);
 /// The word by which a table refers to a device of dnvme.
 std::string reference_to(model::DmKind kind, const std::string& uuid);
 /// Returns @p device truncated to at most @p sectors.

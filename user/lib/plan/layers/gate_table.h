@@ -7,13 +7,12 @@
 
 #include "plan/state/kernel_state.h"
 
-/// Reads and edits the tables of dm-dnvme targets. Pure.
-///
-/// The option "extents" must be the last option of a table.
+/// Reads the tables of gates and of the devices below them. Pure.
 namespace dnvme::plan {
 
-/// A contiguous range of the device below a gate, in sectors.
+/// A contiguous range of a disk, in sectors.
 struct Extent {
+    std::string_view disk;  ///< the reference; points into the table
     std::uint64_t offset = 0;
     std::uint64_t length = 0;
 
@@ -24,14 +23,14 @@ struct Extent {
 /// Whether @p device is a dnvme target with at least one leg, on any type of device.
 bool has_legs(const DmDevice& device);
 
+/// The epoch in the table of a dnvme target. The result points into the argument.
+std::string_view epoch_word(const DmDevice& device);
+
 /// The reference or number of the device below a single-leg dnvme target. Empty for other targets.
 /// The result points into the argument.
 std::string_view leg_device(const DmTarget& target);
 std::string_view leg_device(const DmDevice& gate);
-/// The ranges of leg_device() that @p target maps, in target order. Empty for other targets.
-std::vector<Extent> extents_of(const DmTarget& target);
-
-/// Removes the extents that start at or beyond the end of @p target, which the kernel rejects.
-void drop_unused_extents(DmTarget& target);
+/// The ranges of disks that a gate or a linear device maps directly, in order.
+std::vector<Extent> disk_extents(const DmDevice& device);
 
 }  // namespace dnvme::plan

@@ -177,11 +177,13 @@ Status Checker::is_cut(const std::string& nqn) const {
     return {};
 }
 
-/// Invariant 3: no two frontends share a leg.
+/// Invariant 3: no two frontends share a leg. That of a destination has no writer but the frontend
+/// above its copy device.
 Status Checker::is_only_frontend(const DmDevice& frontend) const {
     for (const std::string& leg : dm_devices_below(frontend)) {
         for (const DmDevice* other : devices_above(state_, model::DmKind::frontend, leg)) {
-            if (other->uuid != frontend.uuid)
+            if (other->uuid != frontend.uuid &&
+                devices_above(actual_, model::DmKind::copy, other->uuid).empty())
                 return refuse(fmt::format("{} still has its legs", other->name));
         }
     }

@@ -10,6 +10,7 @@
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "model/validity.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -26,6 +27,8 @@ class Keeper {
     void keep(const v1::Volume& volume, const std::set<std::string>& attached) {
         for (const std::string& uuid : all_parts(volume))
             keep_device(uuid);
+        if (const DmDevice* copy = find_copy(actual_, volume))
+            keep_device(copy->uuid);
         for (const v1::Controller& controller : model::controllers_of(volume)) {
             // A standby follows its volume, though a member on its node cannot be exported.
             const std::string nqn = model::exported_nqn(volume, controller);

@@ -8,6 +8,9 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "plan/desired/absent_thins.h"
+#include "plan/layers/copy/copy.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/diff.h"
 #include "plan/state/references.h"
@@ -44,14 +47,29 @@ std::set<std::string> half_built(const model::Cluster& cluster, const Desired& d
 /// the leg if it returns (invariant 6).
 bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
     return model::is_kind(actual.uuid, {model::DmKind::gate}) && actual.table != wanted.table &&
-           dm_devices_below(wanted).empty() && !dm_devices_below(actual).empty();
+           dm_devices_below(wanted).empty() &&
+           std::ranges::any_of(dm_devices_below(actual), [](const std::string& below) {
+               return model::is_kind(below, {model::DmKind::frontend});
+           });
 }
 
-/// A device whose name is not ours any more cannot be renamed: it is made anew.
+/// Whether @p uuid holds the slices of a gate that stays. If a restored record lacks the slices,
+/// the smaller gate is then rejected instead of recreated.
+bool carries_gate(const Diff& diff, const KernelState& actual, const std::string& uuid) {
+    return model::is_kind(uuid, {model::DmKind::slices}) &&
+           std::ranges::any_of(
+               devices_above(actual, model::DmKind::gate, uuid),
+               [&](const DmDevice* gate) { return diff.wanted.dm.contains(gate->uuid); });
+}
+
+/// A device whose name is not ours any more cannot be renamed: it is made anew. So is a thin
+/// device that becomes absent or returns, because the devices above it inherit its queue limits.
 bool must_go(const Diff& diff, const std::set<std::string>& half_built, const DmDevice& device) {
     const auto wanted = diff.wanted.dm.find(device.uuid);
     return wanted == diff.wanted.dm.end() || wanted->second.name != device.name ||
-           half_built.contains(device.uuid) || becomes_standby_gate(device, wanted->second);
+           half_built.contains(device.uuid) ||
+           is_absent_thin(device) != is_absent_thin(wanted->second) ||
+           becomes_standby_gate(device, wanted->second);
 }
 
 using Holders = std::map<std::string, std::set<std::string>>;
@@ -69,8 +87,15 @@ Holders holders_in(const KernelState& state) {
 /// Frontends whose owner must release the legs. They are kept, without legs: another volume may be
 /// stacked on them, and a table reload delays hosts less than a new device. A frontend over leg
 /// volumes may never drain.
-std::set<std::string> frontends_that_stay(const model::Cluster& cluster) {
+/// So are the frontends that leave a copy device.
+std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const KernelState& actual,
+                                          const KernelState& wanted) {
     std::set<std::string> frontends;
+    for (const auto& [uuid, device] : actual.dm) {
+        if (stands_on_copy(device) && wanted.dm.contains(uuid) &&
+            leaves_copy(device, wanted.dm.at(uuid)))
+            frontends.insert(uuid);
+    }
     for (const auto& [name, volume] : cluster.volumes) {
         if (model::is_multi_active(volume) || model::is_release_settled(volume))
             continue;
@@ -145,15 +170,14 @@ bool is_dead_lease(const DmDevice& device) {
     return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
 }
 
-/// Whether a reload leaves a frontend with the same legs under the same epoch, such as for a
+/// Whether a reload leaves a frontend with the same data under the same epoch, such as for a
 /// resize.
 bool keeps_legs(const DmDevice& actual, const DmDevice& wanted) {
-    const auto epoch_of = [](const DmDevice& device) {
-        return device.table[0].params.substr(0, device.table[0].params.find(' '));
-    };
     return actual.table.size() == 1 && wanted.table.size() == 1 &&
-           actual.table[0].type == wanted.table[0].type && epoch_of(actual) == epoch_of(wanted) &&
-           dm_devices_below(actual) == dm_devices_below(wanted);
+           actual.table[0].type == wanted.table[0].type &&
+           epoch_word(actual) == epoch_word(wanted) &&
+           (dm_devices_below(actual) == dm_devices_below(wanted) || stands_on_copy(wanted) ||
+            leaves_copy(actual, wanted));
 }
 
 /// For a multi-active volume. Such a gate may hold I/O for a leg that another node now serves, and
@@ -195,12 +219,13 @@ void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
     const std::set<std::string> anew = half_built(cluster, desired);
     std::vector<std::string> goes;
     for (const auto& [uuid, device] : actual.dm) {
-        if (must_go(diff, anew, device) || desired.fence.contains(uuid))
+        if ((must_go(diff, anew, device) && !carries_gate(diff, actual, uuid)) ||
+            desired.fence.contains(uuid))
             goes.push_back(uuid);
     }
     if (!goes.empty()) {
         const Holders holders = holders_in(actual);
-        const std::set<std::string> frontends = frontends_that_stay(cluster);
+        const std::set<std::string> frontends = frontends_that_stay(cluster, actual, diff.wanted);
         for (const std::string& uuid : goes)
             remove_with_holders(diff, holders, frontends, uuid);
         remove_gates_of_frontends(diff, actual);

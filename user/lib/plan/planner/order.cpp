@@ -59,6 +59,8 @@ std::set<std::string> shared_parts(const model::Cluster& cluster, const v1::Volu
 void Orderer::record() {
     for (const RecordMember& change : decisions_.records)
         add(change);
+    for (const RecordFlatten& step : desired_.flattening)
+        add(step);
 }
 
 void Orderer::load_modules() {
@@ -524,7 +526,11 @@ void Orderer::forget() {
 
 void Orderer::forget_volumes() {
     for (const auto& [name, volume] : cluster_.volumes) {
-        if (desired_.forget.contains(volume.uuid()))
+        // A volume that is down keeps its devices, and these may be stacked on a deleted one.
+        if (desired_.forget.contains(volume.uuid()) &&
+            std::ranges::none_of(all_parts(volume), [this](const std::string& uuid) {
+                return diff_.wanted.dm.contains(uuid);
+            }))
             add(ForgetVolume{.uuid = volume.uuid(), .name = name});
     }
 }

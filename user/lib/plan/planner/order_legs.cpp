@@ -6,9 +6,11 @@
 
 #include "model/controllers.h"
 #include "model/leg_sets.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
 #include "plan/planner/orderer.h"
 #include "plan/policy/preallocation.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 
@@ -51,9 +53,9 @@ void Orderer::release() {
     }
 }
 
-/// Reloads the gate of a member whose disk has returned under another device number. This includes
-/// a gate that the plan removes, because a releasing owner must drain through it first. The gate
-/// keeps its epoch and its size.
+/// Reloads the gate of a member, or the slices below it, if a disk has returned under another
+/// device number. This includes a gate that the plan removes, because a releasing owner must drain
+/// through it first. The gate keeps its epoch and its size.
 ///
 /// Invariant 1: a reload would reopen a fenced gate. A gate is therefore skipped if it awaits a
 /// fence or has the epoch of a previous owner.
@@ -63,13 +65,20 @@ void Orderer::follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member) {
     if (there == actual_.dm.end() || desired_.fence.contains(uuid) || !has_legs(there->second) ||
         !there->second.table[0].params.starts_with(std::to_string(leg.epoch()) + " "))
         return;
-    const DmDevice gate =
-        cut_to(gate_device(leg, member, desired_.drain_ms), there->second.sectors());
-    if (leg_device(gate) == leg_device(there->second))
+    // A gate that does not use the further slices yet is within the first one.
+    v1::LogicalDisk mapped = member;
+    const auto slices = actual_.dm.find(model::dm_uuid(DmKind::slices, member.uuid()));
+    const bool on_slices = slices != actual_.dm.end() && !dm_devices_below(there->second).empty();
+    if (!on_slices)
+        mapped.clear_further_slices();
+    const DmDevice& old = on_slices ? slices->second : there->second;
+    const DmDevice device = cut_to(
+        slices_device(mapped).value_or(gate_device(leg, mapped, desired_.drain_ms)), old.sectors());
+    if (device.uuid != old.uuid || disk_extents(device) == disk_extents(old))
         return;
-    add(ReloadDm{.device = gate});
-    if (diff_.reload_dm.contains(uuid) && gate == diff_.wanted.dm.at(uuid))
-        devices_.moved.insert(uuid);
+    add(ReloadDm{.device = device});
+    if (diff_.reload_dm.contains(old.uuid) && device == diff_.wanted.dm.at(old.uuid))
+        devices_.moved.insert(old.uuid);
 }
 
 /// The I/O goes to the member's current device. A gate that gets a new table retries by itself.
@@ -81,6 +90,17 @@ void Orderer::release(const v1::LogicalDisk& member) {
         if (there->second.leg == DNVME_STATE_HELD || there->second.leg == DNVME_STATE_DEAD) {
             add(ReleaseMember{.uuid = gate});
             devices_.decided.insert(gate);
+        }
+    }
+}
+
+/// A frontend moves to the side that remains, and retries the I/O that it holds. The gates that
+/// held I/O on the other side have been failed.
+void Orderer::leave_copies() {
+    for (const std::string& uuid : diff_.reload_dm) {
+        if (leaves_copy(actual_.dm.at(uuid), diff_.wanted.dm.at(uuid))) {
+            add(ReloadDm{.device = diff_.wanted.dm.at(uuid)});
+            devices_.moved.insert(uuid);
         }
     }
 }
@@ -101,6 +121,10 @@ void Orderer::build(const v1::Volume& volume) {
         }))
         add(MarkFormatted{
             .volume_uuid = volume.uuid(), .volume = volume.name(), .epoch = volume.epoch()});
+    if (volume.flatten().has_attempt()) {
+        for (const std::string& uuid : copy_parts(volume.flatten().attempt().destination()))
+            devices_.build(uuid);
+    }
     for (const std::string& frontend : frontend_parts(volume)) {
         devices_.build(frontend);
         if (volume.has_owner_change())
@@ -117,6 +141,13 @@ void Orderer::preallocate() {
             continue;
         for (Preallocate& step : preallocation_steps(actual_, device))
             add(std::move(step));
+    }
+}
+
+void Orderer::start_copies() {
+    for (const StartCopy& start : desired_.copies) {
+        if (!diff_.remove_dm.contains(start.uuid))
+            add(start);
     }
 }
 

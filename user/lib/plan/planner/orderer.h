@@ -45,6 +45,7 @@ class Orderer {
         evict();
         cut(/*of_undrained=*/false);
         fail_what_goes();
+        leave_copies();
         hurry_heads();
         fail_all();
         bare_frontends();
@@ -58,6 +59,7 @@ class Orderer {
         disconnect();
         connect();
         preallocate();
+        start_copies();
         std::ranges::move(snapshots.last, std::back_inserter(plan_));
         delete_thins();
         forget();
@@ -80,6 +82,7 @@ class Orderer {
     void cut(bool of_undrained);
     void fail_all();
     void fail_what_goes();
+    void leave_copies();
     void hurry_heads();
     void bare_frontends();
     void take_export_down();
@@ -96,6 +99,7 @@ class Orderer {
     void change_heads();
     void connect();
     void preallocate();
+    void start_copies();
     [[nodiscard]] SnapshotSteps plan_snapshots() const;
     [[nodiscard]] SnapshotReadiness readiness_of(const v1::Volume& volume) const;
     void finish_thins(const v1::Volume& volume);

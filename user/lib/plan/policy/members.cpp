@@ -61,7 +61,8 @@ class LegJudge {
     [[nodiscard]] bool may_take_back(const LogicalDisk& member) const;
     [[nodiscard]] char letter(int index) const;
     [[nodiscard]] LogicalDisk::FaultReason fault_reason_of(const LogicalDisk& member) const {
-        return reach_.is_there(member) ? LogicalDisk::ERRORS : LogicalDisk::ABSENT;
+        return reach_.is_there(member) && !reach_.is_incomplete(member) ? LogicalDisk::ERRORS
+                                                                        : LogicalDisk::ABSENT;
     }
     [[nodiscard]] bool holds(const LogicalDisk& member) const {
         return reach_.has_gate(member, DNVME_STATE_HELD);
@@ -103,7 +104,7 @@ bool LegJudge::errs_on_entry(const LogicalDisk& member) const {
 bool LegJudge::is_sound(int index) const {
     const LogicalDisk& member = leg_.members(index);
     return member.sync() == LogicalDisk::IN_SYNC && reach_.is_there(member) && !holds(member) &&
-           !is_failed(index) && !errs_on_entry(member);
+           !is_failed(index) && !errs_on_entry(member) && !reach_.is_incomplete(member);
 }
 
 bool LegJudge::goes_on_without(int index) const {
@@ -205,7 +206,7 @@ bool LegJudge::waits_for(const LogicalDisk& member) const {
 /// The leg can have no more of it, unless it cannot do without.
 bool LegJudge::is_lost(int index) const {
     const LogicalDisk& member = leg_.members(index);
-    if (is_failed(index))
+    if (is_failed(index) || (reach_.runs(leg_) && reach_.is_incomplete(member)))
         return true;
     if (holds(member))
         return !reach_.is_there(member) || history_.released.contains(member.uuid());
@@ -251,7 +252,8 @@ bool LegJudge::may_take_back(const LogicalDisk& member) const {
     const bool rested = member.fault_reason() != LogicalDisk::ERRORS ||
                         member.sync_since_unix_s() <= history_.rested_unix_s;
     return rested && !history_.flapping.contains(member.uuid()) && reach_.runs(leg_) &&
-           reach_.is_there(member) && reach_.has_grown(member) && !reach_.is_in_array(leg_, member);
+           reach_.is_there(member) && !reach_.is_incomplete(member) && reach_.has_grown(member) &&
+           !reach_.is_in_array(leg_, member);
 }
 
 /// One after the other, and only when what the array itself has to synchronise is done: a rebuild
@@ -425,6 +427,8 @@ MemberSigns member_signs(const KernelState& actual) {
             signs[uuid] = device.raid->letters + (device.raid->idle ? " idle" : "");
         else if (device.leg != 0 && device.leg != DNVME_STATE_LIVE)
             signs[uuid] = device.leg;
+        else if (device.copy.state != 0)
+            signs[uuid] = device.copy.state;
         else if (device.is_exhausted)
             signs[uuid] = "exhausted";
         else if (device.is_low)

@@ -89,7 +89,7 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
                                const Reach& reach, const MemberHistory& history);
 
 /// Warning signs by dm uuid: gates and arrays that report member faults, thin pools that are
-/// running out of space, and frontends whose preallocation needs a step.
+/// running out of space, copy devices, and frontends whose preallocation needs a step.
 using MemberSigns = std::map<std::string, std::string>;
 MemberSigns member_signs(const KernelState& actual);
 

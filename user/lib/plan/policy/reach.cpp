@@ -68,6 +68,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
              const KernelState& actual, std::set<std::string> offline)
     : topology_(cluster),
       found_(std::move(disks)),
+      missing_(cluster.missing_disks),
       node_(std::move(node)),
       actual_(actual),
       offline_(std::move(offline)) {
@@ -132,10 +133,29 @@ std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
     return seen != 0 ? seen : member.size_bytes();
 }
 
+std::string Reach::what_lacks(const v1::LogicalDisk& member) const {
+    for (const std::string& uuid : model::disks_of(member)) {
+        if (!found_.contains(uuid))
+            return topology_.where(member, uuid);
+    }
+    return where(member);
+}
+
+bool Reach::is_incomplete(const v1::LogicalDisk& member) const {
+    if (model::all_disks(member,
+                         [&](const std::string& uuid) { return uuid == member.disk_uuid(); }))
+        return false;
+    if (topology_.node_of(member) == node_)
+        return !has(member);
+    return model::any_disk(member, [this](const std::string& uuid) {
+        return uuid == model::kUnallocated || missing_.contains(uuid);
+    });
+}
+
 std::string Reach::why_absent(const v1::LogicalDisk& member) const {
     const std::string node = topology_.node_of(member);
     if (node.empty() || (node == node_ && !has(member)))
-        return where(member);
+        return what_lacks(member);
     if (unfenced_.contains(member.uuid()))
         return fmt::format("the receipt of {}", where(member));
     if (node != node_ && !is_connected(member))

@@ -9,6 +9,7 @@
 
 #include "model/cluster.h"
 #include "model/names.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "plan/policy/leg_paths.h"
 #include "plan/state/kernel_state.h"
@@ -28,10 +29,15 @@ class Reach {
           const KernelState& actual, std::set<std::string> offline = {});
     /// Notes that this node serves the leg volume @p volume (v1::Volume.leg_of) with size @p bytes.
     void serve(const v1::Volume& volume, std::uint64_t bytes) { served_[volume.uuid()] = bytes; }
-    /// Whether the member's disk, or its leg volume, is on this node.
+    /// Whether all disks of the member, or its leg volume, are on this node.
     [[nodiscard]] bool has(const v1::LogicalDisk& member) const {
-        return found_.contains(member.disk_uuid()) || served_.contains(member.disk_uuid());
+        return model::is_within(member, found_) || served_.contains(member.disk_uuid());
     }
+    /// Describes the first disk that has() does not find.
+    [[nodiscard]] std::string what_lacks(const v1::LogicalDisk& member) const;
+    /// Whether the member has several disks, one of which its node does not find. I/O to the other
+    /// disks still succeeds, so it may not reveal the loss.
+    [[nodiscard]] bool is_incomplete(const v1::LogicalDisk& member) const;
 
     [[nodiscard]] const model::Topology& topology() const { return topology_; }
     [[nodiscard]] const KernelState& actual() const { return actual_; }
@@ -99,6 +105,7 @@ class Reach {
     const model::Topology topology_;
     std::set<std::string> unfenced_;  ///< members to which a previous owner may still write
     std::set<std::string> found_;     ///< uuids of the local disks
+    std::set<std::string> missing_;   ///< model::Cluster::missing_disks
     std::map<std::string, std::uint64_t> served_;  ///< leg volume uuid -> size in bytes
     std::map<std::string, const v1::Leg*> above_;  ///< by uuid of a member that is a leg volume
     /// Leg uuid -> dm uuids of the lease gates that other volumes than the base have on it.

@@ -47,6 +47,13 @@ struct RaidHealth {
     bool resyncs = false;  ///< the whole array is resyncing, as opposed to a member rebuild
 };
 
+/// The status of a dnvme-copy target.
+struct CopyStatus {
+    char state = 0;  ///< a DNVME_COPY_* letter
+    std::uint64_t copied_sectors = 0;
+    int sys_errno = 0;  ///< of the first failure
+};
+
 /// A dnvme device-mapper device, identified by its uuid "DNVME-<kind>-<uuid>".
 struct DmDevice {
     std::string uuid;
@@ -59,6 +66,7 @@ struct DmDevice {
     char leg = 0;            ///< leg state of a single-leg dnvme target: L, H, F, E or D
     bool has_erred = false;  ///< that leg has had an error since the table was loaded
     std::optional<RaidHealth> raid{};  ///< arrays only
+    CopyStatus copy{};                 ///< copy devices only
     bool is_low = false;               ///< pools: free space is at or below the low-water mark
     bool is_exhausted = false;         ///< pools: a write found no free block
     bool is_damaged = false;           ///< pools: failed, or unable to allocate after an error

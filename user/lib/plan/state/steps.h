@@ -22,6 +22,8 @@ struct LoadModule {
 };
 struct CreateDm {
     DmDevice device;
+    /// dm-thin formats a pool whose superblock is zero. Without this flag, the step fails instead.
+    bool may_format = false;
 };
 /// Replaces the table of a live device: load, flushing suspend, resume. An array is suspended
 /// before the load, so that it records which regions its members have missed.
@@ -140,6 +142,12 @@ struct Preallocate {
 
     bool operator==(const Preallocate&) const = default;
 };
+
+/// Starts the background pass of a copy device. All writes must already go through that device.
+struct StartCopy {
+    std::string uuid;
+};
+
 struct CreateNvmetHost {
     std::string nqn;
 };
@@ -393,6 +401,32 @@ struct AbortSnapshots {
     v1::Snapshot::Part::State state = v1::Snapshot::Part::PENDING;
     std::string snapshot;  ///< name
     std::string reason;
+    bool no_space = false;  ///< see v1::SnapshotFailure
+
+    [[nodiscard]] v1::SnapshotFailure failure() const {
+        v1::SnapshotFailure failure;
+        failure.set_group(group);
+        failure.set_reason(reason);
+        failure.set_no_space(no_space);
+        return failure;
+    }
+};
+
+/// Store: advances or ends an attempt to flatten a volume. Does nothing if that attempt has ended.
+/// See model/flatten.h.
+struct RecordFlatten {
+    enum class Step {
+        begin,    ///< rejected like RecordReceipt
+        synced,   ///< likewise
+        commit,   ///< for all legs of a multi-active volume
+        abandon,  ///< the node of the destination then deletes it
+        discard,  ///< like abandon, but erases the destination, whose node is offline
+    };
+    Step step = Step::begin;
+    std::string destination_uuid;
+    std::uint64_t epoch = 0;  ///< of the volume
+    std::string volume;       ///< name
+    std::string reason{};     ///< why the attempt has failed
 };
 
 /// Store: records that boot @ref boot of this node uses the volume's legs. Rejected like
@@ -423,14 +457,14 @@ struct ForgetHead {
 using Action =
     std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
                  WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
-                 CreateThin, DeleteThin, Pause, Unpause, Preallocate, CreateNvmetHost,
+                 CreateThin, DeleteThin, Pause, Unpause, Preallocate, StartCopy, CreateNvmetHost,
                  RemoveNvmetHost, CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize,
                  RemoveNamespace, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess,
                  LinkSubsystem, UnlinkSubsystem, Connect, Disconnect, CreateHead, SetHead,
                  EnableHead, DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath,
                  DisablePath, RemovePath, MarkFormatted, RecordMember, RecordReceipt, RecordRelease,
                  RecordServed, RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot,
-                 AbortSnapshots, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+                 AbortSnapshots, RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 template <class Step, class... Kinds>
 concept OneOf = (std::same_as<Step, Kinds> || ...);
@@ -440,7 +474,7 @@ template <class Step>
 concept StoreStep =
     OneOf<Step, MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
           RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
-          RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+          RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 /// Returns the dm device as @p action leaves it. Null unless the action loads a table.
 inline const DmDevice* device_of(const Action& action) {

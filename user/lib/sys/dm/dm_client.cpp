@@ -9,14 +9,17 @@
 #include <set>
 #include <utility>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/gate_table.h"
 #include "sys/dm/dm_names.h"
 #include "sys/os/kernel_error.h"
 #include "sys/os/number.h"
@@ -101,9 +104,17 @@ Status resume_with_new_table(const std::string& uuid) {
     return pass(resumed.error(), "resume with the new table");
 }
 
+/// A frontend that leaves its copy device must retry the I/O that it holds with its new table.
+bool passes_on_what_it_holds(const plan::DmDevice& device) {
+    if (!model::is_kind(device.uuid, {model::DmKind::frontend}) || !plan::has_legs(device))
+        return false;
+    const auto live = ask_targets(DM_DEVICE_TABLE, device.uuid);
+    return !live || keeps_what_it_holds({.uuid = device.uuid, .name = device.name, .table = *live});
+}
+
 Status suspend_and_resume(const plan::DmDevice& device) {
     DmTask suspend = DmTask::by_uuid(DM_DEVICE_SUSPEND, device.uuid);
-    if (keeps_what_it_holds(device))
+    if (keeps_what_it_holds(device) || passes_on_what_it_holds(device))
         suspend.no_flush();
     if (Status suspended = suspend.run(); !suspended) {
         // The inactive table must not come to life with some later resume.
@@ -133,6 +144,23 @@ std::vector<std::string> devices_named(const plan::DmDevice& device) {
         uuids.push_back(
             ask(DmTask::by_number(DM_DEVICE_INFO, number)).map(&DmInfo::uuid).value_or(""));
     return uuids;
+}
+
+/// Formatting a pool whose superblock was lost would overwrite metadata that can still be repaired.
+/// Succeeds for other kinds of device.
+Status check_pool_exists(const std::string& dm_uuid) {
+    constexpr std::size_t kSuperblockBytes = 4096;
+    const auto pool = model::parse_dm_uuid(dm_uuid);
+    if (!pool || pool->kind != model::DmKind::pool)
+        return {};
+    const std::string path = dm_path(model::dm_name(model::DmKind::tmeta, pool->uuid));
+    const Fd metadata(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    alignas(kSuperblockBytes) std::array<char, kSuperblockBytes> block{};
+    if (metadata.get() < 0 || ::pread(metadata.get(), block.data(), block.size(), 0) < 0)
+        return refused(errno, "read " + path);
+    return std::ranges::all_of(block, [](char byte) { return byte == 0; })
+               ? refused(EILSEQ, "the superblock of the pool is zero")
+               : Status();
 }
 
 /// Of one that is new.
@@ -350,10 +378,12 @@ Result<std::vector<plan::DmTarget>> DmClient::pool_status(const std::string& uui
 }
 
 /// dm-thin reads its metadata meanwhile, under a lock that all pools of the machine share.
-Status DmClient::start(const plan::DmDevice& device) {
+Status DmClient::start(const plan::DmDevice& device, bool may_format) {
     const auto made = std::make_shared<DmInfo>();
-    const auto step = [device, made] {
-        return load_and_resume(device).map([&](DmInfo live) { *made = std::move(live); });
+    const auto step = [device, made, may_format] {
+        return (may_format ? Status() : check_pool_exists(device.uuid))
+            .and_then([&] { return load_and_resume(device); })
+            .map([&](DmInfo live) { *made = std::move(live); });
     };
     const auto began = Clock::now();
     const auto is_stuck = [&] { return is_any_stuck(numbers_named(device), began); };
@@ -361,14 +391,14 @@ Status DmClient::start(const plan::DmDevice& device) {
     return (is_thin ? slow_.run(device.uuid, step, is_stuck) : step()).map([&] { forget(*made); });
 }
 
-Status DmClient::create(const plan::DmDevice& device) {
+Status DmClient::create(const plan::DmDevice& device, bool may_format) {
     const std::string context = "dm device " + device.name;
     Status created = DmTask(DM_DEVICE_CREATE, device.name).uuid(device.uuid).run();
     if (!created && created.error().sys_errno() == EBUSY)  // the kernel's word for a second one
         return refused(EEXIST, context);
     if (!created)
         return pass(created.error(), context);
-    Status live = start(device);
+    Status live = start(device, may_format);
     if (live)
         return {};
     if (is_busy(device.uuid)) {
@@ -487,16 +517,16 @@ std::vector<FenceResult> DmClient::fence_all(const std::vector<plan::Fence>& fen
     return sys::fence_all(gates, fences);
 }
 
+/// Makes no other ioctl unless the message is slow, because I/O may be paused for a snapshot.
 Status DmClient::pool_message(const std::string& uuid, const std::string& text, int tolerated) {
-    const Result<DmInfo> pool = info(uuid);
-    if (!pool)
-        return pass(pool.error());
-    return run_slowly(*pool, [uuid, text, tolerated]() -> Status {
+    const auto send = [uuid, text, tolerated]() -> Status {
         const Status sent = DmTask::by_uuid(DM_DEVICE_TARGET_MSG, uuid).message(0, text).run();
         if (sent || (tolerated != 0 && sent.error().sys_errno() == tolerated))
             return {};
         return pass(sent.error(), fmt::format("message '{}'", text));
-    });
+    };
+    const auto began = Clock::now();
+    return slow_.run(uuid, send, [&] { return is_stuck(uuid, began); });
 }
 
 }  // namespace dnvme::sys

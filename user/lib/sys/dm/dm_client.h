@@ -65,8 +65,9 @@ class DmClient {
     std::int32_t opens(const std::string& uuid);
 
     /// Creates, loads and resumes a device. On success the device node exists; on failure nothing
-    /// is left. For a thin pool or thin volume this is a slow step; see is_busy().
-    Status create(const plan::DmDevice& device);
+    /// is left. For a thin pool or thin volume this is a slow step; see is_busy(). A thin pool
+    /// whose superblock is zero is created only with @p may_format.
+    Status create(const plan::DmDevice& device, bool may_format = true);
     /// Loads a table, then suspends and resumes the device. On failure the old table stays live.
     /// The gate of a member or leg keeps its held I/O across the reload. A slow step; see
     /// is_busy().
@@ -112,7 +113,7 @@ class DmClient {
     /// Whether a member or leg gate among or below these devices holds I/O.
     bool is_any_held(const std::vector<dev_t>& devices);
     bool is_any_stuck(const std::vector<dev_t>& devices, Clock::time_point since);
-    Status start(const plan::DmDevice& device);
+    Status start(const plan::DmDevice& device, bool may_format);
     Status run_slowly(const DmInfo& device, SlowSteps::Step step);
 
     const Clock::duration hung_after_;

@@ -70,6 +70,16 @@ Result<DnvmeStatus> parse_dnvme_status(std::string_view params) {
     return checked(words, std::move(status), "status of dnvme", params);
 }
 
+Result<plan::CopyStatus> parse_copy_status(std::string_view params) {
+    WordReader words(params);
+    plan::CopyStatus status;
+    status.state = words.letter();
+    status.copied_sectors = words.number<uint64_t>();
+    words.number<uint64_t>();  // the length of the target
+    status.sys_errno = words.number<int>();
+    return checked(words, status, "status of dnvme-copy", params);
+}
+
 Result<FenceReceipt> parse_fence_receipt(std::string_view answer) {
     WordReader words(answer);
     FenceReceipt receipt;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "plan/state/kernel_state.h"
 
 /// Parsers for the table and status lines of device-mapper targets. Pure. Words that a later target
 /// version appends are ignored. Errors: internal (includes the text).
@@ -50,6 +51,7 @@ struct DnvmeStatus {
     std::string preallocation{};  ///< one letter for each leg; empty without that option
 };
 Result<DnvmeStatus> parse_dnvme_status(std::string_view params);
+Result<plan::CopyStatus> parse_copy_status(std::string_view params);
 
 /// A gate's response to fence and drain:
 /// "<epoch> drained|undrained <in-flight when it closed> <held> <microseconds> <idle ms>"

@@ -57,7 +57,7 @@ struct LinuxKernel::Runner {
         const auto prepare = kernel.preparing(a);
         if (Status prepared = prepare ? (*prepare)() : pass(prepare.error()); !prepared)
             return prepared;
-        return kernel.dm_.create(*device);
+        return kernel.dm_.create(*device, a.may_format);
     }
     Status operator()(const plan::ReloadDm& a) const {
         // Its suspend would wait for the very write that was left alone.
@@ -109,6 +109,9 @@ struct LinuxKernel::Runner {
     Status operator()(const plan::Preallocate& a) const {
         const char* verb = a.is_complete ? DNVME_MSG_PREALLOCATED : DNVME_MSG_PREALLOCATE;
         return kernel.dm_.message(a.uuid, fmt::format("{} {} {}", verb, a.leg, a.sector));
+    }
+    Status operator()(const plan::StartCopy& a) const {
+        return kernel.dm_.message(a.uuid, DNVME_COPY_MSG_START);
     }
     Status operator()(const plan::CreateNvmetHost& a) const {
         return kernel.nvmet_.create_host(a.nqn);

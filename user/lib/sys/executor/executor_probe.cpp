@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/stack.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
@@ -36,7 +37,8 @@ plan::RaidHealth health_of(const RaidStatus& status) {
 bool is_gate_that_may_die(const plan::DmDevice& device) {
     using model::DmKind;
     if (!model::is_kind(device.uuid, {DmKind::gate}))
-        return model::is_kind(device.uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg});
+        return model::is_kind(device.uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) ||
+               plan::stands_on_copy(device);
     const auto below = plan::dm_devices_below(device);
     return std::any_of(below.begin(), below.end(), [](const std::string& uuid) {
         return model::is_kind(uuid, {DmKind::frontend});
@@ -97,7 +99,7 @@ Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
     // A pool raises an event when it changes its mode, and there are too many to ask them all.
     const bool pool =
         mark != 0 || (has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
-    if (!raid && !gate && !pool)
+    if (!raid && !gate && !pool && !model::is_kind(device.uuid, {model::DmKind::copy}))
         return {};
     const auto targets = pool ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
     if (!targets || targets->empty())  // gone since it was listed, not built yet, or stuck
@@ -116,6 +118,8 @@ Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
                         status->total_data_blocks - status->used_data_blocks <= mark;
         device.is_exhausted = status->mode == "out_of_data_space";
         device.is_damaged = status->failed || status->mode == "ro" || status->needs_check;
+    } else if (target.type == DNVME_COPY_TARGET) {
+        return parse_copy_status(target.params).map([&](auto status) { device.copy = status; });
     } else if (target.type == DNVME_TARGET_NAME) {
         const auto status = parse_dnvme_status(target.params);
         if (!status)

@@ -295,6 +295,16 @@ TEST_F(FormatTableTest, VolumeThatIsBeingDeletedSaysSo) {
     EXPECT_THAT(listed(list), HasSubstr(" deleting "));
 }
 
+TEST_F(FormatTableTest, RunningFlattenIsShownWithItsProblem) {
+    v1::VolumeView view = make_volume_view();
+    view.set_flattened_bytes(view.volume().size_bytes() / 2);
+    view.set_flatten_problem("node n2 is offline");
+    EXPECT_THAT(text([&](Formatter& f) { f.show(view, {}); }),
+                HasSubstr("flatten     5 GiB left; node n2 is offline\n"));
+    EXPECT_THAT(text([&](Formatter& f) { f.created(view); }),
+                HasSubstr("\nvolume v1 is being flattened"));
+}
+
 TEST_F(FormatTableTest, HealthHasColours) {
     colour = true;
     v1::DiskList list;

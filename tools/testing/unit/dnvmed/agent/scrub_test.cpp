@@ -73,9 +73,9 @@ class ScrubRequests : public Machine {
             finding.set_kind(*fault);
             finding.set_leg(step.pass.leg());
             finding.set_size_bytes(4096);
-            finding.add_disks(step.members[0].disk);
+            finding.add_disks(step.members[0].disks.begin()->second.name);
             if (fault == v1::ScrubFinding::MISMATCH) {
-                finding.add_disks(step.members[1].disk);
+                finding.add_disks(step.members[1].disks.begin()->second.name);
             }
         }
         started_.front().result.set_value(progress);

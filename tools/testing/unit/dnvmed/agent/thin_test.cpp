@@ -6,6 +6,7 @@
 #include "fixtures/machine.h"
 #include "model/growth.h"
 #include "model/names.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
 #include "scheduler/grow_legs.h"
@@ -124,16 +125,16 @@ TEST_F(ThinTest, NoTwoVolumesGetTheSamePlace) {
     }
     agent_->reconcile();
     const model::Cluster all = cluster();
-    std::map<std::string, std::vector<model::Piece>> taken;
+    std::map<std::string, std::vector<model::DiskSlice>> taken;
     for (const auto& [name, volume] : all.volumes) {
         EXPECT_EQ(volume.legs(0).pool_data_bytes(), 3 * model::kGiB);
         for (const v1::LogicalDisk& member : volume.legs(0).members()) {
-            for (const model::Piece& piece : model::slices_of(member)) {
-                for (const model::Piece& other : taken[member.disk_uuid()]) {
+            for (const model::DiskSlice& piece : model::slices_of(member)) {
+                for (const model::DiskSlice& other : taken[piece.disk_uuid]) {
                     EXPECT_TRUE(piece.offset + piece.size <= other.offset ||
                                 other.offset + other.size <= piece.offset);
                 }
-                taken[member.disk_uuid()].push_back(piece);
+                taken[piece.disk_uuid].push_back(piece);
             }
         }
     }
@@ -142,7 +143,7 @@ TEST_F(ThinTest, NoTwoVolumesGetTheSamePlace) {
 TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
     furnish();
     ASSERT_DONE(create_thin(800 * model::kGiB));
-    // Whatever its two disks have left.
+    // Whatever the disks have left.
     const model::Cluster before = cluster();
     int number = 0;
     for (const auto& [name, disk] : before.disks) {
@@ -164,7 +165,7 @@ TEST_F(ThinTest, SaysWhatItLacksWhereADiskIsFull) {
     EXPECT_LT(reached, 110 * model::kGiB);
     const v1::VolumeView seen = view_volume(observe(), volume());
     EXPECT_THAT(seen.problem(), HasSubstr("pool is filling up"));
-    EXPECT_THAT(seen.problem(), HasSubstr("free space on that disk"));
+    EXPECT_THAT(seen.problem(), HasSubstr("add a disk to the node"));
     // There is room again.
     ASSERT_DONE(delete_volume("full0"));
     ASSERT_DONE(delete_volume("full1"));

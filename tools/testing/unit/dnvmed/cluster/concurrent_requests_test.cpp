@@ -10,6 +10,7 @@
 #include "base/uuid.h"
 #include "fixtures/machine.h"
 #include "model/growth.h"
+#include "model/slices.h"
 #include "model/topology.h"
 #include "store/codec.h"
 #include "store/forwarding.h"
@@ -106,8 +107,8 @@ class Rivals : public Machine {
         EXPECT_NE(one.port_offset(), other.port_offset());
         const v1::LogicalDisk& mine = one.legs(0).members(0);
         const v1::LogicalDisk& theirs = other.legs(0).members(0);
-        for (const model::Piece& piece : model::slices_of(mine)) {
-            EXPECT_TRUE(mine.disk_uuid() != theirs.disk_uuid() ||
+        for (const model::DiskSlice& piece : model::slices_of(mine)) {
+            EXPECT_TRUE(piece.disk_uuid != theirs.disk_uuid() ||
                         piece.offset >= theirs.offset_bytes() + theirs.size_bytes() ||
                         theirs.offset_bytes() >= piece.offset + piece.size)
                 << "both have the same part of a disk";

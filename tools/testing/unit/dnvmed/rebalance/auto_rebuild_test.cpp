@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/mirror.h"
+#include "model/slices.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -29,6 +30,28 @@ struct AutoRebuildTest : Mirror {
 TEST_F(AutoRebuildTest, ReplacesAMemberAfterTheDelay) {
     EXPECT_EQ(new_disk_at(99), "");
     EXPECT_EQ(new_disk_at(100), "uuid-n3");
+}
+
+TEST_F(AutoRebuildTest, ReplacesAMemberWhoseSecondDiskIsLostWithOneOnTwoDisks) {
+    statuses = all_online;
+    report_health(v1::HEALTH_DEGRADED);
+    for (const std::string node : {"n1", "n2", "n3"}) {
+        v1::Disk& disk = cluster.disks["e-" + node] = cluster.disks.at("d-" + node);
+        disk.set_name("e-" + node);
+        disk.set_uuid("second-" + node);
+        v1::FoundDisk& found = *statuses.online.at(node).add_disks();
+        found.set_uuid(disk.uuid());
+        found.set_path(node == "n2" ? "" : "/dev/sim1");
+    }
+    model::add_slice(member(0), {"second-n1", 1 << 20, 7 << 20});
+    model::add_slice(member(1), {"second-n2", 1 << 20, 7 << 20});
+    EXPECT_EQ(new_disk_at(1), "");
+    const auto steps =
+        rebuild.steps(cluster, statuses, AutoRebuild::Time(std::chrono::seconds(101)));
+    ASSERT_EQ(steps.size(), 1U);
+    EXPECT_EQ(model::slices_of(steps[0].volume.legs(0).members(1)),
+              (std::vector<model::DiskSlice>{{"uuid-n3", 1 << 20, 7 << 20},
+                                             {"second-n3", 1 << 20, 1 << 20}}));
 }
 
 TEST_F(AutoRebuildTest, CanBeDisabled) {

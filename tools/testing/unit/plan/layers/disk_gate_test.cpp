@@ -7,8 +7,8 @@
 #include "fixtures/multi_node_world.h"
 #include "fixtures/sample.h"
 #include "model/controllers.h"
-#include "model/growth.h"
 #include "model/owner_change.h"
+#include "model/slices.h"
 #include "plan/actions/slices.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
@@ -29,84 +29,69 @@ v1::Leg leg_at(std::uint64_t epoch) {
     return leg;
 }
 
-v1::LogicalDisk member_on(const std::string& disk, const std::vector<Extent>& slices, int id = 0) {
+/// In sectors. The first slice is on the member's own disk.
+using Slices = std::vector<model::DiskSlice>;
+
+v1::LogicalDisk member_on(const Slices& slices, int id = 0) {
     v1::LogicalDisk member;
     member.set_uuid(sample_uuid("ab", id));
-    member.set_disk_uuid(disk);
+    member.set_disk_uuid(slices[0].disk_uuid);
     member.set_offset_bytes(slices[0].offset * model::kSector);
-    member.set_size_bytes(slices[0].length * model::kSector);
-    for (std::size_t i = 1; i < slices.size(); i++)
-        model::add_slice(member, slices[i].offset * model::kSector,
-                         slices[i].length * model::kSector);
+    for (const model::DiskSlice& slice : slices)
+        model::add_slice(
+            member, {slice.disk_uuid, slice.offset * model::kSector, slice.size * model::kSector});
     return member;
 }
 
-DmDevice gate_on(const std::string& disk, const std::vector<Extent>& slices, int id = 0) {
-    return gate_device(leg_at(7), member_on(disk, slices, id), 3000);
+/// The device that maps the disks.
+DmDevice device_on(const Slices& slices, int id = 0) {
+    const v1::LogicalDisk member = member_on(slices, id);
+    return slices_device(member).value_or(gate_device(leg_at(7), member, 3000));
 }
 
-const std::vector<Extent> kSlices = {{2048, 1000}, {9000, 200}, {5000, 400}};
+const Slices kSlices = {{"d", 2048, 1000}, {"e", 9000, 200}, {"d", 5000, 400}};
 
 TEST(DiskGate, MapsOneSliceByItsOffset) {
     EXPECT_THAT(
-        gate_on("d", {{2048, 1000}}).table,
+        device_on({{"d", 2048, 1000}}).table,
         ElementsAre(DmTarget{0, 1000, "dnvme",
                              "7 8 1 {disk:d} 2048 4 write_through drain_ms 3000 idle_time"}));
 }
 
-TEST(DiskGate, ListsFurtherSlicesAsExtents) {
-    const DmDevice gate = gate_on("d", kSlices);
-    EXPECT_THAT(gate.table,
-                ElementsAre(DmTarget{0, 1600, "dnvme",
-                                     "7 8 1 {disk:d} 2048 10 write_through drain_ms 3000 idle_time "
-                                     "extents 2 1000 9000 1200 5000"}));
-    EXPECT_EQ(extents_of(gate.table[0]), kSlices);
+TEST(DiskGate, StandsOnALinearDeviceOverSeveralSlices) {
+    const DmDevice slices = device_on(kSlices);
+    EXPECT_THAT(slices.table, ElementsAre(DmTarget{0, 1000, "linear", "{disk:d} 2048"},
+                                          DmTarget{1000, 200, "linear", "{disk:e} 9000"},
+                                          DmTarget{1200, 400, "linear", "{disk:d} 5000"}));
+    EXPECT_THAT(gate_device(leg_at(7), member_on(kSlices), 3000).table,
+                ElementsAre(DmTarget{
+                    0, 1600, "dnvme",
+                    "7 8 1 {dm:" + slices.uuid + "} 0 4 write_through drain_ms 3000 idle_time"}));
 }
 
-TEST(DiskGate, ExtentsFollowTheBlockSize) {
-    v1::Leg leg = leg_at(7);
-    leg.set_sector_bytes(4096);
-    const DmDevice gate = gate_device(leg, member_on("d", kSlices), 3000);
-    EXPECT_EQ(gate.table[0].params,
-              "7 8 1 {disk:d} 2048 12 write_through drain_ms 3000 idle_time block_size 4096 "
-              "extents 2 1000 9000 1200 5000");
-    EXPECT_EQ(cut_to(gate, 1000), gate_device(leg, member_on("d", {kSlices[0]}), 3000));
-}
-
-TEST(DiskGate, TruncationDropsTheExtentsBeyondTheEnd) {
-    const DmDevice gate = gate_on("d", kSlices);
-    EXPECT_EQ(cut_to(gate, 2000), gate);
-    EXPECT_EQ(cut_to(gate, 1208), gate_on("d", {kSlices[0], kSlices[1], {5000, 8}}));
-    EXPECT_EQ(cut_to(gate, 1200), gate_on("d", {kSlices[0], kSlices[1]}));
-    EXPECT_EQ(cut_to(gate, 1008), gate_on("d", {kSlices[0], {9000, 8}}));
-    EXPECT_EQ(cut_to(gate, 1000), gate_on("d", {kSlices[0]}));
-    EXPECT_EQ(cut_to(gate, 8), gate_on("d", {{2048, 8}}));
-}
-
-TEST(DiskGate, NeedsTheDiskUpToItsHighestSector) {
-    const auto sizes = size_requirements(gate_on("d", kSlices).table[0]);
+TEST(DiskGate, NeedsTheDiskUpToItsLastSector) {
+    const auto sizes = size_requirements(device_on({kSlices[0]}).table[0]);
     ASSERT_EQ(sizes.size(), 1U);
     EXPECT_EQ(sizes[0].reference, "{disk:d}");
-    EXPECT_EQ(sizes[0].sectors, 9200U);
+    EXPECT_EQ(sizes[0].sectors, 3048U);
 }
 
-TEST(DiskGate, IsNotLoadedOverSectorsOfAnotherGate) {
-    const v1::LogicalDisk other = member_on("d", {{0, 100000}}, 2);
+TEST(DiskGate, IsNotLoadedOverSectorsOfAnotherMember) {
+    const v1::LogicalDisk other = member_on({{"d", 0, 100000}}, 2);
     KernelState actual;
-    for (const DmDevice& gate :
-         {gate_on("d", kSlices), gate_on("d", {{8000, 8}}, 1), standby_gate(leg_at(7), other, 0),
-          gate_over_frontend(leg_at(7), member_on("d", {{0, 100000}}, 3), "f", 0)})
-        actual.dm[gate.uuid] = gate;
-    const auto is_free = [&](const DmDevice& gate) {
-        return slice_in_the_way(CreateDm{gate}, actual) == nullptr;
+    for (const DmDevice& device :
+         {device_on(kSlices), device_on({{"d", 8000, 8}}, 1), standby_gate(leg_at(7), other, 0),
+          gate_over_frontend(leg_at(7), member_on({{"d", 0, 100000}}, 3), "f", 0)})
+        actual.dm[device.uuid] = device;
+    const auto is_free = [&](const Slices& slices, int id) {
+        return slice_in_the_way(CreateDm{device_on(slices, id)}, actual) == nullptr;
     };
-    EXPECT_TRUE(is_free(gate_on("d", {{3048, 1952}, {9200, 8}}, 4)));
-    EXPECT_TRUE(is_free(gate_on("e", kSlices, 4)));
-    EXPECT_TRUE(is_free(gate_on("d", kSlices)));
-    EXPECT_TRUE(is_free(gate_over_frontend(leg_at(7), other, "f", 0)));
-    EXPECT_FALSE(is_free(gate_on("d", {{3040, 16}}, 4)));
-    EXPECT_FALSE(is_free(gate_on("d", {{4000, 8}, {5392, 8}}, 4)));
-    EXPECT_NE(slice_in_the_way(ReloadDm{gate_on("d", {{8000, 1008}}, 1)}, actual), nullptr);
+    EXPECT_TRUE(is_free({{"d", 3048, 1952}, {"d", 9000, 200}}, 4));
+    EXPECT_TRUE(is_free(kSlices, 0));
+    EXPECT_TRUE(is_free({{"d", 8000, 8}, {"e", 0, 8}}, 1)) << "its own gate is not in the way";
+    EXPECT_FALSE(is_free({{"d", 3040, 16}}, 4));
+    EXPECT_FALSE(is_free({{"e", 9192, 16}}, 4));
+    EXPECT_FALSE(is_free({{"e", 0, 8}, {"d", 8000, 8}}, 4));
 }
 
 /// A mirror on n1 and n2. The disk of a member has returned under another device number.
@@ -149,6 +134,29 @@ TEST(ReturnedDiskGate, IsReloadedBeforeAReleasingOwnerDrains) {
     EXPECT_EQ(plan[0], describe(ReloadDm{world.before}));
     EXPECT_THAT(plan[1], StartsWith("resubmit"));
     EXPECT_THAT(plan, Contains("remove dm device " + world.before.name));
+}
+
+/// Member 0 gets its last MiB from another place. Returns the dm uuid of its slices.
+std::string split_member(MultiNode& world) {
+    v1::LogicalDisk& member = world.member(0);
+    model::cut_member(member, member.size_bytes() - model::kMiB);
+    model::add_slice(member, {member.disk_uuid(), 512 * model::kGiB, model::kMiB});
+    return model::dm_uuid(DmKind::slices, member.uuid());
+}
+
+TEST(ReturnedDiskGate, HasItsSlicesReloadedBeforeHeldIoIsRetried) {
+    ReturnedDisk world("n1", 0);
+    const std::string uuid = split_member(world);
+    world.settle();
+    DmDevice& slices = world.kernels.at("n1").dm.at(uuid);
+    const std::string reload = describe(ReloadDm{slices});
+    slices.table[1].params = "259:9 0";
+    world.hold(0);
+    const auto plan = world.plan_with_release();
+    ASSERT_GE(plan.size(), 2U);
+    EXPECT_EQ(plan[0], reload);
+    EXPECT_THAT(plan[1], StartsWith("resubmit"));
+    EXPECT_THAT(plan, Not(Contains(StartsWith(world.reload))));
 }
 
 TEST(ReturnedDiskGate, IsFencedAndNotReloadedAfterTheRelease) {

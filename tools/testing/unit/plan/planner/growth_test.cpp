@@ -11,8 +11,8 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/pool_layout.h"
+#include "model/slices.h"
 #include "model/topology.h"
-#include "plan/layers/gate_table.h"
 #include "scheduler/cluster_inventory.h"
 #include "scheduler/grow_legs.h"
 #include "scheduler/place_legs.h"
@@ -109,22 +109,21 @@ TEST(Growth, TakesFurtherSlicesWhereAnotherVolumeIsInTheWay) {
     grow(cluster, "v0", kGiB);
     const v1::LogicalDisk member = cluster.volumes.at("v0").legs(0).members(0);
     ASSERT_EQ(member.further_slices_size(), 1);
-    const auto extents = [&] {
-        return extents_of(table(built(cluster), DmKind::gate, member.uuid()).at(0));
-    };
+    const auto slices = [&] { return table(built(cluster), DmKind::slices, member.uuid()); };
     const v1::Slice& further = member.further_slices(0);
-    EXPECT_THAT(extents(), ElementsAre(Extent{old.offset_bytes() / model::kSector,
-                                              old.size_bytes() / model::kSector},
-                                       Extent{further.offset_bytes() / model::kSector,
-                                              further.size_bytes() / model::kSector}));
+    const auto at = [&](std::uint64_t offset) {
+        return "{disk:" + old.disk_uuid() + "} " + std::to_string(offset / model::kSector);
+    };
+    const std::uint64_t first = old.size_bytes() / model::kSector;
+    EXPECT_THAT(slices(), ElementsAre(DmTarget{0, first, "linear", at(old.offset_bytes())},
+                                      DmTarget{first, further.size_bytes() / model::kSector,
+                                               "linear", at(further.offset_bytes())}));
     // The next piece is behind that.
     grow(cluster, "v0", kGiB);
-    EXPECT_EQ(extents().size(), 2U);
+    EXPECT_EQ(slices().size(), 2U);
     std::uint64_t used = 0;
-    for (const auto& [name, volume] : cluster.volumes) {
-        for (const model::Piece& piece : model::slices_of(volume.legs(0).members(0)))
-            used += volume.legs(0).members(0).disk_uuid() == member.disk_uuid() ? piece.size : 0;
-    }
+    for (const auto& [name, volume] : cluster.volumes)
+        used += model::bytes_on(volume.legs(0).members(0), member.disk_uuid());
     for (const auto& [name, disk] : cluster.disks) {
         if (disk.uuid() == member.disk_uuid()) {
             EXPECT_EQ(free_bytes(cluster, disk), 1024 * kGiB - model::kMiB - used);
@@ -136,6 +135,7 @@ TEST(Growth, SaysWhichDiskLacksHowMuch) {
     model::Cluster cluster = sample_cluster();
     v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
     cluster.disks.at("d1").set_size_bytes(20 * kGiB);
+    volume.mutable_placement()->set_pinned(true);
     const auto layout = model::layout_grown(cluster, volume, 100 * kGiB);
     ASSERT_TRUE(layout);
     const auto grown = grow_legs(cluster, volume, *layout);
@@ -167,13 +167,14 @@ TEST(Growth, TakesSeveralPiecesIfNoFreeExtentIsLargeEnough) {
     grow(world.store, "v4", 15 * kGiB);
     const v1::Volume volume = world.store.volumes.at("v4");
     const v1::LogicalDisk& member = volume.legs(0).members(0);
-    EXPECT_THAT(
-        model::slices_of(member),
-        ElementsAre(model::Piece{model::kMiB + 4 * gap, gap}, model::Piece{model::kMiB + gap, gap},
-                    model::Piece{model::kMiB + 3 * gap, member.size_bytes() - 2 * gap}));
+    EXPECT_THAT(model::slices_of(member),
+                ElementsAre(model::DiskSlice{member.disk_uuid(), model::kMiB + 4 * gap, gap},
+                            model::DiskSlice{member.disk_uuid(), model::kMiB + gap, gap},
+                            model::DiskSlice{member.disk_uuid(), model::kMiB + 3 * gap,
+                                             member.size_bytes() - 2 * gap}));
     world.settle();
     const KernelState& kernel = world.kernels.at("n1");
-    EXPECT_EQ(extents_of(table(kernel, DmKind::gate, member.uuid()).at(0)).size(), 3U);
+    EXPECT_EQ(table(kernel, DmKind::slices, member.uuid()).size(), 3U);
     EXPECT_EQ(table(kernel, DmKind::frontend, volume.uuid()).at(0).length_sectors,
               25 * kGiB / model::kSector);
 }

@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "model/sectors.h"
+#include "model/slices.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
 #include "plan/layers/gate_table.h"
@@ -33,33 +34,21 @@ std::string with_count(const std::string& options) {
 /// cache since. Also, a device whose table was loaded over a device without a cache drops FUA and
 /// flushes, even after its leg has moved.
 DmDevice client_gate(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& legs,
-                     std::uint32_t drain_ms, const std::string& last_option = "") {
+                     std::uint32_t drain_ms) {
     std::string options =
         fmt::format("{} drain_ms {} {}", DNVME_OPT_WRITE_THROUGH, drain_ms, DNVME_OPT_IDLE_TIME);
-    options += block_size_option(model::sector_of(leg)) + last_option;
+    options += block_size_option(model::sector_of(leg));
     return make_device(
         DmKind::gate, member.uuid(), member.size_bytes(), "dnvme",
         fmt::format("{} {} {} {}", leg.epoch(), kGateChunkSectors, legs, with_count(options)));
-}
-
-/// " extents <#n> [<start> <offset>]..." for all slices but the first; empty if there is only one.
-std::string extents_option(const std::vector<model::Piece>& slices) {
-    if (slices.size() == 1)
-        return "";
-    std::string option = fmt::format(" {} {}", DNVME_OPT_EXTENTS, slices.size() - 1);
-    std::uint64_t start = 0;
-    for (std::size_t i = 1; i < slices.size(); i++) {
-        start += slices[i - 1].size;
-        option += fmt::format(" {} {}", start / kSector, slices[i].offset / kSector);
-    }
-    return option;
 }
 
 class DiskGateLayer : public Layer {
   public:
     explicit DiskGateLayer(const Layer* lower)
         : Layer(lower, Scope::disk,
-                {{.kind = DmKind::gate,
+                {{.kind = DmKind::slices},
+                 {.kind = DmKind::gate,
                   .can_fence = true,
                   .can_wipe = true,
                   .can_fail = true,
@@ -70,8 +59,11 @@ class DiskGateLayer : public Layer {
     }
     void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
                             std::vector<DmDevice>& devices) const override {
-        if (!spec.remote.contains(member.uuid()))
-            devices.push_back(gate_device(spec.leg, member, spec.drain_ms));
+        if (spec.remote.contains(member.uuid()))
+            return;
+        if (auto slices = slices_device(member))
+            devices.push_back(*std::move(slices));
+        devices.push_back(gate_device(spec.leg, member, spec.drain_ms));
     }
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& /*volume*/) const override {
         return {"dm_dnvme"};
@@ -80,10 +72,10 @@ class DiskGateLayer : public Layer {
     [[nodiscard]] std::vector<SizeRequirement> requirements(const DmTarget& target) const override {
         if (target.type != DNVME_TARGET_NAME)
             return {};
-        if (const std::string_view disk = leg_device(target); is_disk_reference(disk)) {
-            const Extent last = std::ranges::max(extents_of(target), {}, &Extent::end);
-            return {{.reference = std::string(disk), .sectors = last.end()}};
-        }
+        if (const std::string_view disk = leg_device(target); is_disk_reference(disk))
+            return {
+                {.reference = std::string(disk),
+                 .sectors = disk_extents({.uuid = "", .name = "", .table = {target}}).at(0).end()}};
         auto legs = split_words(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
         std::erase_if(legs, [](const std::string& word) { return !word.starts_with('{'); });
         std::vector<SizeRequirement> sizes;
@@ -106,11 +98,22 @@ std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers&
                                           : reference_to(DmKind::gate, member.uuid());
 }
 
+std::optional<DmDevice> slices_device(const v1::LogicalDisk& member) {
+    if (member.further_slices().empty())
+        return std::nullopt;
+    DmDevice device = linear_device(DmKind::slices, member.uuid(), "", {});
+    for (const model::DiskSlice& slice : model::slices_of(member))
+        append_linear(device, disk_reference(slice.disk_uuid), {slice.offset, slice.size});
+    return device;
+}
+
 DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms) {
-    const std::vector<model::Piece> slices = model::slices_of(member);
     const std::string legs =
-        fmt::format("1 {} {}", disk_reference(member.disk_uuid()), slices[0].offset / kSector);
-    return client_gate(leg, member, legs, drain_ms, extents_option(slices));
+        member.further_slices().empty()
+            ? fmt::format("1 {} {}", disk_reference(member.disk_uuid()),
+                          member.offset_bytes() / kSector)
+            : fmt::format("1 {} 0", reference_to(DmKind::slices, member.uuid()));
+    return client_gate(leg, member, legs, drain_ms);
 }
 
 DmDevice gate_over_frontend(const v1::Leg& leg, const v1::LogicalDisk& member,

@@ -2,11 +2,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "plan/layers/layer.h"
 
 /// The three layers of gates (dm-dnvme):
-/// - The disk gate maps the slices of a member on its disk. It is where an owner is fenced.
+/// - The disk gate maps the slices of a member, on their node. It is where an owner is fenced.
 /// - The member gates, below redundancy, hold failed I/O until the member is recorded as stale.
 /// - The lease gate, above the thin volume, holds I/O when the read lease has expired.
 namespace dnvme::plan {
@@ -24,8 +25,10 @@ std::string with_block_size(std::string options, std::uint32_t sector_bytes);
 /// Returns the reference through which a member is accessed: its gate, or its NVMe device if
 /// remote.
 std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote);
-/// The gate of a member: a single-leg dnvme target over its slices of the disk, with the leg's
-/// epoch.
+/// The linear device that concatenates the slices of a member. Nullopt if it has only one.
+std::optional<DmDevice> slices_device(const v1::LogicalDisk& member);
+/// The gate of a member: a single-leg dnvme target with the leg's epoch, over its only slice or
+/// over slices_device().
 DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
 /// The gate of a member that is a leg volume. It is stacked on the frontend with dm uuid @p
 /// frontend.

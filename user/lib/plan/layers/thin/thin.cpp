@@ -57,6 +57,16 @@ class PoolLayer : public Layer {
         devices.push_back(pool_device(leg));
     }
 
+    void build(DevicePlan& plan, const LegSpec& spec) const override {
+        const std::string pool = model::dm_uuid(DmKind::pool, spec.leg.uuid());
+        for (const DmKind kind : {DmKind::tmeta, DmKind::tdata})
+            plan.build(model::dm_uuid(kind, spec.leg.uuid()));
+        if (spec.is_unformatted && plan.create.contains(pool))
+            plan.add(CreateDm{.device = plan.wanted.dm.at(pool), .may_format = true});
+        else
+            plan.build(pool);
+    }
+
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& /*volume*/) const override {
         return {"dm_thin_pool"};
     }

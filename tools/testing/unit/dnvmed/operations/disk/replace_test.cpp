@@ -224,8 +224,10 @@ TEST_F(ReplaceTest, ItNeedsRoom) {
     request.set_size_bytes(600ULL << 30);
     request.add_pins()->set_disk("sim4");
     ASSERT_DONE(run(daemon::create_volume, request));
+    ASSERT_DONE(delete_disk("sim2"));
+    ASSERT_DONE(delete_disk("sim3"));
     EXPECT_REFUSED(replace(disk_of(0), "sim4"), Code::no_space, "volume 'v1': member 0.0 needs ",
-                   "of contiguous space on disk 'sim4'");
+                   "do not fit on disk 'sim4'");
 }
 
 /// L1: a write that hangs there would land in the next volume.

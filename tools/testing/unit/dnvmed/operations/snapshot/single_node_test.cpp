@@ -309,7 +309,7 @@ TEST_F(SnapshotTest, WithoutSpaceForTheReservationNothingIsTaken) {
     // The owner refuses after the pause if the use was not reported yet.
     const Status taken = snapshot({"v1"}, "s");
     ASSERT_FALSE(taken);
-
+    EXPECT_EQ(taken.error().code(), Code::no_space);
     EXPECT_THAT(taken.error().message(), HasSubstr("free space on that disk"));
     EXPECT_THAT(listed(), IsEmpty());
     expect_at_rest();

@@ -2,6 +2,7 @@
 // Snapshot requests that wait for other daemons, which only the store's events wake.
 #include "fixtures/three_nodes.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "model/snapshots.h"
@@ -14,6 +15,22 @@ class RemoteSnapshotTest : public ThreeNodes {
     template <class Request>
     Status ask(Result<Intent> (*verb)(const Context&, const Request&), const Request& request) {
         return wires_.during([&] { return node("n3").run(verb, request); });
+    }
+
+    void expect_notice_of_shared_setting(const std::string& source) {
+        const auto warnings_of = [&](const v1::SetVolumeRequest& request) {
+            node("n3").events.clear();
+            EXPECT_TRUE(ask(set_volume, request));
+            return node("n3").events.front().plan().warnings();
+        };
+        v1::SetVolumeRequest request;
+        request.set_name("c1");
+        (*request.mutable_labels())["own"] = "yes";
+        EXPECT_THAT(warnings_of(request), testing::IsEmpty());
+        request.set_rebuild_bytes_per_s(100 << 20);
+        EXPECT_THAT(warnings_of(request),
+                    testing::ElementsAre(testing::EndsWith(source < "c2" ? ": " + source + ", c2"
+                                                                         : ": c2, " + source)));
     }
 
     /// Takes a snapshot, clones it and deletes everything, the source first.
@@ -35,6 +52,7 @@ class RemoteSnapshotTest : public ThreeNodes {
             clone.set_source(from);
             ASSERT_DONE(ask(daemon::create_volume, clone));
         }
+        expect_notice_of_shared_setting(source);
         v1::DeleteRequest deletion;
         for (const std::string& name :
              {source, source + "@s", std::string("c1"), std::string("c2")}) {

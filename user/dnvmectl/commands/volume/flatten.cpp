@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/volume/leg_options.h"
+#include "dnvmectl/commands/volume/wait.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+struct FlattenOptions {
+    v1::FlattenVolumeRequest request;
+    LegOptions legs;
+    std::uint64_t bytes_per_s = 0;
+    bool wait = false;
+};
+
+Status show_flatten(Session& session, const v1::VolumeView& first, bool wait) {
+    const auto view = wait ? wait_for_flatten(session, first) : first;
+    return view.map([&](const v1::VolumeView& last) { session.formatter.flattened(last); });
+}
+
+bool has_only_name(v1::FlattenVolumeRequest request) {
+    request.clear_name();
+    return request.ByteSizeLong() == 0;
+}
+
+Status flatten(Session& session, const FlattenOptions& options) {
+    v1::FlattenVolumeRequest request = options.request;
+    options.legs.copy_to(request);
+    request.set_bytes_per_s(options.bytes_per_s);
+    if (options.wait && has_only_name(request)) {
+        const auto view = ask_volume(session, request.name());
+        if (!view) {
+            return pass(view.error());
+        }
+        // The flatten that the caller wants to wait for may have just completed.
+        if (view->has_flattened_bytes() || has_own_legs(*view)) {
+            return show_flatten(session, *view, true);
+        }
+    }
+    return run_and_show(session, &Client::Stub::FlattenVolume, request,
+                        [&](const Outcome& outcome) {
+                            return show_flatten(session, outcome.object.volume(), options.wait);
+                        });
+}
+
+constexpr auto kVolumeFlattenHelp =
+    R"(The data of the clone is copied to new legs in the background, while hosts keep
+using it. Afterwards, it shares nothing with its source. Its controllers stay on
+their nodes. A failover or the loss of the new legs restarts the copy.
+
+The clone must have no snapshots. During the copy, it ignores discards and
+cannot be resized, snapshotted or cloned. A multi-active volume keeps its number
+of legs and its chunk size.
+
+Use 'dnvmectl job list' to see the progress. --wait without other options also
+waits for a flatten that is already running. It fails if that is cancelled.
+
+Examples:
+  dnvmectl volume flatten v2 --wait
+  dnvmectl volume flatten v2 --redundancy raid5:4 --include site=b --rate 200M
+  dnvmectl volume flatten v2 --cancel)";
+
+}  // namespace
+
+void add_volume_flatten(CLI::App& volume, CommandLine& line) {
+    const auto options = std::make_shared<FlattenOptions>();
+    v1::FlattenVolumeRequest& request = options->request;
+    CLI::App* verb = add_verb(volume, line, "flatten", "Move a clone to legs of its own",
+                              [options](Session& session) { return flatten(session, *options); });
+    verb->footer(kVolumeFlattenHelp);
+    add_name(*verb, *request.mutable_name(), "Name of the clone");
+    add_layout(*verb, options->legs,
+               {.legs = "unchanged", .redundancy = "unchanged", .chunk = "unchanged"});
+    CLI::Option* thin = verb->add_flag_callback(
+        "--thin", [&request] { request.set_thin(true); },
+        "Reserve disk space on demand (default: unchanged)");
+    verb->add_flag_callback(
+            "--no-thin", [&request] { request.set_thin(false); }, "Reserve all disk space at once")
+        ->excludes(thin);
+    add_placement(*verb, options->legs);
+    add_size(*verb, "--rate", options->bytes_per_s,
+             "Data to copy per second, 1M-1T (default: no limit)");
+    CLI::Option* cancel = verb->add_flag_callback(
+        "--cancel", [&request] { request.set_cancel(true); },
+        "Stop the copy and delete the new legs");
+    verb->add_flag("--wait", options->wait, "Wait until the volume has legs of its own")
+        ->excludes(cancel);
+    add_dry_run(*verb, request);
+}
+
+}  // namespace dnvme::ctl

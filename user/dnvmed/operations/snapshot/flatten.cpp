@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "operations/snapshot/flatten.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/size.h"
+#include "base/unix_time.h"
+#include "model/find_uuid.h"
+#include "model/flatten.h"
+#include "model/growth.h"
+#include "model/leg_sets.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/sectors.h"
+#include "model/snapshots.h"
+#include "model/topology.h"
+#include "model/transfers.h"
+#include "operations/completion.h"
+#include "operations/volume/design.h"
+#include "operations/volume/volumes.h"
+#include "scheduler/place_legs.h"
+
+namespace dnvme::daemon {
+namespace {
+
+/// With this many, all legs of a multi-active volume switch in one transaction of the store.
+constexpr int kMaxParts = 16;
+constexpr std::uint64_t kMinRate = model::kMiB;
+constexpr std::uint64_t kMaxRate = 1024 * model::kGiB;
+
+Status check_request(const v1::FlattenVolumeRequest& request, const v1::Volume& volume) {
+    if (const auto rate = request.bytes_per_s();
+        rate != 0 && (rate < kMinRate || rate > kMaxRate)) {
+        return fail(Code::invalid,
+                    fmt::format("a rate of {}/s is out of range: use 1M to 1T", format_size(rate)));
+    }
+    if (!request.placement().preferred_site().empty()) {
+        return fail(Code::invalid,
+                    "the controllers stay on their nodes: change the preferred site afterwards "
+                    "with 'dnvmectl volume set'");
+    }
+    if (!model::is_multi_active(volume)) {
+        return {};
+    }
+    if ((request.legs() != 0 && static_cast<int>(request.legs()) != volume.legs_size()) ||
+        (request.chunk_bytes() != 0 && request.chunk_bytes() != volume.chunk_bytes())) {
+        return fail(Code::invalid,
+                    "a multi-active volume keeps its number of legs and its chunk size: omit "
+                    "--legs and --chunk");
+    }
+    return volume.legs_size() <= kMaxParts
+               ? Status()
+               : fail(Code::precondition,
+                      fmt::format("a multi-active volume with more than {} legs cannot be "
+                                  "flattened: export and import a snapshot of it instead",
+                                  kMaxParts));
+}
+
+/// The settings for one part, without its disks.
+v1::Flatten settings_for(const v1::FlattenVolumeRequest& request, const v1::Volume& part) {
+    v1::Flatten flatten;
+    const bool keeps_legs = request.legs() == 0 || !part.leg_of().empty();
+    flatten.set_legs(keeps_legs ? static_cast<std::uint32_t>(part.legs_size()) : request.legs());
+    flatten.set_chunk_bytes(request.chunk_bytes() == 0 ? part.chunk_bytes()
+                                                       : request.chunk_bytes());
+    const bool keeps_redundancy = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED;
+    flatten.set_redundancy(keeps_redundancy ? part.redundancy() : request.redundancy());
+    flatten.set_members(keeps_redundancy && request.members() == 0 ? part.members()
+                                                                   : request.members());
+    flatten.set_thin(request.has_thin() ? request.thin() : model::is_thin(part));
+    v1::PlacementRules& rules = *flatten.mutable_placement();
+    const bool keeps_rules = request.placement().rules().empty() && request.pins().empty();
+    *rules.mutable_rules() = (keeps_rules ? part.placement() : request.placement()).rules();
+    rules.set_anti_affinity(request.placement().anti_affinity().empty()
+                                ? part.placement().anti_affinity()
+                                : request.placement().anti_affinity());
+    flatten.set_bytes_per_s(request.bytes_per_s());
+    flatten.set_since_unix_s(unix_now());
+    return flatten;
+}
+
+/// Adds the pinned disks of part @p number of @p parts to its settings.
+Status add_pins(const v1::FlattenVolumeRequest& request, std::uint32_t number, std::uint32_t parts,
+                v1::Flatten& flatten) {
+    std::vector<plan::Pin> pins;
+    for (const v1::Pin& pin : request.pins()) {
+        pins.push_back({.leg = pin.leg(), .member = pin.member(), .disk = pin.disk()});
+    }
+    return model::make_shape(flatten.redundancy(), flatten.members())
+        .and_then([&](const model::Shape& shape) {
+            return plan::make_pins(pins, parts * flatten.legs(), shape.members);
+        })
+        .map([&](const plan::Pins& disks) {
+            for (std::uint32_t leg = 0; !disks.empty() && leg < flatten.legs(); ++leg) {
+                for (const std::string& disk : disks.at(number * flatten.legs() + leg)) {
+                    flatten.add_disks(disk);
+                }
+            }
+        });
+}
+
+v1::CreateVolumeRequest request_for_destination(const model::Cluster& cluster,
+                                                const v1::Volume& part) {
+    const v1::Flatten& flatten = part.flatten();
+    v1::CreateVolumeRequest request;
+    request.set_name(model::destination_name("new"));
+    request.set_size_bytes(part.size_bytes());
+    request.set_sector_bytes(model::sector_of(part));
+    request.set_rebuild_bytes_per_s(part.legs(0).rebuild_bytes_per_s());
+    request.set_node(model::Topology(cluster).node_of(part));
+    request.set_standbys(0);
+    request.set_legs(flatten.legs());
+    request.set_chunk_bytes(flatten.chunk_bytes());
+    request.set_redundancy(flatten.redundancy());
+    request.set_members(flatten.members());
+    request.set_thin(flatten.thin());
+    *request.mutable_placement() = flatten.placement();
+    const int members = std::max(1, flatten.disks_size() / std::max<int>(1, request.legs()));
+    for (int i = 0; i < flatten.disks_size(); ++i) {
+        v1::Pin& pin = *request.add_pins();
+        pin.set_leg(static_cast<std::uint32_t>(i / members));
+        pin.set_member(static_cast<std::uint32_t>(i % members));
+        pin.set_disk(flatten.disks(i));
+    }
+    return request;
+}
+
+/// Places the destination of a new attempt on the node of the owner, and adds both to @p cluster.
+Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume part,
+                   Intent& intent) {
+    auto design = design_volume(context.with(cluster), request_for_destination(cluster, part));
+    if (!design) {
+        return pass(design.error());
+    }
+    v1::Volume& destination = design->volumes.front();
+    if (destination.size_bytes() != part.size_bytes()) {
+        return fail(Code::invalid,
+                    fmt::format("its size cannot be divided among {} legs with this chunk size: "
+                                "first resize it to a valid size, such as {}",
+                                destination.legs_size(), format_size(destination.size_bytes())));
+    }
+    destination.set_name(model::destination_name(destination.uuid()));
+    destination.set_copy_of(part.uuid());
+    for (v1::Leg& leg : *destination.mutable_legs()) {
+        if (model::has_lease(part)) {
+            leg.set_lease_ms(static_cast<std::uint32_t>(model::lease_of(part.legs(0)).count()));
+        }
+    }
+    part.mutable_flatten()->mutable_attempt()->set_destination(destination.uuid());
+    model::put(cluster, part);
+    model::put(cluster, destination);
+    for (const std::string& note : design->notes) {
+        intent.notes.push_back(
+            part.leg_of().empty() ? "new " + note : fmt::format("{}: new {}", part.name(), note));
+    }
+    intent.edits.emplace_back(destination);
+    return {};
+}
+
+Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume) {
+    if (auto rests = check_not_flattening(cluster, volume); !rests) {
+        return rests;
+    }
+    const auto parts = model::pooled_parts(cluster, volume);
+    if (std::ranges::any_of(parts, [](const auto* part) { return model::is_base(*part); })) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' already has legs of its own: only a clone can be "
+                                "flattened",
+                                volume.name()));
+    }
+    if (const auto snapshots = model::snapshots_of(cluster, volume); !snapshots.empty()) {
+        return fail(Code::precondition,
+                    fmt::format("snapshots cannot move with volume '{}': delete '{}' first, or "
+                                "create a new clone with --independent",
+                                volume.name(), snapshots.front()->name()));
+    }
+    if (model::is_transfer_name(volume.name()) ||
+        std::ranges::any_of(parts, &v1::Volume::has_growth)) {
+        return fail(Code::conflict, fmt::format("volume '{}' is being resized or transferred: try "
+                                                "again when that has ended",
+                                                volume.name()));
+    }
+    return {};
+}
+
+std::vector<Edit> without_flatten(const model::Cluster& cluster, const v1::Volume& volume) {
+    std::vector<Edit> edits;
+    for (const v1::Volume* recorded : model::pooled_parts(cluster, volume)) {
+        v1::Volume part = *recorded;
+        part.clear_flatten();
+        edits.emplace_back(std::move(part));
+    }
+    return edits;
+}
+
+Result<Intent> cancel_flatten(const Context& context, v1::FlattenVolumeRequest request,
+                              const v1::Volume& volume) {
+    request.clear_name();
+    request.clear_dry_run();
+    request.clear_cancel();
+    if (request.ByteSizeLong() != 0) {
+        return fail(Code::invalid, "--cancel cannot be combined with settings for the new legs");
+    }
+    if (!model::is_flattening(context.cluster, volume)) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' is not being flattened", volume.name()));
+    }
+    Intent intent;
+    intent.what = fmt::format("stop flattening volume '{}'", volume.name());
+    intent.edits = without_flatten(context.cluster, volume);
+    intent.without = offline_nodes(context);
+    intent.finish = show(volume);
+    return intent;
+}
+
+}  // namespace
+
+Status check_not_flattening(const model::Cluster& cluster, const v1::Volume& volume) {
+    if (!model::is_flattening(cluster, volume)) {
+        return {};
+    }
+    return fail(Code::conflict,
+                fmt::format("volume '{0}' is being flattened: wait for that, or run "
+                            "'dnvmectl volume flatten {0} --cancel'",
+                            volume.name()));
+}
+
+Status begin_flatten(const Context& context, model::Cluster& cluster,
+                     const v1::FlattenVolumeRequest& request, Intent& intent) {
+    const v1::Volume& volume = cluster.volumes.at(request.name());
+    if (auto valid = check_request(request, volume); !valid) {
+        return valid;
+    }
+    const auto parts = model::pooled_parts(cluster, volume);
+    const auto count = static_cast<std::uint32_t>(parts.size());
+    for (std::uint32_t number = 0; number < count; ++number) {
+        v1::Volume part = *parts[number];
+        *part.mutable_flatten() = settings_for(request, part);
+        if (auto added = add_pins(request, number, count, *part.mutable_flatten()).and_then([&] {
+                return add_attempt(context, cluster, part, intent);
+            });
+            !added) {
+            return added;
+        }
+    }
+    return {};
+}
+
+Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeRequest& request) {
+    const auto volume = find_writable_volume(context, request.name());
+    if (!volume) {
+        return pass(volume.error());
+    }
+    if (request.cancel()) {
+        return cancel_flatten(context, request, *volume);
+    }
+    if (auto possible = check_can_flatten(context.cluster, *volume); !possible) {
+        return pass(possible.error());
+    }
+    Intent intent;
+    intent.what = fmt::format("flatten volume '{}'", volume->name());
+    model::Cluster cluster = context.cluster;
+    if (auto begun = begin_flatten(context, cluster, request, intent); !begun) {
+        return pass(begun.error(), intent.what);
+    }
+    intent.without = offline_nodes(context);
+    const model::Topology topology(cluster);
+    for (const v1::Volume* part :
+         model::pooled_parts(cluster, cluster.volumes.at(volume->name()))) {
+        intent.edits.emplace_back(*part);
+        intent.owners.push_back(part->flatten().attempt().destination());
+        intent.without.erase(topology.node_of(*part));
+    }
+    intent.undo = [uuid = volume->uuid()](const model::Cluster& now) -> Result<std::vector<Edit>> {
+        const v1::Volume* found = model::find_uuid(now.volumes, uuid);
+        return found == nullptr ? std::vector<Edit>() : without_flatten(now, *found);
+    };
+    intent.finish = show(*volume);
+    return intent;
+}
+
+Result<Intent> retry_flatten(const Context& context, const std::string& part_uuid) {
+    const v1::Volume* part = model::find_uuid(context.cluster.volumes, part_uuid);
+    if (part == nullptr || !model::is_attempt_due(context.cluster, *part, unix_now())) {
+        return fail(Code::conflict, "no attempt is due");
+    }
+    Intent intent;
+    intent.what = fmt::format("flatten volume '{}' again", part->name());
+    model::Cluster cluster = context.cluster;
+    if (const auto added = add_attempt(context, cluster, *part, intent); !added) {
+        model::fail_attempt(cluster.volumes.at(part->name()), added.error().message(), unix_now());
+    }
+    intent.edits.emplace_back(cluster.volumes.at(part->name()));
+    intent.without = offline_nodes(context);
+    return intent;
+}
+
+}  // namespace dnvme::daemon

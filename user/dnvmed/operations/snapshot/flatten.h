@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "operations/intent.h"
+
+/// Requests that move a clone to legs of its own. See Documentation/internals/flatten.md.
+namespace dnvme::daemon {
+
+/// Adds the request and the first destinations for the volume @p request names to @p cluster, which
+/// is an edited copy of that of @p context. Adds the destinations to @p intent. The caller adds the
+/// changed parts of the volume. Errors: invalid, precondition, no_space.
+Status begin_flatten(const Context& context, model::Cluster& cluster,
+                     const v1::FlattenVolumeRequest& request, Intent& intent);
+
+/// Creates the next attempt for the part with this uuid, or records why that is not possible.
+/// Errors: conflict (no attempt is due).
+Result<Intent> retry_flatten(const Context& context, const std::string& part_uuid);
+
+/// Checks that @p volume is not being flattened. Errors: conflict.
+Status check_not_flattening(const model::Cluster& cluster, const v1::Volume& volume);
+
+}  // namespace dnvme::daemon

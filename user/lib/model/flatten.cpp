@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "model/flatten.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include <fmt/format.h>
+
+#include "model/find_uuid.h"
+#include "model/leg_sets.h"
+#include "model/owner_change.h"
+#include "model/redundancy.h"
+#include "model/snapshots.h"
+#include "model/topology.h"
+
+namespace dnvme::model {
+
+std::string destination_name(const std::string& uuid) {
+    constexpr std::size_t kIdDigits = 13;
+    return "flatten:" + uuid.substr(0, kIdDigits);
+}
+
+bool is_flattening(const Cluster& cluster, const v1::Volume& volume) {
+    return std::ranges::any_of(pooled_parts(cluster, volume), &v1::Volume::has_flatten);
+}
+
+const v1::Volume* destination_of(const Cluster& cluster, const v1::Volume& part) {
+    if (!part.flatten().has_attempt())
+        return nullptr;
+    const auto found =
+        cluster.volumes.find(destination_name(part.flatten().attempt().destination()));
+    return found == cluster.volumes.end() ? nullptr : &found->second;
+}
+
+std::vector<const v1::Volume*> destinations_of(const Cluster& cluster, const v1::Volume& part) {
+    std::vector<const v1::Volume*> found;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (volume.copy_of() == part.uuid())
+            found.push_back(&volume);
+    }
+    return found;
+}
+
+bool is_mirroring(const v1::Volume& part) {
+    return part.flatten().has_attempt() && part.flatten().attempt().epoch() == part.epoch();
+}
+
+/// A destination keeps its first epoch, so the epochs of its legs never exceed that of the part.
+std::string why_attempt_ends(const Cluster& cluster, const v1::Volume& part,
+                             const v1::Volume& destination) {
+    const Topology topology(cluster);
+    if (topology.node_of(part) != topology.node_of(destination) ||
+        (part.flatten().attempt().epoch() != 0 && !is_mirroring(part)))
+        return "the owner of the volume has changed";
+    if (destination.epoch() != 1)
+        return fmt::format("node {} was restarted", topology.node_of(destination));
+    if (has_lease(part) != has_lease(destination))
+        return "the standbys of the volume have changed";
+    for (const std::string& node : topology.nodes_of(destination)) {
+        if (topology.is_evacuating(node))
+            return fmt::format("node {} is being evacuated", node);
+    }
+    return "";
+}
+
+void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_unix_s) {
+    v1::Flatten& flatten = *part.mutable_flatten();
+    flatten.clear_attempt();
+    flatten.set_failures(flatten.failures() + 1);
+    flatten.set_failure(reason);
+    flatten.set_failed_unix_s(now_unix_s);
+}
+
+/// The failure may have been recorded by a node whose clock is ahead.
+bool is_attempt_due(const Cluster& cluster, const v1::Volume& part, std::int64_t now_unix_s) {
+    constexpr std::uint32_t kMostDoublings = 8;
+    const v1::Flatten& flatten = part.flatten();
+    return part.has_flatten() && !part.deleting() && has_served(part) &&
+           std::abs(now_unix_s - flatten.failed_unix_s()) >=
+               std::int64_t{1} << std::min(flatten.failures(), kMostDoublings) &&
+           destinations_of(cluster, part).empty();
+}
+
+std::vector<const v1::Volume*> sibling_parts(const Cluster& cluster, const v1::Volume& part) {
+    return part.leg_of().empty() ? std::vector{&part} : Topology(cluster).legs_of_whole(part);
+}
+
+std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part) {
+    const v1::Volume* destination = destination_of(cluster, part);
+    if (destination == nullptr || destination->deleting() || !part.flatten().attempt().synced())
+        return "the copy is not complete";
+    if (!is_in_sync(*destination))
+        return "not all members of the new legs are in sync";
+    if (!has_served(part))
+        return "the owner of the volume is changing";
+    return why_attempt_ends(cluster, part, *destination);
+}
+
+/// A previous owner may still have a frontend of the part, so it stays unreleased.
+Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part) {
+    const v1::Volume& destination = *destination_of(cluster, part);
+    v1::Volume volume = part;
+    note_unreleased(volume);
+    volume.clear_owner_change();
+    volume.clear_past_failovers();
+    volume.clear_flatten();
+    volume.clear_leg_set();
+    volume.clear_thin_id();
+    volume.clear_last_thin_id();
+    volume.clear_deleted_thin_ids();
+    volume.clear_snapshot_failure();
+    volume.clear_scrub();
+    if (const v1::Scrub& scrub = part.scrub(); scrub.interval_s() != 0) {
+        volume.mutable_scrub()->set_bytes_per_s(scrub.bytes_per_s());
+        volume.mutable_scrub()->set_interval_s(scrub.interval_s());
+        volume.mutable_scrub()->set_next_unix_s(scrub.next_unix_s());
+    }
+    for (v1::EarlierSize& earlier : *volume.mutable_earlier_sizes())
+        earlier.clear_until_member_bytes();
+    volume.set_chunk_bytes(destination.chunk_bytes());
+    volume.set_redundancy(destination.redundancy());
+    volume.set_members(destination.members());
+    *volume.mutable_legs() = destination.legs();
+    *volume.mutable_placement() = destination.placement();
+    volume.mutable_placement()->set_preferred_site(part.placement().preferred_site());
+    volume.set_boot(destination.boot());
+    return settle(cluster, volume, Topology(cluster).node_of(part, 0)).map([&] { return volume; });
+}
+
+void end_destinations(Cluster& cluster) {
+    for (auto& [name, volume] : cluster.volumes) {
+        if (!is_destination(volume))
+            continue;
+        const v1::Volume* part = find_uuid(cluster.volumes, volume.copy_of());
+        if (part == nullptr || part->deleting() ||
+            part->flatten().attempt().destination() != volume.uuid())
+            volume.set_deleting(true);
+    }
+}
+
+}  // namespace dnvme::model

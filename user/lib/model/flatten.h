@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "model/cluster.h"
+
+/// The records of a clone that moves to legs of its own (v1::Flatten). Pure. See
+/// Documentation/internals/flatten.md.
+///
+/// A *part* is a volume with pools: the clone itself, or one of its legs if it is multi-active.
+namespace dnvme::model {
+
+/// Whether the record only receives a copy; see v1::Volume.copy_of.
+inline bool is_destination(const v1::Volume& volume) {
+    return !volume.copy_of().empty();
+}
+
+/// Returns "flatten:ID", which cannot collide with a user-chosen name.
+std::string destination_name(const std::string& uuid);
+
+/// Whether any part of @p volume is being flattened.
+bool is_flattening(const Cluster& cluster, const v1::Volume& volume);
+
+/// Returns the destination of the current attempt of @p part, or null.
+const v1::Volume* destination_of(const Cluster& cluster, const v1::Volume& part);
+/// Returns all destinations of @p part, including those that are being deleted.
+std::vector<const v1::Volume*> destinations_of(const Cluster& cluster, const v1::Volume& part);
+
+/// Whether the current attempt of @p part has begun and requires that all writes be mirrored.
+bool is_mirroring(const v1::Volume& part);
+
+/// Returns why the records alone end the attempt that copies @p part to @p destination. Empty if it
+/// can continue.
+std::string why_attempt_ends(const Cluster& cluster, const v1::Volume& part,
+                             const v1::Volume& destination);
+
+/// Ends the current attempt of @p part, if any, and counts a failure.
+void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_unix_s);
+
+/// Whether the next attempt of @p part may be created. The delay after a failure doubles each time,
+/// from two seconds to about four minutes.
+bool is_attempt_due(const Cluster& cluster, const v1::Volume& part, std::int64_t now_unix_s);
+
+/// Returns @p part and the other parts of its volume.
+std::vector<const v1::Volume*> sibling_parts(const Cluster& cluster, const v1::Volume& part);
+
+/// Returns why @p part cannot switch to its destination yet. Empty if it can.
+std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part);
+
+/// Returns @p part as the base volume of the legs of its destination. It keeps its controllers and
+/// its epoch, so hosts notice nothing. The caller erases the destination and applies
+/// without_clone() in the same transaction. Precondition: why_not_switchable() is empty. Errors: as
+/// settle().
+Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part);
+
+/// Marks the destinations of ended attempts for deletion.
+void end_destinations(Cluster& cluster);
+
+}  // namespace dnvme::model

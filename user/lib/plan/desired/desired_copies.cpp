@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+// Volumes that move to legs of their own. See Documentation/internals/flatten.md.
+//
+// Each step depends on the records as they were loaded, and takes effect in the next plan. A
+// frontend therefore never leaves its copy device before the store says which side remains.
+#include <algorithm>
+#include <cstring>
+
+#include <fmt/format.h>
+#include <linux/dm-dnvme.h>
+
+#include "model/find_uuid.h"
+#include "model/flatten.h"
+#include "model/owner_change.h"
+#include "plan/desired/desired_builder.h"
+#include "plan/layers/copy/copy.h"
+
+namespace dnvme::plan {
+
+using Step = RecordFlatten::Step;
+
+/// Without its copy device, the volume must not serve until the attempt has ended in the store. A
+/// commit that was sent before a reboot could otherwise succeed after writes to one side only.
+bool DesiredBuilder::has_lost_copy(const v1::Volume& volume) const {
+    return model::is_mirroring(volume) && find_copy(reach_.actual(), volume) == nullptr;
+}
+
+/// Precondition: the usual devices of the volume are desired.
+void DesiredBuilder::add_copy(const v1::Volume& volume) {
+    if (!volume.flatten().has_attempt())
+        return;
+    const v1::Volume* destination = model::destination_of(cluster_, volume);
+    const bool may_begin = destination != nullptr && volume.flatten().attempt().epoch() == 0 &&
+                           !volume.has_pending_thin() && model::has_served(volume) &&
+                           topology().is_served_by(*destination, settings_.node) &&
+                           std::ranges::all_of(destination->legs(), &v1::Leg::formatted) &&
+                           live_frontend(volume, reach_.actual()) != nullptr &&
+                           live_frontend(*destination, reach_.actual()) != nullptr;
+    if (!may_begin && !model::is_mirroring(volume))
+        return;
+    for (DmDevice& device :
+         copy_devices(volume, frontend_device(volume, volume.owner(), settings_.drain_ms)))
+        add(std::move(device));
+    if (model::is_mirroring(volume))
+        add(mirroring_frontend(volume, settings_.drain_ms));
+}
+
+/// Empty if the attempt can continue.
+std::string DesiredBuilder::why_copy_fails(const v1::Volume& volume,
+                                           const v1::Volume& destination) const {
+    if (std::string why = model::why_attempt_ends(cluster_, volume, destination); !why.empty())
+        return why;
+    if (!model::is_mirroring(volume)) {
+        for (const std::string& node : topology().nodes_of(destination)) {
+            if (node != settings_.node && reach_.is_offline(node))
+                return fmt::format("node {} is offline", node);
+        }
+        return "";
+    }
+    const DmDevice* copy = find_copy(reach_.actual(), volume);
+    if (copy == nullptr ||
+        (volume.flatten().attempt().synced() && copy->copy.state == DNVME_COPY_IDLE))
+        return fmt::format("node {} was restarted", settings_.node);
+    if (const auto down = desired_.down.find(destination.uuid()); down != desired_.down.end())
+        return "the new legs are down: the copy " + down->second;
+    if (copy->copy.state == DNVME_COPY_FAILED)
+        return fmt::format("I/O has failed: {}", std::strerror(std::abs(copy->copy.sys_errno)));
+    const DmDevice* frontend = live_frontend(volume, reach_.actual());
+    return frontend != nullptr && frontend->leg == DNVME_STATE_HELD ? "I/O has failed" : "";
+}
+
+/// The next step of an attempt that can continue. New arrays must first have their redundancy.
+std::optional<Step> DesiredBuilder::next_copy_step(const v1::Volume& volume,
+                                                   const v1::Volume& destination) {
+    const DmDevice* copy = find_copy(reach_.actual(), volume);
+    const DmDevice* frontend = live_frontend(volume, reach_.actual());
+    if (copy == nullptr || frontend == nullptr || !desired_.kernel.dm.contains(copy->uuid))
+        return std::nullopt;
+    if (!model::is_mirroring(volume))
+        return Step::begin;
+    if (copy->copy.state == DNVME_COPY_IDLE && stands_on_copy(*frontend) && !frontend->is_busy)
+        desired_.copies.push_back({.uuid = copy->uuid});
+    const auto is_resyncing = [this](const v1::Leg& leg) {
+        return reach_.raid(leg) != nullptr && !reach_.raid(leg)->idle;
+    };
+    if (copy->copy.state != DNVME_COPY_SYNCED ||
+        std::ranges::any_of(destination.legs(), is_resyncing))
+        return std::nullopt;
+    if (!volume.flatten().attempt().synced())
+        return Step::synced;
+    const auto is_switchable = [this](const v1::Volume* part) {
+        return model::why_not_switchable(cluster_, *part).empty();
+    };
+    return std::ranges::all_of(model::sibling_parts(cluster_, volume), is_switchable)
+               ? std::optional(Step::commit)
+               : std::nullopt;
+}
+
+/// Runs after all volumes were built.
+void DesiredBuilder::advance_copies() {
+    for (const auto& [name, destination] : cluster_.volumes) {
+        const v1::Volume* volume = model::is_destination(destination)
+                                       ? model::find_uuid(cluster_.volumes, destination.copy_of())
+                                       : nullptr;
+        if (volume == nullptr)
+            continue;
+        const auto record = [&, &uuid = destination.uuid()](Step step, std::string reason) {
+            desired_.flattening.push_back({.step = step,
+                                           .destination_uuid = uuid,
+                                           .epoch = volume->epoch(),
+                                           .volume = volume->name(),
+                                           .reason = std::move(reason)});
+        };
+        if (const std::string node = topology().node_of(destination); node != settings_.node) {
+            if (topology().has_legs_on(*volume, settings_.node) &&
+                (reach_.is_offline(node) || !cluster_.nodes.contains(node)))
+                record(Step::discard, fmt::format("node {} was lost", node));
+        } else if (destination.deleting()) {
+            continue;
+        } else if (std::string why = why_copy_fails(*volume, destination); !why.empty()) {
+            record(Step::abandon, std::move(why));
+        } else if (const auto step = next_copy_step(*volume, destination)) {
+            record(*step, "");
+        }
+    }
+}
+
+}  // namespace dnvme::plan
