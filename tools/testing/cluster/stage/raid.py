@@ -44,8 +44,12 @@ def members_of(node: StorageNode, volume: str) -> list[Member]:
     for record in node.record(volume)["legs"][0]["members"]:
         # <start> <length> dnvme <epoch> <chunk> 1 <disk> <offset> ...
         words = run(f"dmsetup table dnvme-gate-{record['uuid']}").stdout.split()
-        serial = run(["cat", f"/sys/dev/block/{words[6]}/serial"]).stdout.strip()
-        found.append(Member(serial, int(words[7]), int(words[1])))
+        disk, offset = words[6:8]
+        if record.get("further_slices"):
+            # <start> <length> linear <disk> <offset>
+            disk, offset = run(f"dmsetup table dnvme-slices-{record['uuid']}").stdout.split()[3:5]
+        serial = run(["cat", f"/sys/dev/block/{disk}/serial"]).stdout.strip()
+        found.append(Member(serial, int(offset), int(words[1])))
     return found
 
 

@@ -307,7 +307,8 @@ class FaultsTest(Faults):
 
 
 class FaultsOfSnapshotsTest(Faults):
-    """Each fault meets a request that creates or deletes a snapshot, or creates a clone."""
+    """Each fault meets a request that creates or deletes a snapshot, or creates a clone that
+    may be independent."""
 
     def test_snapshots_and_clones_are_consistent(self) -> None:
         device, nqn = self.connected_mirror()
@@ -345,7 +346,7 @@ class FaultsOfSnapshotsTest(Faults):
     def clone_request(self) -> str:
         name, source = f"c{len(self.least)}", self.chance.choice(["v1", self.recent_snapshot()])
         self.least[name] = self.writer.acknowledged() if source == "v1" else self.least[source]
-        return f"volume create {name} --from {source}"
+        return f"volume create {name} --from {source} {self.chance.choice(['', '--independent'])}"
 
     def delete_request(self) -> str:
         return f"snapshot delete {self.recent_snapshot()} --yes"
@@ -357,6 +358,7 @@ class FaultsOfSnapshotsTest(Faults):
     def are_volumes_well(self) -> bool:
         views = self.nodes[1].ctl_json("volume list")["volumes"]
         return ({view["health"] for view in views} == {"ok"}
+                and not any("flattened_bytes" in view for view in views)
                 and all(snapshot_states(self.nodes[1]).values()))
 
     def hurt(self, numbers: range) -> None:

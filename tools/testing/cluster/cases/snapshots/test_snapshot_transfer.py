@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from cases.failover.test_owner_change import MultiNode
 from stage import wait_until
 from stage.case import NodeCase
 from stage.node import BIN
@@ -13,6 +14,10 @@ FULL, CHANGES, BAD = "/tmp/full", "/tmp/changes", "/tmp/bad"
 # 25 MiB are 400 pool blocks.
 DATA_MIB = 25
 BLOCK = 65536
+STALLED = "/tmp/stalled"
+# Passes on 2 MiB, and the rest when the file STALLED is removed.
+STALL = (f"(dd bs=1M count=2 iflag=fullblock status=none; touch {STALLED}; "
+         f"while [ -e {STALLED} ]; do sleep 0.2; done; cat)")
 
 
 class SnapshotTransferTest(NodeCase):
@@ -111,3 +116,54 @@ class SnapshotTransferTest(NodeCase):
     def digest_of(self, device: str) -> str:
         command = f"dd if={device} bs=1M count=32 iflag=direct status=none | md5sum"
         return self.host[0].machine.run(command).stdout
+
+
+class TransferFailoverTest(MultiNode):
+    """The commands run on store2. store1 owns the volume, and freezes in the middle of each."""
+
+    def test_owner_freezes_during_export_and_import(self) -> None:
+        second, run = self.nodes[1], self.nodes[1].machine.run
+        self.addCleanup(run, ["rm", "-f", FULL])
+        with self.states_if_it_fails():
+            run("modprobe nvme-tcp")
+            device, nqn = self.connected_mirror(size=16 << 20)
+            self.host.machine.run(f"dd if=/dev/urandom of={device} bs=1M count=12 oflag=direct")
+            digest = self.digest_of(device)
+            second.ctl("snapshot create v1 s1")
+
+            self.fail_over_during(f"{CTL} snapshot export v1@s1 | {STALL} > {FULL}")
+            second.ctl("snapshot delete v1@s1 --yes")
+            self.activate(second, 0)
+            self.fail_over_during(f"{STALL} < {FULL} | {CTL} snapshot import v1")
+
+            with connected(second, self.host, "v1@s1") as imported:
+                self.assertEqual(self.digest_of(imported), digest)
+            delete_snapshots(second)
+            self.delete_leaves_nothing(nqn)
+
+    def fail_over_during(self, pipeline: str) -> None:
+        """The command must succeed while store1 is frozen, and leave nothing behind."""
+        first, second = self.nodes
+        before = self.inventory()
+        command = second.machine.start(f"set -o pipefail; {pipeline}")
+        wait_until("the transfer is in progress", lambda: command.ended() or second.machine.run(
+            ["test", "-e", STALLED], check=False).ok)
+        self.assertFalse(command.ended(), command.output("stderr"))
+        first.machine.pause()
+        second.machine.run(["rm", STALLED])
+        result = command.wait()
+        self.assertTrue(result.ok, result.stderr)
+        self.assertEqual(second.record("v1")["owner"], 1)
+        first.machine.resume()
+        self.wait_whole()
+        wait_until("the transfer has left nothing", lambda: self.inventory() == before)
+
+    def inventory(self) -> list[object]:
+        """The numbers of volumes and hosts, including hidden ones, and of frontends."""
+        cluster = self.nodes[1].ctl_json("cluster show")
+        frontends = [node.machine.run("dmsetup ls | grep -c ^dnvme-frontend", check=False).stdout
+                     for node in self.nodes]
+        return [cluster["volumes"], cluster["hosts"], frontends]
+
+    def digest_of(self, device: str) -> str:
+        return self.host.machine.run(f"dd if={device} bs=1M iflag=direct | md5sum").stdout

@@ -1,0 +1,194 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A clone moves to legs of its own while a host uses it."""
+
+from __future__ import annotations
+
+import pytest
+
+from cases.failover.test_owner_change import MultiNode
+from cases.snapshots.test_snapshot_order import ACTIVE_ACTIVE, AT_ONCE
+from stage import StorageNode, wait_until
+from stage.growth import MIB
+from stage.load import Load
+from stage.node import BIN
+from stage.snapshots import OrderedWriter, connect, connected, fill, holds
+
+SIZE_MIB = 32
+# The load writes here. The inherited data follows, and the rest is never written.
+LOAD_MIB = 2
+MIRROR = "--redundancy raid1 --node store1 --standbys 1 --place 0.0=disk1 --place 0.1=disk2"
+HOST_SOCKETS = ("ss -Htn state established '( dport >= :4420 and dport <= :5443 )' | "
+                "awk '{print $3, $4}' | sort")
+HAS_DESTINATION = (f"{BIN}/dnvmectl -q cluster backup --force /run/records && "
+                   "grep -ac flatten: /run/records")
+
+
+class Flatten(MultiNode):
+    """Volume v1 is a clone of the volume `base`."""
+
+    # At the rate of 1M, the copy takes as many seconds.
+    inherited_mib = 4
+
+    def loaded_clone(self, layout: str = MIRROR, attach: str = "") -> Load:
+        first = self.nodes[0]
+        first.ctl(f"volume create base --size {SIZE_MIB}M {layout}")
+        with connected(first, self.host, "base", attach) as device:
+            self.host.machine.run(f"{fill(device, 'old', self.inherited_mib)} seek={LOAD_MIB}")
+        first.ctl("volume create v1 --from base")
+        device, _ = connect(first, self.host, "v1", attach)
+        return Load(self.host, device, fresh=LOAD_MIB * MIB)
+
+    def start_copy(self, options: str) -> None:
+        """Returns when the pass has begun on store1."""
+        first = self.nodes[0]
+        first.ctl(f"volume flatten v1 --rate 1M {options}")
+        wait_until("the pass runs", lambda: first.machine.run(
+            "dmsetup status --noflush --target dnvme-copy | grep -q 'dnvme-copy R [1-9]'",
+            check=False).ok)
+
+    def has_destination(self) -> bool:
+        return int(self.nodes[1].machine.run(HAS_DESTINATION, check=False).stdout) > 0
+
+    def wait_no_copy_is_left(self) -> None:
+        wait_until("no copy is left", lambda: not self.has_destination() and not any(
+            node.machine.run("dmsetup ls | grep -E '^dnvme-(stripe|copy)-'", check=False).ok
+            for node in self.nodes))
+
+    def delete_source(self) -> None:
+        """Its pools are released, so the clone cannot depend on them."""
+        self.wait_no_copy_is_left()
+        self.nodes[1].ctl("volume delete base --yes")
+        wait_until("the source is gone",
+                   lambda: self.nodes[1].ctl("-q volume list").stdout == "v1\n")
+
+    def assert_contents(self, load: Load) -> None:
+        load.wait_writes()
+        load.assert_verified()
+        end = (LOAD_MIB + self.inherited_mib) * MIB
+        self.host.machine.run(f"{holds(load.device, 'old', self.inherited_mib, LOAD_MIB)} && "
+                              f"cmp -i {end}:0 -n {SIZE_MIB * MIB - end} {load.device} /dev/zero")
+        wait_until("the used space is known",
+                   lambda: "used_bytes" in self.nodes[1].ctl_json("volume show v1"))
+        self.assertLessEqual(int(self.nodes[1].ctl_json("volume show v1")["used_bytes"]), end)
+
+
+class FlattenTest(Flatten):
+    """From one mirrored leg to two."""
+
+    @pytest.mark.check
+    def test_flatten_under_load(self) -> None:
+        first = self.nodes[0]
+        with self.states_if_it_fails():
+            load = self.loaded_clone()
+            sockets = self.host.machine.run(HOST_SOCKETS).stdout
+            first.ctl("volume flatten v1 --legs 2 --thin --rate 1M --wait")
+            self.assertEqual(len(first.record("v1")["legs"]), 2)
+            self.delete_source()
+            load.wait_writes()
+            self.assertTrue(sockets)
+            self.assertEqual(self.host.machine.run(HOST_SOCKETS).stdout, sockets)
+            first.machine.pause()
+            self.wait_served_by(1, "degraded")
+            self.assert_contents(load)
+            first.machine.resume()
+            self.wait_whole()
+            self.delete_all()
+
+
+class FlattenFaultsTest(Flatten):
+    """The copy is interrupted."""
+
+    inherited_mib = 20
+
+    def test_owner_loses_power(self) -> None:
+        """The standby completes the flatten alone."""
+        first, second = self.nodes
+        with self.states_if_it_fails():
+            load = self.loaded_clone()
+            self.start_copy("--place 0.0=disk2 --place 0.1=disk2b")
+            self.cut_power_during_copy(first, second, load)
+            second.ctl("volume flatten v1 --wait")
+            self.assertEqual(second.record("v1")["owner"], 1)
+            load.wait_writes()
+            first.boot()
+            self.finish(load)
+
+    def test_new_legs_lose_power(self) -> None:
+        first, second = self.nodes
+        with self.states_if_it_fails():
+            load = self.loaded_clone()
+            self.start_copy("--redundancy none --place 0.0=disk2b")
+            self.cut_power_during_copy(second, first, load)
+            second.boot()
+            first.ctl("volume flatten v1 --wait")
+            self.finish(load)
+
+    def test_cancel_and_killed_daemon(self) -> None:
+        first, second = self.nodes
+        with self.states_if_it_fails():
+            load = self.loaded_clone()
+            self.start_copy("")
+            waiter = second.machine.start(f"{BIN}/dnvmectl -v volume flatten v1 --wait")
+            wait_until("the command shows progress", lambda: "left" in waiter.output("stderr"))
+            first.ctl("volume flatten v1 --cancel")
+            self.assertIn("the flatten was cancelled", waiter.wait().stderr)
+            self.assertFalse(waiter.wait().ok)
+            self.wait_no_copy_is_left()
+            load.wait_writes()
+
+            self.start_copy("")
+            self.assertTrue(self.has_destination())
+            first.stop_daemon("KILL")
+            load.wait_writes()
+            first.start_daemon()
+            second.ctl("volume flatten v1 --wait")
+            self.assertNotIn("must be copied again", second.ctl("events").stdout.rpartition(
+                "v1 is being flattened")[2])
+            self.finish(load)
+
+    @staticmethod
+    def cut_power_during_copy(victim: StorageNode, other: StorageNode, load: Load) -> None:
+        victim.machine.power_cut()
+        wait_until("the attempt has failed",
+                   lambda: int(other.record("v1")["flatten"].get("failures", 0)) > 0)
+        load.wait_writes()
+
+    def finish(self, load: Load) -> None:
+        self.delete_source()
+        self.wait_whole()
+        self.assert_contents(load)
+        self.delete_all()
+
+
+class FlattenVariantsTest(Flatten):
+    """Other kinds of source."""
+
+    def test_active_active(self) -> None:
+        """The host uses both controllers, and each of them owns two legs."""
+        with self.states_if_it_fails():
+            load = self.loaded_clone(f"--redundancy none --standbys 0 {ACTIVE_ACTIVE}", AT_ONCE)
+            self.host.machine.run("echo round-robin | tee /sys/class/nvme-subsystem/*/iopolicy")
+            sockets = self.host.machine.run(HOST_SOCKETS).stdout
+            self.nodes[0].ctl("volume flatten v1 --redundancy raid1 --rate 1M --wait")
+            self.delete_source()
+            self.assert_contents(load)
+            self.assertEqual(self.host.machine.run(HOST_SOCKETS).stdout, sockets)
+            self.delete_all()
+
+    def test_independent_clone_of_a_live_volume(self) -> None:
+        first = self.nodes[0]
+        with self.states_if_it_fails():
+            first.ctl(f"volume create base --size {SIZE_MIB}M {MIRROR}")
+            with connected(first, self.host, "base") as device:
+                self.host.machine.run(fill(device, "old", LOAD_MIB))
+                writer = OrderedWriter(self.host, device, 64 << 10)
+                before = writer.acknowledged()
+                first.ctl("volume create v1 --from base --independent --redundancy raid5 --wait")
+                after = writer.acknowledged() + 1
+                writer.wait_writes()
+                writer.end()
+            self.delete_source()
+            with connected(first, self.host, "v1") as device:
+                self.host.machine.run(holds(device, "old", LOAD_MIB))
+                writer.assert_consistent(device, before, after)
+            self.delete_all()
