@@ -385,7 +385,8 @@ void add_space(Table& table, const v1::VolumeView& view) {
         return;
     }
     if (!view.volume().source().empty()) {
-        table.row({"clone of", view.volume().source()});
+        table.row(
+            {view.shares_pools_with().empty() ? "copy of" : "clone of", view.volume().source()});
     }
     if (view.has_flattened_bytes()) {
         const std::string& problem = view.flatten_problem();

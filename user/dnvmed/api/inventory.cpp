@@ -76,6 +76,12 @@ Result<v1::DiskList> list_disks(const Observation& seen, const v1::ListRequest& 
 }
 
 Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListRequest& request) {
+    for (const std::string& name : request.names()) {
+        if (seen.cluster.snapshots.contains(name) && !seen.cluster.volumes.contains(name)) {
+            return fail(Code::not_found,
+                        fmt::format("'{0}' is a snapshot: use 'dnvmectl snapshot show {0}'", name));
+        }
+    }
     v1::VolumeList list;
     auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
         // Legs are shown with their volume, and attached snapshots among the snapshots.

@@ -53,14 +53,20 @@ Result<v1::PoolAnswer> query_once(Daemon& daemon, const grpc::ServerContext& con
 
 /// Returns the records if the volume with this name exists, and has valid records.
 Result<model::Cluster> records_with(Daemon& daemon, const std::string& name) {
-    return daemon.records().map_error(for_client).and_then([&](const store::Loaded& records) {
-        return find(records.cluster.volumes, "volume", name)
-            .and_then([&](const v1::Volume& volume) {
-                return check_own(volume).and_then(
-                    [&] { return model::check_valid(records.cluster, volume); });
-            })
-            .map([&] { return records.cluster; });
-    });
+    return daemon.records()
+        .map_error(for_client)
+        .and_then([&](const store::Loaded& records) -> Result<model::Cluster> {
+            if (records.cluster.snapshots.contains(name)) {
+                return fail(Code::invalid,
+                            fmt::format("'{}' is a snapshot: name its volume", name));
+            }
+            return find(records.cluster.volumes, "volume", name)
+                .and_then([&](const v1::Volume& volume) {
+                    return check_own(volume).and_then(
+                        [&] { return model::check_valid(records.cluster, volume); });
+                })
+                .map([&] { return records.cluster; });
+        });
 }
 
 /// Omits the thin devices that were deleted during the check.
@@ -136,6 +142,10 @@ Result<v1::PoolReport> await_repair(Daemon& daemon, const grpc::ServerContext& c
 
 Result<v1::PoolAnswer> query_owner(Daemon& daemon, const grpc::ServerContext& context,
                                    const v1::PoolQuery& query) {
+    // A failover or a reload may end one run of a tool. On damaged metadata, every run fails.
+    constexpr int kMostRuns = 4;
+    int failed_runs = 0;
+    bool was_running = false;
     auto answered = std::chrono::steady_clock::now();
     for (auto delay = kFirstQueryDelay; !context.IsCancelled();
          delay = std::min(2 * delay, kLongestQueryDelay)) {
@@ -143,8 +153,13 @@ Result<v1::PoolAnswer> query_owner(Daemon& daemon, const grpc::ServerContext& co
         if (reply && !reply->pending()) {
             return reply;
         }
+        failed_runs += std::exchange(was_running, reply.has_value()) && !reply ? 1 : 0;
         if (reply) {
             answered = std::chrono::steady_clock::now();
+        } else if (failed_runs == kMostRuns) {
+            return fail(Code::precondition,
+                        fmt::format("cannot read the pool: {}: run 'dnvmectl volume check-pool'",
+                                    reply.error().message()));
         } else if (reply.error().code() != Code::conflict ||
                    std::chrono::steady_clock::now() > answered + kOwnerTimeout) {
             return pass(reply.error(), "cannot read the pool");

@@ -13,6 +13,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "model/transfers.h"
 #include "model/validity.h"
 #include "rebalance/drain.h"
 #include "rebalance/node_rebalance.h"
@@ -147,6 +148,9 @@ void JobFinder::add(const v1::Volume& volume) {
         return;
     }
     add_flatten(volume);
+    if (model::is_transfer_name(volume.source())) {
+        add(v1::Job::CREATE, "volume", volume.name(), "is being imported").set_node(owner);
+    }
     if (!model::is_base(volume)) {  // all other jobs concern its leg set
         add_resize(volume, state);
         return;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <csignal>
 #include <optional>
+#include <thread>
 
 #include "base/size.h"
 #include "dnvme/v1/transfer.grpc.pb.h"
@@ -119,10 +120,25 @@ class TransferRpc {
     const std::unique_ptr<Stream> stream_;
 };
 
+/// Calls @p abort if the connection to dnvmed is lost before this object is destroyed. The next
+/// daemon deletes the temporary volume, and the kernel would hold the I/O to it for minutes.
+std::jthread watch_daemon(Session& session, std::function<void()> abort) {
+    return std::jthread([channel = session.client.channel(),
+                         abort = std::move(abort)](const std::stop_token& stop) {
+        constexpr std::chrono::milliseconds kPoll{100};
+        while (!stop.stop_requested()) {
+            if (channel->WaitForStateChange(GRPC_CHANNEL_READY,
+                                            std::chrono::system_clock::now() + kPoll)) {
+                return abort();
+            }
+        }
+    });
+}
+
 /// Connects to all controllers of the temporary volume for the duration of @p use. A portal that
 /// cannot be reached is skipped.
-Status with_transfer_device(const v1::TransferEvent::Opened& opened, bool is_writable,
-                            const std::function<Status(stream::Device&)>& use) {
+Status with_transfer_device(Session& session, const v1::TransferEvent::Opened& opened,
+                            bool is_writable, const std::function<Status(stream::Device&)>& use) {
     const auto initiator = open_temporary_initiator(opened.host().nqn(), opened.host().uuid());
     const std::string& nqn = opened.volume().subsystem_nqn();
     std::vector<Connection> connected;
@@ -141,6 +157,11 @@ Status with_transfer_device(const v1::TransferEvent::Opened& opened, bool is_wri
         }
     }
     if (!connected.empty()) {
+        const std::jthread watch = watch_daemon(session, [&] {
+            for (const Connection& connection : connected) {
+                (void)initiator->disconnect(connection);
+            }
+        });
         done = wait_for_device(nqn)
                    .and_then([&](const std::string& path) {
                        return stream::Device::open(path, opened.header().size_bytes(), is_writable);
@@ -202,7 +223,7 @@ Status export_snapshot(Session& session, const v1::ExportRequest& request,
     TransferRpc<v1::ExportRequest> rpc(session, &v1::Transfers::Stub::ExportSnapshot);
     rpc.send(request);
     const Status copied = rpc.receive().and_then([&](const v1::TransferEvent& event) {
-        return with_transfer_device(event.opened(), false, [&](stream::Device& device) {
+        return with_transfer_device(session, event.opened(), false, [&](stream::Device& device) {
             ByteProgress progress(session, event.opened().mapped_bytes());
             return writer.begin(event.opened().header()).and_then([&] {
                 return export_ranges(rpc, device, writer, progress);
@@ -260,7 +281,7 @@ Status import_snapshot(Session& session, const std::string& volume, const std::s
     const Status committed =
         rpc.receive()
             .and_then([&](const v1::TransferEvent& event) {
-                return with_transfer_device(event.opened(), true, copy);
+                return with_transfer_device(session, event.opened(), true, copy);
             })
             .and_then([&] {
                 request.set_commit(true);
@@ -279,6 +300,7 @@ A full stream has all data of the snapshot. With --since, the stream has only
 the blocks that differ from an earlier snapshot of the same volume. Blocks of
 zeroes are not stored. The stream has checksums, but is neither compressed nor
 encrypted. FILE is created or replaced only when the stream is complete.
+Standard output is reserved for the stream, so -o json has no effect.
 
 Examples:
   dnvmectl snapshot export v1@monday v1-monday.dnvme

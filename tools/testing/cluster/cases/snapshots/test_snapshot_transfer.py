@@ -67,6 +67,17 @@ class SnapshotTransferTest(NodeCase):
         self.assertEqual(volume_names(node), [])
         self.assertEqual(run("ls /sys/class/nvme-fabrics/ctl | grep nvme || true").stdout, "")
 
+    def test_export_ends_if_the_metadata_cannot_be_read(self) -> None:
+        node, tool = self.node, "/usr/local/sbin/thin_dump"
+        self.addCleanup(delete_snapshots, node)
+        self.addCleanup(node.machine.run, ["rm", "-f", tool])
+        node.ctl("volume create v1 --size 16M --redundancy none")
+        node.ctl("snapshot create v1 s1")
+        node.machine.run(["ln", "-s", "/bin/false", tool])
+        result = node.ctl(f"snapshot export v1@s1 {FULL}", check=False)
+        self.assertIn("volume check-pool", result.stderr)
+        self.assertEqual(volume_names(node), ["v1"])
+
     def take_snapshots(self) -> tuple[str, str]:
         """Takes v1@s1 and v1@s2, and returns their digests. In between, 1 % of the blocks get new
         data, and two lose theirs."""
@@ -92,7 +103,11 @@ class SnapshotTransferTest(NodeCase):
         wait_until("the import is connected",
                    lambda: run("ls -d /sys/class/nvme-fabrics/ctl/nvme*/nvme*", check=False).ok)
         self.assert_refused("volume attach v4 host1", "being imported")
+        self.assertIn("being imported", self.node.ctl("job list").stdout)
         self.node.stop_daemon("KILL")
+        # Otherwise a write would wait for the volume that the next daemon removes.
+        wait_until("the import has disconnected",
+                   lambda: not run("ls -d /sys/class/nvme-fabrics/ctl/nvme*", check=False).ok)
         run(["rm", BAD])
         self.assertFalse(importer.wait().ok)
         self.node.start_daemon()

@@ -37,11 +37,12 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
              {{"volume"},
               "dnvmectl: volume: missing command: choose from create, list, show, attach, detach, "
               "activate, "
-              "set, rename, resize, revert, flatten, scrub, repair, delete\n"
+              "set, rename, resize, revert, flatten, scrub, repair, check-pool, delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "frob", "v1"},
               "dnvmectl: volume: unknown command 'frob': choose from create, list, show, attach, "
-              "detach, activate, set, rename, resize, revert, flatten, scrub, repair, delete\n"
+              "detach, activate, set, rename, resize, revert, flatten, scrub, repair, check-pool, "
+              "delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "create"},
               "dnvmectl: volume create: NAME is required\n"
