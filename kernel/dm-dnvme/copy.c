@@ -114,7 +114,7 @@ static void dnvme_copy_check(struct dnvme_copy *c, const struct bio *bio, const 
 		c->error = -blk_status_to_errno(bio->bi_status);
 		DMERR("%s: copy failed: error %d in a %s of the %s, %s",
 		      dm_table_device_name(c->ti->table), c->error,
-		      op_is_write(bio_op(bio)) ? "write" : "read",
+		      op_is_write(bio_op(bio)) ? "write request" : "read request",
 		      dev == c->dest ? "destination" : "source", dev->name);
 		queue_work(c->wq, &c->event_work);
 	}

@@ -57,14 +57,6 @@ std::uint16_t port_id(const plan::SetAccess& action) {
     return action.port;
 }
 
-const std::string& member_in(const plan::WipeRemote& action) {
-    return action.logical_disk;
-}
-
-const std::string& member_in(const plan::RecordReceipt& action) {
-    return action.member_uuid;
-}
-
 /// Whether the member is stale, has no receipt, and has no local device above it. The volume need
 /// not wait for such a member to drain.
 bool is_set_aside(const v1::Volume& volume, const v1::LogicalDisk& member,
@@ -219,6 +211,39 @@ std::string FailureScopes::of_pool_growth(const std::string& leg_set) {
     return "growth of " + leg_set;
 }
 
+template <class A>
+std::string FailureScopes::of_thin_step(const A& a) const {
+    if constexpr (std::same_as<A, plan::CreateThin>) {
+        return a.is_live() ? a.group : device(a.pool_uuid);
+    } else if constexpr (std::same_as<A, plan::DeleteThin>) {
+        return device(a.pool_uuid);
+    } else if constexpr (std::same_as<A, plan::Pause>) {
+        return a.group.empty() ? device(a.uuid) : a.group;
+    } else {
+        // A failed Unpause waits for a decision about a member, which must not be blocked.
+        return a.group.empty() ? "pause of " + a.uuid : a.group;
+    }
+}
+
+template <class A>
+std::string FailureScopes::of_store_step(const A& a) const {
+    if constexpr (OneOf<A, plan::RecordSnapshot, plan::AbortSnapshots>) {
+        return a.group;
+    } else if constexpr (std::same_as<A, plan::RecordReceipt>) {
+        return volume_of(a.member_uuid);
+    } else if constexpr (std::same_as<A, plan::RecordFlatten>) {
+        return "copy to " + a.destination_uuid;
+    } else if constexpr (std::same_as<A, plan::GrowPools>) {
+        return of_pool_growth(volume_of(a.volume_uuid));
+    } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {
+        return volume_of(a.uuid);
+    } else if constexpr (std::same_as<A, plan::ForgetHead>) {
+        return model::head_dir(a.uuid);
+    } else {
+        return volume_of(a.volume_uuid);
+    }
+}
+
 std::string FailureScopes::of(const plan::Action& action) const {
     return std::visit(
         [this]<class A>(const A& a) -> std::string {
@@ -230,41 +255,23 @@ std::string FailureScopes::of(const plan::Action& action) const {
                 return volume_of(a.nqn);
             } else if constexpr (OnHost<A>) {
                 return a.nqn;
-            } else if constexpr (std::same_as<A, plan::CreateThin>) {
-                return a.is_live() ? a.group : device(a.pool_uuid);
-            } else if constexpr (std::same_as<A, plan::DeleteThin>) {
-                return device(a.pool_uuid);
-            } else if constexpr (std::same_as<A, plan::Pause>) {
-                return a.group.empty() ? device(a.uuid) : a.group;
-            } else if constexpr (std::same_as<A, plan::Unpause>) {
-                // If it fails, it waits for a decision about a member, which must not be blocked.
-                return a.group.empty() ? "pause of " + a.uuid : a.group;
-            } else if constexpr (OneOf<A, plan::RecordSnapshot, plan::AbortSnapshots>) {
-                return a.group;
+            } else if constexpr (OneOf<A, plan::CreateThin, plan::DeleteThin, plan::Pause,
+                                       plan::Unpause>) {
+                return of_thin_step(a);
+            } else if constexpr (plan::StoreStep<A>) {
+                return of_store_step(a);
             } else if constexpr (std::same_as<A, plan::ResyncDirty> ||
                                  std::same_as<A, plan::TrustParity>) {
                 return device(a.rmeta_uuid);
             } else if constexpr (OneOf<A, plan::CreatePort, plan::RemovePort, plan::SetAccess>) {
                 return port(port_id(a));
-            } else if constexpr (OneOf<A, plan::WipeRemote, plan::RecordReceipt>) {
-                return volume_of(member_in(a));
+            } else if constexpr (std::same_as<A, plan::WipeRemote>) {
+                return volume_of(a.logical_disk);
             } else if constexpr (std::same_as<A, plan::Connect>) {
                 // A refused connect is not a failure: the other node may not be ready yet.
                 return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
             } else if constexpr (std::same_as<A, plan::Disconnect>) {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
-            } else if constexpr (OneOf<A, plan::MarkFormatted, plan::RecordMember,
-                                       plan::RecordRelease, plan::RecordServed, plan::RecordGrowth,
-                                       plan::MarkCloned, plan::ForgetThins, plan::RecordBoot>) {
-                return volume_of(a.volume_uuid);
-            } else if constexpr (std::same_as<A, plan::RecordFlatten>) {
-                return "copy to " + a.destination_uuid;
-            } else if constexpr (std::same_as<A, plan::GrowPools>) {
-                return of_pool_growth(volume_of(a.volume_uuid));
-            } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {
-                return volume_of(a.uuid);
-            } else if constexpr (std::same_as<A, plan::ForgetHead>) {
-                return model::head_dir(a.uuid);
             } else if constexpr (OnPath<A>) {
                 // A refused path does not block the other paths.
                 const bool is_alone =

@@ -45,6 +45,10 @@ class FailureScopes {
     [[nodiscard]] std::string device(const std::string& dm_uuid) const;
     [[nodiscard]] std::string head(const std::string& dir) const;
     [[nodiscard]] std::string port(std::uint16_t id) const;
+    template <class A>
+    [[nodiscard]] std::string of_thin_step(const A& a) const;
+    template <class A>
+    [[nodiscard]] std::string of_store_step(const A& a) const;
 
     std::map<std::string, std::string> volumes_;  ///< part uuid or NQN -> volume uuid
     std::map<std::uint16_t, std::string> ports_;  ///< port id -> volume uuid

@@ -5,7 +5,7 @@ namespace dnvme::daemon {
 
 namespace {
 
-grpc::StatusCode to_grpc(Code code) {
+grpc::StatusCode grpc_code_of(Code code) {
     switch (code) {
         case Code::invalid:
             return grpc::StatusCode::INVALID_ARGUMENT;
@@ -34,12 +34,12 @@ grpc::StatusCode to_grpc(Code code) {
 }  // namespace
 
 grpc::Status to_grpc(const Error& error) {
-    return {to_grpc(error.code()), error.message()};
+    return {grpc_code_of(error.code()), error.message()};
 }
 
 v1::RelayedAnswer to_relayed(const Error& error) {
     v1::RelayedAnswer answer;
-    answer.set_code(static_cast<std::uint32_t>(to_grpc(error.code())));
+    answer.set_code(static_cast<std::uint32_t>(grpc_code_of(error.code())));
     answer.set_message(error.message());
     return answer;
 }

@@ -75,7 +75,7 @@ void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_
 bool is_attempt_due(const Cluster& cluster, const v1::Volume& part, std::int64_t now_unix_s) {
     constexpr std::uint32_t kMostDoublings = 8;
     const v1::Flatten& flatten = part.flatten();
-    return part.has_flatten() && !part.deleting() && has_served(part) &&
+    return part.has_flatten() && !is_base(part) && !part.deleting() && has_served(part) &&
            std::abs(now_unix_s - flatten.failed_unix_s()) >=
                std::int64_t{1} << std::min(flatten.failures(), kMostDoublings) &&
            destinations_of(cluster, part).empty();

@@ -88,6 +88,16 @@ std::uint32_t leg_number(const std::string& name) {
 
 }  // namespace
 
+std::vector<std::pair<const std::string&, const v1::Volume&>> base_volumes(const Cluster& cluster) {
+    std::vector<std::pair<const std::string&, const v1::Volume&>> entries;
+    entries.reserve(cluster.volumes.size());
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (is_base(volume))
+            entries.emplace_back(name, volume);
+    }
+    return entries;
+}
+
 const v1::Volume& base_of(const Cluster& cluster, const v1::Volume& volume) {
     const v1::Volume* base =
         is_base(volume) ? nullptr : find_uuid(cluster.volumes, volume.leg_set());

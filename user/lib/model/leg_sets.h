@@ -2,8 +2,8 @@
 #pragma once
 
 #include <cstdint>
-#include <ranges>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -27,10 +27,7 @@ inline const std::string& leg_set_of(const v1::Volume& volume) {
 }
 
 /// The entries of Cluster::volumes that are base volumes: one for each leg set.
-inline auto base_volumes(const Cluster& cluster) {
-    return cluster.volumes |
-           std::views::filter([](const auto& entry) { return is_base(entry.second); });
-}
+std::vector<std::pair<const std::string&, const v1::Volume&>> base_volumes(const Cluster& cluster);
 
 /// Returns the base volume of @p volume, or @p volume itself if there is none.
 const v1::Volume& base_of(const Cluster& cluster, const v1::Volume& volume);

@@ -60,8 +60,8 @@ std::vector<const v1::Disk*> Allocator::disks_for(const v1::Volume& volume, cons
             (model::is_on(member, disk.uuid()) || suits(volume, leg, disk)))
             disks.push_back(&disk);
     }
-    std::ranges::stable_partition(
-        disks, [&](const v1::Disk* disk) { return model::is_on(member, disk->uuid()); });
+    std::stable_partition(disks.begin(), disks.end(),
+                          [&](const v1::Disk* disk) { return model::is_on(member, disk->uuid()); });
     return disks;
 }
 

@@ -15,7 +15,6 @@
 namespace dnvme::plan {
 namespace {
 
-using placement::Extent;
 using placement::Inventory;
 
 placement::Labels labels_of(const google::protobuf::Map<std::string, std::string>& labels) {
@@ -29,7 +28,7 @@ placement::Labels labels_of(const v1::Disk& disk) {
     return labels;
 }
 
-Extent room_on(const v1::Disk& disk) {
+placement::Extent room_on(const v1::Disk& disk) {
     return {disk.data_offset_bytes(), std::max(disk.data_offset_bytes(), disk.size_bytes())};
 }
 

@@ -272,7 +272,7 @@ Status merge_volume(const Known& known, const Contents& contents, const v1::Volu
 /// Once a base volume exists, its missing snapshots and clones count as deleted. They are therefore
 /// written before it, so that an interrupted restore can be repeated.
 std::vector<Entry> dependents_first(std::vector<Entry> records) {
-    std::ranges::stable_partition(records, [](const Entry& entry) {
+    std::stable_partition(records.begin(), records.end(), [](const Entry& entry) {
         const v1::Record record = decode(entry).value();
         const auto is_clone = [](const auto& device) { return device.leg_set() != device.uuid(); };
         return record.has_volume() ? std::ranges::any_of(record.volume().devices(), is_clone)

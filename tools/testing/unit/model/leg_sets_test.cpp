@@ -95,7 +95,7 @@ TEST(LegSets, OneRecordHoldsAllPartsOfAMultiActiveVolume) {
     parts[2].set_frontend_number(3);
     parts[2].set_mode(v1::MODE_ACTIVE_ACTIVE);
     for (std::size_t order = 0; order < parts.size(); order++) {
-        std::ranges::rotate(parts, parts.begin() + 1);
+        std::rotate(parts.begin(), parts.begin() + 1, parts.end());
         v1::VolumeRecord record;
         for (const v1::Volume& part : parts)
             add_device(record, part);

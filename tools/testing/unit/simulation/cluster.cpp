@@ -300,7 +300,8 @@ void Cluster::let_time_pass() {
         record(now, {rested});
     }
     const store::Loaded loaded = store::load(*store_).value();
-    for (auto [name, volume] : model::base_volumes(loaded.cluster)) {
+    for (const auto& [name, recorded] : model::base_volumes(loaded.cluster)) {
+        v1::Volume volume = recorded;
         bool has_changed = false;
         for (v1::Leg& leg : *volume.mutable_legs()) {
             for (v1::LogicalDisk& member : *leg.mutable_members()) {

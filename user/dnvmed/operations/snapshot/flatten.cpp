@@ -17,6 +17,7 @@
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/transfers.h"
+#include "model/validity.h"
 #include "operations/completion.h"
 #include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
@@ -285,6 +286,9 @@ Result<Intent> retry_flatten(const Context& context, const std::string& part_uui
     const v1::Volume* part = model::find_uuid(context.cluster.volumes, part_uuid);
     if (part == nullptr || !model::is_attempt_due(context.cluster, *part, unix_now())) {
         return fail(Code::conflict, "no attempt is due");
+    }
+    if (auto valid = model::check_valid(context.cluster, *part); !valid) {
+        return pass(valid.error());
     }
     Intent intent;
     intent.what = fmt::format("flatten volume '{}' again", part->name());

@@ -56,7 +56,7 @@ bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
 /// Whether @p uuid holds the slices of a gate that stays. If a restored record lacks the slices,
 /// the smaller gate is then rejected instead of recreated.
 bool carries_gate(const Diff& diff, const KernelState& actual, const std::string& uuid) {
-    return model::is_kind(uuid, {model::DmKind::slices}) &&
+    return model::is_kind(uuid, {model::DmKind::slices}) && !diff.wanted.dm.contains(uuid) &&
            std::ranges::any_of(
                devices_above(actual, model::DmKind::gate, uuid),
                [&](const DmDevice* gate) { return diff.wanted.dm.contains(gate->uuid); });

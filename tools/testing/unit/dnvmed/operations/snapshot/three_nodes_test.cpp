@@ -53,6 +53,10 @@ class RemoteSnapshotTest : public ThreeNodes {
             ASSERT_DONE(ask(daemon::create_volume, clone));
         }
         expect_notice_of_shared_setting(source);
+        delete_all(source);
+    }
+
+    void delete_all(const std::string& source) {
         v1::DeleteRequest deletion;
         for (const std::string& name :
              {source, source + "@s", std::string("c1"), std::string("c2")}) {

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/machine.h"
+#include "model/layout.h"
 #include "model/names.h"
 #include "status/view.h"
 #include "store/records.h"
@@ -17,7 +18,7 @@ using testing::Each;
 using testing::HasSubstr;
 using testing::Not;
 
-constexpr std::uint64_t kGiB = 1ULL << 30;
+using model::kGiB;
 
 class ResizeTest : public Machine {
   protected:
