@@ -39,12 +39,16 @@ void run(StrictMachine& machine, const std::vector<Action>& plan, std::size_t st
     }
 }
 
+void expect_same_devices(const KernelState& actual, const KernelState& wanted) {
+    for (const auto& [uuid, device] : actual.dm)
+        EXPECT_TRUE(wanted.dm.contains(uuid) && wanted.dm.at(uuid) == device) << uuid;
+    EXPECT_EQ(actual.dm.size(), wanted.dm.size());
+}
+
 /// Everything is as the store wants it, and nothing is left to do.
 void expect_converged(const StrictMachine& machine) {
     const KernelState wanted = desire(machine.cluster(), machine.kernel()).kernel;
-    for (const auto& [uuid, device] : machine.kernel().dm)
-        EXPECT_TRUE(wanted.dm.contains(uuid) && wanted.dm.at(uuid) == device) << uuid;
-    EXPECT_EQ(machine.kernel().dm.size(), wanted.dm.size());
+    expect_same_devices(machine.kernel(), wanted);
     EXPECT_EQ(machine.kernel().subsystems, wanted.subsystems);
     EXPECT_EQ(machine.kernel().ports, wanted.ports);
     EXPECT_EQ(machine.kernel().hosts, wanted.hosts);
