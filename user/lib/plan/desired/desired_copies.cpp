@@ -25,7 +25,7 @@ bool DesiredBuilder::has_lost_copy(const v1::Volume& volume) const {
     return model::is_mirroring(volume) && find_copy(reach_.actual(), volume) == nullptr;
 }
 
-/// Precondition: the usual devices of the volume are desired.
+/// Precondition: the legs and the frontend of the volume have been added to `desired_`.
 void DesiredBuilder::add_copy(const v1::Volume& volume) {
     if (!volume.flatten().has_attempt())
         return;

@@ -84,10 +84,11 @@ Holders holders_in(const KernelState& state) {
     return holders;
 }
 
-/// Frontends whose owner must release the legs. They are kept, without legs: another volume may be
-/// stacked on them, and a table reload delays hosts less than a new device. A frontend over leg
-/// volumes may never drain.
-/// So are the frontends that leave a copy device.
+/// The frontends that are reloaded, not removed, when the devices below them are removed:
+/// - A frontend that leaves its copy device continues to serve.
+/// - A frontend whose owner must release the legs is kept without legs. Another volume may be
+///   stacked on it, and a reload delays hosts less than a new device. This excludes a frontend over
+///   leg volumes, which may never drain.
 std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const KernelState& actual,
                                           const KernelState& wanted) {
     std::set<std::string> frontends;
