@@ -2,16 +2,20 @@
 #
 # make -C kernel modules KDIR=<kernel build directory>
 #
-# builds every module out of tree into build/modules/<kernel release>/.
+# builds every module out of tree into build/modules/<kernel release>/. Each
+# module is built on its own, so one that fails does not stop the others.
 # The sources are linked into that directory, so that builds for different
 # kernels never share an object file. Optional variables:
 #
+#   MODULE=<name>                       only dm-dnvme, nvme-mpath-ext or
+#                                       nvmet-mpath-ext
+#   STRICT=1                            more warnings, and each is an error
 #   DNVME_BREAK=<protection>            test only: disable one protection;
 #                                       directory suffix -break-<protection>
 #   DNVME_KUNIT=1                       include the KUnit suites, which run when
 #                                       the module is loaded; suffix -kunit
 #   DNVME_GCOV=1                        enable line coverage; suffix -gcov
-#   W=1, C=2                            as in the kernel's own build
+#   ARCH=, C=2                          as in the kernel's own build
 
 KDIR ?= /lib/modules/$(shell uname -r)/build
 top := $(abspath $(CURDIR)/..)
@@ -21,24 +25,41 @@ breaks := admission drain order lease unmap exclusion activation key tag
 DNVME_BREAK ?=
 DNVME_KUNIT ?=
 DNVME_GCOV ?=
-W ?= 1
+STRICT ?=
 variant := $(if $(DNVME_BREAK),-break-$(DNVME_BREAK))$(if $(DNVME_KUNIT),-kunit)$(if $(DNVME_GCOV),-gcov)
 out := $(top)/build/modules/$(release)$(variant)
 tree := $(out)/src
 
-kbuild = $(MAKE) -C $(KDIR) M=$(tree)/kernel W=$(W) \
-	 DNVME_BREAK=$(DNVME_BREAK) DNVME_KUNIT=$(DNVME_KUNIT) \
-	 DNVME_GCOV=$(DNVME_GCOV)
+directory-dm-dnvme := dm-dnvme
+directory-nvme-mpath-ext := nvme-mpath-ext/host
+directory-nvmet-mpath-ext := nvme-mpath-ext/target
+directory-helpers := nvme-mpath-ext/tests
+all-modules := dm-dnvme nvme-mpath-ext nvmet-mpath-ext
 
-.PHONY: modules sparse checkpatch clean tree
+# DNVME_BREAK selects the module that has this protection, and the helpers of its tests.
+ifeq ($(DNVME_BREAK),)
+MODULE ?= $(all-modules)
+else ifeq ($(DNVME_BREAK),activation)
+MODULE ?= nvme-mpath-ext helpers
+else ifneq ($(filter key tag,$(DNVME_BREAK)),)
+MODULE ?= nvme-mpath-ext
+else
+MODULE ?= dm-dnvme
+endif
+
+.PHONY: modules $(all-modules) helpers checkpatch clean tree
 
 modules: tree
-	+@$(kbuild) modules
-	@find $(tree)/kernel -name '*.ko' -exec cp -u {} $(out)/ \;
+	$(if $(filter-out $(all-modules) helpers,$(MODULE)),$(error MODULE must be one of: $(all-modules)))
+	+@$(MAKE) --no-print-directory --keep-going $(MODULE)
 
-# Checks every file again, even if its object file is up to date.
-sparse: tree
-	+@$(kbuild) C=2 CF="-Wsparse-error" modules
+# Kbuild must not inherit --keep-going or MODULE. A module that fails leaves no older build behind.
+$(all-modules) helpers:
+	+@$(MAKE) -S -C $(KDIR) M=$(tree)/kernel/$(directory-$@) MODULE= \
+		$(if $(STRICT),W=1 KCFLAGS=-Werror) DNVME_BREAK=$(DNVME_BREAK) \
+		DNVME_KUNIT=$(DNVME_KUNIT) DNVME_GCOV=$(DNVME_GCOV) modules || \
+		{ rm -f $(out)/$@.ko; exit 1; }
+	@cp -u $(tree)/kernel/$(directory-$@)/*.ko $(out)/
 
 # Only the links are recreated. Object files stay, for incremental builds.
 tree:
@@ -46,6 +67,8 @@ tree:
 		{ echo "error: KDIR=$(KDIR) is not a prepared kernel build directory;" \
 		       "install the linux-headers package of that kernel" >&2; exit 1; }
 	$(if $(filter-out $(breaks),$(DNVME_BREAK)),$(error DNVME_BREAK must be one of: $(breaks)))
+	$(if $(shell printf '%s\n' 6.1 $(release) | sort -CV || echo old),\
+		$(error Linux $(release) is too old: dnvme needs 6.1 or later))
 	@mkdir -p $(tree)
 	@find $(tree) -type l -delete
 	@cp -as $(top)/kernel $(top)/include $(tree)/

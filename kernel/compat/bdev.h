@@ -7,66 +7,122 @@
 
 #include <linux/blkdev.h>
 #include <linux/err.h>
-#include <linux/version.h>
-
-#if KERNEL_VERSION(6, 9, 0) <= LINUX_VERSION_CODE
-
 #include <linux/mutex.h>
 
+#include <compat-features.h>
+
+/**
+ * struct compat_bdev - an exclusively opened block device; constant while it is open
+ * @bdev: the device
+ * @handle: what the kernel's function for opening has returned
+ * @removed: called when the device is removed, in process context. Set it before opening. Kernels
+ *	before 6.8 never call it, so the holder must also check disk_live().
+ */
 struct compat_bdev {
-	struct file *file;
 	struct block_device *bdev;
+	void *handle;
+	void (*removed)(struct compat_bdev *dev);
 };
 
-/* Open @path exclusively, for reading and writing. */
-static inline int compat_bdev_open(struct compat_bdev *dev, const char *path, void *holder,
-				   const struct blk_holder_ops *ops)
+/*
+ * mark_dead() exists since 6.5, but must release bd_holder_lock only since 6.7, and no declaration
+ * shows that change. So it is used only together with freeze(), which came later.
+ */
+#if COMPAT_HAVE_HOLDER_FREEZE
+
+static inline void compat_bdev_mark_dead(struct block_device *bdev, bool surprise)
 {
-	dev->file = bdev_file_open_by_path(path, BLK_OPEN_READ | BLK_OPEN_WRITE, holder, ops);
-	if (IS_ERR(dev->file))
-		return PTR_ERR(dev->file);
-	dev->bdev = file_bdev(dev->file);
+	struct compat_bdev *dev = bdev->bd_holder;
+
+	dev->removed(dev);
+	mutex_unlock(&bdev->bd_holder_lock);
+}
+
+static inline const void *compat_bdev_holder_ops(void)
+{
+	static const struct blk_holder_ops ops = { .mark_dead = compat_bdev_mark_dead };
+
+	return &ops;
+}
+
+#else
+
+static inline const void *compat_bdev_holder_ops(void)
+{
+	return NULL;
+}
+
+#endif
+
+/*
+ * compat_bdev_open() opens @path exclusively, for reading and writing, and returns 0 or a negative
+ * errno. compat_bdev_close() closes it. Both may sleep.
+ */
+#if COMPAT_HAVE_BDEV_FILE
+
+static inline int compat_bdev_open(struct compat_bdev *dev, const char *path)
+{
+	struct file *file = bdev_file_open_by_path(path, BLK_OPEN_READ | BLK_OPEN_WRITE, dev,
+						   compat_bdev_holder_ops());
+
+	if (IS_ERR(file))
+		return PTR_ERR(file);
+	dev->handle = file;
+	dev->bdev = file_bdev(file);
 	return 0;
 }
 
 static inline void compat_bdev_close(struct compat_bdev *dev)
 {
-	bdev_fput(dev->file);
+	bdev_fput(dev->handle);
 }
 
-/* mark_dead() is called with this lock held and must release it. */
-static inline void compat_holder_unlock(struct block_device *bdev)
+#elif COMPAT_HAVE_BDEV_HANDLE
+
+static inline int compat_bdev_open(struct compat_bdev *dev, const char *path)
 {
-	mutex_unlock(&bdev->bd_holder_lock);
+	struct bdev_handle *handle = bdev_open_by_path(path, BLK_OPEN_READ | BLK_OPEN_WRITE, dev,
+						       compat_bdev_holder_ops());
+
+	if (IS_ERR(handle))
+		return PTR_ERR(handle);
+	dev->handle = handle;
+	dev->bdev = handle->bdev;
+	return 0;
+}
+
+static inline void compat_bdev_close(struct compat_bdev *dev)
+{
+	bdev_release(dev->handle);
+}
+
+#elif COMPAT_HAVE_BLKDEV_GET_HOLDER_OPS
+
+static inline int compat_bdev_open(struct compat_bdev *dev, const char *path)
+{
+	dev->bdev = blkdev_get_by_path(path, BLK_OPEN_READ | BLK_OPEN_WRITE, dev,
+				       compat_bdev_holder_ops());
+	return PTR_ERR_OR_ZERO(dev->bdev);
+}
+
+static inline void compat_bdev_close(struct compat_bdev *dev)
+{
+	blkdev_put(dev->bdev, dev);
 }
 
 #else
 
 #define blk_mode_t fmode_t
 
-/* These kernels never call mark_dead(). The holder must check disk_live(). */
-struct blk_holder_ops {
-	void (*mark_dead)(struct block_device *bdev, bool surprise);
-};
-
-struct compat_bdev {
-	struct block_device *bdev;
-};
-
-static inline int compat_bdev_open(struct compat_bdev *dev, const char *path, void *holder,
-				   const struct blk_holder_ops *ops)
+static inline int compat_bdev_open(struct compat_bdev *dev, const char *path)
 {
-	dev->bdev = blkdev_get_by_path(path, FMODE_READ | FMODE_WRITE | FMODE_EXCL, holder);
+	dev->bdev = blkdev_get_by_path(path, FMODE_READ | FMODE_WRITE | FMODE_EXCL, dev);
 	return PTR_ERR_OR_ZERO(dev->bdev);
 }
 
 static inline void compat_bdev_close(struct compat_bdev *dev)
 {
 	blkdev_put(dev->bdev, FMODE_READ | FMODE_WRITE | FMODE_EXCL);
-}
-
-static inline void compat_holder_unlock(struct block_device *bdev)
-{
 }
 
 #endif

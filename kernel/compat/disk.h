@@ -9,14 +9,15 @@
 #ifndef DNVME_COMPAT_DISK_H
 #define DNVME_COMPAT_DISK_H
 
+#include <linux/blk-mq.h>
 #include <linux/blkdev.h>
 #include <linux/err.h>
 #include <linux/string.h>
-#include <linux/version.h>
 
-#if KERNEL_VERSION(6, 11, 0) <= LINUX_VERSION_CODE
+#include <compat-features.h>
 
-#include <linux/blk-mq.h>
+/* Since 6.11, the features of a queue are part of its limits. */
+#ifdef BLK_FEAT_WRITE_CACHE
 
 struct compat_limits {
 	struct queue_limits lim;
@@ -40,6 +41,20 @@ static inline struct gendisk *compat_disk_alloc(struct compat_limits *limits)
 	return blk_alloc_disk(&limits->lim, NUMA_NO_NODE);
 }
 
+static inline int compat_limits_commit(struct request_queue *q, struct queue_limits *lim)
+{
+#if COMPAT_HAVE_COMMIT_UPDATE_FROZEN
+	return queue_limits_commit_update_frozen(q, lim);
+#else
+	int r;
+
+	blk_mq_freeze_queue(q);
+	r = queue_limits_commit_update(q, lim);
+	blk_mq_unfreeze_queue(q);
+	return r;
+#endif
+}
+
 /* Apply new limits, but preserve the settings that a user made in sysfs. */
 static inline int compat_limits_follow(struct gendisk *disk, const struct compat_limits *limits)
 {
@@ -51,12 +66,10 @@ static inline int compat_limits_follow(struct gendisk *disk, const struct compat
 		lim.features &= ~BLK_FEAT_IO_STAT;
 	lim.max_user_sectors = old.max_user_sectors;
 	lim.max_user_discard_sectors = old.max_user_discard_sectors;
-	return queue_limits_commit_update_frozen(disk->queue, &lim);
+	return compat_limits_commit(disk->queue, &lim);
 }
 
 #else
-
-#include <linux/blk-mq.h>
 
 struct compat_limits {
 	struct queue_limits lim;
@@ -106,10 +119,14 @@ static inline void compat_limits_put(struct gendisk *disk, const struct compat_l
 
 static inline struct gendisk *compat_disk_alloc(struct compat_limits *limits)
 {
-	struct gendisk *disk = blk_alloc_disk(NUMA_NO_NODE);
+#if COMPAT_HAVE_ALLOC_DISK_LIMITS
+	struct gendisk *disk = blk_alloc_disk(NULL, NUMA_NO_NODE);
+#else
+	struct gendisk *disk = blk_alloc_disk(NUMA_NO_NODE) ?: ERR_PTR(-ENOMEM);
+#endif
 
-	if (!disk)
-		return ERR_PTR(-ENOMEM);
+	if (IS_ERR(disk))
+		return disk;
 	compat_limits_put(disk, limits);
 	blk_queue_flag_set(QUEUE_FLAG_IO_STAT, disk->queue);
 	return disk;

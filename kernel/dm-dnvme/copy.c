@@ -11,6 +11,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "../compat/workqueue.h"
 #include "break.h"
 #include "copy.h"
 #include "dnvme.h"
@@ -469,7 +470,7 @@ static void dnvme_copy_schedule(struct dnvme_copy *c)
 
 	lockdep_assert_held(&c->lock);
 	if (c->active && c->state == DNVME_COPY_RUNNING)
-		queue_delayed_work(system_unbound_wq, &c->pass_work,
+		queue_delayed_work(system_dfl_wq, &c->pass_work,
 				   nsecs_to_jiffies(max(c->due_ns, now) - now));
 }
 

@@ -8,7 +8,8 @@
 #include <linux/module.h>
 #include <linux/slab.h>
 
-#include "../compat/limits.h"
+#include "../compat/dm.h"
+#include "../compat/workqueue.h"
 #include "admission.h"
 #include "break.h"
 #include "copy.h"
@@ -292,7 +293,7 @@ static void dnvme_resume(struct dm_target *ti)
  * Passthrough ioctls are not bios, so the gate can neither hold nor drain them.
  * Only a live gate permits them, and not with read_only, because they can write.
  */
-static int dnvme_prepare_ioctl(struct dm_target *ti, struct block_device **bdev)
+static int COMPAT_PREPARE_IOCTL(dnvme_prepare_ioctl)
 {
 	struct dnvme *d = ti->private;
 
@@ -343,7 +344,11 @@ static void dnvme_io_hints(struct dm_target *ti, struct queue_limits *limits)
 struct target_type dnvme_target = {
 	.name = DNVME_TARGET_NAME,
 	.version = { DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR, DNVME_VERSION_PATCH },
-	.features = DM_TARGET_PASSES_INTEGRITY | DM_TARGET_PASSES_CRYPTO | DM_TARGET_NOWAIT,
+	/*
+	 * No DM_TARGET_PASSES_CRYPTO: a standby without legs would claim every
+	 * crypto mode, and device-mapper would then refuse the table with legs.
+	 */
+	.features = DM_TARGET_PASSES_INTEGRITY | DM_TARGET_NOWAIT,
 	.module = THIS_MODULE,
 	.ctr = dnvme_ctr,
 	.dtr = dnvme_dtr,
@@ -367,7 +372,7 @@ static int __init dnvme_init(void)
 #ifdef DNVME_BREAK
 	DMWARN("test build, do not use for real data; disabled protection: " DNVME_BREAK);
 #endif
-	dnvme_wq = alloc_workqueue("dm-dnvme", WQ_MEM_RECLAIM, 0);
+	dnvme_wq = alloc_workqueue("dm-dnvme", WQ_MEM_RECLAIM | WQ_PERCPU, 0);
 	if (!dnvme_wq)
 		return -ENOMEM;
 	/* Separate, because its work may wait for a bio that only dnvme_wq can release. */

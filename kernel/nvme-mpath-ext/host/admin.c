@@ -19,6 +19,8 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "../../compat/request.h"
+#include "../../compat/workqueue.h"
 #include "admin.h"
 #include "break.h"
 #include "layout.h"
@@ -41,14 +43,13 @@ MODULE_PARM_DESC(command_timeout_ms, "Timeout of Set Namespace Active in ms, aft
 #define ADMIN_END_MS 100
 #define ADMIN_END_TRIES 10
 
-/* One per controller. ctrl, device, q and layout are constant. */
+/* One per controller. ctrl, device and q are constant. */
 struct admin {
 	struct list_head entry;		/* in the list "all"; protected by all_lock */
 	struct kref ref;		/* one per path and per command in flight */
 	struct nvme_ctrl *ctrl;
 	struct device *device;		/* pins ctrl, so that its address is not reused */
 	struct request_queue *q;
-	struct layout layout;
 	struct work_struct free;
 	/* Holds a reference while it is pending or running. */
 	struct delayed_work heartbeat_work;
@@ -167,22 +168,36 @@ static void mp_admin_heartbeat_timeout_work(struct work_struct *work)
 	mp_admin_put(admin);
 }
 
-static struct admin *mp_admin_alloc(struct device *device, struct nvme_ctrl *ctrl,
-				    struct request_queue *q, const struct layout *layout)
+/*
+ * Returns a reference to the admin queue, or NULL. The NVMe host deletes the disks before it
+ * destroys that queue, and destroying a queue waits for an RCU grace period.
+ */
+static struct request_queue *mp_admin_get_queue(struct gendisk *disk, const struct nvme_ctrl *ctrl)
+{
+	struct request_queue *q;
+
+	rcu_read_lock();
+	q = disk_live(disk) ? mp_layout_admin_queue(ctrl) : NULL;
+	if (q && !blk_get_queue(q))
+		q = NULL;
+	rcu_read_unlock();
+	return q;
+}
+
+static struct admin *mp_admin_alloc(struct gendisk *disk, struct nvme_ctrl *ctrl)
 {
 	struct admin *admin = kzalloc(sizeof(*admin), GFP_KERNEL);
 
 	lockdep_assert_held(&all_lock);
 	if (!admin)
 		return ERR_PTR(-ENOMEM);
-	if (!blk_get_queue(q)) {
+	admin->q = mp_admin_get_queue(disk, ctrl);
+	if (!admin->q) {
 		kfree(admin);
 		return ERR_PTR(-ENODEV);
 	}
 	admin->ctrl = ctrl;
-	admin->q = q;
-	admin->layout = *layout;
-	admin->device = get_device(device);
+	admin->device = get_device(disk_to_dev(disk)->parent);
 	kref_init(&admin->ref);
 	INIT_WORK(&admin->free, mp_admin_free_work);
 	INIT_DELAYED_WORK(&admin->heartbeat_work, mp_admin_heartbeat_timeout_work);
@@ -197,20 +212,13 @@ static struct admin *mp_admin_alloc(struct device *device, struct nvme_ctrl *ctr
 struct admin *mp_admin_get(struct block_device *bdev, const char **reason)
 {
 	struct nvme_ctrl *ctrl = mp_admin_get_ctrl(bdev, reason);
-	struct layout layout = mp_layout_get();
-	struct request_queue *q;
 	struct admin *admin;
 
 	if (IS_ERR(ctrl))
 		return ERR_CAST(ctrl);
-	*reason = "set the module parameter layout to the field offsets of this kernel";
-	q = mp_layout_admin_queue(&layout, ctrl, bdev_get_queue(bdev)->tag_set);
-	if (IS_ERR(q))
-		return ERR_CAST(q);
 	*reason = "out of memory, or its controller is being removed";
 	mutex_lock(&all_lock);
-	admin = mp_admin_find(ctrl) ?:
-			mp_admin_alloc(disk_to_dev(bdev->bd_disk)->parent, ctrl, q, &layout);
+	admin = mp_admin_find(ctrl) ?: mp_admin_alloc(bdev->bd_disk, ctrl);
 	mutex_unlock(&all_lock);
 	return admin;
 }
@@ -349,11 +357,11 @@ static int mp_admin_submit(struct admin *admin, struct nvme_command *cmd, blk_mq
 	return 0;
 }
 
-static enum rq_end_io_ret mp_admin_command_done(struct request *rq, blk_status_t outcome)
+static enum rq_end_io_ret COMPAT_RQ_END_IO(mp_admin_command_done)
 {
 	struct admin *admin = rq->end_io_data;
-	u16 status = mp_layout_status(&admin->layout, rq);
-	u64 result = mp_layout_result(&admin->layout, rq);
+	u16 status = mp_layout_status(rq);
+	u64 result = mp_layout_result(rq);
 	struct waiter *waiter;
 	unsigned long flags;
 	bool broken;
@@ -473,7 +481,7 @@ static void mp_heartbeat_abort(struct admin *admin)
 	spin_unlock_irq(&admin->lock);
 }
 
-static enum rq_end_io_ret mp_heartbeat_done(struct request *rq, blk_status_t outcome)
+static enum rq_end_io_ret COMPAT_RQ_END_IO(mp_heartbeat_done)
 {
 	struct admin *admin = rq->end_io_data;
 	unsigned long flags;
@@ -482,7 +490,7 @@ static enum rq_end_io_ret mp_heartbeat_done(struct request *rq, blk_status_t out
 	mp_heartbeat_cancel_timeout(admin);
 	spin_lock_irqsave(&admin->lock, flags);
 	admin->heartbeat_in_flight = false;
-	broken = mp_admin_record_status(admin, mp_layout_status(&admin->layout, rq));
+	broken = mp_admin_record_status(admin, mp_layout_status(rq));
 	spin_unlock_irqrestore(&admin->lock, flags);
 	if (broken)
 		mp_reset_stuck_ctrl(admin);
@@ -517,10 +525,11 @@ void mp_admin_wake_cancelled(struct admin_user *user)
 
 int mp_admin_init(void)
 {
-	admin_wq = alloc_workqueue("nvme_mpath_ext_admin", 0, 0);
+	admin_wq = alloc_workqueue("nvme_mpath_ext_admin", WQ_PERCPU, 0);
 	if (!admin_wq)
 		return -ENOMEM;
-	admin_heartbeat_wq = alloc_workqueue("nvme_mpath_ext_heartbeat", WQ_MEM_RECLAIM, 0);
+	admin_heartbeat_wq = alloc_workqueue("nvme_mpath_ext_heartbeat",
+					     WQ_MEM_RECLAIM | WQ_PERCPU, 0);
 	if (!admin_heartbeat_wq) {
 		destroy_workqueue(admin_wq);
 		return -ENOMEM;

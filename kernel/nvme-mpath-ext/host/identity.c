@@ -6,6 +6,7 @@
 #include <linux/string.h>
 #include <linux/uuid.h>
 
+#include "../../compat/hex.h"
 #include "identity.h"
 
 /* Number of hex digits in an 8-byte identity. */

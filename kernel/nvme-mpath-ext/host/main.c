@@ -13,6 +13,7 @@
 #include "break.h"
 #include "config.h"
 #include "head.h"
+#include "layout.h"
 
 static struct workqueue_struct *mp_alloc_workqueue(const char *name)
 {
@@ -31,8 +32,11 @@ static void mp_destroy_workqueues(void)
 
 static int __init nvme_mpath_ext_init(void)
 {
-	int r = -ENOMEM;
+	int r = mp_layout_init();
 
+	if (r)
+		return r;
+	r = -ENOMEM;
 	mp_failover_wq = mp_alloc_workqueue("nvme-mpath-failover");
 	mp_wq = mp_alloc_workqueue("nvme-mpath-ext");
 	mp_disk_wq = mp_alloc_workqueue("nvme-mpath-disk");

@@ -64,19 +64,14 @@ static void mp_path_drain_work(struct work_struct *work)
 	mp_path_put(path);
 }
 
-/* Linux 6.1 has no such callback. There, mp_probe_work() detects the removal. */
-static void mp_path_mark_dead(struct block_device *bdev, bool surprise)
+/* Kernels before 6.8 do not call this. There, mp_probe_work() detects the removal. */
+static void mp_path_device_removed(struct compat_bdev *dev)
 {
-	struct mp_path *path = bdev->bd_holder;
+	struct mp_path *path = container_of(dev, struct mp_path, dev);
 
 	pr_warn("%s: path %s: the device was removed\n", path->head->name, path->name);
 	mp_path_remove(path, MP_DEVICE_GONE);
-	compat_holder_unlock(bdev);
 }
-
-static const struct blk_holder_ops holder_ops = {
-	.mark_dead = mp_path_mark_dead,
-};
 
 /* ---- Opening ---- */
 
@@ -172,7 +167,8 @@ struct mp_path *mp_path_open(struct mp_head *head, const struct mp_path_config *
 	path = mp_path_alloc(head, config);
 	if (!path)
 		return ERR_PTR(-ENOMEM);
-	r = compat_bdev_open(&path->dev, config->device, path, &holder_ops);
+	path->dev.removed = mp_path_device_removed;
+	r = compat_bdev_open(&path->dev, config->device);
 	if (r) {
 		pr_err("%s: path %s: cannot open %s (%d)\n", head->name, config->name,
 		       config->device, r);

@@ -10,6 +10,7 @@
 #include <linux/rcupdate.h>
 #include <linux/workqueue.h>
 
+#include "../../compat/ftrace.h"
 #include "hook.h"
 #include "hosts.h"
 #include "identify.h"
@@ -19,8 +20,8 @@
 #include "reconnect.h"
 #include "scope.h"
 
-#ifndef CONFIG_DYNAMIC_FTRACE_WITH_REGS
-#error "nvmet-mpath-ext needs a kernel with CONFIG_DYNAMIC_FTRACE_WITH_REGS"
+#ifndef CONFIG_KPROBES
+#error "nvmet-mpath-ext needs a kernel with CONFIG_KPROBES"
 #endif
 
 #define FIRST_VENDOR_OPCODE 0xc0
@@ -60,9 +61,11 @@ static u16 notrace nvmet_mp_accept_command(struct nvmet_req *req)
 
 /*
  * Claims only commands without data. The transports execute these immediately after nvmet has
- * parsed them, which nvmet_mp_disarm() relies on. The queue ID is checked because nvmet also
- * reports unknown I/O commands here. nvme-loop is excluded because its host side can abort and
- * free a request that the target still holds.
+ * parsed them, which nvmet_mp_disarm() relies on. The exception is nvmet-rdma with a full send
+ * queue, so RDMA hosts must be disconnected before the module is unloaded.
+ *
+ * The queue ID is checked because nvmet also reports unknown I/O commands here. nvme-loop is
+ * excluded because its host side can abort and free a request that the target still holds.
  */
 static bool nvmet_mp_should_claim(const struct nvmet_req *req)
 {
@@ -75,44 +78,44 @@ static bool nvmet_mp_should_claim(const struct nvmet_req *req)
 }
 
 /* nvmet_report_invalid_opcode(req) */
-static void nvmet_mp_hook_claim_command(struct pt_regs *regs)
+static void nvmet_mp_hook_claim_command(struct ftrace_regs *regs)
 {
-	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
 
 	if (!nvmet_mp_should_claim(req))
 		return;
 	nvmet_mp_set_execute(req, nvmet_mp_pending_execute);
-	instruction_pointer_set(regs, (unsigned long)nvmet_mp_accept_command);
+	compat_ftrace_redirect(regs, nvmet_mp_accept_command);
 }
 
 /* nvmet_execute_admin_connect(req). The subsystem is not known yet. */
-static void nvmet_mp_hook_track_connect(struct pt_regs *regs)
+static void nvmet_mp_hook_track_connect(struct ftrace_regs *regs)
 {
-	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
 
 	if (nvmet_mp_req_transport(req) == NVMF_TRTYPE_TCP && !nvmet_mp_reconnect_is_tracked())
-		instruction_pointer_set(regs, (unsigned long)nvmet_mp_reconnect_execute);
+		compat_ftrace_redirect(regs, nvmet_mp_reconnect_execute);
 }
 
 /* nvmet_tcp_install_queue(sq) */
-static void nvmet_mp_hook_install_queue(struct pt_regs *regs)
+static void nvmet_mp_hook_install_queue(struct ftrace_regs *regs)
 {
-	struct nvmet_sq *sq = (struct nvmet_sq *)regs_get_kernel_argument(regs, 0);
+	struct nvmet_sq *sq = (struct nvmet_sq *)compat_ftrace_argument(regs, 0);
 
 	if (nvmet_mp_sq_qid(sq))
 		return;
 	if (nvmet_mp_in_scope(nvmet_mp_sq_ctrl(sq)))
-		instruction_pointer_set(regs, (unsigned long)nvmet_mp_reconnect_install);
+		compat_ftrace_redirect(regs, nvmet_mp_reconnect_install);
 	else
 		nvmet_mp_reconnect_untrack();
 }
 
 /* nvmet_copy_to_sgl(req, offset, data, len) */
-static void nvmet_mp_hook_filter_reply(struct pt_regs *regs)
+static void nvmet_mp_hook_filter_reply(struct ftrace_regs *regs)
 {
-	struct nvmet_req *req = (struct nvmet_req *)regs_get_kernel_argument(regs, 0);
-	void *data = (void *)regs_get_kernel_argument(regs, 2);
-	size_t len = regs_get_kernel_argument(regs, 3);
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
+	void *data = (void *)compat_ftrace_argument(regs, 2);
+	size_t len = compat_ftrace_argument(regs, 3);
 
 	nvmet_mp_identify_filter_reply(req, data, len);
 	nvmet_mp_hosts_filter_reply(req, data, len);
@@ -122,18 +125,18 @@ static void nvmet_mp_hook_filter_reply(struct pt_regs *regs)
  * nvmet exports no way to find its subsystems. A read of attr_model reveals one subsystem and
  * its parent group.
  */
-static void nvmet_mp_hook_note_subsystem(struct pt_regs *regs)
+static void nvmet_mp_hook_note_subsystem(struct ftrace_regs *regs)
 {
-	struct config_item *item = (struct config_item *)regs_get_kernel_argument(regs, 0);
+	struct config_item *item = (struct config_item *)compat_ftrace_argument(regs, 0);
 
 	nvmet_mp_hosts_note_subsystem(item);
 	nvmet_mp_pin_add(item);
 }
 
 /* nvmet_subsys_release(item) */
-static void nvmet_mp_hook_forget_subsystem(struct pt_regs *regs)
+static void nvmet_mp_hook_forget_subsystem(struct ftrace_regs *regs)
 {
-	nvmet_mp_pin_remove((struct config_item *)regs_get_kernel_argument(regs, 0));
+	nvmet_mp_pin_remove((struct config_item *)compat_ftrace_argument(regs, 0));
 }
 
 /**
@@ -146,7 +149,7 @@ static void nvmet_mp_hook_forget_subsystem(struct pt_regs *regs)
  */
 struct hook {
 	const char *symbol;
-	void (*handler)(struct pt_regs *regs);
+	void (*handler)(struct ftrace_regs *regs);
 	bool redirects;
 	struct ftrace_ops ops;
 };
@@ -177,7 +180,7 @@ static void notrace nvmet_mp_hook_dispatch(unsigned long ip, unsigned long paren
 {
 	preempt_disable_notrace();
 	if (READ_ONCE(armed))
-		container_of(ops, struct hook, ops)->handler(ftrace_get_regs(regs));
+		container_of(ops, struct hook, ops)->handler(regs);
 	preempt_enable_notrace();
 }
 
@@ -227,14 +230,15 @@ static int nvmet_mp_hook_register(struct hook *hook)
 
 	memset(&hook->ops, 0, sizeof(hook->ops));
 	hook->ops.func = nvmet_mp_hook_dispatch;
-	hook->ops.flags = FTRACE_OPS_FL_SAVE_REGS | FTRACE_OPS_FL_PERMANENT |
+	hook->ops.flags = COMPAT_FTRACE_FL_ARGUMENTS | FTRACE_OPS_FL_PERMANENT |
 			  (hook->redirects ? FTRACE_OPS_FL_IPMODIFY : 0);
 	r = nvmet_mp_hook_set_filter(hook) ?: register_ftrace_function(&hook->ops);
 	if (!r)
 		return 0;
 	ftrace_free_filter(&hook->ops);
 	if (r == -ENOENT)
-		pr_err("cannot find %s: load nvmet-tcp first\n", hook->symbol);
+		pr_err("cannot find %s: load nvmet-tcp first; if it is loaded, this kernel is unsupported\n",
+		       hook->symbol);
 	else
 		pr_err("cannot hook %s (%d): check that no livepatch or tracer uses it, and that kernel.ftrace_enabled is 1\n",
 		       hook->symbol, r);
@@ -258,7 +262,7 @@ static int nvmet_mp_arm(void)
 	lockdep_assert_held(&arming);
 	if (armed)
 		return 0;
-	r = nvmet_mp_layout_check();
+	r = nvmet_mp_layout_resolve();
 	if (r)
 		return r;
 	for (i = 0; i < ARRAY_SIZE(hooks); i++) {

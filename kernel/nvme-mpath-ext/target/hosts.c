@@ -96,8 +96,8 @@ typedef int (*hosts_visitor)(struct nvmet_ctrl *ctrl, void *data);
 
 static int nvmet_mp_hosts_walk_subsystem(void *subsys, hosts_visitor visit, void *data)
 {
-	struct list_head *ctrls = subsys + NVMET_SUBSYS_CTRLS;
-	struct mutex *lock = subsys + NVMET_SUBSYS_LOCK;
+	struct list_head *ctrls = nvmet_mp_ctrls(subsys);
+	struct mutex *lock = nvmet_mp_ctrls_lock(subsys);
 	struct list_head *entry;
 	int r = 0;
 

@@ -10,6 +10,7 @@
 #include <linux/string.h>
 #include <linux/workqueue.h>
 
+#include "../../compat/workqueue.h"
 #include "command.h"
 #include "layout.h"
 #include "pending.h"
@@ -139,7 +140,7 @@ static u16 nvmet_mp_pending_add(struct pending *pending)
 	} else {
 		pending->command.id = ++last_id;
 		list_add_tail(&pending->entry, &all);
-		mod_delayed_work(system_wq, &expire, 0);
+		mod_delayed_work(system_percpu_wq, &expire, 0);
 	}
 	spin_unlock_irqrestore(&lock, flags);
 	return status;
@@ -193,7 +194,7 @@ static void nvmet_mp_pending_expire_work(struct work_struct *work)
 		list_add_tail(&pending->entry, &expired);
 	}
 	if (left != LONG_MAX)
-		queue_delayed_work(system_wq, &expire, left);
+		queue_delayed_work(system_percpu_wq, &expire, left);
 	spin_unlock_irq(&lock);
 	nvmet_mp_complete_all_unanswered(&expired, true);
 }

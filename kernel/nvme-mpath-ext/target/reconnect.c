@@ -220,12 +220,12 @@ static enum ctrl_relation nvmet_mp_ctrl_relation(const struct nvmet_ctrl *old,
  */
 static enum ctrl_relation nvmet_mp_disconnect_replaced(const struct nvmet_ctrl *ctrl)
 {
-	struct mutex *lock = nvmet_mp_ctrls_lock(ctrl);
+	struct mutex *lock = nvmet_mp_ctrls_lock(nvmet_mp_subsys(ctrl));
 	enum ctrl_relation left = UNRELATED;
 	struct list_head *entry;
 
 	mutex_lock(lock);
-	list_for_each(entry, nvmet_mp_ctrls(ctrl)) {
+	list_for_each(entry, nvmet_mp_ctrls(nvmet_mp_subsys(ctrl))) {
 		struct nvmet_ctrl *old = nvmet_mp_ctrl_at(entry);
 		enum ctrl_relation found;
 

@@ -7,6 +7,8 @@
 #include <linux/ftrace.h>
 #include <linux/module.h>
 
+#include "../../compat/ftrace.h"
+
 static unsigned char taken[] = "nvmet_report_invalid_opcode";
 
 static void notrace taker_ignore(unsigned long ip, unsigned long parent,
@@ -16,7 +18,7 @@ static void notrace taker_ignore(unsigned long ip, unsigned long parent,
 
 static struct ftrace_ops taker = {
 	.func = taker_ignore,
-	.flags = FTRACE_OPS_FL_SAVE_REGS | FTRACE_OPS_FL_IPMODIFY,
+	.flags = COMPAT_FTRACE_FL_ARGUMENTS | FTRACE_OPS_FL_IPMODIFY,
 };
 
 static int __init taker_init(void)

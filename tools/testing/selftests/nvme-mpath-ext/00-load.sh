@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# The module is loaded only where the layout of the running kernel fits and nobody else has its hook;
-# then nvmet takes the command.
+# The modules take their offsets from the kernel's BTF, and refuse to load if a member or a hook is
+# unusable. Once the target's module is loaded, nvmet accepts the command.
 
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/lib.sh
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
@@ -14,7 +14,7 @@ PARAMETERS=/sys/module/nvmet_mpath_ext/parameters
 # load_with FILE: in place of the types of nvmet-tcp.
 load_with() { modprobe nvmet-mpath-ext btf="$BASE$1"; }
 
-# falsify STRUCT.MEMBER moved|nameless: makes $TMP/types.
+# falsify STRUCT.MEMBER moved|nameless|void: makes $TMP/types.
 falsify() { "$HERE/falsify.py" "$TYPES" "$1" "$2" >"$TMP/types"; }
 load_falsified() { falsify "$@"; load_with "$TMP/types"; }
 
@@ -29,26 +29,39 @@ refused "it is not loaded without nvmet-tcp" insmod "$(modinfo -n nvmet-mpath-ex
 check "and the log says what to do" logged "cannot find nvmet_tcp_install_queue: load nvmet-tcp first"
 cp "$TMP/true" "$TMP/types"
 check "modprobe brings that along" load_with "$TMP/types"
-falsify nvmet_subsys.lock moved
+falsify nvmet_subsys.lock void
 check "another nvmet-tcp comes" eval "rmmod nvmet-tcp && modprobe nvmet-tcp"
 same "for which it is not armed" N "$(cat $PARAMETERS/armed)"
-check "and the log names the field" logged "nvmet_subsys.lock is at byte 4 in the running kernel"
+check "and the log names the field" logged "nvmet_subsys.lock has the type 'void' instead of 'struct mutex'"
 check "a target and its host" target
 same "nvmet does not know the command" "$INVALID_OPCODE" "$(sna 1 0)"
 check "the module is unloaded" rmmod nvmet-mpath-ext
 
-for field in nvmet_req.cmd nvmet_req.execute nvmet_sq.qid nvmet_ctrl.hostnqn nvmet_subsys.subsysnqn \
-	nvmet_tcp_queue.nvme_sq; do
-	like "it is not loaded where $field is elsewhere" "$EINVAL" "$(load_falsified "$field" moved 2>&1)"
-	check "and the log names it" logged "$field is at byte 4 in the running kernel"
+check "it is loaded where a member has moved" load_falsified nvmet_ctrl.hostnqn moved
+cat /sys/kernel/config/nvmet/subsystems/*/attr_model >/dev/null
+like "and reads the host's NQN from the new offset" " 2014-08[.]org" "$(cat /dev/nvmet-mpath-ext-hosts)"
+echo N >$PARAMETERS/pinned
+check "it is unloaded again" rmmod nvmet-mpath-ext
+for field in nvmet_req.execute nvmet_tcp_queue.nvme_sq; do
+	like "it is not loaded where $field has another type" "$EINVAL" "$(load_falsified "$field" void 2>&1)"
+	check "and the log names it" logged "$field has the type 'void' instead of"
 done
 like "nor where a field is missing" "$EINVAL" "$(load_falsified nvmet_sq.qid nameless 2>&1)"
-check "and the log names it" logged "the running kernel has no nvmet_sq.qid"
+check "and the log names it" logged "unsupported kernel: nvmet_sq.qid is missing"
 like "nor without types" "$EINVAL" "$(load_with "$TMP/none" 2>&1)"
 check "and the log says what to do" logged "cannot read $TMP/none"
 head -c 1000 "$TMP/true" >"$TMP/part"
 like "nor with a part of them" "$EINVAL" "$(load_with "$TMP/part" 2>&1)"
 check "and the log names the file" logged "$TMP/part is not valid BTF"
+
+modprobe nvme-mpath-ext
+HOST_TYPES=$(cat /sys/module/nvme_mpath_ext/parameters/btf)
+check "the host's module is unloaded" rmmod nvme-mpath-ext
+"$HERE/falsify.py" "$HOST_TYPES" nvme_ctrl.admin_q nameless >"$TMP/host"
+like "it is not loaded where a member is missing" "$EINVAL" \
+	"$(modprobe nvme-mpath-ext btf="${HOST_TYPES%"${HOST_TYPES##*,}"}$TMP/host" 2>&1)"
+check "and the log names it" logged "unsupported kernel: nvme_ctrl.admin_q is missing"
+
 if [ -n "${DNVME_BREAK_MODULES:-}" ]; then
 	check "somebody else changes the function that it hooks" \
 		insmod "$DNVME_BREAK_MODULES/break-activation/hook-taker.ko"

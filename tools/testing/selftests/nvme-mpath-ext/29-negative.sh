@@ -11,8 +11,8 @@ export DNVME_FAILOVERS=12 DNVME_SEED=1
 
 begin_negative
 # A module that is loaded by its path does not get what the kernel's command line has for it.
-! grep -q nvme_mpath_ext.layout= /proc/cmdline ||
-	skip_all "the test-only module knows the NVMe host of the stock kernels only"
+! grep -q nvme_mpath_ext.btf= /proc/cmdline ||
+	skip_all "the test-only module needs a kernel with BTF"
 must_fail nvme-mpath-ext activation "$HERE/34-order.sh" "no write comes before the acknowledgement" \
 	"# early: a write came before"
 must_fail nvme-mpath-ext tag "$HERE/27-full-queue.sh" "its command passes the others" \

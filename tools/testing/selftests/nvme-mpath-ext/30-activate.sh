@@ -6,16 +6,6 @@
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/targets.sh
 . "$(dirname "$(readlink -f "$0")")/targets.sh"
 
-LAYOUT=/sys/module/nvme_mpath_ext/parameters/layout
-STOCK="nvme_ctrl.admin_q=56,nvme_ctrl.admin_tagset=104,nvme_request.result=8,nvme_request.status=20"
-# A kernel of ours is told its own one.
-FITS=$(grep -o 'nvme_mpath_ext[.]layout=[^ ]*' /proc/cmdline) && FITS=${FITS#*=} || FITS=$STOCK
-
-# with_layout TEXT: path a cannot be enabled.
-with_layout() {
-	echo "$1" >"$LAYOUT" && not put h/paths/a enable=1
-}
-
 # subsystem: who answers an ioctl of the head.
 subsystem() { nvme id-ctrl "$DISK" | awk '$1 == "subnqn" { print $3 }'; }
 
@@ -30,7 +20,6 @@ traced() {
 
 begin
 check "two targets and their host" two_targets
-same "the layout is that of this kernel" "$FITS" "$(cat "$LAYOUT")"
 
 make_head h activation=nvme
 mkdir "$HEADS/h/paths/a" "$HEADS/h/paths/x"
@@ -40,21 +29,7 @@ put h/paths/x device=/dev/nullb7 uuid="$UUID"
 refused "a device that is no namespace is refused" put h/paths/x enable=1
 check "and the log says why" logged "not an NVMe namespace: use another activation"
 
-# The right places of other fields: the queue of connects and the tags of I/O also belong together.
-for wrong in nvme_ctrl.admin_q=64 nvme_ctrl.admin_q=4088 nvme_ctrl.admin_tagset=96 \
-	nvme_ctrl.admin_tagset=0 nvme_request.result=4088 nvme_request.status=4094; do
-	check "a layout with $wrong is refused" with_layout "$wrong"
-	check "and the log names the field" logged "${wrong%=*} is not at byte ${wrong#*=} in this kernel"
-	echo "$FITS" >"$LAYOUT"
-done
-check "both wrong in the same way are refused too" \
-	with_layout nvme_ctrl.admin_q=64,nvme_ctrl.admin_tagset=96
-echo "$FITS" >"$LAYOUT"
-for nonsense in nvme_ctrl.admin_q nvme_ctrl.admin_q=57 nvme_ctrl.admin_q=4096 nvme_ctrl.x=8 =8 ""; do
-	refused "no layout: '$nonsense'" eval "echo '$nonsense' >$LAYOUT"
-done
-same "and nothing has changed" "$FITS" "$(cat "$LAYOUT")"
-check "with the right one the path is taken" put h/paths/a enable=1
+check "a namespace is accepted" put h/paths/a enable=1
 rmdir "$HEADS/h/paths/x"
 
 check "the gates have a keeper" keeper

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prints the types of a kernel that differs from the running one in one member of a structure.
 
-falsify.py [BASE,]FILE STRUCT.MEMBER moved|nameless
+falsify.py [BASE,...,]FILE STRUCT.MEMBER moved|nameless|void
 
-FILE is BTF, split from BASE if that is given. A member that is moved is at byte 4.
+FILE is BTF, split from BASE if that is given. A member is moved by 4 bytes, loses its name, or gets
+the type void.
 """
 import struct
 import sys
@@ -19,7 +20,8 @@ KIND_STRUCT = 4
 def main() -> None:
     files, field, change = sys.argv[1:]
     strings = b""
-    for name in files.split(","):
+    names = files.split(",")
+    for name in dict.fromkeys((names[0], names[-1])):
         data = bytearray(Path(name).read_bytes())
         begin, types_at, types_size, strings_at, strings_size = HEADER.unpack_from(data)
         strings += data[begin + strings_at:][:strings_size]
@@ -32,7 +34,8 @@ def main() -> None:
         for place in range(at + RECORD.size, at + RECORD.size * (1 + info % 0x10000), RECORD.size):
             called, kind, bits = RECORD.unpack_from(data, place)
             if strings.startswith(member, called):
-                changed = {"moved": (called, kind, 4 * 8), "nameless": (0, kind, bits)}
+                changed = {"moved": (called, kind, bits + 4 * 8), "nameless": (0, kind, bits),
+                           "void": (called, 0, bits)}
                 RECORD.pack_into(data, place, *changed[change])
                 sys.stdout.buffer.write(data)
                 return

@@ -23,15 +23,10 @@ TARBALL = Path("/usr/src") / f"{SOURCE_PACKAGE}.tar.xz"
 CONFIG_DIR = VM_DIR / "config"
 # Raise this when the recipe below changes what is built.
 RECIPE = "4"
-# Without BTF, which would double the time: only that of nvmet-tcp, by which nvmet-mpath-ext checks
-# its layout.
-TYPES = "nvmet-tcp.btf"
-TYPES_OF = "drivers/nvme/target/tcp.c"
-# Where the NVMe host has the fields that nvme-mpath-ext uses, as its parameter wants it told: they
-# are elsewhere than in the stock kernels.
-LAYOUT = "nvme-layout"
-LAYOUT_OF = (("nvme_ctrl", "admin_q"), ("nvme_ctrl", "admin_tagset"), ("nvme_request", "result"),
-             ("nvme_request", "status"))
+# BTF for the whole kernel would double the build time. So each NVMe module gets a file with the
+# types of one source file instead, through its parameter btf.
+TYPES = {"nvme_mpath_ext": "drivers/nvme/host/ioctl.c",
+         "nvmet_mpath_ext": "drivers/nvme/target/tcp.c"}
 PROGRESS_EVERY = 15.0
 ERROR_LINES = 60
 
@@ -87,46 +82,31 @@ def build(name: str, jobs: int, out: Print) -> Path:
                 tree = Path(new) / "kernel"
                 make_kernel(name, tree, jobs, out)
                 tree.rename(target)
-        if not (target / TYPES).exists():
-            make_types(target, out)
-        if not (target / LAYOUT).exists():
-            make_layout(target, out)
+        for module, source in TYPES.items():
+            if not types_file(target, module).exists():
+                make_types(target, source, types_file(target, module), out)
     return target
 
 
-def make_types(kernel: Path, out: Print) -> None:
-    """A file that has nvmet's types, and those that only nvmet-tcp knows."""
-    source = subprocess.run(["tar", "-x", "-O", "-f", str(TARBALL), f"{SOURCE_PACKAGE}/{TYPES_OF}"],
-                            check=True, stdout=subprocess.PIPE, text=True).stdout
-    with tempfile.TemporaryDirectory(dir=kernel) as directory:
-        compiled, types = Path(directory, "types.o"), Path(directory, TYPES)
-        compiled.write_bytes(compile_part(kernel, source, compiled.name, out))
-        subprocess.run(["pahole", f"--btf_encode_detached={types}", str(compiled)], check=True)
-        types.rename(kernel / TYPES)
+def types_file(kernel: Path, module: str) -> Path:
+    """The BTF file for one of our modules."""
+    return kernel / f"{module}.btf"
 
 
-def make_layout(kernel: Path, out: Print) -> None:
-    """The offsets of the host's fields, read from the assembler's text."""
-    text = "".join(["#include <linux/kbuild.h>\n#include <../drivers/nvme/host/nvme.h>\n",
-                    "void layout(void);\nvoid layout(void)\n{\n",
-                    *(f"\tOFFSET({struct}.{field}, {struct}, {field});\n"
-                      for struct, field in LAYOUT_OF), "}\n"])
-    assembled = compile_part(kernel, text, f"{LAYOUT}.s", out).decode("ascii")
-    found = re.findall(r"->(\w+\.\w+) \$(\d+) ", assembled)
-    (kernel / LAYOUT).write_text(",".join(f"{field}={at}" for field, at in found),
-                                 encoding="ascii")
-
-
-def compile_part(kernel: Path, text: str, target: str, out: Print) -> bytes:
-    """What the compiler makes of a C text as part of a module, which is never linked."""
-    with tempfile.TemporaryDirectory() as directory:
-        source = Path(directory, target).with_suffix(".c")
-        source.write_text(text, encoding="ascii")
-        Path(directory, "Kbuild").write_text(f"obj-m := {source.stem}.o\nccflags-y := -g "
-                                             f"-I$(srctree)/{Path(TYPES_OF).parent}\n",
-                                             encoding="ascii")
-        make(kernel / "build", out, f"M={directory}", target)
-        return Path(directory, target).read_bytes()
+def make_types(kernel: Path, source: str, target: Path, out: Print) -> None:
+    """Compile one of the kernel's source files, and write its types to target."""
+    text = subprocess.run(["tar", "-x", "-O", "-f", str(TARBALL), f"{SOURCE_PACKAGE}/{source}"],
+                          check=True, stdout=subprocess.PIPE).stdout
+    with tempfile.TemporaryDirectory(dir=kernel) as name:
+        directory = Path(name)
+        (directory / "types.c").write_bytes(text)
+        (directory / "Kbuild").write_text(
+            f"obj-m := types.o\nccflags-y := -g -I$(srctree)/{Path(source).parent}\n",
+            encoding="ascii")
+        make(kernel / "build", out, f"M={directory}", "types.o")
+        subprocess.run(["pahole", "--btf_encode_detached=types.btf", "types.o"], cwd=directory,
+                       check=True)
+        (directory / "types.btf").rename(target)
 
 
 def make_kernel(name: str, tree: Path, jobs: int, out: Print) -> None:
