@@ -7,6 +7,10 @@ endif()
 # Functions and lines are what a backtrace needs. All of the types of gRPC and protobuf in each object
 # would take as long to write as everything else that the compiler does.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+# The packages ship the programs of this build, so it has the hardening that distributions require.
+string(APPEND CMAKE_CXX_FLAGS_RELWITHDEBINFO
+       " -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")
+set(CMAKE_EXE_LINKER_FLAGS_RELWITHDEBINFO "-Wl,-z,relro,-z,now")
 # The build type of `make demo`, which compiles faster. Warnings are left to the default type.
 set(CMAKE_CXX_FLAGS_DEMO "-Og -DNDEBUG -w")
 set(DNVME_SANITIZE "" CACHE STRING "a sanitizer to build with: address or thread")

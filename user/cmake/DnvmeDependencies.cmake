@@ -11,10 +11,19 @@ pkg_check_modules(uuid REQUIRED IMPORTED_TARGET uuid)
 
 # gRPC, protobuf and what they stand on come from archives: to load some fifty shared libraries takes
 # twice as long as all else that a short dnvmectl does.
-pkg_check_modules(rpc REQUIRED grpc++ protobuf)
+# One query takes seconds with the Abseil of Debian 13, and pkg_check_modules would make a dozen.
+if(NOT DNVME_RPC_LIBRARIES)
+    execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --static --libs-only-l grpc++ protobuf re2
+                    OUTPUT_VARIABLE options COMMAND_ERROR_IS_FATAL ANY)
+    string(REGEX REPLACE "(^| )-l" " " names "${options}")
+    separate_arguments(names UNIX_COMMAND "${names}")
+    set(DNVME_RPC_LIBRARIES "${names}" CACHE INTERNAL "")
+endif()
+# Only the archive of OpenSSL would need this, and Debian 13's libssl-dev does not depend on it.
+list(REMOVE_ITEM DNVME_RPC_LIBRARIES zstd)
 set(archives "")
 set(shared "")
-foreach(library IN LISTS rpc_STATIC_LIBRARIES)
+foreach(library IN LISTS DNVME_RPC_LIBRARIES)
     find_library(DNVME_ARCHIVE_${library} lib${library}.a)
     if(library MATCHES "^(absl_|address_|cares|gpr|grpc|protobuf|re2|upb)")
         list(APPEND archives ${DNVME_ARCHIVE_${library}})
@@ -25,7 +34,12 @@ endforeach()
 list(REMOVE_DUPLICATES archives)
 list(REMOVE_DUPLICATES shared)
 add_library(dnvme_rpc INTERFACE)
-target_link_libraries(dnvme_rpc INTERFACE "$<LINK_GROUP:RESCAN,${archives}>" ${shared})
+if(DNVME_ARCHIVE_grpc)
+    target_link_libraries(dnvme_rpc INTERFACE "$<LINK_GROUP:RESCAN,${archives}>" ${shared})
+else()
+    # Fedora and RHEL ship shared libraries only.
+    target_link_libraries(dnvme_rpc INTERFACE gRPC::grpc++ protobuf::libprotobuf)
+endif()
 if(BUILD_TESTING)
     find_package(GTest REQUIRED)
     include(GoogleTest)

@@ -10,9 +10,10 @@
 set(DNVME_INCLUDE_ROOTS ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/dnvmed ${PROJECT_SOURCE_DIR})
 
 # Warnings are errors, in our code only: headers of libraries and generated ones are system headers.
+# A build without tests, as for a package, must also succeed with a newer compiler.
 function(dnvme_setup target)
-    target_compile_options(${target} PRIVATE -Wall -Wextra -Werror -Wnon-virtual-dtor
-                                             -Woverloaded-virtual
+    target_compile_options(${target} PRIVATE -Wall -Wextra $<$<BOOL:${BUILD_TESTING}>:-Werror>
+                                             -Wnon-virtual-dtor -Woverloaded-virtual
                                              $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
     target_include_directories(${target} PRIVATE ${DNVME_INCLUDE_ROOTS})
     set_target_properties(${target} PROPERTIES UNITY_BUILD ${DNVME_UNITY}
