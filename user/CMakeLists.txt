@@ -24,7 +24,7 @@ foreach(folder
         lib/plan/state lib/plan/layers lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
         lib/sys/os lib/sys/transport lib/sys/dm lib/sys/nvmet lib/sys/backend lib/sys/nvme_host
         lib/sys/blockdev lib/sys/executor
-        lib/sim lib/scrub lib/thin lib/stream lib/client
+        lib/sim lib/scrub lib/thin lib/stream lib/client lib/preflight
         dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
         dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
         dnvmed/transfer dnvmed/core dnvmed/api dnvmed

@@ -2,11 +2,12 @@
 # shellcheck shell=bash
 #
 # Bash completion for dnvmectl, installed as /usr/share/bash-completion/completions/dnvmectl.
+# The zsh completion also runs this file.
 
 # Verbs of a noun.
 _dnvmectl_verbs() {
 	case $1 in
-	node) echo "create add list show set maintenance drain rebalance delete remove" ;;
+	node) echo "create add list show set maintenance drain rebalance check delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
 	volume) echo "create list show attach detach activate failover set rename resize revert flatten scrub repair check-pool delete" ;;
 	snapshot) echo "create list show export import delete" ;;
@@ -53,6 +54,7 @@ _dnvmectl_options() {
 	volume\ check-pool) echo "--repair --yes --dry-run" ;;
 	volume\ repair) echo "--disk --parity --wait --yes --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
+	node\ check) echo "--role --portal --load" ;;
 	node\ drain | node\ rebalance) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
 	events) echo "--follow" ;;
@@ -123,6 +125,7 @@ _dnvmectl_values() {
 	--policy) echo "active-standby round-robin" ;;
 	--mode) echo "active-standby active-active" ;;
 	--retries) echo "ask at-once" ;;
+	--role) echo "node host" ;;
 	--node) _dnvmectl_names node ;;
 	--from) _dnvmectl_volumes_and_snapshots ;;
 	--since) _dnvmectl_names snapshot ;;
@@ -140,7 +143,7 @@ _dnvmectl_takes_value() {
 		--failover-interval-ms | --heartbeat-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
-		--add-portal | --remove-portal | \
+		--add-portal | --remove-portal | --role | \
 		--rebuild-rate | --rate | --every | --disk | --from | --since) return 0 ;;
 	esac
 	return 1
@@ -171,6 +174,8 @@ _dnvmectl() {
 		esac
 	fi
 	mapfile -t COMPREPLY < <(compgen -W "$offered" -- "$current")
+	# Only file names contain a slash. This option continues into a directory.
+	[[ ${COMPREPLY[*]} != */* ]] || compopt -o filenames 2>/dev/null || true
 }
 
 complete -F _dnvmectl dnvmectl

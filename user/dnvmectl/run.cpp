@@ -23,6 +23,9 @@ void refuse_empty(int argc, const char* const* argv) {
 }
 
 Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
+    if (line.run_locally) {
+        return line.run_locally(line.options, streams);
+    }
     auto client = Client::connect(line.options.socket, line.options.timeout);
     if (!client) {
         return tl::unexpected(client.error());

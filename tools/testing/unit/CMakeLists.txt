@@ -11,6 +11,7 @@ dnvme_add_pch(dnvme_test_pch DEPS dnvme_records fmt::fmt GTest::gmock
 add_library(jitter MODULE jitter.cpp)
 target_compile_options(jitter PRIVATE -fPIC)  # behind the -fPIE that everything gets
 
-foreach(folder base model placement store plan sys sim scrub thin stream dnvmed simulation dnvmectl torture)
+foreach(folder base model placement store plan sys sim scrub thin stream preflight dnvmed
+        simulation dnvmectl torture)
     add_subdirectory(${folder})
 endforeach()

@@ -17,6 +17,8 @@ struct CommandLine {
     GlobalOptions options;
     std::string command;  ///< "volume create", for error messages
     std::function<Status(Session&)> run;
+    /// If set, the command needs no daemon, and this replaces `run`.
+    std::function<ExitCode(const GlobalOptions&, const Streams&)> run_locally;
 };
 
 }  // namespace dnvme::ctl

@@ -60,11 +60,17 @@ class HelpFormatter final : public CLI::Formatter {
                           kHelpWidth - kNameWidth);
     }
 
-    std::string make_footer(const CLI::App* app) const override {
+    /// Appends the footer itself, because the versions of CLI11 differ in the blank line before it.
+    std::string make_help(const CLI::App* app, std::string name,
+                          CLI::AppFormatMode mode) const override {
+        std::string text = CLI::Formatter::make_help(app, std::move(name), mode);
+        text.erase(text.find_last_not_of('\n') + 1);
         const bool is_program = app->get_parent() == nullptr;
-        return app->get_footer() +
+        return text + "\n\n" + app->get_footer() +
                (is_program ? "\n" : "\n\nRun 'dnvmectl --help' for the global options.\n");
     }
+
+    std::string make_footer(const CLI::App* /*app*/) const override { return {}; }
 };
 
 }  // namespace

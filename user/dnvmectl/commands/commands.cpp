@@ -46,7 +46,7 @@ Exit codes:
   3  The daemon is unreachable
   4  Conflict with another change, or timeout; try again
   5  'status --check' found a warning
-  6  'status --check', 'volume scrub --wait' or 'check-pool' found an error
+  6  'status --check', 'node check', 'scrub --wait' or 'check-pool' found errors
 
 Environment:
   DNVME_SOCKET  Default for --socket
@@ -114,6 +114,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_node_maintenance(*app.get_subcommand("node"), line);
     add_node_drain(*app.get_subcommand("node"), line);
     add_node_rebalance(*app.get_subcommand("node"), line);
+    add_node_check(*app.get_subcommand("node"), line);
     add_disk_set(*app.get_subcommand("disk"), line);
     add_disk_replace(*app.get_subcommand("disk"), line);
     add_volume_attach(*app.get_subcommand("volume"), line);

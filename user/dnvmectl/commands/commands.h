@@ -19,6 +19,7 @@ void add_list(CLI::App& app, CommandLine& line);
 void add_show(CLI::App& app, CommandLine& line);
 void add_delete(CLI::App& app, CommandLine& line);
 
+void add_node_check(CLI::App& node, CommandLine& line);
 void add_node_create(CLI::App& node, CommandLine& line);
 void add_node_set(CLI::App& node, CommandLine& line);
 void add_node_drain(CLI::App& node, CommandLine& line);

@@ -13,7 +13,7 @@ enum class ExitCode : int {
     unreachable = 3,     ///< the daemon is unreachable
     try_again = 4,       ///< conflict with another change, or timeout
     health_warning = 5,  ///< `status --check` found a warning, and no error
-    health_error = 6,    ///< `status --check`, `scrub --wait` or `check-pool` found an error
+    health_error = 6,    ///< `status --check`, a scrub, or a pool or node check found an error
 };
 
 ExitCode exit_code(Code code);

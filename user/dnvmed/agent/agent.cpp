@@ -38,6 +38,9 @@ constexpr std::chrono::seconds kStillTrue{1};
 /// volumes may; they continue after the queued requests.
 constexpr int kRuns = 8;
 
+/// The failure scope of Outcome::module_error.
+constexpr const char* kNodeModules = "modules of the node";
+
 plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) {
     std::vector<v1::Path> paths;
     for (const auto& [name, head] : cluster.heads) {
@@ -79,6 +82,13 @@ bool has_failed_a_head(const Outcome& outcome) {
         return owner == model::head_module ||
                model::member_of_head(owner.substr(0, owner.find('/')));
     });
+}
+
+/// Whether the failure scope belongs to a head that the user created.
+bool is_scope_of_head(const std::string& owner) {
+    const std::string head = owner.substr(0, owner.find('/'));
+    return owner == model::head_module ||
+           (model::is_head_dir(head) && !model::member_of_head(head));
 }
 
 Error busy_port_error(const std::string& node, const std::string& why) {
@@ -138,6 +148,7 @@ Status Agent::run_steps(std::initializer_list<Step> steps, Round& round) {
 Status Agent::work_out(Round& round) {
     return run_steps({{"probe the kernel", &Agent::probe},
                       {"no changes are made", &Agent::check_identity},
+                      {"load the modules", &Agent::load_modules},
                       {"evaluate member states", &Agent::decide},
                       {"desire", &Agent::desire},
                       {"plan", &Agent::make_plan},
@@ -173,7 +184,7 @@ Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
 /// Whether the plan of the last dry run is still valid, because only its request wrote to the
 /// store.
 bool Agent::is_rehearsed(const Round& round) const {
-    if (!round.recent.simulated_run || dry_run_ == nullptr) {
+    if (!round.recent.simulated_run || dry_run_ == nullptr || must_load_modules(*dry_run_)) {
         return false;
     }
     return std::ranges::all_of(
@@ -210,6 +221,7 @@ Result<DryRun> Agent::simulate(store::Loaded records) {
         return pass(*last_.broken);
     }
     dry_run_ = std::make_shared<Round>();
+    dry_run_->is_dry_run = true;
     dry_run_->records = std::move(records);
     if (auto ran = work_out(*dry_run_); !ran) {
         dry_run_.reset();
@@ -423,7 +435,32 @@ Status Agent::check_identity(Round& round) {
     return {};
 }
 
+/// A node that has devices must stay online to fence them and to decide about their members.
+bool Agent::must_load_modules(const Round& round) const {
+    return !has_modules_ && round.actual.dm.empty() && round.cluster.nodes.contains(settings_.node);
+}
+
+Status Agent::load_modules(Round& round) {
+    if (!must_load_modules(round)) {
+        return {};
+    }
+    if (round.is_dry_run) {
+        round.outcome.module_error = last_.module_error;
+        return {};
+    }
+    const Status loaded = kernel_.load_node_modules();
+    has_modules_ = loaded.has_value();
+    if (!loaded) {
+        round.outcome.module_error = Error(Code::precondition, loaded.error().message());
+        round.fail(kNodeModules, *round.outcome.module_error);
+    }
+    return {};
+}
+
 Status Agent::decide(Round& round) {
+    if (round.outcome.module_error) {
+        return {};  // otherwise, the timeouts of members would run without an attempt to reach them
+    }
     const std::set<std::string> disks = round.disks.uuids();
     const plan::Reach reach(round.cluster, disks, settings_.node, round.actual,
                             store::offline_nodes(round.records.cluster, round.records.statuses));
@@ -495,7 +532,9 @@ Status Agent::check(Round& round) {
     }
     const std::vector<plan::Checked> checked = plan::check_parts(parts, round.actual);
     for (const auto& [owner, number] : numbers) {
-        if (!checked[number].verdict) {
+        if (round.outcome.module_error && !is_scope_of_head(owner)) {
+            round.fail(owner, *round.outcome.module_error);
+        } else if (!checked[number].verdict) {
             round.refuse(owner, checked[number]);
         }
     }
@@ -532,6 +571,11 @@ Status Agent::record(Round& round) {
         }
     }
     warn_ambiguous(round.disks);
+    if (round.outcome.module_error) {
+        spdlog::error("this node counts as offline: {}", round.outcome.module_error->message());
+        share_failures(round.cluster, round.outcome);
+        return {};
+    }
     for (const auto& [owner, error] : round.outcome.failed) {
         const bool may_pass = error.code() == Code::conflict;
         spdlog::log(may_pass ? spdlog::level::warn : spdlog::level::err, "{}", error.message());

@@ -64,6 +64,9 @@ struct Outcome {
     Relevance relevance = Relevance::none;
     /// True if identity_mismatch() is the reason for `broken`.
     bool is_misidentified = false;
+    /// Set if the node has no devices and cannot load the modules that every volume needs. The run
+    /// then changes only heads, and the node counts as offline.
+    std::optional<Error> module_error{};
 
     /// True if nothing failed and no volume is down or growing.
     [[nodiscard]] bool settled() const {
@@ -215,6 +218,8 @@ class Agent {
     Status load(Round& round);
     Status probe(Round& round);
     Status check_identity(Round& round);
+    [[nodiscard]] bool must_load_modules(const Round& round) const;
+    Status load_modules(Round& round);
     Status decide(Round& round);
     Status desire(Round& round);
     Status make_plan(Round& round);
@@ -255,6 +260,7 @@ class Agent {
     std::function<void(const Outcome&)> listener_;
     Outcome last_;
     bool was_member_ = false;                        ///< see identity_mismatch()
+    bool has_modules_ = false;                       ///< load_modules() has succeeded
     store::Loaded records_;                          ///< from the last completed run
     ObservedState seen_;                             ///< from the same run
     std::chrono::steady_clock::time_point seen_at_;  ///< end of that run

@@ -16,6 +16,7 @@ namespace dnvme::daemon {
 struct Agent::Round {
     const Progress* progress = nullptr;  ///< may be null
     Recent recent{};
+    bool is_dry_run = false;
     store::Loaded records{};
     model::Cluster& cluster = records.cluster;
     FoundDisks disks{};

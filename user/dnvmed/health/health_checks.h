@@ -30,6 +30,7 @@ inline constexpr Check kStoreNotRedundant{"STORE_NOT_REDUNDANT", kNotice, "clust
 inline constexpr Check kNoLeader{"NO_LEADER", kWarning, "cluster"};
 
 inline constexpr Check kNodeOffline{"NODE_OFFLINE", kWarning, "node"};
+inline constexpr Check kNodeModuleMissing{"NODE_MODULE_MISSING", kWarning, "node"};
 inline constexpr Check kNodeStarting{"NODE_STARTING", kWarning, "node"};
 inline constexpr Check kNodeMaintenance{"NODE_MAINTENANCE", kNotice, "node"};
 inline constexpr Check kNodeDraining{"NODE_DRAINING", kNotice, "node"};

@@ -23,6 +23,9 @@ namespace dnvme::daemon {
 namespace {
 
 void add_failures(const Outcome& outcome, v1::NodeStatus& status) {
+    if (outcome.module_error) {
+        status.set_module_error(outcome.module_error->message());
+    }
     if (outcome.broken) {
         status.add_failures()->set_message(outcome.broken->message());
     }
@@ -177,6 +180,10 @@ void add_lost_addresses(const Observation& seen, v1::NodeStatus& status) {
 }  // namespace
 
 std::string offline_words(const std::string& node, const store::Statuses& statuses) {
+    if (const auto status = statuses.without_modules.find(node);
+        status != statuses.without_modules.end()) {
+        return fmt::format("node '{}' is offline ({})", node, status->second.module_error());
+    }
     const auto marker = statuses.absent.find(node);
     return marker == statuses.absent.end() ? fmt::format("node '{}' is offline", node)
                                            : fmt::format("node '{}' is offline since {}", node,

@@ -9,7 +9,7 @@
 /// Builds the status that a daemon publishes, and interprets the statuses of other nodes. Pure.
 namespace dnvme::daemon {
 
-/// A message that says that @p node is offline, and since when if that is known.
+/// A message that says that @p node is offline, and why or since when if that is known.
 std::string offline_words(const std::string& node, const store::Statuses& statuses);
 
 /// Builds the status of the observed node, except for the `silent` field

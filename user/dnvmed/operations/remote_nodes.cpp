@@ -69,23 +69,27 @@ std::set<std::string> others_of(const model::Cluster& before, const std::vector<
 
 Status check_online(const std::set<std::string>& nodes, const store::Statuses& statuses) {
     std::vector<std::string> offline;
+    std::string advice;
     for (const std::string& node : nodes) {
         if (!statuses.online.contains(node)) {
             offline.push_back(offline_words(node, statuses));
+            if (!statuses.without_modules.contains(node)) {
+                advice = ": start its daemon first, or check that it can reach the store";
+            }
         }
     }
     if (!offline.empty()) {
-        return fail(Code::precondition,
-                    fmt::format("{}, and is needed for this operation: start its daemon first, or "
-                                "check that it can reach the store",
-                                fmt::join(offline, "; ")));
+        return fail(Code::precondition, fmt::format("{}, and is needed for this operation{}",
+                                                    fmt::join(offline, "; "), advice));
     }
     return {};
 }
 
 std::set<std::string> offline_nodes(const Context& context) {
     std::set<std::string> nodes = store::offline_nodes(context.cluster, context.statuses);
-    nodes.erase(context.node);
+    if (!context.statuses.without_modules.contains(context.node)) {
+        nodes.erase(context.node);
+    }
     return nodes;
 }
 

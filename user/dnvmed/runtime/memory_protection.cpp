@@ -2,9 +2,11 @@
 #include "runtime/memory_protection.h"
 
 #include <cerrno>
+#include <span>
 #include <string_view>
 
 #include <fcntl.h>
+#include <link.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -26,11 +28,27 @@ void drop_finite_lock_limit() {
     }
 }
 
-/// All code is loaded now. Later mappings, mostly thread stacks, are locked as they are used.
+/// Reads in the segments of the program or of one library. Returns 0 or the error number.
+int lock_segments(dl_phdr_info* object, std::size_t /*size*/, void* /*data*/) {
+    for (const auto& segment : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+        // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports addresses as integers
+        const auto* start = reinterpret_cast<const void*>(object->dlpi_addr + segment.p_vaddr);
+        if (segment.p_type == PT_LOAD && ::mlock(start, segment.p_memsz) != 0) {
+            return errno;
+        }
+    }
+    return 0;
+}
+
+/// All code is loaded now. Heap and stacks are locked only as they are used, because mimalloc 3
+/// reserves 1 GiB of address space at the start.
 Status lock_all_memory() {
     drop_finite_lock_limit();
-    if (::mlockall(MCL_CURRENT) != 0 || ::mlockall(MCL_FUTURE | MCL_ONFAULT) != 0) {
-        return fail_errno(errno, "lock the daemon's memory (needs CAP_IPC_LOCK)");
+    const int error = ::mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0
+                          ? ::dl_iterate_phdr(lock_segments, nullptr)
+                          : errno;
+    if (error != 0) {
+        return fail_errno(error, "lock the daemon's memory (needs CAP_IPC_LOCK)");
     }
     return {};
 }

@@ -348,6 +348,11 @@ void Comparison::compare_registrations() {
         if (was != is) {
             add("node", name, is ? "is online" : "is offline");
         }
+        if (now_.statuses.without_modules.contains(name) &&
+            !before_.statuses.without_modules.contains(name)) {
+            add("node", name,
+                "cannot serve volumes: " + now_.statuses.without_modules.at(name).module_error());
+        }
     }
     const std::string& leader = now_.statuses.leader;
     if (!leader.empty() && leader != before_.statuses.leader) {

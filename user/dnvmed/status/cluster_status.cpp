@@ -92,8 +92,10 @@ void StatusBuilder::check_store() {
 void StatusBuilder::check_node(const v1::NodeView& view) {
     const v1::Node& node = view.node();
     add_all(node_problems(seen_, node.name()));
-    if (seen_.statuses.online.contains(node.name())) {
-        add_all(seen_.statuses.online.at(node.name()).problems());
+    for (const auto* group : {&seen_.statuses.online, &seen_.statuses.without_modules}) {
+        if (group->contains(node.name())) {
+            add_all(group->at(node.name()).problems());
+        }
     }
     if (node.evacuation().kind() == v1::Evacuation::DRAIN) {
         add(health::kNodeDraining, node.name(),

@@ -420,6 +420,10 @@ health::Problems node_problems(const Observation& seen, const std::string& node)
         if (!has_identity_mismatch(*status)) {
             add(failure_check(*status), failure_words(seen.cluster, *status));
         }
+    } else if (seen.statuses.without_modules.contains(node)) {
+        add(health::kNodeModuleMissing, seen.statuses.without_modules.at(node).module_error() +
+                                            "; until then, the node counts as offline");
+        found.back().set_since_unix_s(absent_since(seen, node));
     } else if (node != seen.node) {
         add(health::kNodeOffline, "its dnvmed is not running, or cannot reach the store" +
                                       heartbeat_words(seen.statuses, node));
@@ -430,7 +434,8 @@ health::Problems node_problems(const Observation& seen, const std::string& node)
 
 void view_registration(const Observation& seen, const std::string& node, v1::NodeView& view) {
     const v1::NodeStatus* status = find_status(seen, node);
-    const bool online = status != nullptr || node == seen.node;
+    const bool online =
+        status != nullptr || (node == seen.node && !seen.statuses.without_modules.contains(node));
     view.set_registration(online ? v1::REGISTRATION_ONLINE : v1::REGISTRATION_OFFLINE);
     std::vector<std::string> messages;
     for (const v1::Problem& problem : node_problems(seen, node)) {

@@ -29,6 +29,7 @@ class Simulator final : public Kernel {
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override { return kernel_; }
     Result<plan::KernelState> probe_connections() override { return kernel_; }
+    Status load_node_modules() override { return node_modules_; }
     Status run(const plan::Action& action) override;
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
 
@@ -46,6 +47,8 @@ class Simulator final : public Kernel {
     void lose_commands() { module_end_ = Fd(); }
     /// Simulates rmmod. Objects that were created with the module remain.
     void unload_module(const std::string& module) { kernel_.modules.erase(module); }
+    /// Sets the result of load_node_modules().
+    void set_node_modules(Status result) { node_modules_ = std::move(result); }
     /// Leaves a dm device suspended, as if a daemon had crashed during a reload.
     void suspend(const std::string& dm_uuid) { kernel_.dm.at(dm_uuid).suspended = true; }
     /// Simulates a power cycle. All kernel state is lost, and disk contents are kept.
@@ -151,6 +154,7 @@ class Simulator final : public Kernel {
     [[nodiscard]] plan::RaidHealth health(const plan::DmDevice& raid) const;
 
     plan::KernelState kernel_;
+    Status node_modules_;
     int probe_errno_ = 0;
     SimDisks disks_;
     SimGates gates_;

@@ -46,7 +46,9 @@ void take(const Entry& entry, Statuses& statuses) {
         statuses.leader = entry.value;
     } else if (is_below(entry.key, kStatusPrefix)) {
         const std::string node = name_in(entry.key, kStatusPrefix);
-        statuses.online[node] = parse_status(entry, node);
+        v1::NodeStatus status = parse_status(entry, node);
+        auto& group = status.module_error().empty() ? statuses.online : statuses.without_modules;
+        group[node] = std::move(status);
     } else if (is_below(entry.key, kOfflineMarkerPrefix)) {
         const std::string node = name_in(entry.key, kOfflineMarkerPrefix);
         statuses.absent[node].ParseFromString(entry.value);

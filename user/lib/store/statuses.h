@@ -26,6 +26,8 @@ struct Statuses {
     std::map<std::string, v1::NodeStatus> online;
     std::map<std::string, v1::OfflineMarker> absent;
     std::string leader;  ///< empty: there is no leader
+    /// The nodes that report v1::NodeStatus::module_error. They are not in `online`.
+    std::map<std::string, v1::NodeStatus> without_modules{};
 };
 
 /// Returns false for the keys above.

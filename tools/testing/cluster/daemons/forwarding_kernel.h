@@ -32,6 +32,7 @@ class ForwardingKernel : public sys::Kernel {
     bool reaches_any(const std::vector<v1::Portal>& portals) override {
         return machine_->reaches_any(portals);
     }
+    Status load_node_modules() override { return machine_->load_node_modules(); }
     Status run(const plan::Action& action) override { return machine_->run(action); }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
         return machine_->fence_all(fences);

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The bash completion offers exactly the nouns, verbs and options that --help lists."""
+"""The bash completion offers exactly the nouns, verbs and options that --help lists. The zsh
+completion, which runs the bash one, is tested by typing into a real zsh."""
 
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,6 +26,20 @@ _dnvmectl dnvmectl "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
 printf '%s\\n' "${COMPREPLY[@]}"
 """
 
+# Types $2 and a TAB into an interactive zsh, and prints the resulting command line.
+ZSH_PRESS_TAB = r"""
+zmodload zsh/zpty
+zpty shell zsh -f -i
+zpty -w shell "fpath=($1 \$fpath); autoload compinit; compinit -u -D; bindkey -e"
+zpty -w shell 'show() { print -r "<<$BUFFER>>" END$((6 * 7)) }; zle -N show; bindkey ^B show'
+zpty -w shell 'print READY$((6 * 7))'
+zpty -r shell output '*READY42*'
+zpty -w -n shell "$2"$'\t\C-b'
+zpty -r shell output '*END42*'
+zpty -d shell
+print -r -- "${${output##*<<}%%>>*}"
+"""
+
 # A fake dnvmectl that lists two object names and logs its arguments.
 FAKE = """#!/bin/bash
 [ "$2" = snapshot ] && echo volume-1@a && echo volume-2@b && exit
@@ -41,14 +57,14 @@ class Completion(unittest.TestCase):
         fake = self.directory / "dnvmectl"
         fake.write_text(FAKE)
         fake.chmod(0o755)
+        self.environment = {"PATH": f"{self.directory}:{os.environ['PATH']}", "LC_ALL": "C.UTF-8",
+                            "FAKE_LOG": str(self.directory / "log")}
 
     def complete(self, line: str) -> set[str]:
         """Returns the completions at the end of the line."""
         words = shlex.split(line) + ([""] if line.endswith(" ") else [])
-        environment = {"PATH": f"{self.directory}:{os.environ['PATH']}", "LC_ALL": "C.UTF-8",
-                       "FAKE_LOG": str(self.directory / "log")}
         command = ["/bin/bash", "-eu", "-c", PRESS_TAB, "bash", str(COMPLETION), *words]
-        done = subprocess.run(command, env=environment, capture_output=True, text=True,
+        done = subprocess.run(command, env=self.environment, capture_output=True, text=True,
                               check=False)
         self.assertEqual((done.stderr, done.returncode), ("", 0), line)
         return set(done.stdout.split())
@@ -124,6 +140,24 @@ class Completion(unittest.TestCase):
         offered = self.complete(f"dnvmectl cluster restore {self.directory}/nv")
         self.assertEqual(offered, {f"{self.directory}/nvme-x"})
         self.assertEqual(self.complete("dnvmectl cluster show "), set())
+
+    def test_zsh(self) -> None:
+        functions = self.directory / "zsh/site-functions"
+        scripts = self.directory / "bash-completion/completions"
+        functions.mkdir(parents=True)
+        scripts.mkdir(parents=True)
+        shutil.copy(COMPLETION.with_suffix(".zsh"), functions / "_dnvmectl")
+        shutil.copy(COMPLETION, scripts / "dnvmectl")
+        for typed, added in (("v", "olume "), ("-o json volume ren", "ame "),
+                             ("volume create v1 --redu", "ndancy "),
+                             ("volume create v1 --redundancy n", "one "),
+                             ("volume create ", ""), ("volume attach 'v1' ", "host-"),
+                             ("snapshot show volume-2", "@b "),
+                             (f"disk create {self.directory}/zs", "h/")):
+            done = subprocess.run(
+                ["zsh", "-f", "-c", ZSH_PRESS_TAB, "zsh", str(functions), f"dnvmectl {typed}"],
+                env=self.environment, capture_output=True, text=True, timeout=300, check=True)
+            self.assertEqual(done.stdout, f"dnvmectl {typed}{added}\n")
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ from helptext import help_of, read_help, read_verbs, section
 
 PROGRAM = sys.argv.pop(1)
 EXIT_UNREACHABLE = 3
+EXITS_OF_NODE_CHECK = (0, 6)
 
 COMMANDS = {"", *(names[0] for names in read_help(PROGRAM).commands),
             *read_verbs(PROGRAM, aliases=False)}
@@ -27,14 +28,16 @@ class Help(unittest.TestCase):
                             f"'dnvmectl {command} --help' has no example")
 
     def test_every_example_is_valid(self) -> None:
-        """A valid command line gets as far as connecting to the daemon."""
+        """A valid command line gets as far as connecting to the daemon, if it needs one."""
         for example in section_lines("Examples?"):
             command = re.sub(r"\$\(.*\)", "value", example[example.index("dnvmectl"):])
             words = shlex.split(re.split(r" [|>]", command)[0])
+            self.assertNotIn("--load", words, "the example would load modules on this machine")
             done = subprocess.run([PROGRAM, "--socket", "/nonexistent", *words[1:]],
                                   stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                   check=False)
-            self.assertEqual(done.returncode, EXIT_UNREACHABLE, f"{example}: {done.stderr}")
+            expected = EXITS_OF_NODE_CHECK if "node check" in example else (EXIT_UNREACHABLE,)
+            self.assertIn(done.returncode, expected, f"{example}: {done.stderr}")
 
     def test_every_line_fits_80_columns(self) -> None:
         for text in HELP.values():

@@ -111,6 +111,8 @@ class Kernel {
     virtual Result<plan::KernelState> probe_connections() = 0;
     /// Whether any machine responds at one of @p portals. Takes 1.5 seconds if none does.
     virtual bool reaches_any(const std::vector<v1::Portal>& /*portals*/) { return true; }
+    /// Loads the modules without which a node can serve no volume. Errors: those of load_module().
+    virtual Status load_node_modules() { return {}; }
     /// Executes one action. It does not accept fences (use fence_all()) or store actions
     /// (MarkFormatted, Record*, Forget*). A failed action undoes its partial changes. The error
     /// includes the kernel's message.

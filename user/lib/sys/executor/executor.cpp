@@ -182,6 +182,10 @@ LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
     nvmet_.note_ports_in(kPortsNote);
 }
 
+Status LinuxKernel::load_node_modules() {
+    return load_module("dm_dnvme").and_then(CommandDevice::load);
+}
+
 Status LinuxKernel::check() {
     return dm_.check()
         .and_then([] { return check_target_version(text_of("/sys/module/dm_dnvme/version")); })

@@ -33,6 +33,7 @@ class LinuxKernel final : public Kernel {
     Result<plan::KernelState> probe_exports() override;
     Result<plan::KernelState> probe_connections() override;
     bool reaches_any(const std::vector<v1::Portal>& portals) override;
+    Status load_node_modules() override;
     Status run(const plan::Action& action) override;
     void run_batch(std::span<const plan::Action> steps, const plan::Batch& batch,
                    BatchObserver& observer) override;

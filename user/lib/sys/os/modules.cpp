@@ -9,6 +9,7 @@
 #include <libkmod.h>
 #include <linux/dm-dnvme.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include "base/words.h"
 #include "sys/os/kernel_error.h"
@@ -33,16 +34,10 @@ using Context = std::unique_ptr<kmod_ctx, FreeContext>;
 using Module = std::unique_ptr<kmod_module, FreeModule>;
 using List = std::unique_ptr<kmod_list, FreeList>;
 
-std::string kernel_release() {
-    utsname names{};
-    ::uname(&names);
-    return names.release;
-}
-
-/// With what is configured in modprobe.d, or without where nothing is loaded.
-Context open_kmod(bool configured) {
+/// @p configured: read modprobe.d. @p directory: of the modules; null for the running kernel.
+Context open_kmod(bool configured, const char* directory = nullptr) {
     const char* const none = nullptr;
-    Context context(kmod_new(nullptr, configured ? nullptr : &none));
+    Context context(kmod_new(directory, configured ? nullptr : &none));
     if (context)
         kmod_set_log_fn(
             context.get(), [](void*, int, const char*, int, const char*, const char*, va_list) {},
@@ -51,26 +46,41 @@ Context open_kmod(bool configured) {
 }
 
 tl::unexpected<Error> missing(const std::string& module) {
-    const std::string name = module_name(module);
-    const bool own = name == kTargetModule || name.find("mpath_ext") != std::string::npos;
+    const std::string package = dkms_package(module);
     return fail(Code::not_found,
                 fmt::format("module {} is missing for kernel {}: {}", module, kernel_release(),
-                            own ? "install package dnvme-dkms, which builds it"
-                                : "install the modules package of this kernel"));
+                            package.empty() ? "install the modules package of this kernel"
+                                            : "install the headers of this kernel and package " +
+                                                  package + ", or run 'dkms autoinstall'"));
 }
 
-/// As its file says; empty if that says none.
-std::string version_of(const kmod_module* module) {
+ModuleFile read_file(const kmod_module* module) {
+    ModuleFile file;
     kmod_list* fields = nullptr;
     kmod_module_get_info(module, &fields);
-    std::string version;
     kmod_list* field = nullptr;
     kmod_list_foreach(field, fields) {
-        if (std::string_view(kmod_module_info_get_key(field)) == "version")
-            version = kmod_module_info_get_value(field);
+        const std::string_view key = kmod_module_info_get_key(field);
+        const std::string value = kmod_module_info_get_value(field);
+        if (key == "version")
+            file.version = value;
+        else if (key == "parmtype")
+            file.parameters.insert(value.substr(0, value.find(':')));
+        file.is_signed |= key == "sig_id";
     }
     kmod_module_info_free_list(fields);
-    return version;
+    const char* options = kmod_module_get_options(module);
+    file.options = options == nullptr ? "" : options;
+    return file;
+}
+
+tl::unexpected<Error> not_loaded(int error, const std::string& module) {
+    const Error why =
+        refused(error, fmt::format("load module {} into kernel {}", module, kernel_release()))
+            .value();
+    return tl::unexpected(Error(why.code(),
+                                why.message() + ": run 'dnvmectl node check' and read dmesg there",
+                                why.sys_errno()));
 }
 
 Status insert(kmod_list* found, const std::string& module) {
@@ -78,20 +88,21 @@ Status insert(kmod_list* found, const std::string& module) {
     kmod_list_foreach(item, found) {
         const Module each(kmod_module_get_module(item));
         if (kmod_module_get_name(each.get()) == kTargetModule) {
-            if (Status fits = check_target_version(version_of(each.get())); !fits)
+            if (Status fits = check_target_version(read_file(each.get()).version); !fits)
                 return fits;
         }
         const int error =
             kmod_module_probe_insert_module(each.get(), 0, nullptr, nullptr, nullptr, nullptr);
-        if (error == -ENOENT)
+        if (error == -ENOENT &&
+            !find_module("/lib/modules/" + kernel_release(), module_name(module)))
             return missing(module);
         if (error < 0)
-            return refused(-error, "load module " + module + " (dmesg may show the reason)");
+            return not_loaded(-error, module);
     }
     return {};
 }
 
-/// They stay what they are as long as the kernel runs.
+/// Cached, because they cannot change while the kernel runs.
 const std::set<std::string>& builtin_modules() {
     static const std::set<std::string> names =
         parse_builtin(text_of("/lib/modules/" + kernel_release() + "/modules.builtin"));
@@ -99,6 +110,12 @@ const std::set<std::string>& builtin_modules() {
 }
 
 }  // namespace
+
+std::string kernel_release() {
+    utsname names{};
+    ::uname(&names);
+    return names.release;
+}
 
 Status check_target_version(const std::string& version) {
     std::string numbers = version;
@@ -110,7 +127,7 @@ Status check_target_version(const std::string& version) {
     return fail(
         Code::precondition,
         fmt::format("dm-dnvme has version {0}, and this dnvmed needs {1}.{2} or a later {1}.x: "
-                    "install the dnvme-dkms of its release, and reboot if the old one is loaded",
+                    "install the dm-dnvme-dkms of its release, and reboot if the old one is loaded",
                     version, DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR));
 }
 
@@ -132,6 +149,26 @@ std::set<std::string> parse_builtin(std::string_view text) {
     return names;
 }
 
+std::string dkms_package(std::string_view module) {
+    std::string name(module);
+    std::ranges::replace(name, '_', '-');
+    return name == "dm-dnvme" || name.ends_with("-mpath-ext") ? name + "-dkms" : "";
+}
+
+std::optional<ModuleFile> find_module(const std::string& directory, const std::string& module) {
+    if (parse_builtin(text_of(directory + "/modules.builtin")).contains(module))
+        return ModuleFile{.is_builtin = true};
+    const Context context = open_kmod(true, directory.c_str());
+    kmod_module* raw = nullptr;
+    if (!context || kmod_module_new_from_name(context.get(), module.c_str(), &raw) < 0)
+        return std::nullopt;
+    const Module found(raw);
+    const char* path = kmod_module_get_path(found.get());
+    if (path == nullptr || ::access(path, F_OK) != 0)
+        return std::nullopt;
+    return read_file(found.get());
+}
+
 Status load_module(const std::string& module) {
     const Context context = open_kmod(true);
     if (!context)
@@ -145,7 +182,7 @@ Status load_module(const std::string& module) {
 }
 
 Result<std::set<std::string>> loaded_modules() {
-    thread_local const Context context = open_kmod(false);  // that reads files, in each probe else
+    thread_local const Context context = open_kmod(false);  // cached: opening it reads files
     kmod_list* raw = nullptr;
     const int error = context ? kmod_module_new_from_loaded(context.get(), &raw) : -ENOMEM;
     const List loaded(raw);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -11,12 +12,30 @@
 /// "nvmet_tcp".
 namespace dnvme::sys {
 
+/// The release of the running kernel, as `uname -r` prints it.
+std::string kernel_release();
+
 /// Loads @p module and its dependencies. Succeeds if it is already loaded or built in. Errors:
 /// not_found (names the package that has the module), those of check_target_version(), internal.
 Status load_module(const std::string& module);
 
 /// Returns the loaded and built-in modules.
 Result<std::set<std::string>> loaded_modules();
+
+/// A module as depmod(8) lists it for one kernel.
+struct ModuleFile {
+    std::string version{};  ///< empty if it declares none
+    bool is_builtin = false;
+    bool is_signed = false;
+    std::set<std::string> parameters{};
+    std::string options{};  ///< from modprobe.d and the kernel's command line
+};
+/// Finds @p module among those of the kernel whose modules are in @p directory, such as
+/// /lib/modules/RELEASE. Loads nothing. Returns nullopt if it is not installed.
+std::optional<ModuleFile> find_module(const std::string& directory, const std::string& module);
+
+/// Returns the DKMS package of one of dnvme's modules, or an empty string for any other. Pure.
+std::string dkms_package(std::string_view module);
 
 /// Checks that dm-dnvme @p version (such as "1.7.0"; empty if not loaded) supports everything that
 /// this build uses. A mismatch would otherwise show only during a failover. Pure. Errors:

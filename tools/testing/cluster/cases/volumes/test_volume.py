@@ -10,6 +10,7 @@ from stage.case import NodeCase, without_uuids
 from stage.host import FIO, Host, argument_of
 from stage.load import Load
 from stage.node import BIN, NVMET
+from stage.node_check import findings
 
 CREATE = "volume create v1 --size 256M --legs 2 --redundancy raid1"
 CONNECTIONS = "ss -Htn state established | awk '{print $3, $4}' | sort"
@@ -37,6 +38,8 @@ class VolumeTest(NodeCase):
         self.node.ctl(CREATE)
         line = self.attach("v1", 1)
         nqn = argument_of(line, "-n")
+        self.assertEqual(findings(self.node.machine), {})
+        self.assertEqual(findings(self.host[0].machine, "--role", "host"), {})
         stranger = line.replace(self.host[0].nqn, self.host[1].nqn)
         refused = self.host[1].machine.run(stranger, check=False)
         self.assertNotEqual(refused.status, 0)

@@ -56,6 +56,9 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
              {{"path", "create", "h", "a", "--device", "/dev/sda", "--nsid", "2"},
               "dnvmectl: path create: --nsid requires --subsystem\n"
               "Try 'dnvmectl path create --help'.\n"},
+             {{"node", "check", "--role", "disk"},
+              "dnvmectl: node check: --role: 'disk' is not a valid role: use node or host\n"
+              "Try 'dnvmectl node check --help'.\n"},
              {{"volume", "delete", "v1", "v2"},
               "dnvmectl: volume delete: The following argument was not expected: v2\n"
               "Try 'dnvmectl volume delete --help'.\n"}}) {

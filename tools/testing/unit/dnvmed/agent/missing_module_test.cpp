@@ -9,6 +9,8 @@
 namespace dnvme::daemon {
 namespace {
 
+constexpr const char* kNoModule = "module dm_dnvme is missing";
+
 class MissingModule : public Machine {
   protected:
     void lose_module(const std::string& module) {
@@ -69,6 +71,31 @@ TEST_F(MissingModule, NoHostIsAdmitted) {
     ASSERT_EQ(sim_.state().subsystems.size(), 1U);
     EXPECT_THAT(sim_.state().subsystems.begin()->second.allowed_hosts,
                 testing::ElementsAre(kHostNqn));
+}
+
+TEST_F(MissingModule, NodeWithDevicesStaysOnline) {
+    furnish_volume(0);
+    sim_.set_node_modules(fail(Code::not_found, kNoModule));
+    restart_daemon();
+    EXPECT_FALSE(agent_->reconcile().module_error);
+}
+
+TEST_F(MissingModule, NodeWithoutDevicesBuildsOnlyHeads) {
+    furnish_volume(0);
+    v1::CreateHeadRequest head;
+    head.set_name("m1");
+    head.set_identity("4389147d-4643-40c2-bf11-7daadc66b2c5");
+    ASSERT_DONE(run(create_head, head));
+    sim_.set_node_modules(fail(Code::not_found, kNoModule));
+    reboot();
+    EXPECT_TRUE(agent_->reconcile().module_error);
+    EXPECT_THAT(sim_.state().dm, testing::IsEmpty());
+    EXPECT_EQ(sim_.state().heads.size(), 1U);
+    EXPECT_REFUSED(create_volume("v2"), Code::precondition, kNoModule);
+
+    sim_.set_node_modules({});
+    EXPECT_TRUE(agent_->reconcile().settled());
+    EXPECT_TRUE(sim_.state().dm.contains(first_frontend()));
 }
 
 TEST_F(MissingModule, VolumeWithoutRaidComesUpWithoutDmRaid) {

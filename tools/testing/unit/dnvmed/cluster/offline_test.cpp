@@ -77,6 +77,36 @@ TEST_F(OfflineTest, NewVolumeGoesToTheOthers) {
     EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
 }
 
+TEST_F(OfflineTest, NodeWithoutModulesCountsAsOffline) {
+    for (const char* name : {"n2", "n3"}) {
+        node(name).hurt([](sys::Simulator& sim) { sim.have_peers({}); });
+    }
+    nodes_.erase("n1");
+    machines_.at("n1")->reboot();
+    machines_.at("n1")->set_node_modules(fail(Code::not_found, "module dm_dnvme is missing"));
+    start("n1");
+    ASSERT_TRUE(wires_.eventually([&] {
+        return loaded().statuses.without_modules.contains("n1") && volume().owner() == 1 &&
+               view().health() == v1::HEALTH_DEGRADED;
+    })) << view().problem();
+    for (const char* name : {"n1", "n3"}) {
+        const v1::ClusterStatus status = node(name).status();
+        EXPECT_EQ(std::ranges::count(status.problems(), "NODE_MODULE_MISSING", &v1::Problem::code),
+                  1);
+        EXPECT_EQ(status.nodes(0).registration(), v1::REGISTRATION_OFFLINE);
+        EXPECT_THAT(status.nodes(0).problem(), HasSubstr("dm_dnvme"));
+    }
+    EXPECT_REFUSED(node("n3").activate("v1", 0), Code::precondition, "n1");
+    ASSERT_DONE(
+        wires_.during([&] { return node("n1").create_volume("v2", 1, v1::REDUNDANCY_RAID1); }));
+    EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
+    EXPECT_THAT(node("n1").kernel().dm, IsEmpty());
+
+    node("n1").hurt([](sys::Simulator& sim) { sim.set_node_modules({}); });
+    EXPECT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
+    EXPECT_EQ(view_of("n1").registration(), v1::REGISTRATION_ONLINE);
+}
+
 TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
     ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
     stop("n1");
