@@ -36,7 +36,7 @@ def main() -> None:
     request = IO64 if fields.get("queue") == "io" else ADMIN64
     fd = os.open(device, os.O_RDWR)
     try:
-        status = fcntl.ioctl(fd, IOWR | COMMAND.size << 16 | ord("N") << 8 | request, command)
+        status = int(fcntl.ioctl(fd, IOWR | COMMAND.size << 16 | ord("N") << 8 | request, command))
     except OSError as error:
         sys.exit(errno.errorcode[error.errno or 0])
     result = COMMAND.unpack(command)[-1]

@@ -12,6 +12,8 @@
 NVMET=/sys/kernel/config/nvmet
 declare -A PORT=([a]=4421 [b]=4422)
 SIDES="a b"
+TRANSPORT=tcp
+declare -A ADDRESS=([a]=127.0.0.1 [b]=127.0.0.1)
 # shellcheck source=tools/testing/selftests/nvme-mpath-ext/agents.sh
 . "$HERE/agents.sh"
 
@@ -57,9 +59,9 @@ make_target() {
 		set_ana "$1" "$number" inaccessible
 		echo 1 >"$subsystem/namespaces/$number/enable" || return 1
 	done
-	echo tcp >"$port/addr_trtype"
+	echo "$TRANSPORT" >"$port/addr_trtype"
 	echo ipv4 >"$port/addr_adrfam"
-	echo 127.0.0.1 >"$port/addr_traddr"
+	echo "${ADDRESS[$1]}" >"$port/addr_traddr"
 	echo "${PORT[$1]}" >"$port/addr_trsvcid"
 	link_target "$1"
 }
@@ -71,8 +73,8 @@ cut_target() { rm -f "$NVMET/ports/${PORT[$1]}/subsystems/$(nqn "$1")"; }
 # host_connects SIDE [SECONDS]: a connection that is lost is tried again every second, for an hour or for as
 # long as is said. Silence says nothing here: an emulated guest may be silent for long.
 host_connects() {
-	nvme connect -t tcp -a 127.0.0.1 -s "${PORT[$1]}" -n "$(nqn "$1")" -k "${KEEP_ALIVE:-120}" \
-		-c 1 -l "${2:-3600}" &&
+	nvme connect -t "$TRANSPORT" -a "${ADDRESS[$1]}" -s "${PORT[$1]}" -n "$(nqn "$1")" \
+		-k "${KEEP_ALIVE:-120}" -c 1 -l "${2:-3600}" &&
 		wait_for namespace_is_there "$1"
 }
 
