@@ -25,6 +25,8 @@ test-selection = $(foreach pattern,$(value TESTS),--name '$(subst ','\'',$(patte
 	$(addprefix --feature ,$(FEATURE)) $(if $(filter-out 0,$(LIST)),--list)
 
 export DESTDIR RELEASE
+# Only root has depmod, mkfs and dkms in its default path.
+export PATH := $(PATH):/usr/sbin:/sbin
 MAKEFLAGS += --no-print-directory
 .DEFAULT_GOAL := help
 
@@ -48,13 +50,13 @@ ifdef KDIR
 else
 	@set -e; kdirs=$$(tools/setup/stock-kernel kdirs); for kdir in $$kdirs; do \
 		echo "modules for $$kdir"; \
-		$(MAKE) -C kernel modules KDIR=$$kdir KCFLAGS=-Werror -j$(JOBS); \
+		$(MAKE) -C kernel modules KDIR=$$kdir STRICT=1 -j$(JOBS); \
 	done
 endif
 
 configure-user: packages
 	@cmake -S user -B $(user-build) -G Ninja -DCMAKE_CXX_COMPILER=$(CXX) --log-level=WARNING \
-		-DDNVME_SANITIZE=$(SANITIZE)
+		-DDNVME_SANITIZE=$(SANITIZE) -DBUILD_TESTING=ON
 
 user: configure-user ## build dnvmed and dnvmectl, and their tests
 	@cmake --build $(user-build) --parallel $(JOBS)
@@ -62,14 +64,24 @@ user: configure-user ## build dnvmed and dnvmectl, and their tests
 programs: configure-user ## build dnvmed and dnvmectl only
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl
 
+guest-programs: configure-user
+	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl dnvme-torture \
+		dnvmed-mortal dnvmed-unfenced dnvmed-unpaused
+
+cross-arm64: packages ## cross-compile the modules for Debian 13's arm64 kernel, dnvmed and dnvmectl
+	@JOBS=$(JOBS) tools/testing/cross-arm64
+
 docs: packages ## build the manual, into build/docs
 	@tools/testing/checks/docs
 
 install: ## install what was built, for the running kernel (as root; DESTDIR=, RELEASE=)
 	@tools/setup/install-dnvme
 
-deb: setup ## build the Debian packages, into build/packages: dnvme and dnvme-dkms
-	@debian/rules clean binary
+deb: ## build the Debian packages, into build/packages
+	@JOBS=$(JOBS) tools/setup/build-packages deb
+
+rpm: ## build the RPM packages, into build/packages
+	@JOBS=$(JOBS) tools/setup/build-packages rpm
 
 vm: modules programs ## a shell in a virtual machine that has the modules and programs (KERNEL=)
 	@tools/testing/vm/dnvme-vm shell --kernel $(KERNEL)
@@ -150,4 +162,4 @@ soak: modules user ## run what takes too long for check-full, and update the tab
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs docs install deb vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs guest-programs cross-arm64 docs install deb rpm vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-placement bench-request soak clean

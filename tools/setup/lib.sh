@@ -16,19 +16,14 @@ fail() {
 	exit 1
 }
 
-# Runs a command as root, whoever we are.
-as_root() {
-	if [ "$(id -u)" -eq 0 ]; then
-		"$@"
-	elif command -v sudo >/dev/null; then
-		sudo -- "$@"
-	else
-		fail "this needs root to run '$*': become root, or install sudo"
-	fi
+# Prints this machine's distribution and its version, such as debian-13.
+distribution() {
+	# shellcheck source=/dev/null
+	(. "${DNVME_OS_RELEASE:-/etc/os-release}" && echo "${ID:-}-${VERSION_ID:-}")
 }
 
-need_debian() {
-	type apt-get dpkg-query >/dev/null 2>&1 ||
-		fail "packages are installed with apt, which is not here: use Debian 12, or install" \
-			"the equivalents of tools/setup/packages.txt by hand"
+# listed_packages [FILE]: prints the packages of the file or of packages.txt, one a line.
+listed_packages() {
+	sed -e 's/#.*//' -e 's/[[:space:]]*$//' -e '/^$/d' "${1:-$(dirname "${BASH_SOURCE[0]}")/packages.txt}" |
+		LC_ALL=C sort -u
 }

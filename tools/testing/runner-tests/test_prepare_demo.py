@@ -35,7 +35,7 @@ def test_one_kernel_is_built_and_the_output_goes_to_the_log(tmp_path: Path) -> N
     log = (tmp_path / "build/demo.log").read_text(encoding="ascii")
     assert re.findall(r"(?m)^(?!==|cmake -S).+", log) == [
         "install-packages", "stock-kernel fetch 6.12", "dnvme-vm fetch 6.12",
-        "make -C kernel modules KDIR=stock-kernel kdir 6.12 KCFLAGS=-Werror -j2",
+        "make -C kernel modules KDIR=stock-kernel kdir 6.12 STRICT=1 -j2",
         "cmake --build build/demo --parallel 2 --target dnvmed dnvmectl"]
 
 

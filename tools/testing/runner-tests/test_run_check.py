@@ -69,8 +69,9 @@ def test_default_tier_deselects_the_others_and_builds_no_debug_kernel(tree: Tree
     assert done.returncode == 0
     assert tree.ran() == {"setup", "modules", "user", "packages", "model", "kunit", "lint",
                           "failover"}
+    whole_steps = re.findall(r"(?m)^\S+ +full +\d", (TESTING / "run-check").read_text("utf-8"))
     assert done.stdout.splitlines()[-3:] == [
-        "deselected: 4 in tier full (run them with TIER=full)",
+        f"deselected: {2 + len(whole_steps)} in tier full (run them with TIER=full)",
         "deselected: 3 in tier soak (run them with TIER=soak)",
         "8 passed, 0 failed, 1 skipped"]
     assert "skipped tests:\n  lint skips: no etcd\n" in done.stdout

@@ -61,6 +61,17 @@ def test_ci_has_the_essential_cluster_tests(tiers: dict[str, str]) -> None:
         assert tiers[name] == "check"
 
 
+def test_ci_does_not_depend_on_debian_13_or_backports() -> None:
+    table = (TESTING / "run-check").read_text("utf-8")
+    steps = re.findall(r"(?m)^(\S+) +(\S+) +\d +\d+ .*(?:debian13|backports)", table)
+    assert {"cluster-backports", "cluster-mixed", "modules-backports"} <= dict(steps).keys()
+    for name, tier in steps:
+        if tier == "-":
+            tier = subprocess.run([TESTING / "steps" / name, "--list"], check=True,
+                                  capture_output=True, text=True).stdout
+        assert "check" not in tier.split(), name
+
+
 def test_every_test_file_is_in_a_step(tiers: dict[str, str]) -> None:
     files = {path.stem for path in TESTING.glob("cluster/cases/*/test_*.py")}
     files |= {f"{path.parent.name}/{path.stem}" for path in TESTING.glob("selftests/*/[0-9]*.sh")}

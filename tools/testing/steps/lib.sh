@@ -13,6 +13,13 @@ failed=0
 # shellcheck disable=SC2034 # for the steps that run them
 {
 	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
+	cluster_cases_for_debian13=(VolumeTest.test_power_cut VolumeTest.test_only_attached MirrorTest
+		VolumeTest.test_daemon_is_protected
+		NodeLossTest.test_owner_is_lost_with_a_copy SnapshotTransferTest.test_full_and_incremental
+		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive)
+	# In addition: the tests that depend most on the behaviour of the kernel.
+	cluster_cases_for_backports=(test_unfenced.FencedTest.test_old_writes ConformanceTest.test_two_mirrors
+		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach)
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_frontends
 		test_owner_change test_preconnect test_lasting test_lease test_missed test_move test_only_member
@@ -35,6 +42,13 @@ pytest_step() {
 cluster_step() {
 	export DNVME_TEST_KERNEL=$1
 	pytest_step "${@:2}" tools/testing/cluster/cases
+}
+
+# debian13_cluster_step KERNELS [--list] PYTEST-ARGUMENT...: the same, but with no test in the check tier.
+debian13_cluster_step() {
+	[ "$2" = --list ] || cluster_step "$@"
+	cluster_step "$@" | sed 's/ check$/ full/'
+	exit "${PIPESTATUS[0]}"
 }
 
 # selftests_step [--list] SELFTESTS-OPTION...: lists or runs kernel selftests. The step defines
@@ -93,15 +107,28 @@ with_ccache() {
 	PATH=/usr/lib/ccache:$PATH "$@"
 }
 
+# The command through which build_modules runs make.
+builder=()
+
 # build_modules KDIR [PROTECTION]: the modules for a kernel, without one protection if it is named. The
 # compiler's warnings are errors already; modpost's are not.
 build_modules() {
 	local output status
-	output=$(with_ccache make -C kernel -j"$(nproc)" modules KDIR="$1" KCFLAGS=-Werror \
-		DNVME_BREAK="${2:-}" 2>&1)
+	output=$("${builder[@]}" env PATH="/usr/lib/ccache:$PATH" \
+		make -C kernel -j"$(nproc)" modules KDIR="$1" STRICT=1 DNVME_BREAK="${2:-}" 2>&1)
 	status=$?
 	echo "$output"
 	[ "$status" -eq 0 ] && ! grep -v '^make' <<<"$output" | grep -qi 'warning:'
+}
+
+# debian13_modules_step KERNEL: fetches the kernel, and builds the modules for it in the Debian 13 root.
+debian13_modules_step() {
+	local kdir builder=(tools/setup/debian13 run)
+	try "kernel $1" tools/testing/vm/dnvme-vm fetch "$1"
+	kdir=$(tools/setup/stock-kernel kdir "$1") || finish
+	try "modules for $1" build_modules "$kdir"
+	try "test-only modules for 00-load.sh" build_modules "$kdir" activation
+	finish
 }
 
 # finish [SKIPPED]: prints the last line of a step and exits with its status.

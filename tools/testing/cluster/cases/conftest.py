@@ -3,7 +3,8 @@
 
 Environment variables:
 
-    DNVME_TEST_KERNEL=6.1    kernel of all guests (default 6.12); with 6.1,6.12 the guests alternate
+    DNVME_TEST_KERNEL=6.1    kernel of all guests (default 6.12); the guests take turns
+                             with a list such as 6.1,6.12,backports
     DNVME_TEST_CPUS=N        processors of each guest (default 1)
     DNVME_TEST_TIMINGS=N     run each test N times, with a random delay before each fault
     DNVME_TEST_LATE=daemons  pause the threads of each dnvmed at random

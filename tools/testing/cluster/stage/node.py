@@ -86,10 +86,11 @@ class StorageNode:
         process = "/proc/" + self.machine.run(["pidof", "-s", self.program]).stdout.strip()
         threads = self.machine.run(f"cat {process}/task/*/stat", check=False).stdout.splitlines()
         flags = [int(line.rpartition(")")[2].split()[6]) for line in threads]
-        # Stacks and heaps; the kernel never locks its own few special mappings.
+        # Stacks and heaps; the kernel never locks its own few special mappings, nor the droppable
+        # page in which newer C libraries keep the state of getrandom().
         writable = self.machine.run(f"grep '^VmFlags:.* wr ' {process}/smaps").stdout.splitlines()
         has = {
-            "mlockall": all("lo" in line.split() for line in writable),
+            "mlockall": all({"lo", "dp"} & set(line.split()) for line in writable),
             "io flusher": len(flags) > 1 and all(f & IO_FLUSHER == IO_FLUSHER for f in flags),
             "oom": self.machine.run(f"cat {process}/oom_score_adj").stdout == "-1000\n",
         }

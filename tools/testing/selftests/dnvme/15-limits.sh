@@ -24,9 +24,11 @@ same "a gate has the limits of a linear target" "$(limits l)" "$(limits g)"
 
 create s "$(stripe_table 64 1024 /dev/nullb1 /dev/nullb2)"
 create t "0 2048 striped 2 64 /dev/nullb1 0 /dev/nullb2 0"
-# The striped target of 6.1 does not show its chunk.
+# The striped target of 6.1 does not show its chunk. Newer ones multiply the discard limit by the legs.
 same "a stripe has the other limits of a striped target" \
-	"$(limits t | grep -v chunk_sectors)" "$(limits s | grep -v chunk_sectors)"
+	"$(limits t | grep -vE 'chunk_sectors|discard_max')" "$(limits s | grep -vE 'chunk_sectors|discard_max')"
+create one "0 2048 linear /dev/nullb1 0"
+same "the discard limit of a leg" "$(queue_limit one discard_max_bytes)" "$(queue_limit s discard_max_bytes)"
 same "its chunk" 64 "$(queue_limit s chunk_sectors)"
 same "the smallest good I/O is a chunk" 32768 "$(queue_limit s minimum_io_size)"
 same "the best is a row" 65536 "$(queue_limit s optimal_io_size)"

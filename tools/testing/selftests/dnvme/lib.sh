@@ -306,10 +306,12 @@ trace_start() {
 }
 
 # trace_stop: one line "DEV FLAGS SECTOR COUNT" for each bio, in order; and "mark TEXT".
+# The flags of write-zeroes begin with N, also where the kernel prints WZ.
 trace_stop() {
 	echo 0 >"$TRACING/tracing_on"
 	echo 0 >"$TRACING/events/block/block_bio_queue/enable"
-	sed -nE -e 's/.* block_bio_queue: ([0-9]+),([0-9]+) ([A-Z]+) ([0-9]+) \+ ([0-9]+) .*/\1:\2 \3 \4 \5/p' \
+	sed -nE -e 's/( block_bio_queue: [0-9,]+ F?)WZ/\1N/' \
+		-e 's/.* block_bio_queue: ([0-9]+),([0-9]+) ([A-Z]+) ([0-9]+) \+ ([0-9]+) .*/\1:\2 \3 \4 \5/p' \
 		-e 's/.* tracing_mark_write: (.*)/mark \1/p' "$TRACING/trace"
 }
 

@@ -28,8 +28,8 @@ def call(path: str, verb: str, values: list[int]) -> str:
     argument = bytearray(struct.pack(layout, *values, *[0] * (fields - len(values))))
     request = 1 << 30 | len(argument) << 16 | ord("p") << 8 | number
     try:
-        status = fcntl.ioctl(int(path) if path.isdigit() else os.open(path, os.O_RDWR), request,
-                             argument)
+        fd = int(path) if path.isdigit() else os.open(path, os.O_RDWR)
+        status = int(fcntl.ioctl(fd, request, argument))
     except OSError as error:
         return errno.errorcode[error.errno or 0]
     # A positive status is that of the SCSI command.

@@ -16,9 +16,10 @@ connect() {
 		>/dev/nvme-fabrics
 }
 
-# The controllers that the target has made since the mark.
+# The connections that the target has accepted since the mark. This counts the host's messages: newer
+# targets log a controller before they accept its connection.
 made() {
-	dmesg | sed "1,/$MARK/d" | grep -c "creating nvm controller"
+	dmesg | sed "1,/$MARK/d" | grep -c "creating [0-9]* I/O queues"
 }
 
 # A write that the disk has and does not end.

@@ -24,7 +24,7 @@ hooks_work() {
 	host_connects >/dev/null
 	exec {eviction}>$HOSTS
 	echo "evict $NQN $HOST_NQN" >&$eviction
-	same "$1: replies are filtered" "" "$(nvme list-ns "$CONTROLLER" 2>&1)"
+	same "$1: replies are filtered" "" "$(nvme list-ns "$CONTROLLER" 2>&1 | grep -vx "NVME Namespace List:")"
 	exec {eviction}>&-
 	mark
 }
@@ -46,10 +46,14 @@ set_to "$TRACING/current_tracer" nop
 : >"$TRACING/set_ftrace_filter"
 set_to $KPROBES 1
 
-check "without the module ftrace can be disabled" eval "rmmod $MODULE && set_to $FTRACE 0"
-refused "then the module is not loaded" modprobe "$MODULE"
-check "and the log says why" logged "and that kernel.ftrace_enabled is 1"
-set_to $FTRACE 1
+check "the module is unloaded" rmmod "$MODULE"
+# Newer kernels do not let ftrace be disabled at all.
+if [[ $(set_to $FTRACE 0 2>&1) != *"not supported"* ]]; then
+	same "without the module ftrace can be disabled" 0 "$(cat $FTRACE)"
+	refused "then the module is not loaded" modprobe "$MODULE"
+	check "and the log says why" logged "and that kernel.ftrace_enabled is 1"
+	set_to $FTRACE 1
+fi
 check "with ftrace it is" modprobe "$MODULE"
 
 read_model

@@ -35,8 +35,9 @@ same "a has the reservation" a "$(holder)"
 put h/paths/b enable=0
 put h/paths/a enable=0
 check "without a path the head is down" wait_for reads of h state down
+# The blocks are not adjacent, so that the writes cannot be merged.
 for ((block = 0; block < WRITES; block++)); do
-	in_background write_block "$DISK" "$block" q
+	in_background write_block "$DISK" $((10 + 2 * block)) q
 done
 check "writes wait" wait_for queues h "$WRITES"
 watch_target

@@ -227,10 +227,12 @@ listen() {
 }
 
 # events PATH: what has been told of it since, in order; of no path: of the head itself.
+# Newer versions of udevadm omit an empty MPATH_PATH.
 events() {
 	awk -F = -v path="${1:-}" '
 		$1 == "MPATH_EVENT" { event = $2 }
-		$1 == "MPATH_PATH" && $2 == path { print event }' "$TMP/events" | paste -sd ' '
+		$1 == "MPATH_PATH" { of = $2 }
+		!NF { if (event != "" && of == path) print event; event = of = "" }' "$TMP/events" | paste -sd ' '
 }
 
 # told PATH REGEX

@@ -26,6 +26,8 @@ SERIAL=6f1b0c52-8a3e-4b0f-9d0a-3c1f5f7a0001
 # Writes take their time in the disk, so that some are on their way whenever a path is lost.
 WRITE_MS=20
 ISCSID=
+# Where open-iscsi looks for interfaces in Debian 12, and in Debian 13.
+IFACES=(/etc/iscsi/ifaces /var/lib/iscsi/ifaces)
 
 # need_scsi: ends the test where it cannot run.
 need_scsi() {
@@ -103,10 +105,10 @@ start_iscsid() {
 	sed -E -e '/^iscsid.startup/d' -e 's/^(.*replacement_timeout) .*/\1 = 0/' \
 		-e 's/^(.*(noop_out_interval|noop_out_timeout)) .*/\1 = 0/' \
 		/etc/iscsi/iscsid.conf >"$TMP/iscsid.conf"
-	mkdir -p /etc/iscsi/ifaces
+	mkdir -p "${IFACES[@]}"
 	for side in "${!NUMBER[@]}"; do
 		printf '%s\n' "iface.iscsi_ifacename = $side" "iface.transport_name = tcp" \
-			"iface.initiatorname = $(initiator "$side")" >"/etc/iscsi/ifaces/$side"
+			"iface.initiatorname = $(initiator "$side")" | tee "${IFACES[@]/%//$side}" >/dev/null
 	done
 	# At its end it kills its whole group.
 	setsid iscsid -f -c "$TMP/iscsid.conf" >"$TMP/iscsid" 2>&1 &
@@ -138,7 +140,7 @@ end_iscsid() {
 	done
 	kill "$ISCSID"
 	wait "$ISCSID"
-	rm -rf /etc/iscsi/ifaces
+	rm -rf "${IFACES[@]}"
 	ISCSID=
 }
 

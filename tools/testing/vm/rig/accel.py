@@ -47,7 +47,7 @@ def kvm_works() -> bool:
 
 def guest_boots() -> bool:
     """Boot a stock kernel with KVM up to user space."""
-    kernel = kernels.find(kernels.STOCK[-1])
+    kernel = kernels.find(kernels.NATIVE[-1])
     archive = initramfs.Archive()
     for directory in ("bin", "dev"):
         archive.directory(directory)

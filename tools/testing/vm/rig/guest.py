@@ -42,6 +42,7 @@ class Host(Protocol):
     """What a command needs from the machine it runs on."""
 
     name: str
+    compiler: tuple[str, ...]
 
     def start_process(self, argv: list[str]) -> None:
         """Start a process in the guest."""
@@ -51,15 +52,16 @@ class Host(Protocol):
 
 
 @functools.cache
-def program(name: str) -> Path:
+def program(name: str, compiler: tuple[str, ...]) -> Path:
     """One that guests need, built from its source in guest/ unless the cache has it."""
     source = GUEST_DIR / f"{name}.c"
-    target = cache_dir() / "guest" / f"{name}-{hash_of(source.read_bytes())}"
+    target = cache_dir() / "guest" / f"{name}-{hash_of(source.read_bytes(), compiler[-1])}"
     with cache_lock("guest"):
         if not target.exists():
             target.parent.mkdir(exist_ok=True)
             new = target.with_suffix(".new")
-            command = ["gcc", "-O2", "-Wall", "-Werror", "-static", "-o", str(new), str(source)]
+            command = [*compiler, "-O2", "-Wall", "-Werror", "-static", "-o", str(new),
+                       str(source)]
             done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                   text=True, check=False)
             if done.returncode != 0:
@@ -85,7 +87,8 @@ class Command:
         (self.directory / "stderr").touch()
         place = f"{GUEST_SHARE}/exec/{self.directory.name}"
         words = [f"{name}={value}" for name, value in settings.items()]
-        self.host.start_process([str(program("exec")), place, *words, "--", *argv])
+        starter = program("exec", self.host.compiler)
+        self.host.start_process([str(starter), place, *words, "--", *argv])
 
     def ended(self) -> bool:
         """Whether the command has ended."""

@@ -64,11 +64,12 @@ def build(busybox: bytes, init: bytes, modules: list[Path]) -> bytes:
 
 def initramfs_for(kernel: Kernel, tree: Path) -> Path:
     """The initramfs for a kernel, from the cache if nothing it is made of has changed."""
-    if not BUSYBOX.exists():
-        raise RigError(f"no {BUSYBOX}: apt-get install busybox-static")
+    program = kernel.root / "bin/busybox" if kernel.root and kernel.is_arm64 else BUSYBOX
+    if not program.exists():
+        raise RigError(f"no {program}: apt-get install busybox-static")
     init = (GUEST_DIR / "initramfs-init").read_bytes()
-    busybox = BUSYBOX.read_bytes()
-    modules = closure(tree, ROOT_MODULES + (STOCK_MODULES if kernel.name in STOCK else []))
+    busybox = program.read_bytes()
+    modules = closure(tree, ROOT_MODULES, STOCK_MODULES if kernel.name in STOCK else [])
     key = hash_of(init, busybox, *(path.read_bytes() for path in modules))
     target = cache_dir() / "initramfs" / f"{kernel.release}-{key}.cpio"
     with cache_lock("initramfs"):

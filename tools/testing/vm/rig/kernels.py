@@ -10,14 +10,21 @@ from __future__ import annotations
 import functools
 import subprocess
 import tempfile
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from rig import kbuild, vmlinux
 from rig.errors import RigError
 from rig.paths import SOURCE, cache_dir, cache_lock, hash_of
 
-STOCK = ("6.1", "6.12")
+# The guests of these kernels run this machine's user space.
+NATIVE = ("6.1", "6.12")
+# The guests of these run Debian 13's, and their modules are built there.
+DEBIAN13 = ("trixie", "backports")
+# Its guests are emulated and run Debian 13's arm64 user space. Its modules are cross-compiled.
+ARM64 = "arm64"
+STOCK = (*NATIVE, *DEBIAN13, ARM64)
+SETUP = SOURCE / "tools" / "setup"
 
 # Without these a self-built kernel, which lacks most drivers, spends half a minute on ACPI.
 BUILT_ARGUMENTS = ("pci=noacpi", "acpi=noirq")
@@ -33,7 +40,11 @@ UNUSED = (
 
 @dataclass(frozen=True)
 class Kernel:
-    """A kernel ready to boot: an ELF image, its modules, and what to build modules against."""
+    """A kernel ready to boot: an ELF image, its modules, and what to build modules against.
+
+    With a `root`, guests use that directory as their root instead of this machine's, and `programs`
+    has the programs that were built for it. `builder` is the prefix of commands that build modules.
+    """
 
     name: str
     release: str
@@ -41,44 +52,45 @@ class Kernel:
     modules: Path
     build_dir: Path
     arguments: tuple[str, ...] = ()
+    root: Path | None = None
+    programs: Path | None = None
+    builder: tuple[str, ...] = ()
+
+    @property
+    def is_arm64(self) -> bool:
+        """Whether its guests are arm64 machines rather than x86-64 ones."""
+        return self.name == ARM64
 
 
-def ask_setup(question: str, name: str) -> str:
-    """What the tree's own set-up knows of a stock kernel: release, version or kdir."""
-    done = subprocess.run([str(SOURCE / "tools" / "setup" / "stock-kernel"), question, name],
+def run_setup(script: str, *arguments: str, directory: Path | None = None) -> str:
+    """The output of a script of tools/setup."""
+    done = subprocess.run([str(SETUP / script), *arguments], cwd=directory,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
-        raise RigError(f"kernel {name}: {done.stderr.strip()}")
+        raise RigError(f"{script} {' '.join(arguments)}: {done.stderr.strip()}")
     return done.stdout.strip()
 
 
-def download(release: str, version: str, directory: Path) -> Path:
-    """Fetch the .deb of a kernel of exactly this version into directory. Debian signs the image
-    some hours after it has brought out the headers; until then there is only the unsigned one."""
-    for package in (f"linux-image-{release}", f"linux-image-{release}-unsigned"):
-        done = subprocess.run(["apt-get", "download", "-qq", f"{package}={version}"],
-                              cwd=directory, text=True, check=False, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT)
-        debs = list(directory.glob(f"{package}_*.deb"))
-        if done.returncode == 0 and debs:
-            return debs[0]
-    raise RigError(f"cannot download {package} {version}: {done.stdout.strip()}\n"
-                   "The archive may have a newer release by now: run apt-get update and "
-                   "'make setup', then try again.")
+def ask_setup(question: str, name: str) -> str:
+    """The release, version or kdir of a stock kernel."""
+    return run_setup("stock-kernel", question, name)
 
 
-def unpack(deb: Path, release: str, target: Path) -> None:
-    """Unpack image and modules from a kernel package; modules end up uncompressed, since
+def unpack(debs: list[Path], release: str, target: Path) -> None:
+    """Unpack image and modules from a kernel's packages; modules end up uncompressed, since
     unpacking them in an emulated guest is slow."""
-    excludes = [f"--exclude=./lib/modules/{release}/kernel/{unused}" for unused in UNUSED]
-    with subprocess.Popen(["dpkg-deb", "--fsys-tarfile", str(deb)], stdout=subprocess.PIPE) as tar:
-        subprocess.run(["tar", "-x", "-C", str(target), *excludes, "./boot", "./lib"],
-                       stdin=tar.stdout, check=True)
-    if tar.returncode != 0:
-        raise RigError(f"dpkg-deb cannot read {deb}")
+    excludes = [f"--exclude=lib/modules/{release}/kernel/{unused}" for unused in UNUSED]
+    for deb in debs:
+        with subprocess.Popen(["dpkg-deb", "--fsys-tarfile", deb], stdout=subprocess.PIPE) as tar:
+            subprocess.run(["tar", "-x", "-C", target, *excludes], stdin=tar.stdout, check=True)
+        if tar.returncode != 0:
+            raise RigError(f"dpkg-deb cannot read {deb}")
+    if not (target / "lib").exists():
+        (target / "lib").symlink_to("usr/lib")
     subprocess.run(f"find '{target}' -name '*.ko.xz' -print0 | xargs -0r -n 64 -P 2 xz -d",
                    shell=True, check=True)
-    vmlinux.extract(target / "boot" / f"vmlinuz-{release}", target / "vmlinux")
+    # In /boot, or beside the modules in newer packages.
+    vmlinux.extract(next(target.rglob("vmlinuz*")), target / "vmlinux")
 
 
 def fetch_stock(name: str) -> Kernel:
@@ -88,31 +100,40 @@ def fetch_stock(name: str) -> Kernel:
     entry = cache_dir() / "kernels" / f"{release}-{hash_of(version, *UNUSED)}"
     with cache_lock("kernels"):
         if not entry.exists():
-            fill_entry(release, version, entry)
-    return Kernel(name, release, entry / "vmlinux", entry / "lib" / "modules" / release,
-                  Path(ask_setup("kdir", name)))
+            fill_entry(name, release, entry)
+    kernel = Kernel(name, release, entry / "vmlinux", entry / "lib" / "modules" / release,
+                    Path(ask_setup("kdir", name)))
+    if name in NATIVE:
+        return kernel
+    if kernel.is_arm64:
+        return replace(kernel, root=Path(run_setup("debian13", "arm64", "path")),
+                       programs=SOURCE / "build" / "user-arm64" / "bin",
+                       builder=(str(SETUP / "debian13"), "cross-arm64", "run"))
+    return replace(kernel, root=Path(run_setup("debian13", "path")),
+                   programs=SOURCE / "build" / "user-debian13" / "bin",
+                   builder=(str(SETUP / "debian13"), "run"))
 
 
-def fill_entry(release: str, version: str, entry: Path) -> None:
+def fill_entry(name: str, release: str, entry: Path) -> None:
     """Make a cache entry whole before it gets its name."""
     entry.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=entry.parent, prefix=".new-") as new:
-        deb = download(release, version, Path(new))
+        run_setup("stock-kernel", "image", name, directory=Path(new))
         tree = Path(new) / "tree"
         tree.mkdir()
-        unpack(deb, release, tree)
+        unpack(sorted(Path(new).glob("*.deb")), release, tree)
         tree.rename(entry)
 
 
 def load_built(name: str, directory: Path) -> Kernel:
     """A self-built kernel: the directory that kernel-build made."""
-    if not all((directory / last).exists() for last in (kbuild.TYPES, kbuild.LAYOUT)):
+    types = {module: kbuild.types_file(directory, module) for module in kbuild.TYPES}
+    if not all(file.exists() for file in types.values()):
         raise RigError(f"no kernel in {directory}: 'dnvme-vm kernel-build {name}' makes it")
     release = (directory / "release").read_text(encoding="ascii").strip()
-    layout = (directory / kbuild.LAYOUT).read_text(encoding="ascii")
+    arguments = (*BUILT_ARGUMENTS, *(f"{module}.btf={file}" for module, file in types.items()))
     return Kernel(name, release, directory / "vmlinux", directory / "lib" / "modules" / release,
-                  directory / "build", (*BUILT_ARGUMENTS, f"nvme_mpath_ext.layout={layout}",
-                                        f"nvmet_mpath_ext.btf={directory / kbuild.TYPES}"))
+                  directory / "build", arguments)
 
 
 @functools.cache

@@ -42,6 +42,9 @@ class Machine:
         self.files = files
         self.address = network.address(number)
         self.kernel = kernels.find(kernel)
+        self.compiler: tuple[str, ...] = ("gcc",)
+        if self.kernel.is_arm64:
+            self.compiler = (*self.kernel.builder, "aarch64-linux-gnu-gcc")
         self.hardware = qemu.Hardware(memory, cpus, list(disks or []),
                                       list(kernel_arguments or []))
         self.keep_state = keep_state
@@ -286,7 +289,9 @@ class Machine:
             "RIG_HOSTS": "\n".join(self.hosts), "RIG_HOSTID": str(identity),
             "RIG_NVME_DISKS": str(sum(d.kind == "nvme" for d in self.hardware.disks)),
             "RIG_MODULES": str(tree), "RIG_CACHE": str(cache_dir()),
-            "RIG_MODPROBE": str(program("modprobe")),
+            "RIG_MODPROBE": str(program("modprobe", self.compiler)),
+            "RIG_PROGRAMS": str(self.kernel.programs or ""),
+            "RIG_PROGRAMS_AT": str(SOURCE / os.environ.get("DNVME_TEST_BIN", "build/user/bin")),
             "DM_DISABLE_UDEV": "1", "DNVME_SRC": str(SOURCE),
             "DNVME_RESULTS": f"{GUEST_SHARE}/results",
             "DNVME_BREAK_MODULES": f"{GUEST_SHARE}/break",

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import Sequence
 
 from rig.errors import RigError
 from rig.kernels import Kernel
@@ -24,14 +25,15 @@ def build_missing(kernel: Kernel) -> None:
     """Ask the tree to build our modules for a kernel that has none yet."""
     if own_modules(kernel.release):
         return
-    command = ["make", "-C", str(SOURCE / "kernel"), "modules", f"KDIR={kernel.build_dir}"]
+    command = [*kernel.builder, "make", "-C", str(SOURCE / "kernel"), "modules",
+               f"KDIR={kernel.build_dir}", "STRICT=1"]
     if subprocess.run(command, check=False).returncode != 0:
         raise RigError(f"the modules for {kernel.release} do not build: {' '.join(command)}")
 
 
-def make(*arguments: str) -> None:
+def make(*arguments: str, builder: tuple[str, ...] = ()) -> None:
     """Build modules. A warning is an error."""
-    done = subprocess.run(["make", *arguments, "modules"], stdout=subprocess.PIPE,
+    done = subprocess.run([*builder, "make", *arguments, "modules"], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, check=False)
     output = [line for line in done.stdout.splitlines() if not line.startswith("make")]
     if done.returncode != 0 or any("warning:" in line.lower() for line in output):
@@ -43,7 +45,8 @@ def build_variant(kernel: Kernel, *variables: str, gcov: bool = False, kunit: bo
     """Build our modules with line coverage, with the KUnit suites, or without a protection.
     `variables` are further NAME=VALUE arguments of make. Returns the directory of this build."""
     make("-C", str(SOURCE / "kernel"), f"KDIR={kernel.build_dir}", f"DNVME_BREAK={protection}",
-         f"DNVME_KUNIT={'1' * kunit}", f"DNVME_GCOV={'1' * gcov}", *variables)
+         f"DNVME_KUNIT={'1' * kunit}", f"DNVME_GCOV={'1' * gcov}", "STRICT=1", *variables,
+         builder=kernel.builder)
     variant = f"-break-{protection}" * bool(protection) + "-kunit" * kunit + "-gcov" * gcov
     return MODULES_BUILD / f"{kernel.release}{variant}"
 
@@ -77,18 +80,19 @@ def make_tree(kernel: Kernel, own: list[Path], tree: Path) -> None:
         new.rename(tree)
 
 
-def closure(tree: Path, names: list[str]) -> list[Path]:
+def closure(tree: Path, names: list[str], optional: Sequence[str] = ()) -> list[Path]:
     """Files of the named modules and all they need, in an order in which insmod works.
-    A module that is built into the kernel has no file and is left out."""
+    A module that is built into the kernel has no file and is left out. So is an optional
+    module that the kernel does not have."""
     needs = read_dependencies(tree)
     by_name = {module_name(path): path for path in needs}
     built_in = {module_name(line) for line in (tree / "modules.builtin").read_text().split()}
     order: list[str] = []
-    for name in names:
+    for name in [*names, *optional]:
         if name in by_name:
             # modules.dep lists the nearest need first, so the farthest is loaded first
             order += [*reversed(needs[by_name[name]]), by_name[name]]
-        elif name not in built_in:
+        elif name not in built_in and name not in optional:
             raise RigError(f"{tree}: no module {name}")
     return [tree / path for path in dict.fromkeys(order)]
 

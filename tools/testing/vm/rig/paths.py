@@ -18,6 +18,9 @@ GUEST_DIR = VM_DIR / "guest"
 MODULES_BUILD = SOURCE / "build" / "modules"
 KEEP_SECONDS = 3 * 24 * 3600
 
+# Only root has depmod and mkfs in its default path.
+os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
+
 
 def cache_dir() -> Path:
     """The cache outside the tree; everything in it can be made again."""

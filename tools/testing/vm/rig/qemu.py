@@ -9,10 +9,12 @@ from pathlib import Path
 
 from rig.disks import Disk
 from rig.kernels import Kernel
-from rig.paths import GUEST_DIR
+from rig.paths import GUEST_DIR, SOURCE, cache_dir
 from rig.tsc import frequency_khz
 
 PROGRAM = "qemu-system-x86_64"
+# This processor has no pointer authentication, which is slow to emulate.
+ARM64_BOARD = ["qemu-system-aarch64", "-machine", "virt", "-accel", "tcg", "-cpu", "cortex-a72"]
 # Emulated guests are slow and share cores: the kernel's own watchdogs get bounds that slowness
 # does not reach, so that what they report is real.
 WATCHDOGS = [
@@ -24,7 +26,7 @@ WATCHDOGS = [
 # Code that was translated for the emulated processor is found again by its address: programs that
 # lie at the same place each time start in half the time. Without zeroing what is allocated and
 # accounting for it, small steps take 5 to 10 % fewer instructions.
-BASIC = ["console=ttyS0", "loglevel=5", "panic=-1", "mitigations=off", "nokaslr", "norandmaps",
+BASIC = ["loglevel=5", "panic=-1", "mitigations=off", "nokaslr", "norandmaps",
          "init_on_alloc=0", "psi=0", "cgroup_disable=memory"]
 # The accelerator of a guest whose clock counts instructions: each takes one nanosecond, whatever
 # this machine does meanwhile, and a guest with nothing to do does not wait.
@@ -83,12 +85,16 @@ def command_line(name: str, kernel: Kernel, initramfs: Path, accelerator: str,
 def bare_machine(kernel: Kernel, initramfs: Path, accelerator: str,
                  hardware: Hardware) -> list[str]:
     """The command for one without anything on its PCI bus."""
+    if kernel.is_arm64:
+        board, arguments = ARM64_BOARD, ["console=ttyAMA0"]
+    else:
+        board = [PROGRAM, "-machine", "q35", *acceleration(accelerator), "-device", "vmgenid"]
+        arguments = ["console=ttyS0", *clock(accelerator)]
     return [
-        "env", HUGE_HEAP, PROGRAM, "-machine", "q35",
-        *acceleration(accelerator), "-smp", str(hardware.cpus), "-m", hardware.memory,
-        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot", "-device", "vmgenid",
+        "env", HUGE_HEAP, *board, "-smp", str(hardware.cpus), "-m", hardware.memory,
+        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
         "-kernel", str(kernel.image), "-initrd", str(initramfs),
-        "-append", shlex.join([*kernel_arguments(kernel, hardware), *clock(accelerator)]),
+        "-append", shlex.join([*arguments, *kernel_arguments(kernel, hardware)]),
     ]
 
 
@@ -107,7 +113,8 @@ def acceleration(accelerator: str) -> list[str]:
 
 def kernel_arguments(kernel: Kernel, hardware: Hardware) -> list[str]:
     """The kernel's command line."""
-    return [*BASIC, *WATCHDOGS, f"rig.init={GUEST_DIR}/init", *kernel.arguments,
+    root = [f"rig.root={kernel.root}", f"rig.bind={SOURCE}:{cache_dir()}"] if kernel.root else []
+    return [*BASIC, *WATCHDOGS, f"rig.init={GUEST_DIR}/init", *root, *kernel.arguments,
             *hardware.kernel_arguments]
 
 

@@ -36,8 +36,8 @@ def resume_arguments(kernel: Kernel, initramfs: Path, accelerator: str,
                      hardware: qemu.Hardware) -> list[str]:
     """With which QEMU goes on from a snapshot, which is made if the cache has none. Nothing where
     it has to boot: with KVM that is as quick, a kernel of our own is there to be watched, and QEMU
-    resumes no machine with an NVMe disk."""
-    if (accelerator != "tcg" or kernel.name not in STOCK or hardware.cpus != 1
+    resumes no machine with an NVMe disk. The arm64 board has no generation identifier."""
+    if (accelerator != "tcg" or kernel.name not in STOCK or kernel.is_arm64 or hardware.cpus != 1
             or hardware.qemu_arguments or any(disk.kind == "nvme" for disk in hardware.disks)):
         return []
     target = cache_dir() / "snapshots" / f"{kernel.release}-{key(kernel, initramfs, hardware)}"

@@ -20,6 +20,8 @@ SECTOR = 512
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 XZ_MAGIC = b"\xfd7zXZ\x00"
 ELF_MAGIC = b"\x7fELF"
+ARM64_MAGIC = b"ARM\x64"
+ARM64_MAGIC_OFFSET = 0x38
 SIZE_TRAILER = 4  # the kernel's build appends the unpacked size
 
 
@@ -44,8 +46,12 @@ def decompress(data: bytes) -> bytes:
 
 
 def extract(bzimage: Path, target: Path) -> None:
-    """Write the ELF image of bzimage to target."""
-    elf = decompress(payload(bzimage.read_bytes()))
+    """Write the ELF image of bzimage to target. An arm64 image is not compressed, and is copied."""
+    image = bzimage.read_bytes()
+    if image.startswith(ARM64_MAGIC, ARM64_MAGIC_OFFSET):
+        target.write_bytes(image)
+        return
+    elf = decompress(payload(image))
     if not elf.startswith(ELF_MAGIC):
         raise RigError(f"{bzimage}: what was unpacked is no ELF file")
     target.write_bytes(elf)

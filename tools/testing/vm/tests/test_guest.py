@@ -16,6 +16,7 @@ class LocalHost:
     """Runs here what would run in a guest whose share is a directory of ours."""
 
     name = "local"
+    compiler: tuple[str, ...] = ("gcc",)
 
     def __init__(self, share: Path) -> None:
         self.share = share

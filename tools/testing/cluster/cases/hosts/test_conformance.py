@@ -129,10 +129,12 @@ class ConformanceTest(Conformance):
 
 @pytest.mark.mixed_kernels
 class OldHostConformanceTest(Conformance):
-    """The host and store2 run 6.1, and store1 runs 6.12."""
+    """The host and store3 run 6.1, store1 runs 6.12, and store2 the kernel of backports."""
 
-    def test_both_sector_sizes_on_both_kernels(self) -> None:
-        for sector, owner in ((512, "store1"), (4096, "store2")):
+    storage_nodes = 3
+
+    def test_both_sector_sizes_on_all_kernels(self) -> None:
+        for sector, owner in ((512, "store1"), (4096, "store2"), (4096, "store3")):
             self.assert_conforms(f"--size 4200M --thin --sector-size {sector} {MIRROR}", owner)
             self.assert_announced_limits(self.host.machine)
             self.delete_all()

@@ -13,7 +13,7 @@ from stage.snapshots import connect, delete_snapshots
 PROGRAMS = "/run/postgresql-programs"
 AS_USER = ("cd /; setpriv --reuid=nobody --regid=nogroup --clear-groups "
            f"env LC_ALL=C PGHOST=/tmp PGDATABASE=postgres PGDATA=/run/data/pg {PROGRAMS}/"
-           "usr/lib/postgresql/15/bin/")
+           "usr/lib/postgresql/*/bin/")
 START = ("pg_ctl start --wait --timeout 600 --log /tmp/postgresql.log "
          "-o '-k /tmp -c listen_addresses= -c jit=off -c shared_buffers=1MB'")
 # Each transaction of pgbench keeps these four sums equal.

@@ -9,13 +9,13 @@ import shutil
 from rig import cleanup
 from rig.paths import cache_dir
 
-CACHES = ("kernels", "modules", "initramfs", "built", "clang-tidy")
+CACHES = ("kernels", "modules", "initramfs", "built", "clang-tidy", "debian13")
 
 
 def define(parser: argparse.ArgumentParser) -> None:
     """The verb's options."""
     parser.add_argument("--cache", action="store_true",
-                        help="also remove fetched and built kernels from the cache")
+                        help="also remove kernels and the Debian 13 root from the cache")
 
 
 def run(options: argparse.Namespace) -> int:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from rig import kernels, modules
 
-KERNEL_HELP = "6.1, 6.12, the name of a kernel made by kernel-build, or a path to one"
+KERNEL_HELP = f"{', '.join(kernels.STOCK)}, a kernel made by kernel-build, or a path to one"
 
 
 def add_guest_options(parser: argparse.ArgumentParser) -> None:
