@@ -15,6 +15,10 @@ function(dnvme_setup target)
     target_compile_options(${target} PRIVATE -Wall -Wextra $<$<BOOL:${BUILD_TESTING}>:-Werror>
                                              -Wnon-virtual-dtor -Woverloaded-virtual
                                              $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+    # This warning suspects every function that returns a reference and gets a temporary, such as a name.
+    if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+        target_compile_options(${target} PRIVATE -Wno-dangling-reference)
+    endif()
     target_include_directories(${target} PRIVATE ${DNVME_INCLUDE_ROOTS})
     set_target_properties(${target} PROPERTIES UNITY_BUILD ${DNVME_UNITY}
                                                UNITY_BUILD_BATCH_SIZE ${DNVME_UNITY_BATCH})
