@@ -396,12 +396,19 @@ Result<v1::Info> Daemon::info() {
 
 Result<v1::ClusterStatus> Daemon::status() {
     v1::ClusterStatus status;
-    const auto current = agent_.observe();
+    auto current = agent_.observe();
     *status.mutable_store() = view_store(config_.store, health_.outage());
     if (current) {
         if (!in_place_) {
             *status.add_problems() =
                 health::problem(health::kNodeStarting, node(), why_not_in_place());
+        }
+        // The published findings of this node are as old as its last report.
+        for (auto* group : {&current->statuses.online, &current->statuses.without_modules}) {
+            if (const auto own = group->find(node()); own != group->end()) {
+                own->second.clear_problems();
+                add_local_problems(config_, *current, own->second);
+            }
         }
         add_seen(*current, true, status);
         for (v1::NodeView& view : *status.mutable_nodes()) {

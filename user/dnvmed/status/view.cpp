@@ -58,13 +58,14 @@ void add_controllers(const model::Cluster& cluster, const v1::Volume& volume,
     }
 }
 
-std::string path_problem(const Observation& seen, const std::string& dir,
-                         const v1::PathView& path) {
+std::string path_problem(const Observation& seen, const std::string& dir, const v1::PathView& path,
+                         bool is_by_subsystem) {
     if (auto failed = seen.last.of({FailureScopes::of_path(dir, path.name())}); !failed) {
         return failed.error().message();
     }
     if (path.device().empty()) {
-        return "its device is missing: check that the host is connected";
+        return std::string("its device is missing: check that the host is connected") +
+               (is_by_subsystem ? ", and that nvme_core.multipath is N" : "");
     }
     if (path.state() == "failed" || path.state() == "gone") {
         return fmt::format("{} does not respond correctly: see the kernel log", path.device());
@@ -89,7 +90,7 @@ v1::PathView view_path(const Observation& seen, const v1::Head& head, const v1::
             view.set_identity(status->second.identity);
         }
     }
-    view.set_problem(path_problem(seen, dir, view));
+    view.set_problem(path_problem(seen, dir, view, !path.subsystem_nqn().empty()));
     return view;
 }
 

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/version.h"
+#include "base/words.h"
 #include "model/names.h"
 
 namespace dnvme::preflight {
@@ -14,6 +16,8 @@ namespace {
 
 constexpr const char* kOldestKernel = "6.1";
 constexpr const char* kOtherKernel = "boot a kernel that has it, such as that of Debian";
+constexpr const char* kSign =
+    "sign it and enroll the key; see 'Sign the modules for Secure Boot' in the manual";
 constexpr const char* kVerify = "run 'dnvmectl node check --load' as root";
 
 /// The spelling of file and package names.
@@ -26,17 +30,42 @@ bool is_own(const std::string& module) {
     return !sys::dkms_package(module).empty();
 }
 
-std::string how_to_install(const std::string& module, const std::string& release,
+/// @p modules are dnvme's. `dkms autoinstall` would skip one that DKMS believes to be installed.
+std::string how_to_install(const std::vector<std::string>& modules, const std::string& release,
                            bool has_headers) {
-    if (!is_own(module))
-        return "install all module packages of kernel " + release;
-    const std::string headers =
-        has_headers
-            ? ""
-            : fmt::format("the missing headers (linux-headers-{0} or kernel-devel-{0}) and ",
-                          release);
-    return fmt::format("install {}{}, then run 'dkms autoinstall -k {}'", headers,
-                       sys::dkms_package(module), release);
+    std::vector<std::string> packages;
+    std::vector<std::string> commands;
+    if (!has_headers) {
+        packages.push_back(
+            fmt::format("the missing headers (linux-headers-{0} or kernel-devel-{0})", release));
+    }
+    for (const std::string& module : modules) {
+        packages.push_back(sys::dkms_package(module));
+        commands.push_back(
+            fmt::format("dkms install --force {}/{} -k {}", dashed(module), version(), release));
+    }
+    return fmt::format("install {}, then run '{}'", fmt::join(packages, " and "),
+                       fmt::join(commands, "; "));
+}
+
+std::string how_to_install_stock(const std::string& release) {
+    return "install all module packages of kernel " + release;
+}
+
+/// Whether @p value of a boolean module parameter means false.
+bool is_off(const std::string& value) {
+    return value == "off" || value.find_first_of("Nn0") == 0;
+}
+
+/// Whether modprobe.d or the kernel's command line disables native multipath.
+bool is_configured_without_multipath(const Module& core) {
+    constexpr std::string_view kOption = "multipath=";
+    bool without = false;
+    for (const std::string& option : split_words(core.file ? core.file->options : "")) {
+        if (option.starts_with(kOption))
+            without = is_off(option.substr(kOption.size()));
+    }
+    return without;
 }
 
 std::string parameter(const Module& module, const std::string& name) {
@@ -49,7 +78,7 @@ bool has_native_multipath(const Module& core) {
     const std::string value = parameter(core, "multipath");
     if (value.empty())
         return !core.is_loaded && (!core.file || core.file->parameters.contains("multipath"));
-    return value != "off" && value.find_first_of("Nn0") != 0;
+    return !is_off(value);
 }
 
 bool overlaps(const Endpoint& listener, const Endpoint& portal) {
@@ -128,16 +157,20 @@ Finding Checks::stock_modules() const {
     if (problems.empty())
         return {"kernel-modules", level, "all are built in, loaded or installed"};
     return {"kernel-modules", level, fmt::format("{}", fmt::join(problems, ", ")),
-            how_to_install("", facts_.release, facts_.has_headers)};
+            how_to_install_stock(facts_.release)};
 }
 
 Finding Checks::own_module(const Need& need) const {
     const Module& found = module(need.module);
     const std::string name = dashed(need.module);
-    const std::string install = how_to_install(need.module, facts_.release, facts_.has_headers);
+    const std::string install = how_to_install({need.module}, facts_.release, facts_.has_headers);
     if (!found.is_available())
         return {name, level_of(need), "not installed for kernel " + facts_.release, install};
     const std::string installed = found.file ? found.file->version : "";
+    if (found.file && installed.empty()) {
+        return {name, found.is_loaded ? Level::warning : level_of(need),
+                "the installed file is damaged or unreadable", install};
+    }
     const std::string version = found.is_loaded ? found.loaded_version : installed;
     const auto fits = [&](const std::string& one) {
         return need.module != "dm_dnvme" || sys::check_target_version(one).has_value();
@@ -159,7 +192,9 @@ Finding Checks::own_module(const Need& need) const {
     }
     if (!found.load_error.empty()) {
         return {name, level_of(need), "does not load: " + found.load_error,
-                "fix the cause that dmesg or another check shows"};
+                facts_.signatures_enforced_by.empty()
+                    ? "fix the cause that dmesg shows, or " + install
+                    : fmt::format("{} is active: {}", facts_.signatures_enforced_by, kSign)};
     }
     return found.is_loaded ? Finding{name, Level::ok, fmt::format("version {} is loaded", version)}
                            : signature(need);
@@ -171,13 +206,14 @@ Finding Checks::signature(const Need& need) const {
     const std::string name = dashed(need.module);
     const std::string& enforcer = facts_.signatures_enforced_by;
     if (enforcer.empty())
-        return {name, Level::ok, fmt::format("version {} is installed", file.version)};
+        return {name, Level::ok,
+                fmt::format("version {} is installed; --load verifies it", file.version)};
     if (!file.is_signed) {
         return {name, level_of(need), fmt::format("not signed, but {} requires that", enforcer),
-                "let DKMS sign it, and enroll its key with 'mokutil --import'"};
+                kSign};
     }
     return {name, Level::warning, fmt::format("signed, but {} may not trust the key", enforcer),
-            fmt::format("{}; if the key is rejected, enroll it with 'mokutil --import'", kVerify)};
+            kVerify};
 }
 
 Finding Checks::next_kernel() const {
@@ -185,21 +221,23 @@ Finding Checks::next_kernel() const {
         return {"next-kernel", Level::ok, "no newer kernel is installed"};
     const InstalledKernel& next = *facts_.newer;
     std::vector<std::string> missing;
-    std::string fix;
+    std::vector<std::string> own;
     for (const auto* group : {&stock_, &own_}) {
         for (const Need& need : *group) {
             if (next.modules.contains(need.module) || !module(need.module).is_available())
                 continue;
             missing.push_back(dashed(need.module));
-            if (fix.empty())
-                fix = how_to_install(need.module, next.release, next.has_headers);
+            if (group == &own_)
+                own.push_back(need.module);
         }
     }
     if (missing.empty())
         return {"next-kernel", Level::ok, next.release + " has the same modules"};
     return {"next-kernel", Level::warning,
             fmt::format("{} lacks {}", next.release, fmt::join(missing, ", ")),
-            "before you reboot, " + fix};
+            "before you reboot, " + (own.size() < missing.size()
+                                         ? how_to_install_stock(next.release)
+                                         : how_to_install(own, next.release, next.has_headers))};
 }
 
 /// The BTF that the module @p user needs and the kernel lacks; empty if there is none. The BTF of
@@ -224,6 +262,11 @@ std::string Checks::missing_btf(const std::string& user) const {
 
 Finding Checks::btf() const {
     for (const Need& need : own_) {
+        if (const std::string& file = module(need.module).missing_btf_file; !file.empty()) {
+            return {"btf", level_of(need), fmt::format("{} does not exist", file),
+                    fmt::format("correct the option btf of {} in /etc/modprobe.d",
+                                dashed(need.module))};
+        }
         const std::string missing = need.module == "dm_dnvme" ? "" : missing_btf(need.module);
         if (missing.empty())
             continue;
@@ -261,6 +304,10 @@ Finding Checks::hooks() const {
 }
 
 Finding Checks::multipath() const {
+    if (!uses_heads_ && is_configured_without_multipath(module("nvme_core"))) {
+        return {"multipath", Level::warning, "nvme_core.multipath=N is configured, but Y is active",
+                "update the initramfs and reboot"};
+    }
     if (!uses_heads_) {
         return {"multipath", Level::ok,
                 role_ == Role::host ? "nvme_core.multipath=Y: the kernel fails over, without heads"

@@ -48,6 +48,12 @@ Module read_module(const std::string& name, const std::string& release) {
         if (const std::size_t equals = option.find('='); equals != std::string::npos)
             module.parameters[option.substr(0, equals)] = option.substr(equals + 1);
     }
+    // The files in sysfs appear only when their modules are loaded.
+    std::istringstream files(module.parameters["btf"]);
+    for (std::string file; std::getline(files, file, ',');) {
+        if (!file.starts_with("/sys/") && !ConfigFs::exists(file))
+            module.missing_btf_file = file;
+    }
     return module;
 }
 

@@ -36,7 +36,8 @@ struct Module {
     std::string loaded_version{};
     /// The values of the loaded module, or else those that are configured for loading it.
     std::map<std::string, std::string> parameters{};
-    std::string load_error{};  ///< only after load_modules()
+    std::string missing_btf_file{};  ///< one that the configured parameter btf names
+    std::string load_error{};        ///< only after load_modules()
 
     [[nodiscard]] bool is_available() const { return is_loaded || file; }
 };

@@ -114,6 +114,21 @@ TEST_F(NodeCheck, ModuleVersions) {
     EXPECT_THAT(text_, HasSubstr("no longer installed"));
 }
 
+TEST_F(NodeCheck, DamagedModule) {
+    module("dm_dnvme").file->version.clear();
+    EXPECT_THAT(findings(), ElementsAre("dm-dnvme failed"));
+    EXPECT_THAT(text_, HasSubstr("dkms install --force dm-dnvme/"));
+    load("dm_dnvme");
+    EXPECT_THAT(findings(), ElementsAre("dm-dnvme warning"));
+}
+
+TEST_F(NodeCheck, MultipathSettingNeedsAReboot) {
+    load("nvme_core");
+    module("nvme_core").parameters["multipath"] = "Y";
+    module("nvme_core").file->options = "io_timeout=60 multipath=N";
+    EXPECT_THAT(findings(Role::host), ElementsAre("multipath warning"));
+}
+
 TEST_F(NodeCheck, Signatures) {
     facts_.signatures_enforced_by = "Secure Boot";
     module("dm_dnvme").file->is_signed = true;
@@ -122,6 +137,7 @@ TEST_F(NodeCheck, Signatures) {
     load("nvmet_mpath_ext");
     EXPECT_THAT(findings(), ElementsAre("dm-dnvme failed"));
     EXPECT_THAT(text_, HasSubstr("Key was rejected"));
+    EXPECT_THAT(text_, HasSubstr("enroll the key"));
 }
 
 TEST_F(NodeCheck, NextKernel) {
@@ -134,6 +150,9 @@ TEST_F(NodeCheck, NextKernel) {
     EXPECT_THAT(findings(), ElementsAre("next-kernel warning"));
     EXPECT_THAT(text_, HasSubstr("7.3.1 lacks dm-dnvme"));
     EXPECT_THAT(text_, HasSubstr("linux-headers-7.3.1"));
+    facts_.newer->modules.erase("nvmet_mpath_ext");
+    findings();
+    EXPECT_THAT(text_, HasSubstr("dm-dnvme-dkms and nvmet-mpath-ext-dkms"));
 }
 
 TEST_F(NodeCheck, Btf) {
@@ -151,6 +170,8 @@ TEST_F(NodeCheck, Btf) {
     EXPECT_THAT(findings(Role::host), IsEmpty());
     module("nvmet_mpath_ext").parameters["btf"] = "/opt/nvmet.btf";
     EXPECT_THAT(findings(), IsEmpty());
+    module("nvmet_mpath_ext").missing_btf_file = "/opt/nvmet.btf";
+    EXPECT_THAT(findings(), ElementsAre("btf failed"));
 }
 
 TEST_F(NodeCheck, Hooks) {
@@ -184,7 +205,7 @@ TEST_F(NodeCheck, HeadsAreNeededOnlyWithoutNativeMultipath) {
     module("nvme_core").parameters.clear();
     load("nvme_core");  // built without multipath
     EXPECT_THAT(findings(), ElementsAre("nvme-mpath-ext warning"));
-    module("nvme_mpath_ext").file.emplace();
+    module("nvme_mpath_ext").file = {.version = version_};
     EXPECT_THAT(findings(Role::host), IsEmpty());
 }
 

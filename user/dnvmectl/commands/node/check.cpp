@@ -109,6 +109,16 @@ ExitCode check_machine(const GlobalOptions& options, const Streams& streams,
         streams.err << "dnvmectl: node check: only root can load modules: omit --load\n";
         return ExitCode::usage;
     }
+    if (role == Role::host && !arguments.portals.empty()) {
+        streams.err << "dnvmectl: node check: a host has no portals: omit --portal\n";
+        return ExitCode::usage;
+    }
+    for (const v1::Portal& portal : arguments.portals) {
+        if (const Status valid = model::check_portal(portal.address(), portal.port()); !valid) {
+            streams.err << "dnvmectl: node check: " << valid.error().message() << '\n';
+            return ExitCode::usage;
+        }
+    }
     const auto errors =
         arguments.load ? preflight::load_modules(role) : std::map<std::string, std::string>();
     preflight::Facts facts = preflight::gather(role);

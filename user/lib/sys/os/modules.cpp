@@ -78,9 +78,8 @@ tl::unexpected<Error> not_loaded(int error, const std::string& module) {
     const Error why =
         refused(error, fmt::format("load module {} into kernel {}", module, kernel_release()))
             .value();
-    return tl::unexpected(Error(why.code(),
-                                why.message() + ": run 'dnvmectl node check' and read dmesg there",
-                                why.sys_errno()));
+    return tl::unexpected(Error(
+        why.code(), why.message() + ": run 'dnvmectl node check --load' there", why.sys_errno()));
 }
 
 Status insert(kmod_list* found, const std::string& module) {

@@ -107,6 +107,24 @@ TEST_F(OfflineTest, NodeWithoutModulesCountsAsOffline) {
     EXPECT_EQ(view_of("n1").registration(), v1::REGISTRATION_ONLINE);
 }
 
+TEST_F(OfflineTest, NodeWithoutModulesRefusesASnapshotOfItsVolume) {
+    ASSERT_DONE(
+        wires_.during([&] { return node("n1").create_volume("v2", 0, v1::REDUNDANCY_RAID1); }));
+    const model::Cluster cluster = loaded().cluster;
+    const std::string owner = model::Topology(cluster).node_of(cluster.volumes.at("v2"));
+    nodes_.erase(owner);
+    machines_.at(owner)->reboot();
+    machines_.at(owner)->set_node_modules(fail(Code::not_found, "module dm_dnvme is missing"));
+    start(owner);
+    ASSERT_TRUE(
+        wires_.eventually([&] { return loaded().statuses.without_modules.contains(owner); }));
+    v1::CreateSnapshotRequest request;
+    request.add_volumes("v2");
+    request.set_name("s1");
+    EXPECT_REFUSED(node(owner).run(create_snapshot, request), Code::precondition,
+                   "is offline (module dm_dnvme is missing)");
+}
+
 TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreAway) {
     ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
     stop("n1");
