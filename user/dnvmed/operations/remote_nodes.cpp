@@ -63,7 +63,10 @@ std::set<std::string> others_of(const model::Cluster& before, const std::vector<
         std::visit(finder, edit);
     }
     std::set<std::string> nodes = std::move(finder).found();
-    nodes.erase(self);
+    const auto is_head = [](const Edit& edit) { return std::holds_alternative<v1::Head>(edit); };
+    if (!statuses.without_modules.contains(self) || std::ranges::any_of(edits, is_head)) {
+        nodes.erase(self);
+    }
     return nodes;
 }
 

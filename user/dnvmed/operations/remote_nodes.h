@@ -16,6 +16,8 @@ namespace dnvme::daemon {
 
 /// The nodes other than @p self that must act on @p edits. A node that only has to release devices
 /// is included only while it is online. An offline node releases them when it returns.
+/// @p self is included if it lacks its modules, so that check_online() refuses the request. Heads
+/// do not need those modules.
 std::set<std::string> others_of(const model::Cluster& before, const std::vector<Edit>& edits,
                                 const store::Statuses& statuses, const std::string& self);
 

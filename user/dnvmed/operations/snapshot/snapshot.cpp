@@ -14,7 +14,6 @@
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
-#include "operations/remote_nodes.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
@@ -130,13 +129,7 @@ Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotR
                                 "one group is {}: use several groups",
                                 sources.size(), kMaxGroupLegSets));
     }
-    const model::Topology topology(context.cluster);
     for (const std::string& name : sources) {
-        // The runner checks only that the other nodes are online.
-        const std::string owner = topology.node_of(context.cluster.volumes.at(name));
-        if (context.statuses.without_modules.contains(owner)) {
-            return pass(check_online({owner}, context.statuses).error());
-        }
         intent.edits.emplace_back(cluster.volumes.at(name));
     }
     await_snapshots(context, snapshots, intent);
