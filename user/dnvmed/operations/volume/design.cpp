@@ -173,6 +173,9 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     if (!absent) {
         return pass(absent.error());
     }
+    if (!absent->empty()) {
+        *absent = {fmt::format("unavailable disks: {}", fmt::join(*absent, ", "))};
+    }
     for (const std::string& node : offline) {
         absent->push_back(offline_words(node, context.statuses));
     }
@@ -188,8 +191,8 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     auto legs = plan::place_legs(present, wanted);
     if (!legs && !absent->empty()) {
         return fail(legs.error().code(),
-                    fmt::format("{} (not counting what is currently unavailable: {})",
-                                legs.error().message(), fmt::join(*absent, ", ")));
+                    fmt::format("{}; until that is resolved, {}", fmt::join(*absent, "; "),
+                                legs.error().message()));
     }
     return legs;
 }

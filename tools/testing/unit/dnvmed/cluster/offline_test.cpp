@@ -178,7 +178,7 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersMissTheirDisks) {
     request.set_redundancy(v1::REDUNDANCY_RAID1);
     const Status refused = create(request);
     ASSERT_FALSE(refused);
-    EXPECT_THAT(refused.error().message(), HasSubstr("what is currently unavailable: d1, d2"));
+    EXPECT_THAT(refused.error().message(), HasSubstr("unavailable disks: d1, d2; until"));
 }
 
 TEST_F(OfflineTest, ReplacementSaysThatCopiesComeToShareANode) {

@@ -211,7 +211,7 @@ TEST_F(Rules, AbsentDisksAreNotCounted) {
     ASSERT_DONE(create_disk("/dev/sim1"));
     sim_.unplug("/dev/sim1");
     EXPECT_REFUSED(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1), Code::precondition,
-                   "not counting what is currently unavailable: sim1");
+                   "unavailable disks: sim1; until that is resolved, leg 1");
 }
 
 TEST_F(Rules, UnknownRedundancyIsRefused) {
