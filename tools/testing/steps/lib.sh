@@ -19,7 +19,8 @@ failed=0
 		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive)
 	# In addition: the tests that depend most on the behaviour of the kernel.
 	cluster_cases_for_backports=(test_unfenced.FencedTest.test_old_writes ConformanceTest.test_two_mirrors
-		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach)
+		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach
+		CachesTest.test_what_was_acknowledged InterruptedGrowthTest FailureBeforeSuspendTest)
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_frontends
 		test_owner_change test_preconnect test_lasting test_lease test_missed test_move test_only_member
