@@ -111,7 +111,8 @@ class Checks {
     [[nodiscard]] Finding kernel() const;
     [[nodiscard]] Finding stock_modules() const;
     [[nodiscard]] Finding own_module(const Need& need) const;
-    [[nodiscard]] Finding signature(const Need& need) const;
+    [[nodiscard]] Finding loadability(const Need& need) const;
+    [[nodiscard]] Finding modprobe() const;
     [[nodiscard]] Finding next_kernel() const;
     [[nodiscard]] std::string missing_btf(const std::string& user) const;
     [[nodiscard]] Finding btf() const;
@@ -197,13 +198,19 @@ Finding Checks::own_module(const Need& need) const {
                     : fmt::format("{} is active: {}", facts_.signatures_enforced_by, kSign)};
     }
     return found.is_loaded ? Finding{name, Level::ok, fmt::format("version {} is loaded", version)}
-                           : signature(need);
+                           : loadability(need);
 }
 
 /// For a module that is installed but not loaded.
-Finding Checks::signature(const Need& need) const {
+Finding Checks::loadability(const Need& need) const {
     const sys::ModuleFile& file = *module(need.module).file;
     const std::string name = dashed(need.module);
+    // A kernel with symbol versions may accept the module of another release.
+    if (!file.release.empty() && file.release != facts_.release) {
+        return {name, Level::warning, "was built for kernel " + file.release,
+                fmt::format("{}; if it does not load, {}", kVerify,
+                            how_to_install({need.module}, facts_.release, facts_.has_headers))};
+    }
     const std::string& enforcer = facts_.signatures_enforced_by;
     if (enforcer.empty())
         return {name, Level::ok,
@@ -214,6 +221,26 @@ Finding Checks::signature(const Need& need) const {
     }
     return {name, Level::warning, fmt::format("signed, but {} may not trust the key", enforcer),
             kVerify};
+}
+
+/// Hardening guides disable modules with lines such as "install dm_raid /bin/false".
+Finding Checks::modprobe() const {
+    Level level = Level::ok;
+    std::vector<std::string> disabled;
+    for (const auto* group : {&stock_, &own_}) {
+        for (const Need& need : *group) {
+            const Module& found = module(need.module);
+            const auto words = split_words(found.file ? found.file->install_command : "");
+            if (words.size() != 1 || !(words[0].ends_with("true") || words[0].ends_with("false")))
+                continue;
+            level = std::max(level, found.is_loaded ? Level::warning : level_of(need));
+            disabled.push_back(dashed(need.module));
+        }
+    }
+    if (disabled.empty())
+        return {"modprobe", level, "no needed module is disabled"};
+    return {"modprobe", level, fmt::format("modprobe.d disables {}", fmt::join(disabled, ", ")),
+            "remove the 'install' line of each from the files in /etc/modprobe.d"};
 }
 
 Finding Checks::next_kernel() const {
@@ -374,7 +401,7 @@ std::vector<Finding> Checks::run(const std::vector<Endpoint>& portals) const {
     std::vector<Finding> found{kernel(), stock_modules()};
     for (const Need& need : own_)
         found.push_back(own_module(need));
-    found.push_back(next_kernel());
+    found.insert(found.end(), {modprobe(), next_kernel()});
     if (!own_.empty())
         found.push_back(btf());
     if (role_ == Role::host) {

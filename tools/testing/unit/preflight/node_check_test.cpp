@@ -122,6 +122,29 @@ TEST_F(NodeCheck, DamagedModule) {
     EXPECT_THAT(findings(), ElementsAre("dm-dnvme warning"));
 }
 
+TEST_F(NodeCheck, ModuleOfAnotherKernel) {
+    module("dm_dnvme").file->release = facts_.release;
+    EXPECT_THAT(findings(), IsEmpty());
+    module("dm_dnvme").file->release = "6.12.8-amd64";
+    EXPECT_THAT(findings(), ElementsAre("dm-dnvme warning"));
+    EXPECT_THAT(text_, HasSubstr("built for kernel 6.12.8-amd64"));
+    load("dm_dnvme");
+    EXPECT_THAT(findings(), IsEmpty());
+}
+
+TEST_F(NodeCheck, DisabledModules) {
+    module("dm_raid").file->install_command = "modprobe --ignore-install dm_raid && true";
+    EXPECT_THAT(findings(), IsEmpty());
+    module("raid456").file->install_command = "/bin/true";
+    EXPECT_THAT(findings(), ElementsAre("modprobe warning"));
+    module("dm_dnvme").file->install_command = "/bin/false";
+    EXPECT_THAT(findings(), ElementsAre("modprobe failed"));
+    EXPECT_THAT(text_, HasSubstr("disables raid456, dm-dnvme"));
+    EXPECT_THAT(findings(Role::host), IsEmpty());
+    load("dm_dnvme");
+    EXPECT_THAT(findings(), ElementsAre("modprobe warning"));
+}
+
 TEST_F(NodeCheck, MultipathSettingNeedsAReboot) {
     load("nvme_core");
     module("nvme_core").parameters["multipath"] = "Y";

@@ -64,6 +64,8 @@ ModuleFile read_file(const kmod_module* module) {
         const std::string value = kmod_module_info_get_value(field);
         if (key == "version")
             file.version = value;
+        else if (key == "vermagic")
+            file.release = value.substr(0, value.find(' '));
         else if (key == "parmtype")
             file.parameters.insert(value.substr(0, value.find(':')));
         file.is_signed |= key == "sig_id";
@@ -71,6 +73,8 @@ ModuleFile read_file(const kmod_module* module) {
     kmod_module_info_free_list(fields);
     const char* options = kmod_module_get_options(module);
     file.options = options == nullptr ? "" : options;
+    const char* command = kmod_module_get_install_commands(module);
+    file.install_command = command == nullptr ? "" : command;
     return file;
 }
 

@@ -25,10 +25,12 @@ Result<std::set<std::string>> loaded_modules();
 /// A module as depmod(8) lists it for one kernel.
 struct ModuleFile {
     std::string version{};  ///< empty if it declares none
+    std::string release{};  ///< of the kernel that it was built for; empty if it is built in
     bool is_builtin = false;
     bool is_signed = false;
     std::set<std::string> parameters{};
-    std::string options{};  ///< from modprobe.d and the kernel's command line
+    std::string options{};          ///< from modprobe.d and the kernel's command line
+    std::string install_command{};  ///< what modprobe.d runs instead of loading the module
 };
 /// Finds @p module among those of the kernel whose modules are in @p directory, such as
 /// /lib/modules/RELEASE. Loads nothing. Returns nullopt if it is not installed.

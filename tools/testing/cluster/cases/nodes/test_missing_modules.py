@@ -62,6 +62,10 @@ class MissingModulesTest(MultiNode):
                             "setpriv --reuid 65534 /tmp/dnvmectl node check", check=False).stdout
         self.assertRegex(table, r"dm-dnvme +failed .*\n  fix: install ")
         self.assertIn("This machine cannot be a node.", table)
+        override = "/run/modprobe.d/disable.conf"
+        machine.run(f"mkdir -p /run/modprobe.d && echo install dm-raid /bin/false >{override}")
+        self.assertIn("disables dm-raid", findings(machine)["modprobe"])
+        machine.run(["rm", override])
 
     def wait_reported(self, reason: str) -> None:
         """Waits until both nodes report that store1 lacks a module for this reason."""
