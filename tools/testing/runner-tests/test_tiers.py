@@ -14,8 +14,8 @@ import pytest
 from step import ROOT
 
 TESTING = ROOT / "tools/testing"
-GUEST_STEPS = ("cluster-6.12", "failover", "combinations", "cluster-6.1", "cluster-mixed",
-               "selftests-6.12", "selftests-debug")
+GUEST_STEPS = ("cluster-6.12", "failover", "combinations", "installation", "cluster-6.1",
+               "cluster-mixed", "selftests-6.12", "selftests-debug")
 OUTCOMES = """
 import unittest
 import pytest

@@ -22,6 +22,7 @@ failed=0
 		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach
 		CachesTest.test_what_was_acknowledged InterruptedGrowthTest FailureBeforeSuspendTest)
 	cluster_cases_for_combinations=(CombinationsTest)
+	cluster_cases_for_installation=(InstallationTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_frontends
 		test_owner_change test_preconnect test_lasting test_lease test_missed test_move test_only_member
 		test_stuck_threads test_partition test_unfenced)
