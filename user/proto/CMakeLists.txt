@@ -32,6 +32,11 @@ generate_messages(dnvme/v1/transfer)
 generate_messages(dnvme/v1/relay)
 generate_services(dnvme/v1/api)
 generate_services(dnvme/v1/transfer)
+generate_messages(dnvme/v1/access)
+generate_services(dnvme/v1/access)
+generate_messages(dnvme/v1/membership)
+generate_messages(etcd/cluster)
+generate_services(etcd/cluster)
 generate_messages(etcd/rpc)
 generate_services(etcd/rpc)
 
@@ -49,11 +54,16 @@ add_library(dnvme_proto STATIC
     ${generated}/dnvme/v1/api.grpc.pb.cc ${generated}/dnvme/v1/api.grpc.pb.h
     ${generated}/dnvme/v1/transfer.pb.cc ${generated}/dnvme/v1/transfer.pb.h
     ${generated}/dnvme/v1/transfer.grpc.pb.cc ${generated}/dnvme/v1/transfer.grpc.pb.h
+    ${generated}/dnvme/v1/access.pb.cc ${generated}/dnvme/v1/access.pb.h
+    ${generated}/dnvme/v1/access.grpc.pb.cc ${generated}/dnvme/v1/access.grpc.pb.h
+    ${generated}/dnvme/v1/membership.pb.cc ${generated}/dnvme/v1/membership.pb.h
     ${generated}/dnvme/v1/relay.pb.cc ${generated}/dnvme/v1/relay.pb.h)
 target_compile_options(dnvme_proto PRIVATE -w)
 target_link_libraries(dnvme_proto PUBLIC dnvme_records)
 
 add_library(dnvme_etcd STATIC
+    ${generated}/etcd/cluster.pb.cc ${generated}/etcd/cluster.pb.h
+    ${generated}/etcd/cluster.grpc.pb.cc ${generated}/etcd/cluster.grpc.pb.h
     ${generated}/etcd/rpc.pb.cc ${generated}/etcd/rpc.pb.h
     ${generated}/etcd/rpc.grpc.pb.cc ${generated}/etcd/rpc.grpc.pb.h)
 target_compile_options(dnvme_etcd PRIVATE -w)
