@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,6 +18,9 @@ struct EtcdOptions {
     /// with IPv6 addresses in brackets. The client moves to the next one if a member does not
     /// respond.
     std::vector<std::string> endpoints{};
+    /// Optional and thread-safe. After a member has failed, the client calls it for the present
+    /// endpoints, and reads the certificate files again.
+    std::function<std::vector<std::string>()> current_endpoints{};
     /// The identity of this client: a node name. Only one process may use it at a time.
     std::string client{};
 

@@ -5,9 +5,11 @@
 #include <thread>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
+#include "base/whole_file.h"
 #include "store/etcd_member.h"
 #include "store/etcd_status.h"
 
@@ -30,7 +32,7 @@ Result<std::unique_ptr<EtcdClient>> EtcdClient::make(const EtcdOptions& options)
     return std::unique_ptr<EtcdClient>(new EtcdClient(options, std::move(*members)));
 }
 
-EtcdClient::EtcdClient(const EtcdOptions& options, std::vector<std::unique_ptr<Member>> members)
+EtcdClient::EtcdClient(const EtcdOptions& options, Members members)
     : options_(options), members_(std::move(members)) {}
 
 EtcdClient::~EtcdClient() = default;
@@ -98,8 +100,14 @@ Deadline EtcdClient::deadline() const {
     return Clock::now() + options_.timeout;
 }
 
-EtcdClient::Member& EtcdClient::current() {
-    return *members_[current_];
+std::shared_ptr<EtcdClient::Member> EtcdClient::current() {
+    MutexLock lock(mutex_);
+    return members_[current_];
+}
+
+std::size_t EtcdClient::member_count() {
+    MutexLock lock(mutex_);
+    return members_.size();
 }
 
 Status EtcdClient::ask(const Call& call) {
@@ -112,14 +120,15 @@ Status EtcdClient::ask(const Call& call) {
         if (attempt.fate == Fate::refused || Clock::now() >= end) {
             return pass(std::move(attempt.error));
         }
-        if (failures % members_.size() == 0) {
+        if (failures % member_count() == 0) {
             pause(end);
         }
     }
 }
 
 Attempt EtcdClient::try_once(const Call& call, Deadline deadline) {
-    Member& member = current();
+    const std::shared_ptr<Member> held = current();
+    Member& member = *held;
     const Deadline end = std::min(deadline, Clock::now() + options_.attempt_timeout);
     grpc::ClientContext context;
     if (Attempt prepared = prepare(context, member, end); prepared.fate != Fate::answered) {
@@ -194,7 +203,8 @@ void EtcdClient::forget_token() {
 /// would fail like the previous one.
 void EtcdClient::pause(Deadline latest) {
     const Deadline end = std::min(latest, Clock::now() + kPause);
-    grpc::Channel& channel = *current().channel;
+    const std::shared_ptr<Member> member = current();
+    grpc::Channel& channel = *member->channel;
     if (channel.GetState(false) == GRPC_CHANNEL_READY) {
         std::this_thread::sleep_until(end);
     } else {
@@ -210,8 +220,26 @@ std::string EtcdClient::token() {
 /// Unless another thread has left it already.
 void EtcdClient::leave(const Member& member) {
     ++losses_;
-    std::size_t expected = member.index;
-    current_.compare_exchange_strong(expected, (member.index + 1) % members_.size());
+    EtcdOptions now = options_;
+    std::string settings;
+    if (now.current_endpoints) {
+        now.endpoints = now.current_endpoints();
+        settings = fmt::format("{} {} {}", fmt::join(now.endpoints, " "),
+                               read_whole(now.ca_file).value_or(""),
+                               read_whole(now.cert_file).value_or(""));
+    }
+    MutexLock lock(mutex_);
+    if (members_[current_].get() == &member) {
+        current_ = (current_ + 1) % members_.size();
+    }
+    if (settings == settings_) {
+        return;
+    }
+    if (auto members = make_members(now)) {
+        members_ = std::move(*members);
+        current_ = members_.front()->url == member.url ? 1 % members_.size() : 0;
+        settings_ = settings;
+    }
 }
 
 }  // namespace dnvme::store

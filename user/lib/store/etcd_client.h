@@ -47,6 +47,8 @@ class EtcdClient {
   public:
     /// The gRPC stubs of one member. Defined in etcd_member.h.
     struct Member;
+    using Members = std::vector<std::shared_ptr<Member>>;
+    using Call = std::function<grpc::Status(Member&, grpc::ClientContext&)>;
 
     /// Errors: as open_etcd().
     static Result<std::unique_ptr<EtcdClient>> make(const EtcdOptions& options);
@@ -70,11 +72,15 @@ class EtcdClient {
     Attempt try_txn(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response,
                     Deadline deadline);
 
+    /// The general forms of the idempotent requests and of try_txn().
+    Status ask(const Call& call);
+    Attempt try_once(const Call& call, Deadline deadline);
+
     [[nodiscard]] const EtcdOptions& options() const { return options_; }
     [[nodiscard]] Deadline deadline() const;
 
     /// For streams: current() returns the member to use, and judge() classifies a failure on it.
-    [[nodiscard]] Member& current();
+    [[nodiscard]] std::shared_ptr<Member> current();
     Attempt judge(const grpc::Status& status, const Member& member);
     /// Adds the metadata that every request needs. Errors: as classified by judge().
     Attempt prepare(grpc::ClientContext& context, Member& member, Deadline deadline);
@@ -89,20 +95,18 @@ class EtcdClient {
     void pause(Deadline latest);
 
   private:
-    using Call = std::function<grpc::Status(Member&, grpc::ClientContext&)>;
-
-    EtcdClient(const EtcdOptions& options, std::vector<std::unique_ptr<Member>> members);
-    Status ask(const Call& call);
-    Attempt try_once(const Call& call, Deadline deadline);
+    EtcdClient(const EtcdOptions& options, Members members);
+    std::size_t member_count();
     Attempt authenticate(Member& member, Deadline deadline);
     std::string token();
     void leave(const Member& member);
 
     const EtcdOptions options_;
-    const std::vector<std::unique_ptr<Member>> members_;
-    std::atomic<std::size_t> current_ = 0;
     std::atomic<std::uint64_t> losses_ = 0;
     Mutex mutex_;
+    Members members_ DNVME_GUARDED_BY(mutex_);
+    std::size_t current_ DNVME_GUARDED_BY(mutex_) = 0;
+    std::string settings_ DNVME_GUARDED_BY(mutex_);  ///< from which leave() last made members_
     std::string token_ DNVME_GUARDED_BY(mutex_);
 };
 

@@ -66,6 +66,9 @@ grpc::ChannelArguments channel_arguments(const EtcdOptions& options) {
     arguments.SetMaxReceiveMessageSize(-1);
     // Always connect directly, regardless of proxy settings in the environment.
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+    // The retry filter of gRPC aborts the process if a stream ends without a status, as it can when
+    // etcd shuts down (gRPC issue 34683). EtcdClient retries by itself.
+    arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     // A member that comes back is noticed soon; another one serves meanwhile.
     arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
@@ -107,7 +110,7 @@ Status check_endpoint(const std::string& url, bool has_certificates) {
     return {};
 }
 
-Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const EtcdOptions& options) {
+Result<EtcdClient::Members> make_members(const EtcdOptions& options) {
     if (options.endpoints.empty()) {
         return fail(Code::invalid, "etcd needs at least one endpoint");
     }
@@ -116,7 +119,7 @@ Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const Etcd
         return pass(tls.error());
     }
     const auto plain = grpc::InsecureChannelCredentials();
-    std::vector<std::unique_ptr<EtcdClient::Member>> members;
+    EtcdClient::Members members;
     for (const std::string& url : options.endpoints) {
         const auto target = target_of(url);
         if (!target) {
@@ -125,7 +128,6 @@ Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const Etcd
         members.push_back(make_member(
             url, grpc::CreateCustomChannel(*target, url.starts_with(kTls) ? *tls : plain,
                                            channel_arguments(options))));
-        members.back()->index = members.size() - 1;
     }
     return members;
 }

@@ -12,7 +12,6 @@ namespace dnvme::store {
 /// This header includes all of gRPC. Include it only in files that call gRPC.
 struct EtcdClient::Member {
     std::string url;
-    std::size_t index = 0;
     std::shared_ptr<grpc::Channel> channel;
     std::unique_ptr<etcdserverpb::KV::Stub> kv;
     std::unique_ptr<etcdserverpb::Watch::Stub> watch;
@@ -21,6 +20,6 @@ struct EtcdClient::Member {
 };
 
 /// Creates the members for options.endpoints without connecting. Errors: as open_etcd().
-Result<std::vector<std::unique_ptr<EtcdClient::Member>>> make_members(const EtcdOptions& options);
+Result<EtcdClient::Members> make_members(const EtcdOptions& options);
 
 }  // namespace dnvme::store

@@ -13,6 +13,7 @@ constexpr const char* kOldAuth = "revision of auth store is old";
 constexpr const char* kNoUser = "user name is empty";
 constexpr const char* kWrongPassword = "invalid user ID or password";
 constexpr const char* kNoAuth = "authentication is not enabled";
+constexpr const char* kLearner = "not supported for learner";
 constexpr const char* kFuture = "future revision";
 
 bool says(const grpc::Status& status, const char* words) {
@@ -55,8 +56,9 @@ Verdict verdict_on(const grpc::Status& status) {
             return says(status, kOldAuth) ? Verdict::expired : Verdict::refused;
         case grpc::StatusCode::RESOURCE_EXHAUSTED:
             return says(status, kNoSpace) ? Verdict::refused : Verdict::unknown;
-        case grpc::StatusCode::PERMISSION_DENIED:
         case grpc::StatusCode::FAILED_PRECONDITION:
+            return says(status, kLearner) ? Verdict::unknown : Verdict::refused;
+        case grpc::StatusCode::PERMISSION_DENIED:
         case grpc::StatusCode::OUT_OF_RANGE:
         case grpc::StatusCode::NOT_FOUND:
         case grpc::StatusCode::UNIMPLEMENTED:

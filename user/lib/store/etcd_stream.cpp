@@ -46,12 +46,12 @@ EtcdStream::EtcdStream(EtcdClient& etcd, const WatchRequest& request)
       member_(etcd.current()),
       wire_(std::make_unique<Wire>()),
       connected_until_(std::chrono::steady_clock::now() + etcd.options().attempt_timeout) {
-    const Attempt prepared = etcd_.prepare(wire_->context, member_, connected_until_);
+    const Attempt prepared = etcd_.prepare(wire_->context, *member_, connected_until_);
     if (prepared.fate != Fate::answered) {
         wire_->refused = prepared.error;
         return;
     }
-    wire_->calls = member_.watch->PrepareAsyncWatch(&wire_->context, &wire_->queue);
+    wire_->calls = member_->watch->PrepareAsyncWatch(&wire_->context, &wire_->queue);
     wire_->calls->StartCall(this);
 }
 
@@ -110,7 +110,7 @@ Error EtcdStream::lose() {
         status =
             grpc::Status(grpc::StatusCode::UNAVAILABLE, "etcd sent nothing on the stream in time");
     }
-    const Attempt attempt = etcd_.judge(status, member_);
+    const Attempt attempt = etcd_.judge(status, *member_);
     wire_->refused = attempt.error;
     return attempt.error;
 }

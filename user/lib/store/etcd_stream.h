@@ -23,7 +23,7 @@ class EtcdStream {
     Result<std::optional<etcdserverpb::WatchResponse>> next(Deadline deadline);
     /// Whether other requests have moved to another member. They detect an unresponsive member
     /// sooner.
-    [[nodiscard]] bool is_left_behind() const { return &member_ != &etcd_.current(); }
+    [[nodiscard]] bool is_left_behind() const { return member_ != etcd_.current(); }
 
   private:
     struct Wire;
@@ -35,7 +35,7 @@ class EtcdStream {
 
     EtcdClient& etcd_;
     const etcdserverpb::WatchRequest request_;
-    EtcdClient::Member& member_;
+    const std::shared_ptr<EtcdClient::Member> member_;
     std::unique_ptr<Wire> wire_;
     Step step_ = Step::start;
     bool heard_ = false;        ///< at least one response has arrived

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "store/etcd.h"
+
+namespace dnvme::store {
+
+class EtcdClient;
+
+struct EtcdMember {
+    std::uint64_t id = 0;
+    std::string name{};  ///< empty until the member has started
+    std::string peer_url{};
+    bool is_learner = false;
+};
+
+/// Lists and changes the members of etcd. Thread-safe. A change is sent once, so list again after
+/// an error. Errors: unavailable, precondition (etcd refuses for now).
+class EtcdCluster {
+  public:
+    /// Errors: as open_etcd().
+    static Result<std::shared_ptr<EtcdCluster>> open(const EtcdOptions& options);
+
+    /// Includes all changes that were completed before the call.
+    Result<std::vector<EtcdMember>> list();
+    /// etcd accepts one learner at a time. A learner does not count for the quorum.
+    Status add_learner(const std::string& peer_url);
+    /// Fails until the learner has caught up.
+    Status promote(std::uint64_t id);
+    Status remove(std::uint64_t id);
+
+  private:
+    std::shared_ptr<EtcdClient> etcd_;
+};
+
+}  // namespace dnvme::store
