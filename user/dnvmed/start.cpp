@@ -69,24 +69,62 @@ std::vector<std::string> lock_files(const Config& config, bool simulate) {
     return {kNodeLock, config.socket + ".lock"};
 }
 
-Status serve_until_stopped(Daemon& daemon, Archive& archive, StateThread& thread,
-                           const std::string& socket) {
-    Service service(daemon, archive, thread);
-    auto server = serve(service, socket);
-    if (!server) {
-        return pass(server.error());
+/// Returns true if the node has entered a cluster, and must open the store of that cluster.
+Result<bool> serve_until_stopped(Daemon& daemon, store::Store& store, Archive& archive,
+                                 Membership& membership, StateThread& thread) {
+    Service service(daemon, archive, membership, thread);
+    AccessService access(daemon, store, archive, membership, thread);
+    auto servers = serve(service, access, membership);
+    if (!servers) {
+        return pass(servers.error());
     }
     thread.post([&daemon] { daemon.start(); });
     const Status ended = thread.run();
-    spdlog::info("stopping; the kernel devices remain and continue to serve I/O");
-    notify_stopping();
+    if (access.needs_reopening()) {
+        spdlog::info("this node is in a cluster now; reopening the store");
+    } else {
+        spdlog::info("stopping; the kernel devices remain and continue to serve I/O");
+        notify_stopping();
+    }
     daemon.stop();
-    (*server)->Shutdown(std::chrono::system_clock::now() + kGrace);
-    (*server)->Wait();
-    if (daemon.refusal()) {
+    for (const auto& server : *servers) {
+        server->Shutdown(std::chrono::system_clock::now() + kGrace);
+        server->Wait();
+    }
+    if (daemon.refusal() && !access.needs_reopening()) {
         return pass(*daemon.refusal());
     }
-    return ended;
+    return ended.map([&] { return access.needs_reopening(); });
+}
+
+/// Returns what serve_until_stopped() returns.
+Result<bool> run_on_store(Membership& membership, bool simulate, const Surroundings& surroundings,
+                          StateThread& thread) {
+    const Config config =
+        membership.state().active() ? membership.cluster_config() : membership.base_config();
+    auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
+    if (!kernel) {
+        return pass(kernel.error());
+    }
+    auto store = open_store(config);
+    if (!store) {
+        return pass(store.error());
+    }
+    auto identity = identify(config.node, simulate);
+    if (!identity) {
+        return pass(identity.error());
+    }
+    store::GuardedStore& guarded = **store;
+    Archive archive(guarded, config);
+    Daemon daemon(config, simulate, std::move(*identity),
+                  surroundings.wrap_store(std::move(*store)), std::move(*kernel), thread);
+    return serve_until_stopped(daemon, guarded, archive, membership, thread);
+}
+
+Result<std::unique_ptr<StateThread>> make_state_thread() {
+    return StateThread::make().and_then([](std::unique_ptr<StateThread> thread) {
+        return thread->stop_on_signals().map([&] { return std::move(thread); });
+    });
 }
 
 Status run(const Config& config, bool simulate, const Surroundings& surroundings) {
@@ -103,30 +141,25 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
     if (!simulate && std::filesystem::exists(kHalted)) {
         return fail(Code::precondition, "this node was halted for a shutdown: reboot it");
     }
-    auto thread = StateThread::make();
+    auto thread = make_state_thread();
     if (!thread) {
         return pass(thread.error());
     }
-    if (auto watched = (*thread)->stop_on_signals(); !watched) {
-        return watched;
-    }
     feed_watchdog();
-    auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
-    if (!kernel) {
-        return pass(kernel.error());
+    const auto membership = Membership::open(config);
+    if (!membership) {
+        return pass(membership.error());
     }
-    auto store = open_store(config);
-    if (!store) {
-        return pass(store.error());
+    const auto again = run_on_store(**membership, simulate, surroundings, **thread);
+    if (!again || !*again) {
+        return again ? Status() : pass(again.error());
     }
-    auto identity = identify(config.node, simulate);
-    if (!identity) {
-        return pass(identity.error());
-    }
-    Archive archive(**store, config);
-    Daemon daemon(config, simulate, std::move(*identity),
-                  surroundings.wrap_store(std::move(*store)), std::move(*kernel), **thread);
-    return serve_until_stopped(daemon, archive, **thread, config.socket);
+    thread->reset();
+    return make_state_thread()
+        .and_then([&](const auto& next) {
+            return run_on_store(**membership, simulate, surroundings, *next);
+        })
+        .map([](bool /*again*/) {});
 }
 
 /// Uses neither the configuration nor the store, because either may be broken.

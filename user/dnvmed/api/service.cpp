@@ -7,11 +7,16 @@
 #include <grpcpp/resource_quota.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
+#include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
+#include "access/authorizer.h"
+#include "access/credentials.h"
 #include "api/detach_guard.h"
+#include "api/host_scope.h"
 #include "api/inventory.h"
 #include "api/pool_service.h"
+#include "base/unix_time.h"
 #include "core/relayed.h"
 #include "runtime/operation_events.h"
 #include "runtime/status_code.h"
@@ -22,6 +27,7 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr int kMaxThreads = 64;
+constexpr int kHandshakeTimeoutMs = 20000;
 /// Each client that follows events occupies a thread. The rest remain for other requests.
 constexpr int kMaxFollowers = 16;
 /// How soon a disconnected follower is detected when there are no events.
@@ -44,6 +50,32 @@ constexpr mode_t kSocketMode = 0660;
 /// Returns false if the client has stopped reading.
 bool write(grpc::ServerWriter<v1::Event>& events, const Burst& burst) {
     return std::ranges::all_of(burst, [&](const v1::Event& event) { return events.Write(event); });
+}
+
+std::unique_ptr<grpc::Server> listen_at(Service& service, AccessService& access,
+                                        Membership& membership, const std::string& address,
+                                        std::shared_ptr<grpc::ServerCredentials> credentials) {
+    grpc::ResourceQuota quota(address);
+    quota.SetMaxThreads(kMaxThreads);
+    grpc::ServerBuilder builder;
+    builder.SetResourceQuota(quota);
+    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
+    builder.AddListeningPort(address, std::move(credentials));
+    builder.RegisterService(&service);
+    builder.RegisterService(&service.transfers());
+    builder.RegisterService(&access);
+    std::vector<std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface>>
+        interceptors;
+    interceptors.push_back(audit_log(membership));
+    builder.experimental().SetInterceptorCreators(std::move(interceptors));
+    return builder.BuildAndStart();
+}
+
+/// Workstations may be on another network than the nodes, so the API listens on all addresses.
+std::string api_listen_address(const v1::Peer& self) {
+    const bool is_loopback = self.address().starts_with("127.") || self.address() == "::1";
+    return is_loopback ? api_endpoint(self) : fmt::format("[::]:{}", self.port());
 }
 
 }  // namespace
@@ -91,17 +123,46 @@ grpc::Status Service::ListDisks(Context* /*context*/, const v1::ListRequest* req
     return list(list_disks, *request, *disks);
 }
 
-grpc::Status Service::ListVolumes(Context* /*context*/, const v1::ListRequest* request,
+grpc::Status Service::ListVolumes(Context* context, const v1::ListRequest* request,
                                   v1::VolumeList* volumes) {
-    return list(list_volumes, *request, *volumes);
+    const auto caller = caller_of(membership_, *context);
+    if (!caller) {
+        return to_grpc(caller.error());
+    }
+    if (caller->credential().role() != v1::ACCESS_ROLE_HOST) {
+        return list(list_volumes, *request, *volumes);
+    }
+    const auto limited = hosts_for(*caller, {}).and_then([&](const v1::HostList& own) {
+        return limit_to_attached(own, *request);
+    });
+    if (!limited || limited->names().empty()) {
+        return limited ? grpc::Status::OK : to_grpc(limited.error());
+    }
+    grpc::Status status = list(list_volumes, *limited, *volumes);
+    for (v1::VolumeView& view : *volumes->mutable_volumes()) {
+        hide_other_hosts(caller->credential().subject(), view);
+    }
+    return status;
 }
 
-grpc::Status Service::ListHosts(Context* /*context*/, const v1::ListRequest* request,
+Result<v1::HostList> Service::hosts_for(const v1::CredentialRecord& caller,
+                                        const v1::ListRequest& request) {
+    const auto loaded = daemon_.records().map_error(for_client);
+    if (!loaded) {
+        return pass(loaded.error());
+    }
+    if (caller.credential().role() != v1::ACCESS_ROLE_HOST) {
+        return list_hosts(loaded->cluster, request);
+    }
+    return list_hosts(loaded->cluster, {}).and_then([&](const v1::HostList& all) {
+        return limit_to_host(caller, request, all);
+    });
+}
+
+grpc::Status Service::ListHosts(Context* context, const v1::ListRequest* request,
                                 v1::HostList* hosts) {
-    return answer(thread_.ask<v1::HostList>([&] {
-        return daemon_.records()
-            .and_then([&](const auto& loaded) { return list_hosts(loaded.cluster, *request); })
-            .map_error(for_client);
+    return answer(caller_of(membership_, *context).and_then([&](const auto& caller) {
+        return hosts_for(caller, *request);
     }),
                   *hosts);
 }
@@ -119,7 +180,23 @@ grpc::Status Service::SetNode(Context* context, const v1::SetNodeRequest* reques
 
 grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* request,
                                  Events* events) {
-    return change(delete_node, *request, *events);
+    const Status spare = daemon_.records().and_then([&](const store::Loaded& loaded) {
+        return check_quorum_without(membership_.view(), loaded.statuses, request->name(),
+                                    Departure::deleted);
+    });
+    if (!spare) {
+        return to_grpc(for_client(spare.error()));
+    }
+    grpc::Status deleted = change(delete_node, *request, *events);
+    if (!deleted.ok() && deleted.error_code() != grpc::StatusCode::NOT_FOUND) {
+        return deleted;
+    }
+    // A trusted node without a record is left by an interrupted join or delete.
+    const auto was_trusted = membership_.remove_peer(request->name(), request->dry_run());
+    if (!was_trusted) {
+        return to_grpc(for_client(was_trusted.error()).in("withdraw the trust in the node"));
+    }
+    return *was_trusted ? grpc::Status::OK : deleted;
 }
 
 grpc::Status Service::CreateDisk(Context* context, const v1::CreateDiskRequest* request,
@@ -314,7 +391,20 @@ grpc::Status Service::ActivatePath(Context* context, const v1::PathRequest* requ
 
 grpc::Status Service::GetStatus(Context* /*context*/, const v1::GetStatusRequest* /*request*/,
                                 v1::ClusterStatus* status) {
-    return answer(thread_.ask<v1::ClusterStatus>([this] { return daemon_.status(); }), *status);
+    auto found = thread_.ask<v1::ClusterStatus>([this] { return daemon_.status(); });
+    if (found) {
+        for (const v1::Problem& problem :
+             expiring_credentials(membership_.last_read(), unix_now())) {
+            *found->add_problems() = problem;
+        }
+        if (const std::string problem = membership_.problem(); !problem.empty()) {
+            *found->add_problems() =
+                health::problem(health::kNodeActionFailed, daemon_.node(), problem);
+        }
+        std::ranges::stable_sort(*found->mutable_problems(), std::greater(),
+                                 &v1::Problem::severity);
+    }
+    return answer(std::move(found), *status);
 }
 
 grpc::Status Service::WatchEvents(Context* context, const v1::WatchEventsRequest* request,
@@ -328,6 +418,9 @@ grpc::Status Service::WatchEvents(Context* context, const v1::WatchEventsRequest
     EventLog::Part part;
     do {
         part = daemon_.events().read(part.next, request->follow() ? kFollowPeriod : kAtOnce);
+        if (const auto caller = caller_of(membership_, *context); !caller) {
+            return {grpc::StatusCode::UNAUTHENTICATED, caller.error().message()};
+        }
         for (const v1::ClusterEvent& event : part.events) {
             if (!events->Write(event)) {
                 return {grpc::StatusCode::CANCELLED, "the client has disconnected"};
@@ -337,16 +430,23 @@ grpc::Status Service::WatchEvents(Context* context, const v1::WatchEventsRequest
     return grpc::Status::OK;
 }
 
-Result<std::unique_ptr<grpc::Server>> serve(Service& service, const std::string& socket) {
-    grpc::ResourceQuota quota("api");
-    quota.SetMaxThreads(kMaxThreads);
-    grpc::ServerBuilder builder;
-    builder.SetResourceQuota(quota);
-    builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials());
-    builder.RegisterService(&service);
-    builder.RegisterService(&service.transfers());
-    auto server = builder.BuildAndStart();
-    if (!server) {
+Result<std::vector<std::unique_ptr<grpc::Server>>> serve(Service& service, AccessService& access,
+                                                         Membership& membership) {
+    const std::string& socket = membership.base_config().socket;
+    std::vector<std::unique_ptr<grpc::Server>> servers;
+    // TCP comes first, so that it is ready when `cluster init` returns.
+    if (const v1::LocalMembership state = membership.state(); state.active()) {
+        const std::string address = api_listen_address(state.self());
+        if (auto remote =
+                listen_at(service, access, membership, address, api_credentials(membership))) {
+            servers.push_back(std::move(remote));
+        } else {
+            spdlog::error("cannot serve the API on {}: free that port and restart dnvmed", address);
+        }
+    }
+    servers.push_back(listen_at(service, access, membership, "unix:" + socket,
+                                grpc::InsecureServerCredentials()));
+    if (!servers.back()) {
         return fail(
             Code::internal,
             fmt::format("cannot listen on {}: check that its directory exists and is writable",
@@ -356,7 +456,7 @@ Result<std::unique_ptr<grpc::Server>> serve(Service& service, const std::string&
     if (chmod(socket.c_str(), kSocketMode) != 0) {
         return fail_errno(errno, fmt::format("change the mode of {}", socket));
     }
-    return server;
+    return servers;
 }
 
 }  // namespace dnvme::daemon

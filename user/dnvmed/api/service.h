@@ -4,9 +4,11 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <grpcpp/server.h>
 
+#include "api/access_service.h"
 #include "api/transfer_service.h"
 #include "cluster/archive.h"
 #include "core/daemon.h"
@@ -19,8 +21,12 @@ namespace dnvme::daemon {
 /// thread. They do not access the daemon's state directly.
 class Service final : public v1::Dnvme::Service {
   public:
-    Service(Daemon& daemon, Archive& archive, StateThread& thread)
-        : daemon_(daemon), archive_(archive), thread_(thread), transfers_(daemon) {}
+    Service(Daemon& daemon, Archive& archive, Membership& membership, StateThread& thread)
+        : daemon_(daemon),
+          archive_(archive),
+          membership_(membership),
+          thread_(thread),
+          transfers_(daemon) {}
 
     TransferService& transfers() { return transfers_; }
 
@@ -137,16 +143,22 @@ class Service final : public v1::Dnvme::Service {
     grpc::Status list(Lister<List> lister, const v1::ListRequest& request, List& list);
     template <class Request>
     grpc::Status change(Verb<Request> verb, const Request& request, Events& events);
+    Result<v1::HostList> hosts_for(const v1::CredentialRecord& caller,
+                                   const v1::ListRequest& request);
     grpc::Status change_there(const v1::RelayedRequest& request, Context& context, Events& events);
 
     Daemon& daemon_;
     Archive& archive_;
+    Membership& membership_;
     StateThread& thread_;
     TransferService transfers_;
     std::atomic<int> followers_ = 0;
 };
 
-/// Starts the server on a Unix socket with mode 0660. Errors: internal.
-Result<std::unique_ptr<grpc::Server>> serve(Service& service, const std::string& socket);
+/// Starts the server on a Unix socket with mode 0660, and the one on TCP if the node is in a
+/// cluster. Each has its own threads. A busy TCP port is logged, because the node must serve I/O
+/// regardless. Errors: internal.
+Result<std::vector<std::unique_ptr<grpc::Server>>> serve(Service& service, AccessService& access,
+                                                         Membership& membership);
 
 }  // namespace dnvme::daemon

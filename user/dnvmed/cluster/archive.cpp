@@ -141,7 +141,7 @@ Result<v1::ClusterView> Archive::show() {
     view.set_uuid(loaded->cluster.self.uuid());
     view.set_store_kind(config_.store.kind);
     view.set_store(config_.store.kind == "etcd"
-                       ? fmt::format("{}", fmt::join(config_.store.endpoints, " "))
+                       ? fmt::format("{}", fmt::join(config_.store.present_endpoints(), " "))
                        : config_.store.path);
     view.set_revision(static_cast<std::uint64_t>(store::total_revision(*listed)));
     count(loaded->cluster, view);
@@ -199,13 +199,22 @@ Result<v1::MigrateResult> Archive::migrate(const v1::MigrateStoreRequest& reques
     if (!target) {
         return pass(target.error());
     }
-    if (auto possible = check_direction(config_.store, target->store); !possible) {
+    auto result = migrate_to(*target, request.dry_run());
+    if (result && !request.dry_run()) {
+        spdlog::warn("the store has moved to {}: configure that store and restart dnvmed",
+                     name_of(target->store));
+    }
+    return result;
+}
+
+Result<v1::MigrateResult> Archive::migrate_to(const Config& target, bool dry_run) {
+    if (auto possible = check_direction(config_.store, target.store); !possible) {
         return pass(possible.error());
     }
-    if (auto fits = check_rollback_guard_of(target->store, store_); !fits) {
+    if (auto fits = check_rollback_guard_of(target.store, store_); !fits) {
         return pass(fits.error());
     }
-    const auto to = open_bare_store(*target);
+    const auto to = open_bare_store(target);
     if (!to) {
         return pass(to.error());
     }
@@ -213,15 +222,13 @@ Result<v1::MigrateResult> Archive::migrate(const v1::MigrateStoreRequest& reques
     if (!records) {
         return pass(records.error());
     }
-    if (request.dry_run()) {
-        return result_of(config_.store, target->store, *records);
+    if (dry_run) {
+        return result_of(config_.store, target.store, *records);
     }
-    if (auto moved = move(store_, **to, target->store); !moved) {
+    if (auto moved = move(store_, **to, target.store); !moved) {
         return pass(moved.error());
     }
-    spdlog::warn("the store has moved to {}: configure that store and restart dnvmed",
-                 name_of(target->store));
-    return result_of(config_.store, target->store, *records);
+    return result_of(config_.store, target.store, *records);
 }
 
 }  // namespace dnvme::daemon

@@ -35,6 +35,8 @@ class Archive {
     /// Errors: invalid (bad configuration), precondition (the store is not SQLite, or the target
     /// holds other records), and those of Store.
     Result<v1::MigrateResult> migrate(const v1::MigrateStoreRequest& request);
+    /// The same, to the store that @p target names.
+    Result<v1::MigrateResult> migrate_to(const Config& target, bool dry_run);
 
   private:
     Status put_back(const std::vector<store::Step>& steps);

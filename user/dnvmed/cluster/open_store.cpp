@@ -8,7 +8,6 @@
 #include <spdlog/spdlog.h>
 
 #include "store/codec.h"
-#include "store/etcd.h"
 #include "store/moved.h"
 #include "store/notes.h"
 
@@ -27,23 +26,6 @@ Result<std::string> read_password(const std::string& path) {
                                 path));
     }
     return password;
-}
-
-Result<std::unique_ptr<store::Store>> open_etcd(const Config& config) {
-    store::EtcdOptions options{.endpoints = config.store.endpoints,
-                               .client = config.node,
-                               .ca_file = config.store.ca,
-                               .cert_file = config.store.cert,
-                               .key_file = config.store.key,
-                               .user = config.store.user};
-    if (!options.user.empty()) {
-        auto password = read_password(config.store.password_file);
-        if (!password) {
-            return pass(password.error());
-        }
-        options.password = std::move(*password);
-    }
-    return store::open_etcd(options);
 }
 
 /// Whether the store has no cluster record. The daemon must start in that case, because a restore
@@ -68,6 +50,24 @@ Status poll(store::GuardedStore& store) {
 
 }  // namespace
 
+Result<store::EtcdOptions> etcd_options_of(const Config& config) {
+    store::EtcdOptions options{.endpoints = config.store.endpoints,
+                               .current_endpoints = config.store.current_endpoints,
+                               .client = config.node,
+                               .ca_file = config.store.ca,
+                               .cert_file = config.store.cert,
+                               .key_file = config.store.key,
+                               .user = config.store.user};
+    if (!options.user.empty()) {
+        auto password = read_password(config.store.password_file);
+        if (!password) {
+            return pass(password.error());
+        }
+        options.password = std::move(*password);
+    }
+    return options;
+}
+
 std::string rollback_guard_path(const StoreConfig& store) {
     if (store.kind == "etcd") {
         return std::filesystem::path(store.path).parent_path() / "etcd.seen";
@@ -77,7 +77,7 @@ std::string rollback_guard_path(const StoreConfig& store) {
 
 Result<std::unique_ptr<store::Store>> open_bare_store(const Config& config) {
     if (config.store.kind == "etcd") {
-        return open_etcd(config);
+        return etcd_options_of(config).and_then(store::open_etcd);
     }
     auto store = store::open_sqlite(config.store.path);
     if (!store) {

@@ -6,9 +6,13 @@
 
 #include "base/result.h"
 #include "runtime/config.h"
+#include "store/etcd.h"
 #include "store/guarded_store.h"
 
 namespace dnvme::daemon {
+
+/// Errors: invalid (the password file is unreadable).
+Result<store::EtcdOptions> etcd_options_of(const Config& config);
 
 /// Opens the configured store. Adds a rollback guard (store/rollback_guard.h) unless the store is
 /// in memory.

@@ -68,6 +68,8 @@ inline constexpr Check kHostPortalUnused{"HOST_PORTAL_UNUSED", kNotice, "volume"
 inline constexpr Check kHeadDown{"HEAD_DOWN", kError, "head"};
 inline constexpr Check kHeadDegraded{"HEAD_DEGRADED", kWarning, "head"};
 
+inline constexpr Check kCredentialExpiring{"CREDENTIAL_EXPIRING", kWarning, "credential"};
+
 using Problems = std::vector<v1::Problem>;
 
 /// Builds a problem report for the object @p name. @p since_unix_s is 0 if the time is unknown.

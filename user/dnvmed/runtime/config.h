@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,12 @@ struct StoreConfig {
     std::string key{};
     std::string user{};
     std::string password_file{};
+    /// Not a setting. It is set if the daemon manages etcd, whose members change at run time.
+    std::function<std::vector<std::string>()> current_endpoints{};
+
+    [[nodiscard]] std::vector<std::string> present_endpoints() const {
+        return current_endpoints ? current_endpoints() : endpoints;
+    }
 };
 
 /// The settings from dnvmed.toml and the command line. See dnvmed.toml(5). A value type.

@@ -84,7 +84,7 @@ void StatusBuilder::check_store() {
     }
     if (store.kind() == "etcd" && store.endpoints_size() < kSmallestRedundantEtcd) {
         add(health::kStoreNotRedundant, "",
-            "store.endpoints lists fewer than 3 etcd members; losing one can prevent all "
+            "the store has fewer than 3 etcd members; losing one can prevent all "
             "failovers");
     }
 }
@@ -221,7 +221,8 @@ v1::StoreView view_store(const StoreConfig& config,
     v1::StoreView view;
     view.set_kind(config.kind);
     if (config.kind == "etcd") {
-        view.mutable_endpoints()->Assign(config.endpoints.begin(), config.endpoints.end());
+        const auto endpoints = config.present_endpoints();
+        view.mutable_endpoints()->Assign(endpoints.begin(), endpoints.end());
     } else {
         view.add_endpoints(config.path);
     }

@@ -24,12 +24,17 @@ class ServiceTest : public testing::Test {
         Config config;
         config.node = "n1";
         config.store.path = ":memory:";
+        config.socket = socket_;
+        membership_ = std::move(Membership::open(config).value());
         auto store = std::move(open_store(config).value());
+        store::Store& opened = *store;
         archive_ = std::make_unique<Archive>(*store, config);
         daemon_ = std::make_unique<Daemon>(config, true, identify("n1", true).value(),
                                            std::move(store), sys::make_simulator(), *thread_);
-        service_ = std::make_unique<Service>(*daemon_, *archive_, *thread_);
-        server_ = std::move(serve(*service_, socket_).value());
+        service_ = std::make_unique<Service>(*daemon_, *archive_, *membership_, *thread_);
+        access_ =
+            std::make_unique<AccessService>(*daemon_, opened, *archive_, *membership_, *thread_);
+        server_ = std::move(serve(*service_, *access_, *membership_).value().front());
         loop_ = std::thread([this] { EXPECT_TRUE(thread_->run()); });
         thread_->post([this] { daemon_->start(); });
         stub_ = v1::Dnvme::NewStub(
@@ -69,9 +74,11 @@ class ServiceTest : public testing::Test {
 
     const std::string socket_ = testing::TempDir() + "dnvmed-" + std::to_string(getpid()) + ".sock";
     std::unique_ptr<StateThread> thread_ = std::move(StateThread::make().value());
+    std::unique_ptr<Membership> membership_;
     std::unique_ptr<Archive> archive_;
     std::unique_ptr<Daemon> daemon_;
     std::unique_ptr<Service> service_;
+    std::unique_ptr<AccessService> access_;
     std::unique_ptr<grpc::Server> server_;
     std::thread loop_;
     std::unique_ptr<v1::Dnvme::Stub> stub_;

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "base/mutex.h"
+#include "membership/access_records.h"
+#include "membership/etcd_process.h"
+#include "runtime/config.h"
+
+namespace dnvme::daemon {
+
+/// Keeps this node's part of the cluster's trust and of etcd up to date, in a thread of its own. It
+/// has its own connection to the store, and never waits for the state thread. Thread-safe.
+class Membership {
+  public:
+    /// Loads the state, and completes or undoes an interrupted `cluster init`. The SQLite store
+    /// must not be open. Errors: invalid (the configuration contradicts the state), internal.
+    static Result<std::unique_ptr<Membership>> open(const Config& config);
+    Membership(const Membership&) = delete;
+    Membership& operator=(const Membership&) = delete;
+    /// Also stops the etcd member.
+    ~Membership();
+
+    [[nodiscard]] const NodeFiles& files() const { return files_; }
+    /// The configuration as the user wrote it.
+    [[nodiscard]] const Config& base_config() const { return config_; }
+    /// Whether the daemon runs etcd in a cluster, as opposed to using an external one.
+    [[nodiscard]] bool manages_etcd() const { return config_.store.kind != "etcd"; }
+    /// The configuration with the store of the cluster. It refers to this object.
+    Config cluster_config();
+
+    /// An empty message before `cluster init` or `cluster join`.
+    v1::LocalMembership state();
+    /// Saves @p state and acts on it. Errors: those of NodeFiles.
+    Status set_state(const v1::LocalMembership& state);
+    /// Stops the etcd member, and removes its data and all keys. Errors: those of NodeFiles.
+    Status discard();
+
+    /// Reads the current records. Errors: precondition (not in a cluster), those of Store.
+    Result<AccessRecords> read();
+    /// See write_access_records().
+    Status write(const AccessRecords& read, const std::vector<store::Write>& writes);
+    /// Records this node as the first trusted one, unless there is one. Errors: those of Store.
+    Status register_founder();
+    /// The result of the last successful read().
+    AccessRecords last_read();
+    /// False if the last read() failed.
+    bool is_store_reachable();
+    /// All but the field `active`.
+    v1::Membership view();
+    /// Removes the trust in a node, unless it is the last one, and waits until it is no longer a
+    /// voter. Returns whether the node was trusted. Errors: precondition (timeout), those of Store.
+    Result<bool> remove_peer(const std::string& name, bool dry_run);
+    /// Why this node cannot maintain its certificates or its etcd member. May be empty.
+    std::string problem();
+
+  private:
+    explicit Membership(const Config& config);
+    Status recover();
+    Status wait_until_removed(const std::string& name);
+    Status publish(const v1::LocalMembership& state);
+    Status update(const v1::LocalMembership& before, const v1::LocalMembership& after)
+        DNVME_REQUIRES(work_);
+    std::shared_ptr<store::Store> connection();
+
+    void run();
+    Status maintain() DNVME_REQUIRES(work_);
+    Status supervise_etcd() DNVME_REQUIRES(work_);
+    Status follow_store() DNVME_REQUIRES(work_);
+    Status follow_etcd() DNVME_REQUIRES(work_);
+    Status restart_etcd(bool is_voter) DNVME_REQUIRES(work_);
+
+    const Config config_;
+    const NodeFiles files_;
+
+    Mutex work_;  ///< held while the state or the etcd process changes; taken before mutex_
+    EtcdProcess etcd_ DNVME_GUARDED_BY(work_);
+    std::chrono::steady_clock::time_point next_start_ DNVME_GUARDED_BY(work_);
+    std::chrono::steady_clock::time_point next_renewal_ DNVME_GUARDED_BY(work_);
+    /// When etcd last had the current list of trusted issuers.
+    std::chrono::steady_clock::time_point trust_current_at_ DNVME_GUARDED_BY(work_);
+
+    Mutex mutex_;  ///< never held while waiting for the store
+    CondVar wake_;
+    v1::LocalMembership state_ DNVME_GUARDED_BY(mutex_);
+    std::shared_ptr<store::Store> store_ DNVME_GUARDED_BY(mutex_);
+    std::shared_ptr<store::EtcdCluster> cluster_ DNVME_GUARDED_BY(mutex_);
+    AccessRecords records_ DNVME_GUARDED_BY(mutex_);
+    EtcdMembers members_ DNVME_GUARDED_BY(mutex_);
+    std::string problem_ DNVME_GUARDED_BY(mutex_);
+    bool is_reachable_ DNVME_GUARDED_BY(mutex_) = true;
+    bool is_woken_ DNVME_GUARDED_BY(mutex_) = false;
+    bool stop_ DNVME_GUARDED_BY(mutex_) = false;
+    std::thread thread_;
+};
+
+/// Whether the records of the SQLite store @p local have moved to etcd. Errors: those of Store.
+Result<bool> has_moved(store::Store& local);
+
+}  // namespace dnvme::daemon
