@@ -17,7 +17,8 @@ _dnvmectl_verbs() {
 	leg) echo "activate failover" ;;
 	failover) echo "list show" ;;
 	job) echo "list" ;;
-	cluster) echo "show backup restore migrate-store" ;;
+	cluster) echo "init token join members show backup restore migrate-store" ;;
+	credential) echo "create list revoke" ;;
 	esac
 }
 
@@ -61,6 +62,10 @@ _dnvmectl_options() {
 	status) echo "--check" ;;
 	failover\ show) echo "--epoch" ;;
 	host\ connect | host\ disconnect) echo "--all --dry-run" ;;
+	cluster\ init | cluster\ join) echo "--address --port --portal --dry-run" ;;
+	cluster\ token) echo "--ttl --node --dry-run" ;;
+	credential\ create) echo "--role --host --ttl --file --dry-run" ;;
+	credential\ revoke) echo "--dry-run" ;;
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
 	volume\ delete) echo "--yes --force --dry-run" ;;
@@ -68,12 +73,12 @@ _dnvmectl_options() {
 	volume\ attach) echo "--retries --dry-run" ;;
 	volume\ detach) echo "--force --dry-run" ;;
 	esac
-	echo "--help --version --output --no-headers --quiet --verbose --socket --timeout"
+	echo "--help --version --output --no-headers --quiet --verbose --socket --context --timeout"
 }
 
 # Prints the names of all objects of one kind, or nothing if the daemon is unreachable.
 _dnvmectl_names() {
-	dnvmectl -q "$1" list --timeout 2 "${socket[@]}" 2>/dev/null
+	dnvmectl -q "$1" list --timeout 2 "${daemon[@]}" 2>/dev/null
 }
 
 _dnvmectl_volumes_and_snapshots() {
@@ -109,8 +114,9 @@ _dnvmectl_arguments() {
 	path\ create\ 1) ;;
 	path\ *\ 1) _dnvmectl_names path ;;
 	host\ connect\ * | host\ disconnect\ *) _dnvmectl_volumes_and_snapshots ;;
-	cluster\ show\ * | job\ list\ *) ;;
-	cluster\ *\ 0) compgen -f -- "$current" ;;
+	cluster\ show\ * | job\ list\ * | credential\ list\ *) ;;
+	credential\ revoke\ 0) _dnvmectl_names credential ;;
+	cluster\ backup\ 0 | cluster\ restore\ 0 | cluster\ migrate-store\ 0) compgen -f -- "$current" ;;
 	*\ show\ 0 | *\ set\ 0 | *\ delete\ 0 | *\ remove\ 0 | *\ list\ *) _dnvmectl_names "${1%% *}" ;;
 	disk\ create\ 0 | disk\ add\ 0) compgen -f -- "$current" ;;
 	esac
@@ -125,12 +131,13 @@ _dnvmectl_values() {
 	--policy) echo "active-standby round-robin" ;;
 	--mode) echo "active-standby active-active" ;;
 	--retries) echo "ask at-once" ;;
-	--role) echo "node host" ;;
+	--role) [ "${words[0]-}" = credential ] && echo "admin operator viewer host" || echo "node host" ;;
+	--host) _dnvmectl_names host ;;
 	--node) _dnvmectl_names node ;;
 	--from) _dnvmectl_volumes_and_snapshots ;;
 	--since) _dnvmectl_names snapshot ;;
 	--disk) _dnvmectl_names disk ;;
-	--socket | --device) compgen -f -- "$current" ;;
+	--socket | --context | --file | --device) compgen -f -- "$current" ;;
 	esac
 }
 
@@ -143,7 +150,7 @@ _dnvmectl_takes_value() {
 		--failover-interval-ms | --heartbeat-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
-		--add-portal | --remove-portal | --role | \
+		--add-portal | --remove-portal | --role | --context | --address | --port | --ttl | --host | --file | \
 		--rebuild-rate | --rate | --every | --disk | --from | --since) return 0 ;;
 	esac
 	return 1
@@ -151,13 +158,13 @@ _dnvmectl_takes_value() {
 
 _dnvmectl() {
 	local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
-	local -a words=() socket=()
+	local -a words=() daemon=()
 	local i word offered
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		word=${COMP_WORDS[i]}
 		if _dnvmectl_takes_value "$word"; then
 			i=$((i + 1))
-			[ "$word" != --socket ] || socket=(--socket "${COMP_WORDS[i]}")
+			[[ $word != --socket && $word != --context ]] || daemon=("$word" "${COMP_WORDS[i]/#\~\//${HOME-}/}")
 		elif [[ $word != -* ]]; then
 			words+=("$word")
 		fi
@@ -168,7 +175,7 @@ _dnvmectl() {
 		offered=$(_dnvmectl_options "${words[*]:0:2}")
 	else
 		case ${#words[@]} in
-		0) offered="node disk volume snapshot host head path leg failover job cluster status events metrics info" ;;
+		0) offered="node disk volume snapshot host head path leg failover job cluster credential status events metrics info" ;;
 		1) offered=$(_dnvmectl_verbs "${words[0]}") ;;
 		*) offered=$(_dnvmectl_arguments "${words[*]:0:2}" $((${#words[@]} - 2))) ;;
 		esac

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/run.h"
 
+#include <cstdlib>
+
 #include <fmt/format.h>
 
+#include "client/context_file.h"
 #include "dnvmectl/cli/usage.h"
 #include "dnvmectl/commands/commands.h"
 #include "dnvmectl/output/exit_code.h"
@@ -22,11 +25,23 @@ void refuse_empty(int argc, const char* const* argv) {
     }
 }
 
+Result<Client> connect_to_daemon(const GlobalOptions& options) {
+    if (options.context.empty()) {
+        return Client::connect(options.socket, options.timeout);
+    }
+    if (!options.verbose) {
+        setenv("GRPC_VERBOSITY", "NONE", 0);  // gRPC logs each failed TLS handshake
+    }
+    return api::read_context(options.context).and_then([&](const v1::ClientContext& context) {
+        return Client::connect(context, options.timeout);
+    });
+}
+
 Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
     if (line.run_locally) {
         return line.run_locally(line.options, streams);
     }
-    auto client = Client::connect(line.options.socket, line.options.timeout);
+    auto client = connect_to_daemon(line.options);
     if (!client) {
         return tl::unexpected(client.error());
     }

@@ -2,6 +2,7 @@
 #include "dnvmectl/cli/arguments.h"
 
 #include <algorithm>
+#include <limits>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -29,6 +30,22 @@ Result<std::uint32_t> parse_plain(const std::string& text) {
     return *number;
 }
 
+Result<std::uint32_t> parse_ttl(const std::string& text) {
+    const std::map<char, std::uint64_t> units{{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}};
+    const auto unit = text.empty() ? units.end() : units.find(text.back());
+    const std::uint64_t seconds =
+        unit == units.end()
+            ? 0
+            : parse_number(text.substr(0, text.size() - 1)).value_or(0) * unit->second;
+    if (seconds == 0 || seconds > std::numeric_limits<std::uint32_t>::max()) {
+        return fail(Code::invalid,
+                    fmt::format("'{}' is not a valid lifetime: use a number and s, m, h or d, such "
+                                "as 12h",
+                                text));
+    }
+    return static_cast<std::uint32_t>(seconds);
+}
+
 bool is_given(const CLI::Option* option) {
     return option->count() > 0;
 }
@@ -53,6 +70,11 @@ CLI::Option* add_size(CLI::App& verb, const std::string& name, std::uint64_t& by
 CLI::Option* add_number(CLI::App& verb, const std::string& name, TakeNumber take,
                         const std::string& description) {
     return add_taken(verb, name, parse_plain, std::move(take), description)->type_name("N");
+}
+
+CLI::Option* add_ttl(CLI::App& verb, TakeNumber take_seconds, const std::string& description) {
+    return add_taken(verb, "--ttl", parse_ttl, std::move(take_seconds), description)
+        ->type_name("DURATION");
 }
 
 CLI::Option* add_priority(CLI::App& verb, TakeNumber take) {

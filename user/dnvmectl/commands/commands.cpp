@@ -2,6 +2,7 @@
 #include "dnvmectl/commands/commands.h"
 
 #include <charconv>
+#include <cstdlib>
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -23,6 +24,11 @@ A change is persistent once dnvmectl exits with 0. A failed change has no
 effect, unless the message says that dnvmed is retrying or that the result is
 unknown. Interrupting dnvmectl does not stop a change that has started. Commands
 that ask for confirmation need --yes if standard input is not a terminal.
+
+On a node, dnvmectl uses the Unix socket of dnvmed. Elsewhere, it needs a
+context file from 'credential create', and uses the first node in that file that
+accepts the connection. An option takes precedence over both environment
+variables, and DNVME_CONTEXT over DNVME_SOCKET.
 
 Sizes take the units K, M, G, T, P and E, which are powers of 1024: 10G, 10Gi
 and 10GiB are equal. Fractions such as 1.5T are allowed. Names have 1 to 63
@@ -49,8 +55,9 @@ Exit codes:
   6  'status --check', 'node check', 'scrub --wait' or 'check-pool' found errors
 
 Environment:
-  DNVME_SOCKET  Default for --socket
-  NO_COLOR      Disables colours if it is set and not empty)";
+  DNVME_CONTEXT  Default for --context
+  DNVME_SOCKET   Default for --socket
+  NO_COLOR       Disables colours if it is set and not empty)";
 
 constexpr unsigned max_timeout_seconds = 86400;
 
@@ -82,11 +89,29 @@ void add_output_options(CLI::App& app, GlobalOptions& options) {
     app.add_flag("-v,--verbose", options.verbose, "Print each step of a change on standard error");
 }
 
+void read_environment(const char* variable, std::string& value) {
+    if (const char* text = std::getenv(variable); text != nullptr && *text != '\0') {
+        value = text;
+    }
+}
+
 void add_daemon_options(CLI::App& app, GlobalOptions& options) {
-    app.add_option("--socket", options.socket,
-                   fmt::format("Socket of dnvmed (default: {})", default_socket))
-        ->type_name("PATH")
-        ->envname("DNVME_SOCKET");
+    CLI::Option* socket =
+        app.add_option("--socket", options.socket,
+                       fmt::format("Socket of dnvmed (default: {})", default_socket))
+            ->type_name("PATH");
+    app.add_option("--context", options.context, "Context file, to connect over TCP with TLS")
+        ->type_name("FILE")
+        ->excludes(socket);
+    // With envname(), CLI11 would treat a variable like an option, and report a conflict.
+    app.callback([socket, &options] {
+        if (socket->count() == 0) {
+            read_environment("DNVME_SOCKET", options.socket);
+            if (options.context.empty()) {
+                read_environment("DNVME_CONTEXT", options.context);
+            }
+        }
+    });
     add_parsed(
         app, "--timeout", options.timeout,
         fmt::format("Time to wait for dnvmed, 1-86400 (default: {} for queries, {} for changes)",
@@ -144,10 +169,17 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_failover_list(*app.get_subcommand("failover"), line);
     add_failover_show(*app.get_subcommand("failover"), line);
     add_job_list(*app.get_subcommand("job"), line);
+    add_cluster_init(*app.get_subcommand("cluster"), line);
+    add_cluster_token(*app.get_subcommand("cluster"), line);
+    add_cluster_join(*app.get_subcommand("cluster"), line);
+    add_cluster_members(*app.get_subcommand("cluster"), line);
     add_cluster_show(*app.get_subcommand("cluster"), line);
     add_cluster_backup(*app.get_subcommand("cluster"), line);
     add_cluster_restore(*app.get_subcommand("cluster"), line);
     add_cluster_migrate_store(*app.get_subcommand("cluster"), line);
+    add_credential_create(*app.get_subcommand("credential"), line);
+    add_credential_list(*app.get_subcommand("credential"), line);
+    add_credential_revoke(*app.get_subcommand("credential"), line);
     add_status(app, line);
     add_events(app, line);
     add_metrics(app, line);
@@ -172,8 +204,9 @@ void build(CLI::App& app, CommandLine& line) {
     add_noun(app, "leg", "Legs of multi-active volumes", "activate v1/0");
     add_noun(app, "failover", "History of failovers and switchovers", "show v1");
     add_noun(app, "job", "Long-running background operations", "list");
-    add_noun(app, "cluster", "The cluster's store: backup, restore and migration",
-             "backup dnvme.backup");
+    add_noun(app, "cluster", "Setup, membership, backup and restore of the cluster",
+             "init --address 192.0.2.10");
+    add_noun(app, "credential", "Client certificates for remote access to the API", "list");
     add_verbs(app, line);
     // Set these after adding the subcommands, which would otherwise inherit them.
     app.footer(kProgramHelp);

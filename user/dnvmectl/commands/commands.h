@@ -45,10 +45,18 @@ void add_path_delete(CLI::App& path, CommandLine& line);
 
 void add_job_list(CLI::App& job, CommandLine& line);
 
+void add_cluster_init(CLI::App& cluster, CommandLine& line);
+void add_cluster_token(CLI::App& cluster, CommandLine& line);
+void add_cluster_join(CLI::App& cluster, CommandLine& line);
+void add_cluster_members(CLI::App& cluster, CommandLine& line);
 void add_cluster_show(CLI::App& cluster, CommandLine& line);
 void add_cluster_backup(CLI::App& cluster, CommandLine& line);
 void add_cluster_restore(CLI::App& cluster, CommandLine& line);
 void add_cluster_migrate_store(CLI::App& cluster, CommandLine& line);
+
+void add_credential_create(CLI::App& credential, CommandLine& line);
+void add_credential_list(CLI::App& credential, CommandLine& line);
+void add_credential_revoke(CLI::App& credential, CommandLine& line);
 
 void add_failover_list(CLI::App& failover, CommandLine& line);
 void add_failover_show(CLI::App& failover, CommandLine& line);

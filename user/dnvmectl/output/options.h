@@ -19,6 +19,8 @@ enum class OutputFormat { table, json };
 /// The global options.
 struct GlobalOptions {
     std::string socket = default_socket;
+    /// Path of a context file. If it is set, the socket is not used.
+    std::string context = {};
     OutputFormat output = OutputFormat::table;
     bool no_headers = false;
     bool quiet = false;

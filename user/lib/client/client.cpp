@@ -1,19 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/client.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "dnvme/v1/access.pb.h"
+
 namespace dnvme::api {
 
 namespace {
+
+constexpr std::chrono::seconds kConnectTimeout{5};
+/// A gRPC server closes a connection that pings more often than every five minutes.
+constexpr int kKeepaliveMs = 6 * 60 * 1000;
+/// The certificate of every node is valid for this name.
+constexpr auto kServerName = "dnvme";
 
 Error unreachable(const std::string& socket, int error) {
     const char* advice = error == EACCES || error == EPERM
@@ -52,11 +64,44 @@ Status probe(const std::string& socket) {
     return {};
 }
 
-std::shared_ptr<grpc::Channel> open_channel(const std::string& socket) {
+grpc::ChannelArguments channel_arguments() {
     grpc::ChannelArguments arguments;
     arguments.SetMaxReceiveMessageSize(std::numeric_limits<int>::max());
+    // A new client must not inherit the reconnect backoff of an older one.
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+    return arguments;
+}
+
+std::shared_ptr<grpc::Channel> open_channel(const std::string& socket) {
     return grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(),
-                                     arguments);
+                                     channel_arguments());
+}
+
+std::shared_ptr<grpc::Channel> open_tls_channel(const std::string& endpoint,
+                                                const v1::ClientContext& context) {
+    grpc::SslCredentialsOptions tls;
+    tls.pem_root_certs = context.ca_certificate();
+    tls.pem_cert_chain = context.certificate();
+    tls.pem_private_key = context.private_key();
+    grpc::ChannelArguments arguments = channel_arguments();
+    arguments.SetSslTargetNameOverride(kServerName);
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+    arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+    // Without pings, a call that has no deadline would never detect a dead node.
+    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
+    arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+    return grpc::CreateCustomChannel("dns:///" + endpoint, grpc::SslCredentials(tls), arguments);
+}
+
+/// Unlike WaitForConnected(), returns as soon as the first attempt has failed.
+bool becomes_ready(grpc::Channel& channel, std::chrono::seconds timeout) {
+    const auto deadline = std::chrono::system_clock::now() + timeout;
+    grpc_connectivity_state state = channel.GetState(true);
+    while ((state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING) &&
+           channel.WaitForStateChange(state, deadline)) {
+        state = channel.GetState(true);
+    }
+    return state == GRPC_CHANNEL_READY;
 }
 
 Code code_of(grpc::StatusCode code) {
@@ -68,6 +113,8 @@ Code code_of(grpc::StatusCode code) {
         case grpc::StatusCode::ALREADY_EXISTS:
             return Code::exists;
         case grpc::StatusCode::FAILED_PRECONDITION:
+        case grpc::StatusCode::UNAUTHENTICATED:
+        case grpc::StatusCode::PERMISSION_DENIED:
             return Code::precondition;
         case grpc::StatusCode::RESOURCE_EXHAUSTED:
             return Code::no_space;
@@ -76,26 +123,29 @@ Code code_of(grpc::StatusCode code) {
             return Code::conflict;
         case grpc::StatusCode::UNAVAILABLE:
             return Code::unavailable;
+        case grpc::StatusCode::UNKNOWN:
+            return Code::unknown;
         default:
             return Code::internal;
     }
 }
 
 /// Replaces gRPC's internal messages with messages for the user.
-std::string message_of(const grpc::Status& status, const std::string& socket) {
+std::string message_of(const grpc::Status& status, const std::string& endpoint) {
     switch (status.error_code()) {
         case grpc::StatusCode::UNAVAILABLE:
             return fmt::format(
                 "lost the connection to dnvmed on {} ({}): the result of the request is unknown; "
                 "see 'systemctl status dnvmed'",
-                socket, status.error_message());
+                endpoint, status.error_message());
         case grpc::StatusCode::DEADLINE_EXCEEDED:
             return fmt::format(
                 "dnvmed on {} did not answer in time: a change that has started continues; check "
                 "its result before you retry, or increase --timeout",
-                socket);
+                endpoint);
         case grpc::StatusCode::UNIMPLEMENTED:
-            return fmt::format("dnvmed on {} does not support this request: update dnvmed", socket);
+            return fmt::format("dnvmed on {} does not support this request: update dnvmed",
+                               endpoint);
         default:
             return status.error_message().empty()
                        ? "dnvmed could not parse the request: check that all text is valid UTF-8"
@@ -105,10 +155,11 @@ std::string message_of(const grpc::Status& status, const std::string& socket) {
 
 }  // namespace
 
-Client::Client(const std::string& socket, std::optional<std::chrono::seconds> timeout)
-    : socket_(socket),
+Client::Client(std::string endpoint, std::shared_ptr<grpc::ChannelInterface> channel,
+               std::optional<std::chrono::seconds> timeout)
+    : endpoint_(std::move(endpoint)),
       timeout_(timeout),
-      channel_(open_channel(socket)),
+      channel_(std::move(channel)),
       stub_(v1::Dnvme::NewStub(channel_)) {}
 
 Result<Client> Client::connect(const std::string& socket,
@@ -116,11 +167,33 @@ Result<Client> Client::connect(const std::string& socket,
     if (auto reached = probe(socket); !reached) {
         return tl::unexpected(reached.error());
     }
-    return Client(socket, timeout);
+    return Client(socket, open_channel(socket), timeout);
+}
+
+Result<Client> Client::connect(const v1::ClientContext& context,
+                               std::optional<std::chrono::seconds> timeout) {
+    // Without a CA certificate, gRPC would trust the system's certificate authorities.
+    if (context.endpoints().empty() || context.ca_certificate().empty() ||
+        context.certificate().empty() || context.private_key().empty()) {
+        return fail(Code::invalid,
+                    "the context lacks endpoints, a certificate or the key: create a new one with "
+                    "'dnvmectl credential create'");
+    }
+    for (const std::string& endpoint : context.endpoints()) {
+        auto channel = open_tls_channel(endpoint, context);
+        if (becomes_ready(*channel, std::min(kConnectTimeout, timeout.value_or(kConnectTimeout)))) {
+            return Client(endpoint, std::move(channel), timeout);
+        }
+    }
+    return fail(Code::unavailable,
+                fmt::format("cannot connect to dnvmed on {}: the nodes are unreachable or refused "
+                            "the certificate, which may be expired or of another cluster; check "
+                            "the network and 'dnvmectl credential list' on a node",
+                            fmt::join(context.endpoints(), ", ")));
 }
 
 Error Client::error_of(const grpc::Status& status) const {
-    return {code_of(status.error_code()), message_of(status, socket_)};
+    return {code_of(status.error_code()), message_of(status, endpoint_)};
 }
 
 }  // namespace dnvme::api

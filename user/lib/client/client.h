@@ -11,6 +11,10 @@
 #include "base/result.h"
 #include "dnvme/v1/api.grpc.pb.h"
 
+namespace dnvme::v1 {
+class ClientContext;
+}  // namespace dnvme::v1
+
 namespace dnvme::api {
 
 inline constexpr auto default_socket = "/run/dnvme/dnvmed.sock";
@@ -19,13 +23,14 @@ inline constexpr auto default_socket = "/run/dnvme/dnvmed.sock";
 inline constexpr std::chrono::seconds kAskTimeout{30};
 inline constexpr std::chrono::seconds kChangeTimeout{600};
 
-/// A client for one dnvmed on a Unix socket. In addition to the errors in api.proto, calls return
-/// unavailable (the daemon is unreachable) and conflict (the call timed out).
+/// A client for one dnvmed, on a Unix socket or on TCP with mutual TLS. In addition to the errors
+/// in api.proto, calls return unavailable (the daemon is unreachable), conflict (the call timed
+/// out) and precondition (access is denied).
 class Client {
   public:
     using Stub = v1::Dnvme::Stub;
-    template <class Request, class Answer>
-    using AskRpc = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Answer*);
+    template <class Request, class Answer, class AnyStub = Stub>
+    using AskRpc = grpc::Status (AnyStub::*)(grpc::ClientContext*, const Request&, Answer*);
     template <class Request, class Part = v1::Event>
     using ChangeRpc = std::unique_ptr<grpc::ClientReader<Part>> (Stub::*)(grpc::ClientContext*,
                                                                           const Request&);
@@ -38,14 +43,26 @@ class Client {
     static Result<Client> connect(const std::string& socket,
                                   std::optional<std::chrono::seconds> timeout);
 
-    /// Makes a unary call. @p default_timeout applies unless connect() was given a timeout.
-    template <class Request, class Answer>
-    Result<Answer> ask(AskRpc<Request, Answer> rpc, const Request& request,
+    /// Connects to the first endpoint of @p context that completes a TLS handshake. All calls go to
+    /// that node, and none is sent twice. Errors: invalid (incomplete context), unavailable.
+    static Result<Client> connect(const v1::ClientContext& context,
+                                  std::optional<std::chrono::seconds> timeout);
+
+    /// Makes a unary call to any service of the daemon. @p default_timeout applies unless connect()
+    /// was given a timeout.
+    template <class Request, class Answer, class AnyStub>
+    Result<Answer> ask(AskRpc<Request, Answer, AnyStub> rpc, const Request& request,
                        std::chrono::seconds default_timeout = kAskTimeout) {
         grpc::ClientContext context;
         context.set_deadline(deadline(default_timeout));
         Answer answer;
-        const grpc::Status status = (stub_.get()->*rpc)(&context, request, &answer);
+        grpc::Status status;
+        if constexpr (std::is_same_v<AnyStub, Stub>) {
+            status = (stub_.get()->*rpc)(&context, request, &answer);
+        } else {
+            AnyStub stub(channel_);
+            status = (stub.*rpc)(&context, request, &answer);
+        }
         if (!status.ok()) {
             return tl::unexpected(error_of(status));
         }
@@ -98,14 +115,15 @@ class Client {
     [[nodiscard]] Error error_of(const grpc::Status& status) const;
 
   private:
-    Client(const std::string& socket, std::optional<std::chrono::seconds> timeout);
+    Client(std::string endpoint, std::shared_ptr<grpc::ChannelInterface> channel,
+           std::optional<std::chrono::seconds> timeout);
 
     [[nodiscard]] std::chrono::system_clock::time_point deadline(
         std::chrono::seconds default_timeout) const {
         return std::chrono::system_clock::now() + timeout_.value_or(default_timeout);
     }
 
-    std::string socket_;
+    std::string endpoint_;  ///< socket path or ADDRESS:PORT, for messages
     std::optional<std::chrono::seconds> timeout_;
     std::shared_ptr<grpc::ChannelInterface> channel_;
     std::unique_ptr<Stub> stub_;

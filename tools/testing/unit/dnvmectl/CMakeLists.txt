@@ -13,6 +13,10 @@ if(TARGET dnvmed)
                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/golden_test.py --bin ${bin} ${script})
     endforeach()
     add_test(NAME dnvmectl_guide COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${bin})
+    # Simulated nodes with a real etcd, on loopback.
+    foreach(name access bootstrap)
+        add_test(NAME dnvmectl_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${bin})
+    endforeach()
 endif()
 add_test(NAME dnvmectl_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/help_test.py ${bin}/dnvmectl)
 add_test(NAME dnvmectl_reference

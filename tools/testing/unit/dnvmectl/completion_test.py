@@ -119,6 +119,18 @@ class Completion(unittest.TestCase):
     def test_names_come_from_the_daemon_that_the_line_names(self) -> None:
         self.complete("dnvmectl --socket /x volume show ")
         self.assertIn("--socket /x", (self.directory / "log").read_text())
+        self.complete("dnvmectl volume show --context /y ")
+        self.assertIn("--context /y", (self.directory / "log").read_text())
+
+    def test_credentials(self) -> None:
+        self.assertEqual(self.complete("dnvmectl credential revoke "),
+                         {"credential-1", "credential-2"})
+        self.assertEqual(self.complete("dnvmectl credential create c --role "),
+                         {"admin", "operator", "viewer", "host"})
+        self.assertEqual(self.complete("dnvmectl node check --role "), {"node", "host"})
+        self.assertEqual(self.complete("dnvmectl credential create c --host "),
+                         {"host-1", "host-2"})
+        self.assertEqual(self.complete("dnvmectl cluster join "), set())
 
     def test_new_names_are_not_guessed(self) -> None:
         self.assertEqual(self.complete("dnvmectl volume create "), set())

@@ -32,8 +32,8 @@ void add(CLI::App& host, CommandLine& line, const char* name, const char* descri
 
 constexpr auto kHostConnectHelp =
     R"(Run this command as root on the host, with the nvme-tcp module loaded. The host
-is identified by /etc/nvme/hostnqn. On a host without dnvmed, forward a node's
-socket with ssh and use --socket.
+is identified by /etc/nvme/hostnqn. On a host without dnvmed, use --context with
+a credential of the role host, or forward a node's socket with ssh.
 
 The command connects to every portal of every controller and keeps live
 connections. It removes dead connections to controllers that were moved or

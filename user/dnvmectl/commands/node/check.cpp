@@ -44,7 +44,8 @@ Cell level_cell(Level level) {
     return level == Level::warning ? Cell("warning", Tone::warning) : Cell("failed", Tone::bad);
 }
 
-/// The record of this node, if its daemon and the store answer promptly.
+/// The record of this node, if its daemon and the store answer promptly. A context is not used,
+/// because it would lead to the portals of another machine.
 Result<v1::NodeView> own_node(const GlobalOptions& options) {
     constexpr std::chrono::seconds kPromptly{5};
     auto client = Client::connect(options.socket, options.timeout.value_or(kPromptly));

@@ -28,6 +28,8 @@ TEST(Client, EveryStatusHasItsExitCodeAndKeepsTheDaemonsWords) {
           {grpc::StatusCode::NOT_FOUND, 2, "the daemon's words"},
           {grpc::StatusCode::ALREADY_EXISTS, 2, "the daemon's words"},
           {grpc::StatusCode::FAILED_PRECONDITION, 2, "the daemon's words"},
+          {grpc::StatusCode::UNAUTHENTICATED, 2, "the daemon's words"},
+          {grpc::StatusCode::PERMISSION_DENIED, 2, "the daemon's words"},
           {grpc::StatusCode::RESOURCE_EXHAUSTED, 2, "the daemon's words"},
           {grpc::StatusCode::INTERNAL, 2, "the daemon's words"},
           {grpc::StatusCode::UNIMPLEMENTED, 2, "update dnvmed"},

@@ -25,14 +25,14 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
               "dnvmectl: missing command: choose from node, disk, volume, snapshot, host, head, "
               "path, leg, "
               "failover, job, "
-              "cluster, "
+              "cluster, credential, "
               "status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"foo"},
               "dnvmectl: unknown command 'foo': choose from node, disk, volume, snapshot, host, "
               "head, path, "
               "leg, "
-              "failover, job, cluster, status, events, metrics, info\n"
+              "failover, job, cluster, credential, status, events, metrics, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},
               "dnvmectl: volume: missing command: choose from create, list, show, attach, detach, "
@@ -122,6 +122,25 @@ TEST(Usage, BadPortalsAndLabels) {
                 HasSubstr("--portal: '192.0.2.1:x' has no port from 1 to 65535"));
     EXPECT_THAT(run({"node", "create", "n1", "--portal", "::1", "--label", "site"}).err,
                 HasSubstr("--label: 'site' is not a valid label: use KEY=VALUE"));
+}
+
+TEST(Usage, BadAccessOptions) {
+    for (const auto& [arguments, message] : std::vector<UsageCase>{
+             {{"info", "--socket", "s", "--context", "c"}, "--socket excludes --context"},
+             {{"cluster", "init"}, "--address is required"},
+             {{"cluster", "init", "--address", "n1"}, "'n1' is not an IPv4 or IPv6 address"},
+             {{"cluster", "init", "--address", "::1", "--port", "1025"}, "use 1026 to 65535"},
+             {{"cluster", "join", "t", "--address", "::1", "--portal", "n1"}, "--portal: 'n1'"},
+             {{"cluster", "token", "--ttl", "60"}, "'60' is not a valid lifetime"},
+             {{"cluster", "token", "--ttl", "0h"}, "'0h' is not a valid lifetime"},
+             {{"cluster", "token", "--ttl", "50000d"}, "'50000d' is not a valid lifetime"},
+             {{"credential", "create", "c", "--role", "admin"}, "--file is required"},
+             {{"credential", "create", "c", "--role", "join", "--file", "f"},
+              "'join' is not a valid role"}}) {
+        const Ran ran = run(arguments);
+        EXPECT_EQ(ran.exit_code, 1) << message;
+        EXPECT_THAT(ran.err, HasSubstr(message));
+    }
 }
 
 TEST(Usage, VersionNamesTheProgram) {

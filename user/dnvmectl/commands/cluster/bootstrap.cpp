@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+// `cluster init` and `cluster join`, which differ only in their first request.
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "dnvme/v1/access.grpc.pb.h"
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/cli/nouns.h"
+#include "dnvmectl/commands/commands.h"
+#include "dnvmectl/output/access_report.h"
+#include "dnvmectl/output/text.h"
+#include "model/names.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+constexpr std::uint32_t kDefaultApiPort = 4419;
+constexpr std::uint32_t kLowestApiPort = 1026;
+constexpr std::chrono::seconds kReopenTimeout{120};
+constexpr std::chrono::milliseconds kReopenPoll{200};
+
+struct BootstrapOptions {
+    std::string token;
+    std::string address;
+    std::uint32_t port = kDefaultApiPort;
+    std::vector<v1::Portal> portals;
+    bool dry_run = false;
+};
+
+Result<std::string> parse_node_address(const std::string& text) {
+    return model::check_portal(text, kDefaultApiPort).map([&] { return text; });
+}
+
+Result<std::uint32_t> parse_api_port(const std::string& text) {
+    const auto port = parse_number(text);
+    if (!port || *port < kLowestApiPort || *port > model::kMaxTcpPort) {
+        return fail(Code::invalid, fmt::format("'{}' is not a valid port: use {} to {}", text,
+                                               kLowestApiPort, model::kMaxTcpPort));
+    }
+    return *port;
+}
+
+/// The daemon receives the portals only after the node has joined, which is late for an error.
+Result<std::vector<v1::Portal>> parse_checked_portals(const std::vector<std::string>& texts) {
+    if (texts.size() > model::kMaxPortals) {
+        return fail(Code::invalid,
+                    fmt::format("a node has at most {} portals", model::kMaxPortals));
+    }
+    auto portals = parse_portals(texts);
+    if (!portals) {
+        return portals;
+    }
+    for (const v1::Portal& portal : *portals) {
+        if (const Status valid = model::check_portal(portal.address(), portal.port()); !valid) {
+            return pass(valid.error());
+        }
+    }
+    return portals;
+}
+
+void report_bootstrap_step(const Session& session, const std::string& step) {
+    if (!session.options.quiet && (session.options.verbose || session.streams.err_is_terminal)) {
+        session.streams.err << printable(step) << std::endl;
+    }
+}
+
+/// Repeats @p attempt while its error is transient. Each attempt gets a new connection, because the
+/// daemon reopens its socket.
+template <class Attempt>
+std::invoke_result_t<Attempt, Client&> retry_on_socket(const GlobalOptions& options,
+                                                       const Attempt& attempt) {
+    const auto deadline = std::chrono::steady_clock::now() + kReopenTimeout;
+    for (;;) {
+        auto client = Client::connect(options.socket, options.timeout);
+        auto result = client.and_then(attempt);
+        if (result || std::chrono::steady_clock::now() >= deadline) {
+            return result;
+        }
+        const Code code = result.error().code();
+        if (code != Code::unavailable && code != Code::conflict && code != Code::unknown) {
+            return result;
+        }
+        std::this_thread::sleep_for(kReopenPoll);
+    }
+}
+
+Result<v1::Membership> active_membership(Client& client) {
+    auto membership = client.ask(&v1::Access::Stub::GetMembership, v1::GetMembershipRequest());
+    if (!membership) {
+        // The server that is closing also cancels calls.
+        return fail(Code::unavailable, membership.error().message());
+    }
+    if (!membership->active()) {
+        return fail(Code::conflict,
+                    "dnvmed has not switched to the store of the cluster; see 'journalctl -u "
+                    "dnvmed'");
+    }
+    return membership;
+}
+
+Status create_node_if_missing(Client& client, const v1::CreateNodeRequest& request) {
+    const auto node = find_view<NodeNoun>(client, request.name());
+    if (node) {
+        return {};
+    }
+    if (node.error().code() != Code::not_found) {
+        return pass(node.error());
+    }
+    Status created = client.change(&Client::Stub::CreateNode, request, [](const v1::Event&) {});
+    // An earlier attempt may have completed in the meantime.
+    return !created && find_view<NodeNoun>(client, request.name()) ? Status() : created;
+}
+
+/// Waits until the daemon uses the store of the cluster, and then creates the node record.
+Status finish_bootstrap(Session& session, v1::CreateNodeRequest node) {
+    report_bootstrap_step(session, "waiting for dnvmed to open the store of the cluster");
+    const auto membership = retry_on_socket(session.options, active_membership);
+    if (!membership) {
+        return pass(membership.error(), "the setup is incomplete (repeat the command)");
+    }
+    node.set_name(membership->node());
+    report_bootstrap_step(session, fmt::format("registering node {}", node.name()));
+    const Status created = retry_on_socket(
+        session.options, [&node](Client& client) { return create_node_if_missing(client, node); });
+    if (!created) {
+        return pass(created.error(),
+                    "the node is in the cluster, but has no record yet (repeat the command)");
+    }
+    AccessReport(session.options, session.streams).joined(*membership);
+    return {};
+}
+
+/// @p action describes the request, for the plan and the progress.
+template <class Request>
+Status bootstrap(Session& session, const BootstrapOptions& arguments,
+                 Client::AskRpc<Request, v1::Membership, v1::Access::Stub> rpc, Request request,
+                 const std::string& action) {
+    if (!session.options.context.empty()) {
+        return fail(Code::invalid,
+                    "this command does not work with a context: run it on the node, without "
+                    "--context and DNVME_CONTEXT");
+    }
+    const auto portals = arguments.portals.empty()
+                             ? parse_portals({arguments.address})
+                             : Result<std::vector<v1::Portal>>(arguments.portals);
+    if (!portals) {
+        return pass(portals.error());
+    }
+    request.set_address(arguments.address);
+    request.set_port(arguments.port);
+    request.set_dry_run(arguments.dry_run);
+    const std::string step =
+        fmt::format("{} with address {} and port {}", action, arguments.address, arguments.port);
+    if (!arguments.dry_run) {
+        report_bootstrap_step(session, step);
+    }
+    if (const auto answer = session.client.ask(rpc, request, kChangeTimeout); !answer) {
+        return pass(answer.error());
+    }
+    if (arguments.dry_run) {
+        v1::Plan plan;
+        plan.add_actions(step);
+        plan.add_actions("create the record of this node if it is missing");
+        session.formatter.plan(plan);
+        return {};
+    }
+    v1::CreateNodeRequest node;
+    node.mutable_portals()->Assign(portals->begin(), portals->end());
+    return finish_bootstrap(session, std::move(node));
+}
+
+Status init_cluster(Session& session, const BootstrapOptions& arguments) {
+    return bootstrap(session, arguments, &v1::Access::Stub::InitCluster, v1::InitClusterRequest(),
+                     "start a cluster");
+}
+
+Status join_cluster(Session& session, const BootstrapOptions& arguments) {
+    std::string token = arguments.token;
+    if (token == "-" && !(session.streams.in >> token)) {
+        return fail(Code::invalid,
+                    "standard input contains no token: create one with 'dnvmectl cluster token'");
+    }
+    v1::JoinClusterRequest request;
+    request.set_token(token);
+    return bootstrap(session, arguments, &v1::Access::Stub::JoinCluster, std::move(request),
+                     "join the cluster");
+}
+
+void add_bootstrap_options(CLI::App& verb, BootstrapOptions& arguments) {
+    add_parsed(verb, "--address", arguments.address,
+               "IP address at which other nodes reach this machine", parse_node_address)
+        ->type_name("IP")
+        ->required();
+    add_parsed(verb, "--port", arguments.port,
+               "TCP port of the API, 1026-65535; etcd uses the two ports below it (default: 4419)",
+               parse_api_port)
+        ->type_name("PORT");
+    add_parsed(verb, "--portal", arguments.portals,
+               "IP address that hosts connect to, if the node has no record yet (default: "
+               "--address, port 4420); repeatable",
+               parse_checked_portals)
+        ->type_name("ADDR[:PORT]")
+        ->allow_extra_args(false);
+    add_dry_run(verb, arguments.dry_run);
+}
+
+constexpr auto kClusterInitHelp =
+    R"(Run this command on the first node. It creates the certificate authority, moves
+the records from SQLite to an etcd that dnvmed runs, and opens the API on TCP.
+I/O continues. With an external etcd, the records stay where they are.
+
+The command also creates the record of this node if it is missing. If it fails
+or is interrupted, run it again. Add further nodes with 'cluster token' and
+'cluster join'.
+
+Example:
+  dnvmectl cluster init --address 192.0.2.10)";
+
+constexpr auto kClusterJoinHelp =
+    R"(Run this command on the new node. Its SQLite store must contain no nodes. Get
+TOKEN from 'cluster token' on a node of the cluster. Prefer standard input,
+because other users of a machine can read its command lines.
+
+The command also creates the record of this node if it is missing. If it fails
+or is interrupted, run it again. A dry run does not contact the cluster.
+
+Examples:
+  dnvmectl cluster join "$TOKEN" --address 192.0.2.11
+  ssh n1 dnvmectl cluster token | dnvmectl cluster join - --address 192.0.2.11)";
+
+}  // namespace
+
+void add_cluster_init(CLI::App& cluster, CommandLine& line) {
+    const auto arguments = std::make_shared<BootstrapOptions>();
+    CLI::App* verb =
+        add_verb(cluster, line, "init", "Make this machine the first node of a cluster",
+                 [arguments](Session& session) { return init_cluster(session, *arguments); });
+    verb->footer(kClusterInitHelp);
+    add_bootstrap_options(*verb, *arguments);
+}
+
+void add_cluster_join(CLI::App& cluster, CommandLine& line) {
+    const auto arguments = std::make_shared<BootstrapOptions>();
+    CLI::App* verb =
+        add_verb(cluster, line, "join", "Add this machine to a cluster",
+                 [arguments](Session& session) { return join_cluster(session, *arguments); });
+    verb->footer(kClusterJoinHelp);
+    verb->add_option("TOKEN", arguments->token, "Join token, or - to read it from standard input")
+        ->type_name("")
+        ->required();
+    add_bootstrap_options(*verb, *arguments);
+}
+
+}  // namespace dnvme::ctl
