@@ -61,8 +61,8 @@ Requires:       dnvme-client = %{version}-%{release}
 Requires:       device-mapper-persistent-data
 Recommends:     dm-dnvme-dkms = %{version}-%{release}
 Recommends:     nvmet-mpath-ext-dkms = %{version}-%{release}
+Recommends:     etcd
 Suggests:       nvme-mpath-ext-dkms
-Suggests:       etcd
 Conflicts:      dm-dnvme-dkms < %{version}
 Conflicts:      nvme-mpath-ext-dkms < %{version}
 Conflicts:      nvmet-mpath-ext-dkms < %{version}
@@ -141,10 +141,10 @@ gzip -9n %{buildroot}%{_mandir}/man?/*
 %{buildroot}%{_prefix}/sbin/dnvmed --version
 
 %post
-%systemd_post dnvmed.service dnvme-etcd.service
+%systemd_post dnvmed.service
 
 %preun
-%systemd_preun dnvmed.service dnvme-etcd.service
+%systemd_preun dnvmed.service
 if [ "$1" -eq 0 ]; then
     dnvme-lvm-filter --remove >/dev/null || :
 fi

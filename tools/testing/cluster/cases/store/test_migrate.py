@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A single node grows into a cluster, as Documentation/admin-guide/store.md tells."""
+"""A single node moves to an external etcd, as Documentation/admin-guide/store.md describes."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from stage.host import argument_of
 from stage.load import Load
 
 ETCD = """
-set -e
-sed 's/192.0.2.10/{address}/g; s/,n2=.*//' /usr/share/doc/dnvme/etcd.yaml >/etc/dnvme/etcd.yaml
-systemctl start dnvme-etcd
+systemd-run --unit=external-etcd --service-type=notify /usr/bin/etcd \\
+    --data-dir=/var/lib/external-etcd --max-txn-ops=256 \\
+    --listen-client-urls=http://{address}:2379 --advertise-client-urls=http://{address}:2379
 """
 NEW_PATH = "/etc/dnvme/etcd.toml"
 NEW = """[store]
