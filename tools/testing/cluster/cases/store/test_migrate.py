@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A single node moves to an external etcd, as Documentation/admin-guide/store.md describes."""
+"""A single node moves to etcd, as Documentation/admin-guide/store.md describes."""
 
 from __future__ import annotations
 
@@ -25,14 +25,27 @@ endpoints = {endpoints}
 """
 
 
-@pytest.mark.soak
-class MigrateTest(Installed):
+class SingleNode(Installed):
     """store1 is installed, and has the embedded store."""
 
     @classmethod
     def make_guests(cls) -> None:
         cls.boot_guests()
 
+    def volume_of_a_single_node(self) -> str:
+        """The line with which the host connects."""
+        first = self.nodes[0]
+        first.start_daemon()
+        first.ctl(f"node create store1 --portal {first.machine.address}")
+        disk = first.machine.run("grep -lx disk1 /sys/block/*/serial").stdout.split("/")[3]
+        first.ctl(f"disk create /dev/{disk} --name disk1")
+        first.ctl(f"host create host1 --nqn {self.host.nqn}")
+        first.ctl("volume create v1 --size 64M --redundancy none")
+        return first.ctl("volume attach v1 host1").stdout.strip()
+
+
+@pytest.mark.soak
+class MigrateTest(SingleNode):
     def test_store_moves_to_etcd_under_load(self) -> None:
         first, second = self.nodes
         line = self.volume_of_a_single_node()
@@ -56,13 +69,19 @@ class MigrateTest(Installed):
         load.assert_verified()
         self.delete_leaves_nothing(argument_of(line, "-n"))
 
-    def volume_of_a_single_node(self) -> str:
-        """The line with which the host connects."""
+
+class InitInSandboxTest(SingleNode):
+    def test_daemon_runs_etcd_under_systemd(self) -> None:
         first = self.nodes[0]
-        first.start_daemon()
-        first.ctl(f"node create store1 --portal {first.machine.address}")
-        disk = first.machine.run("grep -lx disk1 /sys/block/*/serial").stdout.split("/")[3]
-        first.ctl(f"disk create /dev/{disk} --name disk1")
-        first.ctl(f"host create host1 --nqn {self.host.nqn}")
-        first.ctl("volume create v1 --size 64M --redundancy none")
-        return first.ctl("volume attach v1 host1").stdout.strip()
+        load = Load(self.host, self.host.connect(self.volume_of_a_single_node()))
+        first.ctl(f"cluster init --address {first.machine.address}")
+        self.assertEqual(first.machine.run("systemctl show -P NRestarts dnvmed").stdout, "0\n")
+        self.assertRegex(first.machine.run("cat /proc/$(pidof etcd)/status").stdout,
+                         r"CapPrm:\s+0+\n")
+        first.machine.run("systemctl stop dnvmed && ! pidof etcd && systemctl start dnvmed")
+        wait_until("the store answers", lambda: first.ctl("volume list", check=False).ok)
+        first.ctl("credential create alice --role viewer --file /tmp/alice.json")
+        status = first.ctl_json("--context /tmp/alice.json status")
+        self.assertEqual(status["store"]["kind"], "etcd")
+        load.wait_writes()
+        load.assert_verified()
