@@ -251,8 +251,8 @@ Result<v1::Admission> admit_node(Membership& membership, const store::Statuses& 
         return pass(fits.error());
     }
     if (!is_trusted(records->peers, peer)) {
-        if (auto spare =
-                check_quorum_without(membership.view(), statuses, peer.name(), Departure::replaced);
+        if (auto spare = check_quorum_without(membership.view(), statuses, peer.name(),
+                                              NodeRemoval::replaced);
             !spare) {
             return pass(spare.error());
         }

@@ -182,7 +182,7 @@ grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* 
                                  Events* events) {
     const Status spare = daemon_.records().and_then([&](const store::Loaded& loaded) {
         return check_quorum_without(membership_.view(), loaded.statuses, request->name(),
-                                    Departure::deleted);
+                                    NodeRemoval::deleted);
     });
     if (!spare) {
         return to_grpc(for_client(spare.error()));

@@ -82,7 +82,7 @@ bool is_trusted(const PeerList& peers, const v1::Peer& self) {
 }
 
 Status check_quorum_without(const v1::Membership& view, const store::Statuses& statuses,
-                            const std::string& node, Departure departure) {
+                            const std::string& node, NodeRemoval removal) {
     bool is_voter = false;
     bool has_successor = view.peers_size() == 1;
     int voters = 0;
@@ -100,7 +100,7 @@ Status check_quorum_without(const v1::Membership& view, const store::Statuses& s
         has_successor |= is_online && peer.store_role() == "learner";
     }
     if (!is_voter || 2 * online_voters > voters ||
-        (voters == 0 && has_successor && departure == Departure::deleted)) {
+        (voters == 0 && has_successor && removal == NodeRemoval::deleted)) {
         return {};
     }
     return fail(

@@ -27,14 +27,14 @@ const store::EtcdMember* member_of(const EtcdMembers& members, const v1::Peer& p
 /// Whether @p peers has the name and the issuer of @p self.
 bool is_trusted(const PeerList& peers, const v1::Peer& self);
 
-enum class Departure {
+enum class NodeRemoval {
     deleted,   ///< the node stays trusted until another one has taken over its vote
     replaced,  ///< the node loses its trust at once
 };
 /// Checks that etcd keeps a quorum without @p node, given the nodes that are online in @p statuses.
 /// Errors: precondition.
 Status check_quorum_without(const v1::Membership& view, const store::Statuses& statuses,
-                            const std::string& node, Departure departure);
+                            const std::string& node, NodeRemoval removal);
 
 struct MemberChange {
     enum Kind { none, add, promote, remove };

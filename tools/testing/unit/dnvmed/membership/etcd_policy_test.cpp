@@ -113,7 +113,7 @@ TEST_F(EtcdPolicyTest, MemberWithoutItsDataReturnsUnderANewId) {
 }
 
 /// @p roles: of n1, n2 and so on. A role in capitals is that of an offline node.
-bool has_quorum_without_n1(const std::vector<std::string>& roles, Departure departure) {
+bool has_quorum_without_n1(const std::vector<std::string>& roles, NodeRemoval removal) {
     v1::Membership view;
     store::Statuses statuses;
     for (const std::string& role : roles) {
@@ -124,17 +124,17 @@ bool has_quorum_without_n1(const std::vector<std::string>& roles, Departure depa
             statuses.online[peer.name()];
         }
     }
-    return check_quorum_without(view, statuses, "n1", departure).has_value();
+    return check_quorum_without(view, statuses, "n1", removal).has_value();
 }
 
 TEST(EtcdQuorumTest, VoterLeavesOnlyIfTheOthersKeepAQuorum) {
-    for (const Departure how : {Departure::deleted, Departure::replaced}) {
+    for (const NodeRemoval how : {NodeRemoval::deleted, NodeRemoval::replaced}) {
         EXPECT_TRUE(has_quorum_without_n1({"voter", "voter", "voter"}, how));
         EXPECT_TRUE(has_quorum_without_n1({"VOTER", "voter", "voter"}, how));
         EXPECT_TRUE(has_quorum_without_n1({"learner", "voter"}, how));
         EXPECT_FALSE(has_quorum_without_n1({"voter", "voter", "VOTER"}, how));
         EXPECT_FALSE(has_quorum_without_n1({"voter", "LEARNER"}, how));
-        EXPECT_EQ(has_quorum_without_n1({"voter", "learner"}, how), how == Departure::deleted);
+        EXPECT_EQ(has_quorum_without_n1({"voter", "learner"}, how), how == NodeRemoval::deleted);
     }
 }
 
