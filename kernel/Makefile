@@ -21,7 +21,7 @@ KDIR ?= /lib/modules/$(shell uname -r)/build
 top := $(abspath $(CURDIR)/..)
 release := $(shell sed -n 's/.*UTS_RELEASE "\(.*\)".*/\1/p' \
 		$(KDIR)/include/generated/utsrelease.h 2>/dev/null)
-breaks := admission drain order lease unmap exclusion activation key tag
+breaks := admission drain order lease unmap exclusion activation key tag authentication
 DNVME_BREAK ?=
 DNVME_KUNIT ?=
 DNVME_GCOV ?=
@@ -43,6 +43,8 @@ else ifeq ($(DNVME_BREAK),activation)
 MODULE ?= nvme-mpath-ext helpers
 else ifneq ($(filter key tag,$(DNVME_BREAK)),)
 MODULE ?= nvme-mpath-ext
+else ifeq ($(DNVME_BREAK),authentication)
+MODULE ?= nvmet-mpath-ext
 else
 MODULE ?= dm-dnvme
 endif

@@ -27,6 +27,13 @@
 #define NVMET_MPATH_EXT_HOSTS_SCANNED		"scanned"
 #define NVMET_MPATH_EXT_HOSTS_DISCONNECT	"disconnect"
 
+/* A third device lists the TCP connections of trusted controllers, with their phase. */
+#define NVMET_MPATH_EXT_QUEUES_DEVICE		"nvmet-mpath-ext-queues"
+#define NVMET_MPATH_EXT_QUEUES_WAITING		"waiting"
+#define NVMET_MPATH_EXT_QUEUES_CONNECTING	"connecting"
+#define NVMET_MPATH_EXT_QUEUES_LIVE		"live"
+#define NVMET_MPATH_EXT_QUEUES_UNKNOWN		"unknown"
+
 /**
  * struct nvmet_mpath_ext_head - the header of every record
  * @version: NVMET_MPATH_EXT_VERSION

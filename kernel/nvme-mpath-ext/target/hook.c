@@ -11,6 +11,7 @@
 #include <linux/workqueue.h>
 
 #include "../../compat/ftrace.h"
+#include "admission.h"
 #include "hook.h"
 #include "hosts.h"
 #include "identify.h"
@@ -97,17 +98,62 @@ static void nvmet_mp_hook_track_connect(struct ftrace_regs *regs)
 		compat_ftrace_redirect(regs, nvmet_mp_reconnect_execute);
 }
 
+/* Replaces nvmet_tcp_install_queue() for a refused I/O queue. A real host may try again. */
+static u16 notrace nvmet_mp_refuse_queue(struct nvmet_sq *sq)
+{
+	return NVME_SC_CONNECT_CTRL_BUSY;
+}
+
 /* nvmet_tcp_install_queue(sq) */
 static void nvmet_mp_hook_install_queue(struct ftrace_regs *regs)
 {
 	struct nvmet_sq *sq = (struct nvmet_sq *)compat_ftrace_argument(regs, 0);
+	const struct nvmet_ctrl *ctrl = nvmet_mp_sq_ctrl(sq);
 
-	if (nvmet_mp_sq_qid(sq))
-		return;
-	if (nvmet_mp_in_scope(nvmet_mp_sq_ctrl(sq)))
+	if (nvmet_mp_sq_qid(sq)) {
+		if (nvmet_mp_in_scope(ctrl) && !nvmet_mp_sq_is_admin(sq) &&
+		    !nvmet_mp_admission_add_io_queue(sq))
+			compat_ftrace_redirect(regs, nvmet_mp_refuse_queue);
+	} else if (nvmet_mp_in_scope(ctrl) || nvmet_mp_admission_limits(ctrl)) {
 		compat_ftrace_redirect(regs, nvmet_mp_reconnect_install);
-	else
+	} else {
 		nvmet_mp_reconnect_untrack();
+	}
+}
+
+/* nvmet_execute_async_event(req) */
+static void nvmet_mp_hook_note_live(struct ftrace_regs *regs)
+{
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
+
+	if (nvmet_mp_req_transport(req) == NVMF_TRTYPE_TCP)
+		nvmet_mp_admission_note_live(nvmet_mp_sq_ctrl(nvmet_mp_req_sq(req)));
+}
+
+/* nvmet_execute_io_connect(req) */
+static void __maybe_unused nvmet_mp_hook_check_io_connect(struct ftrace_regs *regs)
+{
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
+
+	if (nvmet_mp_req_transport(req) == NVMF_TRTYPE_TCP &&
+	    !nvmet_mp_admission_check_io_connect(req))
+		compat_ftrace_redirect(regs, nvmet_mp_reconnect_refuse);
+}
+
+/* nvmet_execute_prop_set(req) */
+static void __maybe_unused nvmet_mp_hook_set_property(struct ftrace_regs *regs)
+{
+	struct nvmet_req *req = (struct nvmet_req *)compat_ftrace_argument(regs, 0);
+
+	if (nvmet_mp_req_transport(req) == NVMF_TRTYPE_TCP &&
+	    nvmet_mp_admission_is_deferred(nvmet_mp_sq_ctrl(nvmet_mp_req_sq(req))))
+		compat_ftrace_redirect(regs, nvmet_mp_reconnect_set_property);
+}
+
+/* nvmet_destroy_auth(ctrl), which nvmet calls when it frees any controller. */
+static void __maybe_unused nvmet_mp_hook_forget_ctrl(struct ftrace_regs *regs)
+{
+	nvmet_mp_admission_remove((struct nvmet_ctrl *)compat_ftrace_argument(regs, 0));
 }
 
 /* nvmet_copy_to_sgl(req, offset, data, len) */
@@ -170,6 +216,20 @@ static struct hook hooks[] = {
 		.handler = nvmet_mp_hook_track_connect,
 		.redirects = true,
 	},
+#ifdef CONFIG_NVME_TARGET_AUTH
+	{
+		.symbol = "nvmet_execute_io_connect",
+		.handler = nvmet_mp_hook_check_io_connect,
+		.redirects = true,
+	},
+	{
+		.symbol = "nvmet_execute_prop_set",
+		.handler = nvmet_mp_hook_set_property,
+		.redirects = true,
+	},
+	{ .symbol = "nvmet_destroy_auth", .handler = nvmet_mp_hook_forget_ctrl },
+#endif
+	{ .symbol = "nvmet_execute_async_event", .handler = nvmet_mp_hook_note_live },
 	{ .symbol = "nvmet_copy_to_sgl", .handler = nvmet_mp_hook_filter_reply },
 	{ .symbol = "nvmet_subsys_attr_model_show", .handler = nvmet_mp_hook_note_subsystem },
 	{ .symbol = "nvmet_subsys_release", .handler = nvmet_mp_hook_forget_subsystem },

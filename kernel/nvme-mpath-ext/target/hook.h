@@ -4,7 +4,7 @@
  *
  * nvmet calls nvmet_report_invalid_opcode() for each unknown command, and a hook on that
  * function claims Set Namespace Active. Known commands never reach this hook. The other hooks
- * serve reconnect.h, hosts.h, identify.h and pin.h.
+ * serve reconnect.h, admission.h, hosts.h, identify.h and pin.h. No read or write passes a hook.
  */
 #ifndef NVMET_MPATH_EXT_HOOK_H
 #define NVMET_MPATH_EXT_HOOK_H
@@ -23,8 +23,8 @@ int nvmet_mp_hook_init(void);
 
 /*
  * Disarms the hooks. On return, every claimed command has been passed to
- * nvmet_mp_pending_execute(), and no new call of nvmet_mp_reconnect_execute() or
- * nvmet_mp_reconnect_install() can start. May sleep.
+ * nvmet_mp_pending_execute(), and no new call of a function in reconnect.h can start.
+ * May sleep.
  */
 void nvmet_mp_hook_exit(void);
 

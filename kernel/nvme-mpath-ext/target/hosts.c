@@ -12,6 +12,7 @@
 #include <linux/spinlock.h>
 #include <linux/string.h>
 
+#include "admission.h"
 #include "hosts.h"
 #include "layout.h"
 #include "pending.h"
@@ -131,7 +132,7 @@ static int nvmet_mp_hosts_walk(hosts_visitor visit, void *data)
 
 static int nvmet_mp_hosts_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
 {
-	if (!nvmet_mp_in_scope(ctrl))
+	if (!nvmet_mp_in_scope(ctrl) || !nvmet_mp_admission_is_trusted(ctrl))
 		return 0;
 	seq_escape(seq, nvmet_mp_subsysnqn(ctrl), "\n ");
 	seq_putc(seq, ' ');
@@ -149,7 +150,7 @@ static int nvmet_mp_hosts_check_ctrl_scanned(struct nvmet_ctrl *ctrl, void *data
 {
 	struct hosts_eviction *eviction = data;
 
-	if (nvmet_mp_hosts_matches(eviction, ctrl) &&
+	if (nvmet_mp_hosts_matches(eviction, ctrl) && nvmet_mp_admission_is_trusted(ctrl) &&
 	    !test_bit(nvmet_mp_cntlid(ctrl), eviction->rescanned))
 		return -EAGAIN;
 	return 0;
@@ -260,12 +261,53 @@ static struct miscdevice hosts_device = {
 	.mode = 0600,
 };
 
+static int nvmet_mp_queues_show_ctrl(struct nvmet_ctrl *ctrl, void *seq)
+{
+	if (nvmet_mp_in_scope(ctrl))
+		nvmet_mp_admission_show(seq, ctrl);
+	return 0;
+}
+
+static int nvmet_mp_queues_show(struct seq_file *seq, void *unused)
+{
+	return nvmet_mp_hosts_walk(nvmet_mp_queues_show_ctrl, seq);
+}
+
+static int nvmet_mp_queues_open(struct inode *inode, struct file *file)
+{
+	file->private_data = NULL;
+	return single_open(file, nvmet_mp_queues_show, NULL);
+}
+
+static const struct file_operations queues_fops = {
+	.owner = THIS_MODULE,
+	.open = nvmet_mp_queues_open,
+	.release = single_release,
+	.read = seq_read,
+	.llseek = seq_lseek,
+};
+
+static struct miscdevice queues_device = {
+	.minor = MISC_DYNAMIC_MINOR,
+	.name = NVMET_MPATH_EXT_QUEUES_DEVICE,
+	.fops = &queues_fops,
+	.mode = 0400,
+};
+
 int nvmet_mp_hosts_register(void)
 {
-	return misc_register(&hosts_device);
+	int r = misc_register(&hosts_device);
+
+	if (r)
+		return r;
+	r = misc_register(&queues_device);
+	if (r)
+		misc_deregister(&hosts_device);
+	return r;
 }
 
 void nvmet_mp_hosts_unregister(void)
 {
+	misc_deregister(&queues_device);
 	misc_deregister(&hosts_device);
 }

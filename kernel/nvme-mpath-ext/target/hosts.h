@@ -5,7 +5,10 @@
  * a disconnected host queues its I/O while it reconnects. An evicted host first receives an
  * empty namespace list, so it removes the block device and fails its I/O.
  *
- * Documentation/reference/nvme-mpath-ext.rst describes the interface.
+ * /dev/nvmet-mpath-ext-queues lists the TCP connections of those hosts. Neither device shows a
+ * controller that has yet to authenticate.
+ *
+ * Documentation/reference/nvme-mpath-ext.rst describes both interfaces.
  */
 #ifndef NVMET_MPATH_EXT_HOSTS_H
 #define NVMET_MPATH_EXT_HOSTS_H

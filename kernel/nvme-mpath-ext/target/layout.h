@@ -8,6 +8,7 @@
 
 #include <linux/configfs.h>
 #include <linux/nvme.h>
+#include <linux/scatterlist.h>
 #include <linux/types.h>
 
 struct list_head;
@@ -30,15 +31,20 @@ enum nvmet_mp_member {
 	NVMET_REQ_SQ,
 	NVMET_REQ_EXECUTE,
 	NVMET_REQ_OPS,
+	NVMET_REQ_SG,
+	NVMET_REQ_SG_CNT,
 	NVMET_OPS_TYPE,
 	NVMET_OPS_INSTALL_QUEUE,
 	NVMET_SQ_CTRL,
 	NVMET_SQ_QID,
 	NVMET_CTRL_SUBSYS,
+	NVMET_CTRL_SQS,
+	NVMET_CTRL_CSTS,
 	NVMET_CTRL_CNTLID,
 	NVMET_CTRL_HOSTNQN,
 	NVMET_CTRL_OPS,
 	NVMET_CTRL_SUBSYS_ENTRY,
+	NVMET_SUBSYS_TYPE,
 	NVMET_SUBSYS_LOCK,
 	NVMET_SUBSYS_CTRLS,
 	NVMET_SUBSYS_SUBSYSNQN,
@@ -46,6 +52,10 @@ enum nvmet_mp_member {
 	NVMET_SUBSYS_GROUP,
 	NVMET_TCP_QUEUE_SOCK,
 	NVMET_TCP_QUEUE_SQ,
+#ifdef CONFIG_NVME_TARGET_AUTH
+	NVMET_SQ_AUTHENTICATED,
+	NVMET_CTRL_HOST_KEY,
+#endif
 	NVMET_NR_MEMBERS,
 };
 
@@ -91,6 +101,16 @@ static inline const struct nvmet_sq *nvmet_mp_req_sq(const struct nvmet_req *req
 	return nvmet_mp_pointer_at(req, NVMET_REQ_SQ);
 }
 
+/* Copies from the data that came with the command. Returns false if there is too little. */
+static inline bool nvmet_mp_req_read(const struct nvmet_req *req, off_t offset, void *to,
+				     size_t len)
+{
+	int count = *(const int *)nvmet_mp_member(req, NVMET_REQ_SG_CNT);
+
+	return sg_pcopy_to_buffer(nvmet_mp_pointer_at(req, NVMET_REQ_SG), count, to, len,
+				  offset) == len;
+}
+
 /* Returns NULL if the queue is not connected yet. */
 static inline struct nvmet_ctrl *nvmet_mp_sq_ctrl(const struct nvmet_sq *sq)
 {
@@ -122,6 +142,55 @@ static inline unsigned int nvmet_mp_req_transport(const struct nvmet_req *req)
 	return *(const unsigned int *)nvmet_mp_member(ops, NVMET_OPS_TYPE);
 }
 
+static inline unsigned int nvmet_mp_ctrl_transport(const struct nvmet_ctrl *ctrl)
+{
+	const void *ops = nvmet_mp_pointer_at(ctrl, NVMET_CTRL_OPS);
+
+	return *(const unsigned int *)nvmet_mp_member(ops, NVMET_OPS_TYPE);
+}
+
+/* For a connected queue. Does not depend on nvmet_mp_sq_set_qid(). */
+static inline bool nvmet_mp_sq_is_admin(const struct nvmet_sq *sq)
+{
+	struct nvmet_sq **sqs = nvmet_mp_pointer_at(nvmet_mp_sq_ctrl(sq), NVMET_CTRL_SQS);
+
+	return READ_ONCE(sqs[0]) == sq;
+}
+
+/* The Controller Status property. */
+static inline u32 nvmet_mp_csts(const struct nvmet_ctrl *ctrl)
+{
+	return READ_ONCE(*(const u32 *)nvmet_mp_member(ctrl, NVMET_CTRL_CSTS));
+}
+
+#ifdef CONFIG_NVME_TARGET_AUTH
+
+/* Whether nvmet requires DH-HMAC-CHAP. It decides that before it installs the admin queue. */
+static inline bool nvmet_mp_has_host_key(const struct nvmet_ctrl *ctrl)
+{
+	return nvmet_mp_pointer_at(ctrl, NVMET_CTRL_HOST_KEY);
+}
+
+/* Stays true while the queue authenticates again. */
+static inline bool nvmet_mp_sq_is_authenticated(const struct nvmet_sq *sq)
+{
+	return *(const bool *)nvmet_mp_member(sq, NVMET_SQ_AUTHENTICATED);
+}
+
+#else
+
+static inline bool nvmet_mp_has_host_key(const struct nvmet_ctrl *ctrl)
+{
+	return false;
+}
+
+static inline bool nvmet_mp_sq_is_authenticated(const struct nvmet_sq *sq)
+{
+	return false;
+}
+
+#endif
+
 static inline u16 nvmet_mp_cntlid(const struct nvmet_ctrl *ctrl)
 {
 	return *(const u16 *)nvmet_mp_member(ctrl, NVMET_CTRL_CNTLID);
@@ -135,6 +204,12 @@ static inline const char *nvmet_mp_hostnqn(const struct nvmet_ctrl *ctrl)
 static inline void *nvmet_mp_subsys(const struct nvmet_ctrl *ctrl)
 {
 	return nvmet_mp_pointer_at(ctrl, NVMET_CTRL_SUBSYS);
+}
+
+static inline bool nvmet_mp_is_discovery(const struct nvmet_ctrl *ctrl)
+{
+	return *(const u32 *)nvmet_mp_member(nvmet_mp_subsys(ctrl), NVMET_SUBSYS_TYPE) !=
+	       NVME_NQN_NVME;
 }
 
 static inline const char *nvmet_mp_subsysnqn(const struct nvmet_ctrl *ctrl)

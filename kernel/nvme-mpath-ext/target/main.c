@@ -5,12 +5,15 @@
  * Documentation/internals/set-namespace-active.rst.
  *
  * The module also makes a reconnecting host wait until its old connection has ended. See
- * reconnect.h.
+ * reconnect.h. A connection that has not authenticated cannot disturb others. See admission.h.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/module.h>
 #include <linux/rcupdate.h>
 
+#include "admission.h"
+#include "break.h"
 #include "chardev.h"
 #include "hook.h"
 #include "hosts.h"
@@ -21,14 +24,16 @@
  * The device is not open, so no command is waiting for an answer. Teardown order:
  * 1. Disarm the hooks.
  * 2. Cancel the timeout work of the pending commands.
- * 3. Wait for running Connect commands.
- * 4. Wait for tasks that are still returning from the module's code.
+ * 3. Wait for running Connect and Property Set commands.
+ * 4. Free the records of the controllers.
+ * 5. Wait for tasks that are still returning from the module's code.
  */
 static void nvmet_mp_detach(void)
 {
 	nvmet_mp_hook_exit();
 	nvmet_mp_pending_exit();
 	nvmet_mp_reconnect_exit();
+	nvmet_mp_admission_exit();
 	synchronize_rcu_tasks();
 }
 
@@ -53,6 +58,9 @@ static int __init nvmet_mpath_ext_init(void)
 		r = nvmet_mp_register_devices();
 	if (r)
 		nvmet_mp_detach();
+#ifdef DNVME_BREAK
+	pr_warn("test build, do not use for real data; disabled protection: " DNVME_BREAK "\n");
+#endif
 	return r;
 }
 
@@ -67,6 +75,9 @@ MODULE_SOFTDEP("pre: nvmet-tcp");
 module_init(nvmet_mpath_ext_init);
 module_exit(nvmet_mpath_ext_exit);
 
+#ifdef DNVME_BREAK
+MODULE_INFO(dnvme_break, DNVME_BREAK);
+#endif
 MODULE_DESCRIPTION("Set Namespace Active for the NVMe target");
 MODULE_AUTHOR("the dnvme project");
 MODULE_VERSION("1.0.0");

@@ -10,6 +10,10 @@
  * An older controller from the same address is disconnected here, because the host has
  * abandoned it. One from another address is left to its keep-alive timeout. Otherwise two links
  * of one host would keep disconnecting each other.
+ *
+ * A host with a secret has proved nothing when it sends Connect. Its admission is deferred to its
+ * first Property Set, which must follow the authentication. nvmet executes no other admin or I/O
+ * command until that command has enabled the controller. A later authentication is not affected.
  */
 #ifndef NVMET_MPATH_EXT_RECONNECT_H
 #define NVMET_MPATH_EXT_RECONNECT_H
@@ -34,6 +38,15 @@ void nvmet_mp_reconnect_untrack(void);
  * "controller busy" to make the host retry, or "invalid host" for an evicted host. May sleep.
  */
 u16 nvmet_mp_reconnect_install(struct nvmet_sq *sq);
+
+/*
+ * Replaces nvmet_execute_prop_set() while the admission of the controller is deferred. Calls that
+ * function, or completes @req with "authentication required" or a status as above. May sleep.
+ */
+void nvmet_mp_reconnect_set_property(struct nvmet_req *req);
+
+/* Replaces nvmet_execute_io_connect(), and completes @req with "controller busy". */
+void nvmet_mp_reconnect_refuse(struct nvmet_req *req);
 
 /* Call when no new call of the functions above can start. Waits for running ones. May sleep. */
 void nvmet_mp_reconnect_exit(void);

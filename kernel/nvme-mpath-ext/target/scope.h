@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The module acts only on subsystems whose attr_model is NVMET_MPATH_EXT_MODEL. The subsystems of
- * other software, and the discovery subsystem, behave as they do without the module.
+ * other software, and the discovery subsystem, behave as they do without the module. The one
+ * exception is the limit on the number of discovery controllers; see admission.h.
  */
 #ifndef NVMET_MPATH_EXT_SCOPE_H
 #define NVMET_MPATH_EXT_SCOPE_H

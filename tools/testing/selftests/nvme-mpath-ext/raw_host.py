@@ -23,9 +23,9 @@ LAST_ID = 0xFFFF
 
 
 def send(link: socket.socket, opcode: int, ident: int, nsid: int, dwords: bytes,
-         data: bytes = b"") -> None:
-    """For a fabrics command nsid is its type."""
-    command = struct.pack("<BBHI16x8xI3xB24s", opcode, USES_SGL, ident, nsid, len(data),
+         data: bytes = b"", expected: int = 0) -> None:
+    """For a fabrics command nsid is its type. `expected` is the size of the response's data."""
+    command = struct.pack("<BBHI16x8xI3xB24s", opcode, USES_SGL, ident, nsid, len(data) or expected,
                           INLINE_DATA if data else TRANSPORT_DATA, dwords)
     header = struct.pack("<BBBBI", COMMAND_CAPSULE, 0, 72, 72 if data else 0, 72 + len(data))
     link.sendall(header + command + data)
