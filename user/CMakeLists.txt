@@ -20,15 +20,15 @@ target_include_directories(dnvme_uapi INTERFACE ${PROJECT_SOURCE_DIR}/../include
 add_subdirectory(proto)
 # The components, lowest layer first. A component can use only those before it.
 foreach(folder
-        lib/base lib/model lib/placement lib/scheduler lib/store
+        lib/base lib/keys lib/model lib/placement lib/scheduler lib/store
         lib/plan/state lib/plan/layers lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
-        lib/sys/os lib/sys/transport lib/sys/dm lib/sys/nvmet lib/sys/backend lib/sys/nvme_host
-        lib/sys/blockdev lib/sys/executor
+        lib/sys/os lib/sys/transport lib/sys/tls lib/sys/dm lib/sys/nvmet lib/sys/backend
+        lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
         lib/sim lib/scrub lib/thin lib/stream lib/client lib/preflight lib/pki
         dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
         dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
-        dnvmed/transfer dnvmed/core dnvmed/membership dnvmed/access dnvmed/api dnvmed
-        dnvmectl/output dnvmectl/cli dnvmectl/commands dnvmectl)
+        dnvmed/transfer dnvmed/monitoring dnvmed/core dnvmed/membership dnvmed/access dnvmed/api dnvmed
+        dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/commands dnvmectl)
     add_subdirectory(${folder})
 endforeach()
 

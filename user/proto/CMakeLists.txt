@@ -24,17 +24,23 @@ function(generate_services proto)
         COMMENT "Generating ${proto}.grpc.pb")
 endfunction()
 
+generate_messages(dnvme/v1/types)
+generate_messages(dnvme/v1/objects)
 generate_messages(dnvme/v1/records)
 generate_messages(dnvme/v1/backup)
 generate_messages(dnvme/v1/status)
+generate_messages(dnvme/v1/keys)
 generate_messages(dnvme/v1/api)
 generate_messages(dnvme/v1/transfer)
 generate_messages(dnvme/v1/relay)
+generate_messages(dnvme/v1/requests)
 generate_services(dnvme/v1/api)
 generate_services(dnvme/v1/transfer)
 generate_messages(dnvme/v1/access)
 generate_services(dnvme/v1/access)
 generate_messages(dnvme/v1/membership)
+generate_messages(dnvme/v1/monitoring)
+generate_services(dnvme/v1/monitoring)
 generate_messages(etcd/cluster)
 generate_services(etcd/cluster)
 generate_messages(etcd/rpc)
@@ -42,14 +48,17 @@ generate_services(etcd/rpc)
 
 # Generated code is not ours to keep free of warnings.
 add_library(dnvme_records STATIC
+    ${generated}/dnvme/v1/types.pb.cc ${generated}/dnvme/v1/types.pb.h
     ${generated}/dnvme/v1/records.pb.cc ${generated}/dnvme/v1/records.pb.h
     ${generated}/dnvme/v1/backup.pb.cc ${generated}/dnvme/v1/backup.pb.h
+    ${generated}/dnvme/v1/keys.pb.cc ${generated}/dnvme/v1/keys.pb.h
     ${generated}/dnvme/v1/status.pb.cc ${generated}/dnvme/v1/status.pb.h)
 target_compile_options(dnvme_records PRIVATE -w)
 target_include_directories(dnvme_records SYSTEM PUBLIC ${generated})
 target_link_libraries(dnvme_records PUBLIC dnvme_rpc)
 
 add_library(dnvme_proto STATIC
+    ${generated}/dnvme/v1/objects.pb.cc ${generated}/dnvme/v1/objects.pb.h
     ${generated}/dnvme/v1/api.pb.cc ${generated}/dnvme/v1/api.pb.h
     ${generated}/dnvme/v1/api.grpc.pb.cc ${generated}/dnvme/v1/api.grpc.pb.h
     ${generated}/dnvme/v1/transfer.pb.cc ${generated}/dnvme/v1/transfer.pb.h
@@ -57,6 +66,9 @@ add_library(dnvme_proto STATIC
     ${generated}/dnvme/v1/access.pb.cc ${generated}/dnvme/v1/access.pb.h
     ${generated}/dnvme/v1/access.grpc.pb.cc ${generated}/dnvme/v1/access.grpc.pb.h
     ${generated}/dnvme/v1/membership.pb.cc ${generated}/dnvme/v1/membership.pb.h
+    ${generated}/dnvme/v1/monitoring.pb.cc ${generated}/dnvme/v1/monitoring.pb.h
+    ${generated}/dnvme/v1/monitoring.grpc.pb.cc ${generated}/dnvme/v1/monitoring.grpc.pb.h
+    ${generated}/dnvme/v1/requests.pb.cc ${generated}/dnvme/v1/requests.pb.h
     ${generated}/dnvme/v1/relay.pb.cc ${generated}/dnvme/v1/relay.pb.h)
 target_compile_options(dnvme_proto PRIVATE -w)
 target_link_libraries(dnvme_proto PUBLIC dnvme_records)
