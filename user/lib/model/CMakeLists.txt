@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # The records of a cluster, and pure functions that query and change them.
 dnvme_add_component(model
-    USES base
+    USES base keys
     LIBRARIES dnvme_records)

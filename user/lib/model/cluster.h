@@ -3,12 +3,29 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "dnvme/v1/records.pb.h"
 
+namespace dnvme::keys {
+class KeyRing;
+}
+
 namespace dnvme::model {
+
+/// The part of v1::NodeKeys that plans depend on.
+struct NodeKeys {
+    std::set<std::string> key_ids{};
+    std::string export_key_id{};
+    std::string no_authentication{};
+    std::set<std::string> exempt_nodes{};
+    bool lacks_dhchap = false;
+    std::string no_tls{};
+
+    bool operator==(const NodeKeys&) const = default;
+};
 
 /// All records at one store revision, keyed by name. A plain value type. Volumes are joined with
 /// their leg sets; see leg_sets.h.
@@ -28,6 +45,10 @@ struct Cluster {
     /// reported yet. Not from a record.
     std::set<std::string> missing_disks{};
     std::set<std::string> unusable_disks{};
+    /// By the names of the online nodes that report it. Not from a record.
+    std::map<std::string, NodeKeys> node_keys{};
+    /// The cluster keys of this node. Null outside the agent and the operations. Not from a record.
+    std::shared_ptr<const keys::KeyRing> key_ring{};
 };
 
 }  // namespace dnvme::model

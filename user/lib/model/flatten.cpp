@@ -123,6 +123,7 @@ Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     *volume.mutable_legs() = destination.legs();
     *volume.mutable_placement() = destination.placement();
     volume.mutable_placement()->set_preferred_site(part.placement().preferred_site());
+    volume.mutable_placement()->set_needs_tls(part.placement().needs_tls());
     volume.set_boot(destination.boot());
     return settle(cluster, volume, Topology(cluster).node_of(part, 0)).map([&] { return volume; });
 }

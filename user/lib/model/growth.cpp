@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/controllers.h"
+#include "model/pool_layout.h"
 #include "model/slices.h"
 
 namespace dnvme::model {
@@ -31,19 +32,6 @@ std::uint64_t least_member_bytes(const v1::Volume& volume) {
     least.pool_metadata = pool_history(leg).front().metadata_bytes();
     least.pool_data = leg.pool_block_bytes();
     return member_bytes(least, *shape_of(volume));
-}
-
-/// Keeps the part of the pool that fits into @p capacity. An extent of metadata is kept whole.
-void cut_pool(v1::Leg& leg, std::uint64_t capacity) {
-    auto& earlier = *leg.mutable_earlier_pools();
-    while (!earlier.empty() &&
-           leg.pool_metadata_bytes() + earlier.rbegin()->data_bytes() > capacity) {
-        leg.set_pool_metadata_bytes(earlier.rbegin()->metadata_bytes());
-        leg.set_pool_data_bytes(earlier.rbegin()->data_bytes());
-        earlier.RemoveLast();
-    }
-    const std::uint64_t room = capacity - std::min(capacity, leg.pool_metadata_bytes());
-    leg.set_pool_data_bytes(std::min(leg.pool_data_bytes(), room - room % leg.pool_block_bytes()));
 }
 
 void add_piece(std::vector<Piece>& pieces, Piece piece) {

@@ -77,6 +77,7 @@ void copy_settings(const From& from, To& to) {
     to.set_retained(from.retained());
     to.set_source(from.source());
     to.set_copy_of(from.copy_of());
+    to.set_tls_hosts(from.tls_hosts());
 }
 
 /// The inverse of leg_name().

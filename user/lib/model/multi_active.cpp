@@ -15,6 +15,7 @@
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/snapshots.h"
+#include "model/tls.h"
 #include "model/topology.h"
 
 namespace dnvme::model {
@@ -40,6 +41,7 @@ void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
         leg.set_size_bytes(below.size_bytes());
         leg.set_sector_bytes(sector_of(below));
         leg.set_formatted(true);
+        leg.set_tls(has_tls_between_nodes(below));
         v1::LogicalDisk& member = *leg.add_members();
         member.set_uuid(make_uuid());
         member.set_disk_uuid(below.uuid());

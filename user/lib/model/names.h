@@ -20,6 +20,7 @@ enum class DmKind {
     rdata,
     zero,
     raid,
+    crypt,
     tmeta,
     tdata,
     pool,
@@ -33,9 +34,9 @@ enum class DmKind {
 std::string_view to_string(DmKind kind);
 
 /// Returns "DNVME-<kind>-<uuid>". slices, gate, rmeta and rdata use the uuid of the logical disk.
-/// zero, raid, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the uuid of
-/// the controller, which is the volume's uuid for controller 0. stripe and copy use the uuid of the
-/// volume that receives the copy.
+/// zero, raid, crypt, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the
+/// uuid of the controller, which is the volume's uuid for controller 0. stripe and copy use the
+/// uuid of the volume that receives the copy.
 std::string dm_uuid(DmKind kind, std::string_view uuid);
 /// Returns "dnvme-<kind>-<uuid>", the name under /dev/mapper.
 std::string dm_name(DmKind kind, std::string_view uuid);

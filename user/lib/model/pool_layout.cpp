@@ -191,4 +191,16 @@ void set_pool_sizes(v1::Leg& leg, const LegLayout& layout) {
     leg.set_thin(layout.thin);
 }
 
+void cut_pool(v1::Leg& leg, std::uint64_t capacity) {
+    auto& earlier = *leg.mutable_earlier_pools();
+    while (!earlier.empty() &&
+           leg.pool_metadata_bytes() + earlier.rbegin()->data_bytes() > capacity) {
+        leg.set_pool_metadata_bytes(earlier.rbegin()->metadata_bytes());
+        leg.set_pool_data_bytes(earlier.rbegin()->data_bytes());
+        earlier.RemoveLast();
+    }
+    const std::uint64_t room = capacity - std::min(capacity, leg.pool_metadata_bytes());
+    leg.set_pool_data_bytes(std::min(leg.pool_data_bytes(), room - room % leg.pool_block_bytes()));
+}
+
 }  // namespace dnvme::model

@@ -49,4 +49,7 @@ void note_snapshot_space(const Cluster& cluster, v1::Volume& volume, const v1::P
 /// Gives the pool of @p leg the sizes of @p layout. The members are not changed.
 void set_pool_sizes(v1::Leg& leg, const LegLayout& layout);
 
+/// Keeps the part of the pool that fits into @p capacity. An extent of metadata is kept whole.
+void cut_pool(v1::Leg& leg, std::uint64_t capacity);
+
 }  // namespace dnvme::model

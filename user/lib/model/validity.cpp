@@ -33,6 +33,8 @@ std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1
         return fmt::format("has {} members instead of {}", leg.members_size(), members);
     if (leg.pool_block_bytes() == 0 && !is_multi_active(volume))
         return "has no block size";
+    if (leg.has_key() != volume.legs(0).has_key())
+        return "is not encrypted like the first leg";
     for (const v1::LogicalDisk& member : leg.members()) {
         if (member.disk_uuid() == volume.uuid())
             return "is stacked on itself";
