@@ -11,6 +11,7 @@
 #include "model/leg_sets.h"
 #include "model/sectors.h"
 #include "model/slices.h"
+#include "model/tls.h"
 
 namespace dnvme::plan {
 namespace {
@@ -25,6 +26,13 @@ placement::Labels labels_of(const v1::Disk& disk) {
     placement::Labels labels = labels_of(disk.labels());
     if (model::sector_of(disk) != model::kSmallSector)
         labels[model::kSectorLabel] = std::to_string(model::sector_of(disk));
+    return labels;
+}
+
+placement::Labels labels_of(const model::Cluster& cluster, const v1::Node& node) {
+    placement::Labels labels = labels_of(node.labels());
+    if (!model::why_no_tls(cluster, node.name()).empty())
+        labels[model::kTlsLabel] = model::kTlsUnavailable;
     return labels;
 }
 
@@ -66,7 +74,7 @@ placement::Selector by_labels(const v1::PlacementRules& rules) {
 
 bool matches(const model::Cluster& cluster, const placement::Selector& selector,
              const v1::Disk& disk) {
-    return selector.matches(disk.node(), labels_of(cluster.nodes.at(disk.node()).labels()),
+    return selector.matches(disk.node(), labels_of(cluster, cluster.nodes.at(disk.node())),
                             labels_of(disk));
 }
 
@@ -77,7 +85,7 @@ Result<Inventory> build_inventory(const model::Cluster& cluster,
     Inventory inventory;
     for (const auto& [name, node] : cluster.nodes) {
         if (Status added = inventory.add(
-                placement::Node{name, labels_of(node.labels()), /*usable=*/!node.has_evacuation()});
+                placement::Node{name, labels_of(cluster, node), /*usable=*/!node.has_evacuation()});
             !added)
             return pass(added.error());
     }
@@ -119,6 +127,8 @@ Result<placement::Selector> selector_of(const v1::PlacementRules& rules, std::ui
     std::vector<std::string> all(rules.rules().begin(), rules.rules().end());
     if (largest > sector_bytes)
         all.push_back(fmt::format("{}!={}", model::kSectorLabel, largest));
+    if (rules.needs_tls())
+        all.push_back(fmt::format("{}!={}", model::kTlsLabel, model::kTlsUnavailable));
     return placement::Selector::parse(all);
 }
 
@@ -132,7 +142,7 @@ std::set<std::string> excluded_nodes(const model::Cluster& cluster,
     const placement::Selector selector = by_labels(rules);
     std::set<std::string> excluded;
     for (const auto& [name, node] : cluster.nodes) {
-        if (!selector.matches(name, labels_of(node.labels())))
+        if (!selector.matches(name, labels_of(cluster, node)))
             excluded.insert(name);
     }
     for (const auto& [name, disk] : cluster.disks) {

@@ -12,10 +12,12 @@
 #include "model/growth.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
+#include "model/sectors.h"
 #include "model/slices.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
+#include "scrub/xts.h"
 
 namespace dnvme::scrub {
 namespace {
@@ -99,6 +101,7 @@ class LegScan {
     Status drop_unmapped_suspects();
     Status reread(Suspect& suspect);
     Result<Symptoms> examine(const Extent& extent);
+    Result<Content> read_raw(std::size_t member, const Extent& extent);
     Result<Content> read_member(std::size_t member, const Extent& extent);
     Result<std::string> read_metadata(std::uint64_t number);
     void report(const Extent& extent, std::size_t at, const Fault& fault);
@@ -211,8 +214,18 @@ Result<std::string> LegScan::read_metadata(std::uint64_t number) {
     return std::string();
 }
 
-/// A block counts as unreadable only while the member answers other reads.
+/// Only metadata is decrypted, because it is parsed. Data is compared as ciphertext.
 Result<Content> LegScan::read_member(std::size_t member, const Extent& extent) {
+    auto content = read_raw(member, extent);
+    if (!content || !extent.metadata_block || !step_.leg.has_key())
+        return content;
+    const auto offset = model::locate(areas_.metadata, *extent.metadata_block * kBlock);
+    return decrypt_sectors(step_.key, model::sector_of(step_.leg), offset.value(), content->bytes)
+        .map([&] { return *std::move(content); });
+}
+
+/// A block counts as unreadable only while the member answers other reads.
+Result<Content> LegScan::read_raw(std::size_t member, const Extent& extent) {
     Content content{.bytes = std::string(extent.size, '\0'),
                     .unreadable = std::vector<bool>(extent.size / kBlock)};
     read_bytes_[member] += extent.size;

@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "dnvme/v1/records.pb.h"
+#include "keys/secret.h"
 
 /// One step of a scrub: a bounded amount of reading in one leg.
 namespace dnvme::scrub {
@@ -44,6 +45,7 @@ struct Step {
     std::vector<MemberDevice> members;  ///< in member order
     v1::ScrubPass pass;                 ///< the state before the step
     std::uint64_t budget_bytes = 0;     ///< amount to read from one member, unless it finds faults
+    keys::Secret key{};                 ///< the unwrapped v1::Leg.key of an encrypted leg
 };
 
 struct Progress {

@@ -133,11 +133,15 @@ class Simulator final : public Kernel {
     void have_listeners(std::set<plan::Endpoint> listeners) {
         kernel_.foreign_listeners = std::move(listeners);
     }
+    /// Sets the result of why_no_tls().
+    void lack_tls(std::string why) { no_tls_ = std::move(why); }
+    std::string why_no_tls() override { return no_tls_; }
     /// Simulates other software removing all nvmet objects.
     void clear_nvmet() {
         kernel_.ports.clear();
         kernel_.subsystems.clear();
         kernel_.hosts.clear();
+        kernel_.host_secrets.clear();
     }
     /// Simulates another program opening a dm device, or closing it if @p by is negative.
     void open_device(const std::string& dm_uuid, int by = 1) { foreign_opens_[dm_uuid] += by; }
@@ -154,6 +158,7 @@ class Simulator final : public Kernel {
     [[nodiscard]] plan::RaidHealth health(const plan::DmDevice& raid) const;
 
     plan::KernelState kernel_;
+    std::string no_tls_;
     Status node_modules_;
     int probe_errno_ = 0;
     SimDisks disks_;

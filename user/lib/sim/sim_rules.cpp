@@ -12,6 +12,7 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "plan/actions/heads.h"
+#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/stack.h"
 #include "plan/state/portals.h"
 #include "plan/state/references.h"
@@ -60,7 +61,12 @@ class Rules {
     Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::StartCopy& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateNvmetHost& a) const;
+    Status operator()(const plan::SetHostSecret& a) const {
+        return kernel_.hosts.contains(a.nqn) ? Status() : refused(ENOENT, "host " + a.nqn);
+    }
     Status operator()(const plan::RemoveNvmetHost& a) const;
+    Status operator()(const plan::AddPsk& /*a*/) const { return {}; }
+    Status operator()(const plan::RemovePsk& /*a*/) const { return {}; }
     Status operator()(const plan::CreateSubsystem& a) const;
     Status operator()(const plan::RemoveSubsystem& a) const;
     Status operator()(const plan::CreateNamespace& a) const;
@@ -75,6 +81,7 @@ class Rules {
     Status operator()(const plan::UnlinkSubsystem& a) const;
     Status operator()(const plan::Connect& a) const;
     Status operator()(const plan::Disconnect& a) const;
+    Status operator()(const plan::Reauthenticate& a) const;
     Status operator()(const plan::CreateHead& a) const;
     Status operator()(const plan::SetHead& a) const;
     Status operator()(const plan::EnableHead& a) const;
@@ -213,13 +220,13 @@ Status Rules::operator()(const plan::CreateDm& a) const {
         if (uuid == a.device.uuid || device.name == a.device.name)
             return refused(EEXIST, "dm device " + a.device.name);
     }
-    return table_loads(a.device.table);
+    return plan::check_key(a.device).and_then([&] { return table_loads(a.device.table); });
 }
 
 Status Rules::operator()(const plan::ReloadDm& a) const {
     if (Status exists = device_exists(a.device.uuid); !exists)
         return exists;
-    return table_loads(a.device.table);
+    return plan::check_key(a.device).and_then([&] { return table_loads(a.device.table); });
 }
 
 Status Rules::operator()(const plan::WipeDm& a) const {
@@ -247,6 +254,13 @@ Status Rules::operator()(const plan::Connect& a) const {
     if (kernel_.connections.contains(nqn))
         return refused(EALREADY, "connection to " + nqn);
     return view_.remotes.offers(nqn) ? Status() : refused(ECONNREFUSED, "connection to " + nqn);
+}
+
+Status Rules::operator()(const plan::Reauthenticate& a) const {
+    const auto there = kernel_.connections.find(a.connection.nqn);
+    if (there == kernel_.connections.end())
+        return refused(ENOENT, "connection to " + a.connection.nqn);
+    return there->second.secret.empty() ? refused(EINVAL, "connection without a secret") : Status();
 }
 
 Status Rules::operator()(const plan::Disconnect& a) const {

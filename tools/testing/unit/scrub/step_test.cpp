@@ -8,7 +8,10 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/evp.h>
 
+#include "keys/cipher.h"
+#include "model/encryption.h"
 #include "model/layout.h"
 #include "model/slices.h"
 #include "scrub/compare.h"
@@ -159,6 +162,39 @@ TEST_F(MirrorScrub, ChecksEachAllocatedBlockOnceAndNoOther) {
     step_.budget_bytes = 100 * kMiB;
     EXPECT_THAT(findings(), IsEmpty());
     EXPECT_EQ(step_.pass.checked_bytes(), 2 * kAllocated);
+}
+
+class EncryptedMirrorScrub : public MirrorScrub, public testing::WithParamInterface<std::uint32_t> {
+  protected:
+    /// Encrypts the metadata on all members as dm-crypt would.
+    EncryptedMirrorScrub() {
+        const std::uint32_t sector = GetParam();
+        step_.leg.set_sector_bytes(sector);
+        step_.leg.mutable_key()->set_key_id("any");
+        step_.key = keys::random_secret(model::kPoolKeyBytes).value();
+        std::string metadata = members_[0].substr(kMetadata, 12 * kBlock);
+        EVP_CIPHER_CTX* context = EVP_CIPHER_CTX_new();
+        for (std::size_t at = 0; at < metadata.size(); at += sector) {
+            std::string tweak(16, '\0');
+            tweak[0] = static_cast<char>(at / sector);
+            unsigned char* bytes = keys::bytes_of(metadata) + at;
+            int length = 0;
+            EVP_EncryptInit_ex(context, EVP_aes_256_xts(), nullptr,
+                               keys::bytes_of(step_.key.reveal()), keys::bytes_of(tweak));
+            EVP_EncryptUpdate(context, bytes, &length, bytes, static_cast<int>(sector));
+        }
+        EVP_CIPHER_CTX_free(context);
+        write(kMetadata, metadata);
+    }
+};
+
+INSTANTIATE_TEST_SUITE_P(SectorSizes, EncryptedMirrorScrub, testing::Values(512, 4096));
+
+TEST_P(EncryptedMirrorScrub, FindsTheAllocatedBlocksAndTheDamagedCopy) {
+    EXPECT_THAT(findings(), IsEmpty());
+    EXPECT_EQ(step_.pass.checked_bytes(), 2 * kAllocated);
+    members_[1][kMetadata + 10 * kBlock + 100] ^= 1;
+    EXPECT_THAT(findings(), ElementsAre(StartsWith("4 KiB are corrupt on disk b ")));
 }
 
 TEST_F(MirrorScrub, ResumesWithinALargePoolBlock) {

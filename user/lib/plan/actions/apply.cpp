@@ -57,7 +57,18 @@ class Applier {
     }
     void operator()(const StartCopy& a) const { state_.dm[a.uuid].copy.state = DNVME_COPY_RUNNING; }
     void operator()(const CreateNvmetHost& a) const { state_.hosts.insert(a.nqn); }
-    void operator()(const RemoveNvmetHost& a) const { state_.hosts.erase(a.nqn); }
+    void operator()(const SetHostSecret& a) const {
+        if (a.secret.empty())
+            state_.host_secrets.erase(a.nqn);
+        else
+            state_.host_secrets[a.nqn] = a.secret;
+    }
+    void operator()(const RemoveNvmetHost& a) const {
+        state_.hosts.erase(a.nqn);
+        state_.host_secrets.erase(a.nqn);
+    }
+    void operator()(const AddPsk& a) const { state_.psks.insert(a.psk.identity); }
+    void operator()(const RemovePsk& a) const { state_.psks.erase(a.identity); }
     void operator()(const CreateSubsystem& a) const {
         state_.subsystems[a.nqn] = {
             .nqn = a.nqn, .serial = a.serial, .namespaces = {}, .allowed_hosts = {}, .ids = a.ids};
@@ -99,6 +110,9 @@ class Applier {
     }
     void operator()(const Connect& a) const { state_.connections[a.connection.nqn] = a.connection; }
     void operator()(const Disconnect& a) const { state_.connections.erase(a.nqn); }
+    void operator()(const Reauthenticate& a) const {
+        state_.connections[a.connection.nqn].secret = a.connection.secret;
+    }
     void operator()(const CreateHead& a) const {
         state_.heads[a.head] = {.attributes = a.attributes, .paths = {}, .enabled = false};
     }
@@ -164,7 +178,12 @@ class Restorer {
             copy(&KernelState::subsystems, a.nqn);
             copy(&KernelState::connections, a.nqn);
             copy(&KernelState::hosts, a.nqn);
+            copy(&KernelState::host_secrets, a.nqn);
         }
+        if constexpr (std::is_same_v<A, AddPsk>)
+            copy(&KernelState::psks, a.psk.identity);
+        if constexpr (std::is_same_v<A, RemovePsk>)
+            copy(&KernelState::psks, a.identity);
         if constexpr (requires { a.connection; })
             copy(&KernelState::connections, a.connection.nqn);
         if constexpr (requires { a.port.id; })

@@ -169,6 +169,23 @@ std::string sentence(const CreateNvmetHost& a) {
     return fmt::format("create nvmet host {}", a.nqn);
 }
 
+std::string sentence(const SetHostSecret& a) {
+    return fmt::format("{} the secret of nvmet host {}", a.secret.empty() ? "remove" : "set",
+                       a.nqn);
+}
+
+std::string sentence(const AddPsk& a) {
+    return "add a TLS key of " + keys::describe_psk(a.psk.identity);
+}
+
+std::string sentence(const RemovePsk& a) {
+    return "remove a TLS key of " + keys::describe_psk(a.identity);
+}
+
+std::string sentence(const Reauthenticate& a) {
+    return fmt::format("authenticate to {} with a new secret", a.connection.nqn);
+}
+
 std::string sentence(const RemoveNvmetHost& a) {
     return fmt::format("remove nvmet host {}", a.nqn);
 }
@@ -209,8 +226,8 @@ std::string sentence(const DisallowHost& a) {
 }
 
 std::string sentence(const CreatePort& a) {
-    return fmt::format("create nvmet port {} at {}{}", a.port.id, endpoint(a.port),
-                       a.port.inaccessible ? ", inaccessible" : "");
+    return fmt::format("create nvmet port {} at {}{}{}", a.port.id, endpoint(a.port),
+                       a.port.tls ? " with TLS" : "", a.port.inaccessible ? ", inaccessible" : "");
 }
 
 std::string sentence(const RemovePort& a) {
@@ -231,8 +248,9 @@ std::string sentence(const UnlinkSubsystem& a) {
 }
 
 std::string sentence(const Connect& a) {
-    return fmt::format("connect to nvmet subsystem {} at {} as {}", a.connection.nqn,
-                       endpoint(a.connection), a.connection.host_nqn);
+    return fmt::format("connect to nvmet subsystem {} at {} as {}{}", a.connection.nqn,
+                       endpoint(a.connection), a.connection.host_nqn,
+                       a.connection.tls ? " with TLS" : "");
 }
 
 std::string sentence(const Disconnect& a) {

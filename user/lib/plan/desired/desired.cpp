@@ -339,6 +339,7 @@ v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
         desired_.growing[volume.uuid()] =
             fmt::format("waits until its {} have grown: {}", what, fmt::join(late, ", "));
     v1::Volume grown = model::on_members_of(volume, member_bytes);
+    hold_locked_pools(grown);
     report_growth(volume, std::nullopt, grown.size_bytes());
     return grown;
 }
@@ -411,7 +412,8 @@ std::vector<DmDevice> DesiredBuilder::devices_of(const v1::Volume& volume, const
                         .remote = remote,
                         .left_out = left_out(volume, leg),
                         .drain_ms = settings_.drain_ms,
-                        .confirm_reads = settings_.confirm_reads});
+                        .confirm_reads = settings_.confirm_reads,
+                        .key = key_of(volume, leg)});
 }
 
 /// One that is being rebuilt is trusted with nothing: a leg starts without it. Nor is anything

@@ -30,6 +30,7 @@ struct Settings {
     /// Delay before a member that returned errors is retried. Also the maximum delay for a member
     /// that flaps.
     std::chrono::seconds retry{600};
+    bool authenticates_nodes = true;  ///< use DH-HMAC-CHAP with other nodes, if the kernel has it
 };
 
 /// The kernel state that the records require on this node, plus the transitional work to reach it.

@@ -10,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/topology.h"
 #include "plan/desired/desired.h"
+#include "plan/desired/secrets.h"
 #include "plan/layers/stack.h"
 #include "plan/policy/reach.h"
 
@@ -32,6 +33,7 @@ struct Export {
     std::uint64_t size_bytes = 0;
     bool grows = false;
     bool needs_rescan = false;
+    bool tls = false;  ///< only hosts with a secret are admitted
 };
 
 /// Implements build_desired(). Pure. The constructor arguments must outlive the builder.
@@ -43,7 +45,8 @@ class DesiredBuilder {
         : cluster_(cluster),
           reach_(cluster, disks, settings.node, actual, offline),
           settings_(settings),
-          leased_(leased) {
+          leased_(leased),
+          secrets_(cluster, settings.node, actual) {
         if (const auto node = cluster.nodes.find(settings.node); node != cluster.nodes.end())
             portals_ = {node->second.portals().begin(), node->second.portals().end()};
         desired_.node = settings.node;
@@ -57,6 +60,7 @@ class DesiredBuilder {
         for (const v1::Volume* volume : model::bottom_up(cluster_))
             build(*volume);
         advance_copies();
+        secrets_.add_to(desired_.kernel);
         return std::move(desired_);
     }
 
@@ -84,6 +88,10 @@ class DesiredBuilder {
     [[nodiscard]] const model::Topology& topology() const { return reach_.topology(); }
     [[nodiscard]] std::string why_down(const v1::Volume& volume) const;
     [[nodiscard]] bool may_build_while_connecting(const v1::Volume& volume) const;
+    [[nodiscard]] std::string why_locked(const v1::Volume& volume) const;
+    void hold_locked_pools(v1::Volume& volume);
+    [[nodiscard]] std::string why_no_key(const v1::Leg& leg) const;
+    [[nodiscard]] keys::Secret key_of(const v1::Volume& volume, const v1::Leg& leg) const;
     [[nodiscard]] std::string why_unusable(const v1::LogicalDisk& member) const;
     [[nodiscard]] std::string why_unreachable(const v1::Volume& volume) const;
     [[nodiscard]] std::string why_not_served(std::uint32_t port_offset) const;
@@ -135,11 +143,11 @@ class DesiredBuilder {
     void accept_invitations(const v1::Volume& volume);
     void add_connections(const v1::Volume& volume);
     void add_connection(const v1::LogicalDisk& member, const std::string& name,
-                        const std::string& nqn);
+                        const std::string& nqn, bool tls);
     [[nodiscard]] bool has_path_here(const v1::LogicalDisk& member) const;
     [[nodiscard]] std::uint64_t bytes_to_show(const v1::LogicalDisk& member) const;
     void export_path(const v1::Leg& above, const v1::Node& client);
-    void add_paths(const v1::LogicalDisk& member, const LegPaths& paths);
+    void add_paths(const v1::LogicalDisk& member, const LegPaths& paths, bool tls);
     void need_for_legs(const v1::Volume& volume);
     void need(std::initializer_list<const char*> modules) {
         desired_.kernel.modules.insert(modules.begin(), modules.end());
@@ -150,6 +158,7 @@ class DesiredBuilder {
     const Settings& settings_;
     const std::set<std::string>& leased_;  ///< see MemberDecisions::leased
     std::vector<v1::Portal> portals_;      ///< this node's portals
+    Secrets secrets_;
     Desired desired_;
 };
 

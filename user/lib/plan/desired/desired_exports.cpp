@@ -10,6 +10,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/tls.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/stack.h"
 #include "plan/state/portals.h"
@@ -25,7 +26,7 @@ bool may_be_used(const v1::Volume& volume) {
            volume.owner_change().from() != volume.owner();
 }
 
-Export export_of(const v1::LogicalDisk& member, const v1::Node& client) {
+Export export_of(const v1::Volume& volume, const v1::LogicalDisk& member, const v1::Node& client) {
     return {.uuid = member.uuid(),
             .nqn = model::logical_disk_nqn(member.uuid()),
             .serial = model::logical_disk_serial(member.uuid()),
@@ -33,7 +34,8 @@ Export export_of(const v1::LogicalDisk& member, const v1::Node& client) {
             .nguid = member.uuid(),
             .hosts = {model::node_nqn(client.uuid())},
             .port_offset = member.port_offset(),
-            .size_bytes = member.size_bytes()};
+            .size_bytes = member.size_bytes(),
+            .tls = model::has_tls_between_nodes(volume)};
 }
 
 }  // namespace
@@ -125,7 +127,8 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
                 // Hosts that heard of it from a standby would stop using the owner.
                 .size_bytes = grows && is_inaccessible ? 0 : volume.size_bytes(),
                 .grows = grows,
-                .needs_rescan = is_shared});
+                .needs_rescan = is_shared,
+                .tls = model::first_frontend(cluster_, volume).tls_hosts()});
 }
 
 /// Adds the gate of a member, and its export to its only client.
@@ -148,7 +151,7 @@ void DesiredBuilder::add_member(const v1::Volume& volume, const v1::Leg& leg,
     add_slices(recorded);
     add(std::move(gate));
     if (client.name() != settings_.node)
-        add_export(export_of(member, client));
+        add_export(export_of(volume, member, client));
 }
 
 /// The members on the node of an owner whose release is pending. Other members are exported to it.
@@ -171,7 +174,7 @@ void DesiredBuilder::preconnect(const v1::Volume& volume) {
     for (const v1::LogicalDisk* member : preconnect_of(volume)) {
         if (next == cluster_.nodes.end() || !why_not_exported(*member).empty())
             continue;
-        const Export wanted = export_of(*member, next->second);
+        const Export wanted = export_of(volume, *member, next->second);
         add_export(wanted);
         desired_.kernel.subsystems.at(wanted.nqn).namespaces.clear();
         desired_.preconnects.insert(wanted.nqn);
@@ -184,7 +187,7 @@ void DesiredBuilder::accept_invitations(const v1::Volume& volume) {
         if (reach_.is_offline(node))
             continue;
         const std::string nqn = model::logical_disk_nqn(member->uuid());
-        add_connection(*member, node, nqn);
+        add_connection(*member, node, nqn, model::has_tls_between_nodes(volume));
         desired_.preconnects.insert(nqn);
     }
 }
@@ -199,7 +202,13 @@ std::uint64_t DesiredBuilder::served_bytes(const v1::Volume& volume) const {
 /// The module also orders the retries of a host that reconnects (invariant 6).
 void DesiredBuilder::add_export(const Export& wanted) {
     need({"nvmet", model::command_module});
-    desired_.kernel.hosts.insert(wanted.hosts.begin(), wanted.hosts.end());
+    std::set<std::string> hosts = wanted.hosts;
+    // nvmet does not check that the TLS key belongs to the NQN that a host claims.
+    std::erase_if(hosts, [&](const std::string& nqn) {
+        const auto& secret = secrets_.of_host(nqn);
+        return !secret || (wanted.tls && secret->empty());
+    });
+    desired_.kernel.hosts.insert(hosts.begin(), hosts.end());
     desired_.kernel.subsystems[wanted.nqn] = {
         .nqn = wanted.nqn,
         .serial = wanted.serial,
@@ -210,10 +219,10 @@ void DesiredBuilder::add_export(const Export& wanted) {
                          .enabled = true,
                          .size_bytes = wanted.size_bytes,
                          .grows = wanted.grows,
-                         .needs_rescan = wanted.needs_rescan && !wanted.hosts.empty()}}},
-        .allowed_hosts = wanted.hosts,
+                         .needs_rescan = wanted.needs_rescan && !hosts.empty()}}},
+        .allowed_hosts = hosts,
         .ids = wanted.ids};
-    if (!wanted.hosts.empty())
+    if (!hosts.empty())
         add_ports(wanted);
 }
 
@@ -247,6 +256,7 @@ void DesiredBuilder::add_ports(const Export& wanted) {
     const std::size_t open = choose ? open_portal(ports, reach_.actual()) : 0;
     for (std::size_t i = 0; i < ports.size(); i++) {
         ports[i].subsystems = {wanted.nqn};
+        ports[i].tls = wanted.tls;
         ports[i].inaccessible = wanted.inaccessible || (choose && i != open);
         desired_.kernel.ports[ports[i].id] = std::move(ports[i]);
     }
@@ -280,6 +290,7 @@ void DesiredBuilder::keep_port(std::uint32_t port_offset, std::size_t portals) {
             there->second.service != port.service)
             continue;
         port.inaccessible = there->second.inaccessible;
+        port.tls = there->second.tls;
         desired_.kernel.ports.emplace(port.id, std::move(port));
     }
 }
@@ -292,16 +303,16 @@ void DesiredBuilder::add_connections(const v1::Volume& volume) {
             if (node == settings_.node || !model::is_fenced_off(volume, member))
                 continue;
             if (const auto paths = reach_.paths_to(member))
-                add_paths(member, *paths);
+                add_paths(member, *paths, leg.tls());
             else
-                add_connection(member, node, model::logical_disk_nqn(member.uuid()));
+                add_connection(member, node, model::logical_disk_nqn(member.uuid()), leg.tls());
         }
     }
 }
 
 /// Through the first portal of the other node.
 void DesiredBuilder::add_connection(const v1::LogicalDisk& member, const std::string& name,
-                                    const std::string& nqn) {
+                                    const std::string& nqn, bool tls) {
     const auto node = cluster_.nodes.find(name);
     if (desired_.node_nqn.empty() || node == cluster_.nodes.end() || node->second.portals().empty())
         return;
@@ -309,13 +320,19 @@ void DesiredBuilder::add_connection(const v1::LogicalDisk& member, const std::st
     const std::uint32_t service = portal.port() + member.port_offset();
     if (!member.has_port_offset() || service > model::kMaxTcpPort)
         return;
+    // A handshake with a suspended tlshd would block all connects of this node for ten seconds.
+    if (tls && !model::why_no_tls(cluster_, name).empty() &&
+        !reach_.actual().connections.contains(nqn))
+        return;
     need({model::initiator_module});
     desired_.kernel.connections[nqn] = {.nqn = nqn,
                                         .address = portal.address(),
                                         .service = static_cast<std::uint16_t>(service),
                                         .host_nqn = desired_.node_nqn,
                                         .live = false,
-                                        .device = ""};
+                                        .device = "",
+                                        .secret = secrets_.for_connection(name, nqn),
+                                        .tls = tls};
 }
 
 }  // namespace dnvme::plan

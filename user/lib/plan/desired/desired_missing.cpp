@@ -77,6 +77,8 @@ std::string DesiredBuilder::why_down(const v1::Volume& volume) const {
     if (!model::is_release_settled(volume))
         return fmt::format("waits for node {} to release it",
                            topology().node_of(volume, volume.owner_change().from()));
+    if (std::string why = why_locked(volume); !why.empty())
+        return why;
     std::set<std::string> all;
     for (const v1::Leg& leg : volume.legs())
         all.merge(missing(volume, leg));
@@ -103,7 +105,7 @@ bool DesiredBuilder::may_build_while_connecting(const v1::Volume& volume) const 
     };
     return volume.hosts().empty() && volume.leg_of().empty() && !model::is_multi_active(volume) &&
            !volume.has_owner_change() && !volume.has_growth() && why_unreachable(volume).empty() &&
-           std::ranges::all_of(volume.legs(), is_new);
+           std::ranges::all_of(volume.legs(), is_new) && why_locked(volume).empty();
 }
 
 std::string DesiredBuilder::why_not_served(std::uint32_t port_offset) const {

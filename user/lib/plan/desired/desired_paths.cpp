@@ -46,16 +46,17 @@ void DesiredBuilder::export_path(const v1::Leg& above, const v1::Node& client) {
                 .hosts = {model::node_nqn(client.uuid())},
                 .port_offset = member.port_offset(),
                 .inaccessible = !serves,
-                .size_bytes = member.size_bytes()});
+                .size_bytes = member.size_bytes(),
+                .tls = above.tls()});
 }
 
 /// Each attempt to connect to a node that is gone would take seconds of a run.
-void DesiredBuilder::add_paths(const v1::LogicalDisk& member, const LegPaths& paths) {
+void DesiredBuilder::add_paths(const v1::LogicalDisk& member, const LegPaths& paths, bool tls) {
     for (const std::string& node : paths.wanted_nodes()) {
         if (node != paths.owner() && reach_.is_offline(node) && paths.connection(node) == nullptr)
             desired_.awaited.insert(node);
         else
-            add_connection(member, node, paths.nqn(node));
+            add_connection(member, node, paths.nqn(node), tls);
     }
     if (auto head = paths.wanted_head())
         desired_.kernel.heads[model::leg_head_dir(member.uuid())] = *std::move(head);

@@ -30,6 +30,7 @@ struct LegSpec {
     bool confirm_reads = false;   ///< see lease_device()
     bool is_unformatted = false;  ///< it is assembled for the first time
     bool is_pending = false;      ///< this plan creates the v1::Volume.pending_thin
+    keys::Secret key{};           ///< see DmDevice::key
 };
 
 /// The uuid of a volume's devices of the scope thin.

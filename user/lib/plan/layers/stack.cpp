@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/words.h"
+#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/thin/thin.h"
 
 namespace dnvme::plan {
@@ -19,8 +20,8 @@ const Layers& layers() {
     static const Layers kLayers = [] {
         Layers stack;
         for (const auto make :
-             {make_disk_gate_layer, make_member_gate_layer, make_raid_layer, make_pool_layer,
-              make_thin_layer, make_lease_gate_layer, make_frontend_layer})
+             {make_disk_gate_layer, make_member_gate_layer, make_raid_layer, make_crypt_layer,
+              make_pool_layer, make_thin_layer, make_lease_gate_layer, make_frontend_layer})
             stack.push_back(make(stack.empty() ? nullptr : stack.back().get()));
         return stack;
     }();

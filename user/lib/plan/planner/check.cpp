@@ -37,7 +37,8 @@ bool is_ours(const std::string& uuid, const std::string& name) {
 
 /// A raw device number such as "8:16", which may later be reused for another device.
 bool is_number(const std::string& word) {
-    return word.find(':') != std::string::npos && !word.starts_with('{');
+    return word.find(':') != std::string::npos &&
+           word.find_first_not_of("0123456789:") == std::string::npos;
 }
 
 /// What its gate holds may be of a step that was left alone, and keeps the member open.
@@ -257,7 +258,7 @@ Status Checker::operator()(const RemoveDm& a) const {
     return is_ours_alone(a.uuid);
 }
 
-/// Only what stands below redundancy is ever wiped, and only when nothing stands on it.
+/// Only gates and crypt devices are ever wiped, and only while nothing is stacked on them.
 Status Checker::operator()(const WipeDm& a) const {
     if (!is_capable(a.uuid, &DeviceKind::can_wipe))
         return not_ours("dm device " + a.uuid);

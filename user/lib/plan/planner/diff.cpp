@@ -10,6 +10,7 @@
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "model/validity.h"
+#include "plan/desired/psks.h"
 #include "plan/layers/copy/copy.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
@@ -120,6 +121,15 @@ KernelState with_down_volumes(const model::Cluster& cluster, Desired& desired,
     return wanted;
 }
 
+void diff_psks(Diff& diff, const KernelState& actual) {
+    diff.remove_psks = actual.psks;
+    for (auto& [identity, psk] : psks_for(diff.wanted)) {
+        diff.wanted.psks.insert(identity);
+        if (diff.remove_psks.erase(identity) == 0)
+            diff.add_psks.push_back(std::move(psk));
+    }
+}
+
 }  // namespace
 
 Diff diff(const model::Cluster& cluster, Desired& desired, const KernelState& actual) {
@@ -131,6 +141,7 @@ Diff diff(const model::Cluster& cluster, Desired& desired, const KernelState& ac
     diff_dm(diff, cluster, desired, actual);
     diff_nvmet(diff, cluster, desired, actual);
     diff_connections(diff, desired.node_nqn, actual);
+    diff_psks(diff, actual);
     return diff;
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "plan/planner/planner.h"
 
@@ -41,8 +42,12 @@ struct Diff {
     std::set<Permission> evict;  ///< disallowed without a cut; see DisallowHost::evicts
     std::set<std::string> remove_subsystems, create_subsystems;
     std::set<std::string> remove_hosts, create_hosts;
+    std::set<std::string> set_secrets;  ///< new and existing hosts
 
-    std::set<std::string> disconnect, connect;  ///< by NQN
+    std::set<std::string> disconnect, connect, reauthenticate;  ///< by NQN
+
+    std::vector<keys::Psk> add_psks;
+    std::set<std::string> remove_psks;  ///< by identity
 };
 
 /// Computes the difference. Pure. Moves the kernel state out of @p desired, because it can be

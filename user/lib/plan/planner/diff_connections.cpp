@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "plan/desired/secrets.h"
 #include "plan/planner/diff.h"
 
 namespace dnvme::plan {
@@ -25,6 +26,8 @@ void diff_connections(Diff& diff, const std::string& node_nqn, const KernelState
         // In the place of one that goes only when that is gone: a later plan finds that it is.
         if (there == actual.connections.end() || !is_ours(there->second))
             diff.connect.insert(nqn);
+        else if (must_reauthenticate(wanted, there->second))
+            diff.reauthenticate.insert(nqn);
     }
 }
 

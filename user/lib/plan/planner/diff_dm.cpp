@@ -131,7 +131,8 @@ bool leads_to(const Holders& holders, const std::string& uuid, const std::string
 bool steps_down(const Diff& diff, const Holders& holders, const std::string& holder,
                 const std::string& uuid) {
     const auto wanted = diff.wanted.dm.find(holder);
-    return model::is_kind(holder, {model::DmKind::tmeta, model::DmKind::tdata}) &&
+    return model::is_kind(holder,
+                          {model::DmKind::crypt, model::DmKind::tmeta, model::DmKind::tdata}) &&
            wanted != diff.wanted.dm.end() &&
            std::ranges::any_of(dm_devices_below(wanted->second), [&](const std::string& base) {
                return leads_to(holders, uuid, base);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "model/names.h"
+#include "plan/desired/secrets.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/diff.h"
 #include "plan/state/portals.h"
@@ -124,7 +125,8 @@ bool NvmetDiff::keeps_address(const NvmetPort& port) const {
 }
 
 bool NvmetDiff::must_go(const NvmetPort& port) const {
-    return !keeps_address(port) || yields(port) || replaces_removed_portal(port);
+    return !keeps_address(port) || wanted_.ports.at(port.id).tls != port.tls || yields(port) ||
+           replaces_removed_portal(port);
 }
 
 /// Whether the port opens because the open portal of its controller was removed from the node. It
@@ -308,6 +310,8 @@ void NvmetDiff::change_hosts() {
     for (const std::string& nqn : wanted_.hosts) {
         if (!actual_.hosts.contains(nqn))
             diff_.create_hosts.insert(nqn);
+        if (secret_of_host(wanted_, nqn) != secret_of_host(actual_, nqn))
+            diff_.set_secrets.insert(nqn);
     }
 }
 

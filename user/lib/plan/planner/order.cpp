@@ -11,6 +11,7 @@
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "plan/desired/secrets.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/orderer.h"
@@ -424,6 +425,8 @@ void Orderer::create_namespace(const std::string& nqn, std::uint32_t nsid) {
 void Orderer::put_export_up() {
     for (const std::string& nqn : diff_.create_hosts)
         add(CreateNvmetHost{.nqn = nqn});
+    for (const std::string& nqn : diff_.set_secrets)
+        add(SetHostSecret{.nqn = nqn, .secret = secret_of_host(diff_.wanted, nqn)});
     for (const std::string& nqn : diff_.create_subsystems)
         create_subsystem(nqn);
     const std::set<std::string> later = nqns_of_connecting();

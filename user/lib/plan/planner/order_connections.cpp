@@ -4,6 +4,7 @@
 
 #include "model/controllers.h"
 #include "model/names.h"
+#include "plan/desired/secrets.h"
 #include "plan/planner/orderer.h"
 
 namespace dnvme::plan {
@@ -34,6 +35,18 @@ std::set<std::string> Orderer::nqns_of_connecting() const {
     return nqns;
 }
 
+/// Runs before any port opens and before any connect.
+void Orderer::add_psks() {
+    for (const keys::Psk& psk : diff_.add_psks)
+        add(AddPsk{.psk = psk});
+}
+
+/// Runs after add_psks(): the kernel deletes a controller that finds no key when it reconnects.
+void Orderer::remove_psks() {
+    for (const std::string& identity : diff_.remove_psks)
+        add(RemovePsk{.identity = identity});
+}
+
 /// While hosts are still served. What has to wait for the end of another export, or was tried
 /// before, comes with all other exports.
 void Orderer::preconnect() {
@@ -58,6 +71,8 @@ void Orderer::preconnect(const std::string& nqn, const std::set<std::uint16_t>& 
     for (const std::string& host : diff_.wanted.subsystems.at(nqn).allowed_hosts) {
         if (diff_.create_hosts.erase(host) != 0)
             add(CreateNvmetHost{.nqn = host});
+        if (diff_.set_secrets.erase(host) != 0)
+            add(SetHostSecret{.nqn = host, .secret = secret_of_host(diff_.wanted, host)});
         diff_.allow.erase({nqn, host});
         add(AllowHost{.nqn = nqn, .host_nqn = host});
     }
@@ -72,6 +87,8 @@ void Orderer::preconnect(const std::string& nqn, const std::set<std::uint16_t>& 
 /// Late: a node that does not answer takes its time, and may itself wait for an export of this one.
 /// Only new volumes stand on them in this plan; for the others the run after it finds them.
 void Orderer::connect() {
+    for (const std::string& nqn : diff_.reauthenticate)
+        add(Reauthenticate{.connection = diff_.wanted.connections.at(nqn)});
     const std::set<std::string> later = nqns_of_connecting();
     for (const std::string& nqn : diff_.connect) {
         if (!later.contains(nqn))

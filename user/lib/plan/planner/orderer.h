@@ -40,6 +40,7 @@ class Orderer {
         drop_members();
         fence_unserved();
         relocate();
+        add_psks();
         preconnect();
         fence();
         evict();
@@ -58,6 +59,7 @@ class Orderer {
         change_heads();
         disconnect();
         connect();
+        remove_psks();
         preallocate();
         start_copies();
         std::ranges::move(snapshots.last, std::back_inserter(plan_));
@@ -98,6 +100,8 @@ class Orderer {
     void open_early(const std::string& frontend);
     void change_heads();
     void connect();
+    void add_psks();
+    void remove_psks();
     void preallocate();
     void start_copies();
     [[nodiscard]] SnapshotSteps plan_snapshots() const;

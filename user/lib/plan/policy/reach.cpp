@@ -2,7 +2,6 @@
 #include "plan/policy/reach.h"
 
 #include <algorithm>
-#include <array>
 
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
@@ -11,6 +10,7 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -176,8 +176,8 @@ bool Reach::has_array(const v1::Leg& leg) const {
 }
 
 bool Reach::stands_on_array(const v1::Leg& leg) const {
-    return std::ranges::all_of(std::array{DmKind::tmeta, DmKind::tdata}, [&](DmKind kind) {
-        const auto part = actual_.dm.find(dm_uuid(kind, leg.uuid()));
+    return std::ranges::all_of(array_holders(leg), [&](const std::string& uuid) {
+        const auto part = actual_.dm.find(uuid);
         return part != actual_.dm.end() &&
                dm_devices_below(part->second).contains(dm_uuid(DmKind::raid, leg.uuid()));
     });

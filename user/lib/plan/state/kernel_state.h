@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "keys/secret.h"
 #include "model/controllers.h"
 
 namespace dnvme::plan {
@@ -75,6 +76,9 @@ struct DmDevice {
     std::string preallocation{};
     /// Thin devices whose preallocation is not complete. nullopt: not read, or no response.
     std::optional<std::uint64_t> mapped_sectors{};
+    /// Desired state only, and not compared: the key that the table of a crypt device names. Empty
+    /// if this node cannot unwrap it.
+    keys::Secret key{};
 
     [[nodiscard]] std::uint64_t sectors() const {
         return table.empty() ? 0 : table.back().start_sectors + table.back().length_sectors;
@@ -121,6 +125,7 @@ struct NvmetPort {
     /// ANA state of group 1: inaccessible (I/O is rejected immediately) or optimized. Without this,
     /// a host that connects to a standby would wait forever for its first read.
     bool inaccessible = false;
+    bool tls = false;  ///< accepts only connections with TLS
 
     bool operator==(const NvmetPort&) const = default;
 };
@@ -156,6 +161,8 @@ struct Connection {
     bool live = false;             ///< actual state only; false while the kernel reconnects
     std::string device;            ///< actual state only: device path; empty if there is none (yet)
     std::uint64_t size_bytes = 0;  ///< actual state only: device size
+    keys::Secret secret{};         ///< for DH-HMAC-CHAP; may be empty; not compared
+    bool tls = false;              ///< not compared: it never changes for a subsystem
 
     bool operator==(const Connection& other) const {
         return nqn == other.nqn && address == other.address && service == other.service &&
@@ -188,6 +195,11 @@ struct KernelState {
     std::map<std::string, Head> heads;                 ///< by directory
     std::map<std::string, Connection> connections;     ///< by subsystem NQN, for any host NQN
     std::set<std::string> modules;                     ///< loaded (actual) or needed (desired)
+    /// The DH-HMAC-CHAP secrets of those `hosts` that must authenticate.
+    std::map<std::string, keys::Secret> host_secrets{};
+    /// The identities of the TLS keys. The desired ones follow from the ports and connections; see
+    /// plan/desired/psks.h.
+    std::set<std::string> psks{};
     /// Actual state only: the peers that are connected to the ports. nullopt if unknown.
     std::optional<Peers> peers{};
     /// Actual state only: the IP addresses of all interfaces that are up. nullopt if unknown.

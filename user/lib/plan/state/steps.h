@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "dnvme/v1/records.pb.h"
+#include "keys/psk.h"
 #include "plan/state/kernel_state.h"
 
 namespace dnvme::plan {
@@ -151,8 +152,21 @@ struct StartCopy {
 struct CreateNvmetHost {
     std::string nqn;
 };
+/// Sets the DH-HMAC-CHAP secret of a host, or removes it. Established connections are not affected.
+struct SetHostSecret {
+    std::string nqn;
+    keys::Secret secret;
+};
 struct RemoveNvmetHost {
     std::string nqn;
+};
+/// Adds a TLS key to the keyring, for an export or for a connection.
+struct AddPsk {
+    keys::Psk psk;
+};
+/// Established connections are not affected.
+struct RemovePsk {
+    std::string identity;
 };
 /// Creates a subsystem with its attributes, but without namespaces or hosts.
 struct CreateSubsystem {
@@ -238,6 +252,11 @@ struct Disconnect {
     std::string nqn;
     std::string host_nqn;
     bool is_below_gate = false;
+};
+/// Replaces the secret of a connection, which then authenticates again while I/O continues. The
+/// other node must already have that secret, or it ends the connection.
+struct Reauthenticate {
+    Connection connection;
 };
 /// Creates a disabled head with its attributes and without paths.
 struct CreateHead {
@@ -458,13 +477,14 @@ using Action =
     std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
                  WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
                  CreateThin, DeleteThin, Pause, Unpause, Preallocate, StartCopy, CreateNvmetHost,
-                 RemoveNvmetHost, CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize,
-                 RemoveNamespace, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess,
-                 LinkSubsystem, UnlinkSubsystem, Connect, Disconnect, CreateHead, SetHead,
-                 EnableHead, DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath,
-                 DisablePath, RemovePath, MarkFormatted, RecordMember, RecordReceipt, RecordRelease,
-                 RecordServed, RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot,
-                 AbortSnapshots, RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+                 SetHostSecret, RemoveNvmetHost, AddPsk, RemovePsk, CreateSubsystem,
+                 RemoveSubsystem, CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost,
+                 DisallowHost, CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem,
+                 Connect, Disconnect, Reauthenticate, CreateHead, SetHead, EnableHead, DisableHead,
+                 RemoveHead, CreatePath, SetPriority, EnablePath, DisablePath, RemovePath,
+                 MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
+                 RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
+                 RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 template <class Step, class... Kinds>
 concept OneOf = (std::same_as<Step, Kinds> || ...);

@@ -8,6 +8,7 @@
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
 #include "plan/state/references.h"
@@ -88,8 +89,7 @@ void reload_without_leaving(DevicePlan& plan, const v1::Leg& leg) {
 void end_copy(DevicePlan& plan, const v1::Leg& leg) {
     if (plan.remove.empty())
         return;
-    for (const DmKind kind : {DmKind::tmeta, DmKind::tdata}) {
-        const std::string uuid = model::dm_uuid(kind, leg.uuid());
+    for (const std::string& uuid : array_holders(leg)) {
         if (!plan.reload.contains(uuid) || !plan.loses_base(uuid))
             continue;
         const DmDevice& wanted = plan.wanted.dm.at(uuid);
