@@ -104,6 +104,17 @@ bool becomes_ready(grpc::Channel& channel, std::chrono::seconds timeout) {
     return state == GRPC_CHANNEL_READY;
 }
 
+/// Every role may call GetInfo, which reads the store. A refused credential counts as success,
+/// because all nodes would refuse it.
+bool reaches_store(Client::Stub& stub, std::chrono::seconds timeout) {
+    grpc::ClientContext call;
+    call.set_deadline(std::chrono::system_clock::now() + timeout);
+    v1::Info info;
+    const grpc::StatusCode code = stub.GetInfo(&call, v1::GetInfoRequest(), &info).error_code();
+    return code != grpc::StatusCode::UNAVAILABLE && code != grpc::StatusCode::ABORTED &&
+           code != grpc::StatusCode::DEADLINE_EXCEEDED;
+}
+
 Code code_of(grpc::StatusCode code) {
     switch (code) {
         case grpc::StatusCode::INVALID_ARGUMENT:
@@ -125,6 +136,8 @@ Code code_of(grpc::StatusCode code) {
             return Code::unavailable;
         case grpc::StatusCode::UNKNOWN:
             return Code::unknown;
+        case grpc::StatusCode::OUT_OF_RANGE:
+            return Code::compacted;
         default:
             return Code::internal;
     }
@@ -179,11 +192,23 @@ Result<Client> Client::connect(const v1::ClientContext& context,
                     "the context lacks endpoints, a certificate or the key: create a new one with "
                     "'dnvmectl credential create'");
     }
+    const std::chrono::seconds limit = std::min(kConnectTimeout, timeout.value_or(kConnectTimeout));
+    std::optional<Client> without_store;
     for (const std::string& endpoint : context.endpoints()) {
         auto channel = open_tls_channel(endpoint, context);
-        if (becomes_ready(*channel, std::min(kConnectTimeout, timeout.value_or(kConnectTimeout)))) {
-            return Client(endpoint, std::move(channel), timeout);
+        if (!becomes_ready(*channel, limit)) {
+            continue;
         }
+        Client client(endpoint, std::move(channel), timeout);
+        if (context.endpoints_size() == 1 || reaches_store(*client.stub_, limit)) {
+            return client;
+        }
+        if (!without_store) {
+            without_store = std::move(client);
+        }
+    }
+    if (without_store) {
+        return *std::move(without_store);
     }
     return fail(Code::unavailable,
                 fmt::format("cannot connect to dnvmed on {}: the nodes are unreachable or refused "

@@ -43,8 +43,9 @@ class Client {
     static Result<Client> connect(const std::string& socket,
                                   std::optional<std::chrono::seconds> timeout);
 
-    /// Connects to the first endpoint of @p context that completes a TLS handshake. All calls go to
-    /// that node, and none is sent twice. Errors: invalid (incomplete context), unavailable.
+    /// Connects to the first endpoint of @p context that completes a TLS handshake and reaches the
+    /// store, or else to the first that completes the handshake. All calls go to that node, and
+    /// none is sent twice. Errors: invalid (incomplete context), unavailable.
     static Result<Client> connect(const v1::ClientContext& context,
                                   std::optional<std::chrono::seconds> timeout);
 

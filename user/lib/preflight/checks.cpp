@@ -119,6 +119,7 @@ class Checks {
     [[nodiscard]] Finding hooks() const;
     [[nodiscard]] Finding multipath() const;
     [[nodiscard]] Finding thin_tools() const;
+    [[nodiscard]] Finding tls() const;
     [[nodiscard]] Finding ports(const Endpoint& portal) const;
     [[nodiscard]] Finding clock() const;
     [[nodiscard]] Finding host_nqn() const;
@@ -360,6 +361,18 @@ Finding Checks::thin_tools() const {
             "install thin-provisioning-tools (device-mapper-persistent-data on RHEL)"};
 }
 
+/// TLS is optional, so its absence is no warning.
+Finding Checks::tls() const {
+    const Module& driver = module(role_ == Role::node ? "nvmet_tcp" : "nvme_tcp");
+    if (driver.file && !driver.file->is_builtin &&
+        !driver.file->parameters.contains("tls_handshake_timeout"))
+        return {"tls", Level::ok, "not available: the kernel has no TLS for NVMe/TCP"};
+    return {"tls", Level::ok,
+            facts_.no_tlshd.empty()
+                ? "available: tlshd is running"
+                : fmt::format("not available: {} (package ktls-utils)", facts_.no_tlshd)};
+}
+
 Finding Checks::ports(const Endpoint& portal) const {
     if (!portal.address.empty() && facts_.addresses &&
         !facts_.addresses->contains(portal.address)) {
@@ -405,10 +418,10 @@ std::vector<Finding> Checks::run(const std::vector<Endpoint>& portals) const {
     if (!own_.empty())
         found.push_back(btf());
     if (role_ == Role::host) {
-        found.insert(found.end(), {multipath(), host_nqn()});
+        found.insert(found.end(), {multipath(), tls(), host_nqn()});
         return found;
     }
-    found.insert(found.end(), {hooks(), multipath(), thin_tools()});
+    found.insert(found.end(), {hooks(), multipath(), thin_tools(), tls()});
     for (const Endpoint& portal : portals)
         found.push_back(ports(portal));
     found.push_back(clock());

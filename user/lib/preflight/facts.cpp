@@ -18,6 +18,7 @@
 #include "sys/os/config_fs.h"
 #include "sys/os/number.h"
 #include "sys/os/text_file.h"
+#include "sys/tls/tlshd.h"
 #include "sys/transport/addresses.h"
 
 namespace dnvme::preflight {
@@ -180,6 +181,7 @@ std::vector<Need> needs_of(Role role) {
             {"raid10", "striped mirrors"},
             {"raid456", "raid5 and raid6"},
             {"dm_zero", "moving data without redundancy"},
+            {"dm_crypt", "encrypted volumes"},
             {"dm_dnvme", ""},
             {model::command_module, ""},
             {model::head_module, "heads"}};
@@ -206,6 +208,7 @@ Facts gather(Role role) {
                 .signatures_enforced_by = signatures_enforced_by(),
                 .ftrace_enabled = text_of("/proc/sys/kernel/ftrace_enabled"),
                 .has_thin_tools = has_program("thin_check"),
+                .no_tlshd = sys::why_no_tlshd(),
                 .host_nqn = text_of("/etc/nvme/hostnqn"),
                 .addresses = sys::own_addresses(),
                 .foreign_listeners = foreign_listeners(),

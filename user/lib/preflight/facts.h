@@ -25,10 +25,12 @@ struct Need {
 /// The modules of the kernel and of dnvme that @p role uses. Pure.
 std::vector<Need> needs_of(Role role);
 
-/// The functions that nvmet-mpath-ext hooks. A test compares them with the module's source.
+/// The functions that nvmet-mpath-ext hooks on every kernel. A test compares them with the
+/// module's source.
 inline constexpr std::array kHookedFunctions{
     "nvmet_report_invalid_opcode", "nvmet_tcp_install_queue",      "nvmet_execute_admin_connect",
-    "nvmet_copy_to_sgl",           "nvmet_subsys_attr_model_show", "nvmet_subsys_release"};
+    "nvmet_copy_to_sgl",           "nvmet_subsys_attr_model_show", "nvmet_subsys_release",
+    "nvmet_execute_async_event"};
 
 struct Module {
     std::optional<sys::ModuleFile> file{};  ///< for the running kernel
@@ -67,6 +69,7 @@ struct Facts {
     std::string ftrace_enabled{};             ///< the sysctl; empty without ftrace
     std::optional<std::set<std::string>> hook_points{};  ///< the kHookedFunctions in kallsyms
     bool has_thin_tools = false;
+    std::string no_tlshd{};  ///< see sys::why_no_tlshd()
     std::string host_nqn{};
     std::optional<std::set<std::string>> addresses{};  ///< of the interfaces that are up
     std::set<Endpoint> foreign_listeners{};            ///< all but the exports of dnvme

@@ -21,6 +21,9 @@ struct EtcdOptions {
     /// Optional and thread-safe. After a member has failed, the client calls it for the present
     /// endpoints, and reads the certificate files again.
     std::function<std::vector<std::string>()> current_endpoints{};
+    /// Optional and thread-safe. Once it returns true, a call gives up as soon as every member has
+    /// failed, and all later calls fail at once. An outage then does not delay a shutdown.
+    std::function<bool()> is_stopping{};
     /// The identity of this client: a node name. Only one process may use it at a time.
     std::string client{};
 

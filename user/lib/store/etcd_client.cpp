@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
+#include <spdlog/spdlog.h>
 
 #include "base/whole_file.h"
 #include "store/etcd_member.h"
@@ -117,7 +118,11 @@ Status EtcdClient::ask(const Call& call) {
         if (attempt.fate == Fate::answered) {
             return {};
         }
-        if (attempt.fate == Fate::refused || Clock::now() >= end) {
+        if (attempt.fate != Fate::refused && failures >= member_count() && options_.is_stopping &&
+            options_.is_stopping() && !has_given_up_.exchange(true)) {
+            spdlog::debug("client {} stops without waiting for etcd", options_.client);
+        }
+        if (attempt.fate == Fate::refused || has_given_up_ || Clock::now() >= end) {
             return pass(std::move(attempt.error));
         }
         if (failures % member_count() == 0) {
@@ -127,6 +132,10 @@ Status EtcdClient::ask(const Call& call) {
 }
 
 Attempt EtcdClient::try_once(const Call& call, Deadline deadline) {
+    if (has_given_up_) {
+        return {.fate = Fate::refused,
+                .error = {Code::unavailable, "etcd does not answer, and this client is stopping"}};
+    }
     const std::shared_ptr<Member> held = current();
     Member& member = *held;
     const Deadline end = std::min(deadline, Clock::now() + options_.attempt_timeout);

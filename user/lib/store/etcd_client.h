@@ -103,6 +103,7 @@ class EtcdClient {
 
     const EtcdOptions options_;
     std::atomic<std::uint64_t> losses_ = 0;
+    std::atomic<bool> has_given_up_ = false;  ///< see EtcdOptions::is_stopping
     Mutex mutex_;
     Members members_ DNVME_GUARDED_BY(mutex_);
     std::size_t current_ DNVME_GUARDED_BY(mutex_) = 0;

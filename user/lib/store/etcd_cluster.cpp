@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/etcd_cluster.h"
 
+#include <grpcpp/channel.h>
+
 #include "etcd/cluster.grpc.pb.h"
 #include "store/etcd_member.h"
 
@@ -80,6 +82,21 @@ Status EtcdCluster::promote(std::uint64_t id) {
 
 Status EtcdCluster::remove(std::uint64_t id) {
     return change_members(*etcd_, &ClusterStub::MemberRemove, request_for_member(id));
+}
+
+Result<Handshake> try_handshake(const EtcdOptions& options) {
+    return make_members(options).map([&](const EtcdClient::Members& members) {
+        grpc::Channel& channel = *members.front()->channel;
+        const auto deadline = std::chrono::system_clock::now() + options.attempt_timeout;
+        grpc_connectivity_state state = channel.GetState(true);
+        while (state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING) {
+            if (!channel.WaitForStateChange(state, deadline)) {
+                return Handshake::timed_out;
+            }
+            state = channel.GetState(true);
+        }
+        return state == GRPC_CHANNEL_READY ? Handshake::completed : Handshake::failed;
+    });
 }
 
 }  // namespace dnvme::store

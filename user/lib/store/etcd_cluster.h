@@ -39,4 +39,9 @@ class EtcdCluster {
     std::shared_ptr<EtcdClient> etcd_;
 };
 
+enum class Handshake { completed, failed, timed_out };
+
+/// Opens a new connection to the first endpoint of @p options. Errors: as open_etcd().
+Result<Handshake> try_handshake(const EtcdOptions& options);
+
 }  // namespace dnvme::store

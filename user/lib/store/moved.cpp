@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/moved.h"
 
+#include <cerrno>
 #include <utility>
 
 #include <fmt/format.h>
@@ -18,11 +19,12 @@ Status check_here(const Snapshot& snapshot) {
     if (moved == nullptr) {
         return {};
     }
-    return fail(
+    return pass(Error(
         Code::precondition,
         fmt::format(
             "the store has moved to {}: configure that store in dnvmed.toml, and restart dnvmed",
-            moved->value));
+            moved->value),
+        EREMCHG));
 }
 
 /// Daemons keep updating their statuses, which are not copied.
@@ -69,6 +71,10 @@ class MovableStore : public ForwardingStore {
 
 std::unique_ptr<Store> with_moved_check(std::unique_ptr<Store> store) {
     return std::make_unique<MovableStore>(std::move(store));
+}
+
+bool is_moved(const Error& error) {
+    return error.sys_errno() == EREMCHG;
 }
 
 Status mark_moved(Store& store, const Snapshot& copied, const std::string& where) {

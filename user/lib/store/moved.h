@@ -14,6 +14,9 @@ namespace dnvme::store {
 /// migration. Errors: precondition (names the new store); a transaction first fails with conflict.
 std::unique_ptr<Store> with_moved_check(std::unique_ptr<Store> store);
 
+/// Whether @p error says that the store has moved. The code that moved it reports that itself.
+bool is_moved(const Error& error);
+
 /// Permanently marks the store as migrated to @p where. Errors: conflict (the store was written
 /// after @p copied was listed; copy again), those of Store.
 Status mark_moved(Store& store, const Snapshot& copied, const std::string& where);

@@ -76,6 +76,15 @@ void add_reported(model::Cluster& cluster, const std::string& node, const v1::No
     for (const std::uint32_t offset : status.busy_port_offsets()) {
         cluster.busy_port_offsets[node].insert(offset);
     }
+    if (const v1::NodeKeys& keys = status.keys(); status.has_keys()) {
+        cluster.node_keys[node] = {
+            .key_ids = {keys.key_ids().begin(), keys.key_ids().end()},
+            .export_key_id = keys.export_key_id(),
+            .no_authentication = keys.no_authentication(),
+            .exempt_nodes = {keys.exempt_nodes().begin(), keys.exempt_nodes().end()},
+            .lacks_dhchap = keys.lacks_dhchap(),
+            .no_tls = keys.no_tls()};
+    }
     for (const v1::FoundDisk& disk : status.disks()) {
         if (disk.path().empty()) {
             cluster.missing_disks.insert(disk.uuid());

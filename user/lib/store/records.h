@@ -70,6 +70,11 @@ class Change {
     Change& erase(const v1::Volume& volume);
     /// Adds a condition on a key that is not a record.
     Change& require(Compare condition);
+    /// Writes or deletes a note (notes.h), without a condition.
+    Change& put_note(Write note) {
+        writes_.push_back(std::move(note));
+        return *this;
+    }
     /// Errors: as Store::transact().
     Status commit(Store& store);
     /// The store revision that commit() produced.

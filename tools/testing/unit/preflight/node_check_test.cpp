@@ -215,8 +215,12 @@ TEST_F(NodeCheck, Hooks) {
 }
 
 TEST_F(NodeCheck, HookedFunctionsAreThoseOfTheModule) {
+    // These are hooked only if the kernel has DH-HMAC-CHAP.
+    std::vector<std::string> all{"nvmet_execute_io_connect", "nvmet_execute_prop_set",
+                                 "nvmet_destroy_auth"};
+    all.insert(all.end(), kHookedFunctions.begin(), kHookedFunctions.end());
     EXPECT_THAT(matches_in("kernel/nvme-mpath-ext/target/hook.c", R"re(\.symbol = "(\w+)")re"),
-                testing::UnorderedElementsAreArray(kHookedFunctions));
+                testing::UnorderedElementsAreArray(all));
 }
 
 TEST_F(NodeCheck, HeadsAreNeededOnlyWithoutNativeMultipath) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -113,6 +114,10 @@ class Kernel {
     virtual bool reaches_any(const std::vector<v1::Portal>& /*portals*/) { return true; }
     /// Loads the modules without which a node can serve no volume. Errors: those of load_module().
     virtual Status load_node_modules() { return {}; }
+    /// Whether nvmet supports DH-HMAC-CHAP. nullopt until load_node_modules() has succeeded.
+    virtual std::optional<bool> has_dhchap() { return true; }
+    /// Why NVMe/TCP cannot use TLS now; empty if it can. Call load_node_modules() first.
+    virtual std::string why_no_tls() { return ""; }
     /// Executes one action. It does not accept fences (use fence_all()) or store actions
     /// (MarkFormatted, Record*, Forget*). A failed action undoes its partial changes. The error
     /// includes the kernel's message.

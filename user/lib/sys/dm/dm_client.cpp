@@ -19,8 +19,10 @@
 #include "base/fd.h"
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/gate_table.h"
 #include "sys/dm/dm_names.h"
+#include "sys/dm/logon_key.h"
 #include "sys/os/kernel_error.h"
 #include "sys/os/number.h"
 #include "sys/os/text_file.h"
@@ -88,9 +90,14 @@ Status load(const plan::DmDevice& device) {
     DmTask task = DmTask::by_uuid(DM_DEVICE_RELOAD, device.uuid);
     for (const plan::DmTarget& target : device.table)
         task.target(target);
-    if (Status done = task.run(); !done)
-        return pass(done.error(), "load table");
-    return {};
+    const auto run = [&] { return task.run(); };
+    // dm-crypt copies the key during the load.
+    const Status done = plan::check_key(device).and_then([&] {
+        return device.key.empty()
+                   ? run()
+                   : with_logon_key(plan::key_description(device.uuid), device.key, run);
+    });
+    return done ? done : Status(pass(done.error(), "load table"));
 }
 
 Status resume_with_new_table(const std::string& uuid) {

@@ -18,6 +18,7 @@
 #include "sys/os/modules.h"
 #include "sys/os/number.h"
 #include "sys/os/text_file.h"
+#include "sys/tls/psk_keyring.h"
 
 namespace dnvme::sys {
 namespace {
@@ -115,6 +116,20 @@ struct LinuxKernel::Runner {
     }
     Status operator()(const plan::CreateNvmetHost& a) const {
         return kernel.nvmet_.create_host(a.nqn);
+    }
+    Status operator()(const plan::SetHostSecret& a) const {
+        return kernel.nvmet_.set_host_secret(a.nqn, a.secret);
+    }
+    Status operator()(const plan::AddPsk& a) const {
+        return PskKeyring::of_daemon(true).and_then(
+            [&](const PskKeyring& keyring) { return keyring.add(a.psk); });
+    }
+    Status operator()(const plan::RemovePsk& a) const {
+        return PskKeyring::of_daemon(true).and_then(
+            [&](const PskKeyring& keyring) { return keyring.remove(a.identity); });
+    }
+    Status operator()(const plan::Reauthenticate& a) const {
+        return kernel.initiator_.reauthenticate(a.connection);
     }
     Status operator()(const plan::RemoveNvmetHost& a) const {
         return kernel.nvmet_.remove_host(a.nqn);

@@ -34,6 +34,8 @@ class LinuxKernel final : public Kernel {
     Result<plan::KernelState> probe_connections() override;
     bool reaches_any(const std::vector<v1::Portal>& portals) override;
     Status load_node_modules() override;
+    std::optional<bool> has_dhchap() override { return nvmet_.has_dhchap(); }
+    std::string why_no_tls() override;
     Status run(const plan::Action& action) override;
     void run_batch(std::span<const plan::Action> steps, const plan::Batch& batch,
                    BatchObserver& observer) override;

@@ -18,6 +18,8 @@
 #include "sys/executor/executor.h"
 #include "sys/os/modules.h"
 #include "sys/os/number.h"
+#include "sys/tls/psk_keyring.h"
+#include "sys/tls/tlshd.h"
 #include "sys/transport/addresses.h"
 #include "sys/transport/peers.h"
 #include "sys/transport/reachability.h"
@@ -206,7 +208,12 @@ Status LinuxKernel::probe_nvmet(plan::KernelState& state) {
     state.subsystems = std::move(nvmet->subsystems);
     state.ports = std::move(nvmet->ports);
     state.hosts = std::move(nvmet->hosts);
+    state.host_secrets = std::move(nvmet->host_secrets);
     state.foreign_ports = std::move(nvmet->foreign_ports);
+    if (const auto psks = PskKeyring::of_daemon(false).and_then(&PskKeyring::list)) {
+        for (const auto& [identity, serial] : *psks)
+            state.psks.insert(identity);
+    }
     auto listeners = tcp_listeners();
     if (!listeners)
         return {};
@@ -218,6 +225,10 @@ Status LinuxKernel::probe_nvmet(plan::KernelState& state) {
     }
     state.foreign_listeners = *std::move(listeners);
     return {};
+}
+
+std::string LinuxKernel::why_no_tls() {
+    return sys::why_no_tls();
 }
 
 Status LinuxKernel::probe_modules(plan::KernelState& state) {
@@ -235,7 +246,7 @@ Status LinuxKernel::probe_modules(plan::KernelState& state) {
 void LinuxKernel::probe_peers(plan::KernelState& state) {
     if (!state.modules.contains(model::sock_diag_module))
         return;
-    if (auto peers = connected_peers(plan::services_of(state)))
+    if (auto peers = connected_peers(plan::services_of(state), trusted_queues()))
         state.peers = *std::move(peers);
 }
 

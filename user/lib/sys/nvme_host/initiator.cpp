@@ -18,6 +18,8 @@
 #include "sys/os/kernel_log.h"
 #include "sys/os/number.h"
 #include "sys/os/text_file.h"
+#include "sys/tls/psk_keyring.h"
+#include "sys/tls/tlshd.h"
 #include "sys/transport/peers.h"
 #include "sys/transport/reachability.h"
 
@@ -47,12 +49,15 @@ constexpr auto kStillThere = std::chrono::seconds(1);
 
 plan::Connection read_connection(const Path& controller) {
     const std::string address = text_of(controller / "address");
+    const std::string secret = text_of(controller / "dhchap_secret");
     return {.nqn = text_of(controller / "subsysnqn"),
             .address = value_in(address, "traddr"),
             .service = to_number<std::uint16_t>(value_in(address, "trsvcid")).value_or(0),
             .host_nqn = text_of(controller / "hostnqn"),
             .live = false,
-            .device = ""};
+            .device = "",
+            .secret = keys::Secret(secret == "none" ? "" : secret),
+            .tls = ConfigFs::exists(controller / "tls_key")};
 }
 
 Status delete_controllers(const Path& sys, const plan::Disconnect& a) {
@@ -77,15 +82,25 @@ Status delete_controllers(const Path& sys, const plan::Disconnect& a) {
     return {};
 }
 
+/// The options name the keyring and no key, so the kernel looks up the current key whenever it
+/// reconnects. Without a working tlshd, the attempt could block other connects for ten seconds.
+Result<std::string> tls_options() {
+    if (const std::string why = why_no_tls(); !why.empty())
+        return fail(Code::unavailable, "this node cannot use TLS: " + why);
+    return PskKeyring::of_daemon(false).map(
+        [](const PskKeyring& keyring) { return fmt::format(",tls,keyring={}", keyring.serial()); });
+}
+
 }  // namespace
 
 std::string connect_options(const plan::Connection& connection) {
     return fmt::format(
         "nqn={},transport=tcp,traddr={},trsvcid={},hostnqn={},hostid={},keep_alive_tmo={},"
-        "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}",
+        "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}{}",
         connection.nqn, connection.address, connection.service, connection.host_nqn,
         model::uuid_in_nqn(connection.host_nqn).value_or(""), kKeepAlive, kReconnectDelay.count(),
-        kFastIoFail.count(), kForEver);
+        kFastIoFail.count(), kForEver,
+        connection.secret.empty() ? "" : ",dhchap_secret=" + connection.secret.reveal());
 }
 
 Status fail_connection(const Path& sys, const plan::Connection& connection) {
@@ -107,21 +122,27 @@ Status fail_connection(const Path& sys, const plan::Connection& connection) {
 /// errno, and nvmf_add_ctrl() of libnvme 1.3 cannot report ETIMEDOUT or EHOSTUNREACH.
 Status connect_by_fabrics(const plan::Connection& connection,
                           std::chrono::milliseconds probe_reachability) {
+    const auto tls = connection.tls ? tls_options() : std::string();
+    if (!tls)
+        return pass(tls.error());
     if (Status heard =
             probe_reachability.count() == 0
                 ? Status()
                 : probe_portal(connection.address, connection.service, probe_reachability);
         !heard)
         return heard;
-    const std::string options = connect_options(connection);
+    const std::string options = connect_options(connection) + *tls;
     const Fd fabrics(::open(kFabrics, O_RDWR | O_CLOEXEC));
     if (!fabrics.valid())
         return fail(Code::unavailable,
                     fmt::format("{} cannot be opened: module nvme-tcp is missing", kFabrics));
     KernelLog log(initiator_words);
-    if (::write(fabrics.get(), options.data(), options.size()) < 0)
-        return log.explain(refused(errno, kFabrics));
-    return {};
+    if (::write(fabrics.get(), options.data(), options.size()) >= 0)
+        return {};
+    // tlshd reports a handshake that the peer has ended as a timeout, but that node is responsive.
+    if (connection.tls && errno == ETIMEDOUT)
+        return log.explain(refused(EACCES, "the TLS handshake"));
+    return log.explain(refused(errno, kFabrics));
 }
 
 /// Empty if it is none. With nvme_core.multipath=Y the disk is the subsystem's, and those of its
@@ -316,6 +337,22 @@ Status Initiator::preconnect(const plan::Connection& connection) {
     if (!connected)
         shunned_[connection.address] = std::chrono::steady_clock::now() + kShunned;
     return connected;
+}
+
+Status Initiator::reauthenticate(const plan::Connection& connection) {
+    const auto controllers = ConfigFs::list(sys_ / "class/nvme");
+    if (!controllers)
+        return pass(controllers.error());
+    for (const std::string& name : *controllers) {
+        const Path dir = sys_ / "class/nvme" / name;
+        if (text_of(dir / "subsysnqn") != connection.nqn || read_connection(dir) != connection)
+            continue;
+        connections_.forget(dir);
+        if (Status set = ConfigFs().write_secret(dir / "dhchap_secret", connection.secret.reveal());
+            !set)
+            return set;
+    }
+    return {};
 }
 
 void Initiator::settle() {

@@ -29,7 +29,8 @@ inline constexpr std::chrono::seconds kFastIoFail{4};
 Status fail_connection(const Path& sys, const plan::Connection& connection);
 
 /// Returns the option string for /dev/nvme-fabrics. With these options the kernel reconnects
-/// indefinitely, and in-flight I/O fails a few seconds after the connection breaks. Pure.
+/// indefinitely, and in-flight I/O fails a few seconds after the connection breaks. The result
+/// contains the secret. Pure.
 std::string connect_options(const plan::Connection& connection);
 
 /// A function that makes the kernel connect. Replaceable in tests.
@@ -73,6 +74,8 @@ class Initiator {
     /// lose its volumes, so the timeout is short. After any failure, pre-connects to that node are
     /// suspended for 30 seconds.
     Status preconnect(const plan::Connection& connection);
+    /// See plan::Reauthenticate. Does not wait for the result. Succeeds if the connection is gone.
+    Status reauthenticate(const plan::Connection& connection);
     /// Waits up to two seconds for the devices of all connections made since the last call.
     void settle();
     /// Disconnects. The kernel notifies the remote node and waits up to a minute for its response.

@@ -111,7 +111,26 @@ Status NvmetConfigfs::undo_dir(const Path& dir, Status failed) {
 Status NvmetConfigfs::create_host(const std::string& nqn) {
     if (Status nvmet = need_nvmet(); !nvmet)
         return nvmet;
+    known_secrets_.forget(nqn);
     return fs_.make_dir(host(nqn));
+}
+
+/// A write of zero bytes would not reach nvmet.
+Status NvmetConfigfs::set_host_secret(const std::string& nqn, const keys::Secret& secret) {
+    known_secrets_.forget(nqn);
+    return fs_.write_secret(host(nqn) / kSecretAttribute,
+                            secret.empty() ? std::string(1, '\0') : secret.reveal());
+}
+
+std::optional<bool> NvmetConfigfs::has_dhchap() {
+    if (has_dhchap_ || !need_nvmet())
+        return has_dhchap_;
+    const Path dir = host("dnvme-feature-probe");
+    if (ConfigFs::exists(dir) || fs_.make_dir(dir)) {
+        has_dhchap_ = ConfigFs::exists(dir / kSecretAttribute);
+        (void)fs_.remove_dir(dir);
+    }
+    return has_dhchap_;
 }
 
 Result<bool> NvmetConfigfs::our_subsystem_allows(const std::string& host_nqn) {
@@ -267,6 +286,9 @@ Status NvmetConfigfs::fill_port(const Path& dir, const plan::NvmetPort& port) {
                                      {"addr_adrfam", ipv6 ? "ipv6" : "ipv4"},
                                      {"addr_traddr", port.address},
                                      {"addr_trsvcid", std::to_string(port.service)}});
+    // TLS comes last, because the transport type resets it. nvmet then requires it of every host.
+    if (written && port.tls)
+        written = write_all(dir, {{kSecurityAttribute, kTls}});
     return written && port.inaccessible ? set_access(port.id, true) : written;
 }
 
@@ -328,7 +350,8 @@ Status NvmetConfigfs::link(std::uint16_t port, const std::string& nqn) {
 /// Consecutive cuts share one poll, because a poll takes as long as many cuts.
 Connecting NvmetConfigfs::connecting_to(std::uint16_t service) {
     if (std::chrono::steady_clock::now() >= next_poll_) {
-        connecting_ = hosts_connecting().value_or(std::map<std::uint16_t, Connecting>());
+        connecting_ =
+            hosts_connecting(trusted_queues()).value_or(std::map<std::uint16_t, Connecting>());
         next_poll_ = std::chrono::steady_clock::now() + kPollInterval;
     }
     return connecting_[service];

@@ -26,6 +26,7 @@ struct NvmetState {
     std::map<std::uint16_t, plan::NvmetPort> ports;
     std::set<std::string> hosts;
     std::map<std::uint16_t, plan::NvmetPort> foreign_ports{};  ///< ports of other software
+    std::map<std::string, keys::Secret> host_secrets{};
 };
 
 /// The only interface to the NVMe target's configuration. A failed operation undoes its partial
@@ -53,7 +54,8 @@ class NvmetConfigfs {
           root_(std::move(root)),
           settling_(settling),
           known_subsystems_(memory),
-          known_ports_(memory) {}
+          known_ports_(memory),
+          known_secrets_(memory) {}
 
     /// Sets the file in which the remaining ports are saved before a port is removed. Ports cannot
     /// be listed during a removal, and a daemon that starts in that time needs the list
@@ -69,6 +71,11 @@ class NvmetConfigfs {
     [[nodiscard]] Result<std::string> device_of(const std::string& nqn) const;
 
     Status create_host(const std::string& nqn);
+    /// An empty @p secret lets the host connect without authentication.
+    Status set_host_secret(const std::string& nqn, const keys::Secret& secret);
+    /// Whether nvmet supports DH-HMAC-CHAP; nullopt if it is not loaded. Only a host entry shows
+    /// that, so the first call creates one for a moment.
+    std::optional<bool> has_dhchap();
     /// Succeeds without removing the entry if a foreign subsystem still uses it.
     Status remove_host(const std::string& nqn);
     Status create_subsystem(const plan::CreateSubsystem& a);
@@ -106,6 +113,7 @@ class NvmetConfigfs {
 
   private:
     static constexpr const char* kPorts = "ports";
+    static constexpr const char* kSecretAttribute = "dhchap_key";
 
     /// See plan::NvmetNamespace.
     struct Announced {
@@ -144,6 +152,7 @@ class NvmetConfigfs {
     Status probe_subsystems(NvmetState& state);
     void note_ports() const;
     Status probe_ports(NvmetState& state);
+    Status probe_secrets(NvmetState& state);
     /// Returns nullopt for a foreign subsystem.
     [[nodiscard]] Result<std::optional<plan::NvmetSubsystem>> read_subsystem(
         const std::string& nqn) const;
@@ -162,6 +171,8 @@ class NvmetConfigfs {
     Mutex in_batch_;  ///< protects the cached state from the parallel steps of a batch
     Memory<std::string, std::optional<plan::NvmetSubsystem>> known_subsystems_;
     Memory<std::uint16_t, KnownPort> known_ports_;
+    Memory<std::string, keys::Secret> known_secrets_;  ///< by host NQN
+    std::optional<bool> has_dhchap_;
     std::map<Path, Announced> announced_;  ///< by namespace directory
     SlowSteps removals_;                   ///< port removals, all under one name; see list_ports()
     std::vector<std::string> ports_;       ///< the remaining ports while one is being removed

@@ -26,5 +26,8 @@ inline Path port_access(const Path& port_dir) {
 inline constexpr std::uint32_t kPassingNsid = 1000;
 inline constexpr const char* kOptimized = "optimized";
 inline constexpr const char* kInaccessible = "inaccessible";
+/// The attribute of a port that selects TLS, and its value for that.
+inline constexpr const char* kSecurityAttribute = "addr_tsas";
+inline constexpr const char* kTls = "tls1.3";
 
 }  // namespace dnvme::sys

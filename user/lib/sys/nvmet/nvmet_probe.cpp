@@ -12,6 +12,7 @@
 #include "sys/nvmet/nvmet_names.h"
 #include "sys/os/number.h"
 #include "sys/os/stuck_threads.h"
+#include "sys/os/text_file.h"
 
 namespace dnvme::sys {
 namespace {
@@ -119,7 +120,8 @@ Result<NvmetConfigfs::KnownPort> NvmetConfigfs::read_port(std::uint16_t id) cons
                               .address = *address,
                               .service = to_number<std::uint16_t>(*service).value_or(0),
                               .subsystems = {links->begin(), links->end()},
-                              .inaccessible = *access == kInaccessible},
+                              .inaccessible = *access == kInaccessible,
+                              .tls = text_of(dir / kSecurityAttribute) == kTls},
                      .is_ours = ConfigFs::exists(port_mark(dir))};
 }
 
@@ -160,6 +162,20 @@ Status NvmetConfigfs::probe_ports(NvmetState& state) {
     return {};
 }
 
+Status NvmetConfigfs::probe_secrets(NvmetState& state) {
+    known_secrets_.begin_probe();
+    for (const std::string& nqn : state.hosts) {
+        const auto secret = known_secrets_.get(nqn, [&]() -> Result<keys::Secret> {
+            return keys::Secret(text_of(host(nqn) / kSecretAttribute));
+        });
+        if (!secret)
+            return pass(secret.error());
+        if (!secret->empty())
+            state.host_secrets[nqn] = *secret;
+    }
+    return {};
+}
+
 Result<NvmetState> NvmetConfigfs::probe() {
     next_poll_ = {};  // the cuts of another plan
     NvmetState state;
@@ -171,6 +187,8 @@ Result<NvmetState> NvmetConfigfs::probe() {
     if (!hosts)
         return pass(hosts.error(), "probe nvmet");
     state.hosts.insert(hosts->begin(), hosts->end());
+    if (Status read = probe_secrets(state); !read)
+        return pass(read.error(), "probe nvmet");
     return state;
 }
 

@@ -70,6 +70,13 @@ Status ConfigFs::write(const Path& attribute, const std::string& value) {
     return {};
 }
 
+Status ConfigFs::write_secret(const Path& attribute, const std::string& value) {
+    const Status written = write(attribute, value);
+    return written
+               ? written
+               : refused(written.error().sys_errno(), "write a secret to " + attribute.string());
+}
+
 Result<std::string> ConfigFs::read(const Path& attribute) {
     const Fd file(::open(attribute.c_str(), O_RDONLY | O_CLOEXEC));
     if (!file.valid())

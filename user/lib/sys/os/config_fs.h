@@ -21,6 +21,8 @@ class ConfigFs {
     virtual Status link(const Path& target, const Path& link);
     virtual Status unlink(const Path& link);
     virtual Status write(const Path& attribute, const std::string& value);
+    /// Like write(), but an error does not quote the value.
+    Status write_secret(const Path& attribute, const std::string& value);
 
     /// Reads an attribute and strips the trailing newline.
     [[nodiscard]] static Result<std::string> read(const Path& attribute);

@@ -34,6 +34,14 @@ class Constants {
         }
         return value;
     }
+    /// Drops the entry of @p dir. Call this before changing a value that is otherwise constant.
+    void forget(const Path& dir) {
+        struct stat there {};
+        if (::stat(dir.c_str(), &there) != 0)
+            return;
+        const MutexLock lock(mutex_);
+        known_.erase(there.st_ino);
+    }
     /// Drops the entries that were not requested since the last call.
     void forget_old() {
         const MutexLock lock(mutex_);

@@ -29,15 +29,16 @@ using Socket = std::unique_ptr<mnl_socket, Close>;
 /// TCP_ESTABLISHED: the header that has it lacks half of tcp_info.
 constexpr unsigned kEstablished = 1;
 constexpr unsigned kListen = 10;
-/// What a host sends to open a queue: ICReq, then Connect with its data and both digests (NVMe/TCP
-/// transport specification, "Protocol Data Units").
-constexpr std::uint64_t kOpeningBytes = 128 + 72 + 1024 + 2 * 4;
-/// Of ICReq, and of ICResp.
-constexpr std::uint64_t kGreetingBytes = 128;
 
 struct Search {
     const std::set<std::uint16_t>& ports;
+    const TrustedQueues& trusted;
     plan::Peers found{};
+};
+
+struct ConnectingSearch {
+    const TrustedQueues& trusted;
+    std::map<std::uint16_t, Connecting> found{};
 };
 
 /// @p data: a tcp_info, left as it is by other attributes.
@@ -61,13 +62,25 @@ std::string words_of(std::uint8_t family, const void* address) {
     return inet_ntop(family, address, text.data(), text.size()) == nullptr ? "" : text.data();
 }
 
+/// Returns nullopt if @p trusted does not list the connection.
+std::optional<QueuePhase> phase_of(const inet_diag_msg& connection, const TrustedQueues& trusted) {
+    if (!trusted)
+        return std::nullopt;
+    const std::string host =
+        model::canonical_address(words_of(connection.idiag_family, &connection.id.idiag_dst[0]));
+    const auto queue = trusted->find({.service = ntohs(connection.id.idiag_sport),
+                                      .host = host,
+                                      .host_port = ntohs(connection.id.idiag_dport)});
+    return queue == trusted->end() ? std::nullopt : std::optional(queue->second);
+}
+
 int note_peer(const nlmsghdr* header, void* data) {
     auto& search = *static_cast<Search*>(data);
     const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
     if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
         return MNL_CB_OK;
     const std::uint16_t port = ntohs(message->id.idiag_sport);
-    if (!search.ports.contains(port))
+    if (!search.ports.contains(port) || (search.trusted && !phase_of(*message, search.trusted)))
         return MNL_CB_OK;
     const std::string here = words_of(message->idiag_family, &message->id.idiag_src[0]);
     const std::string there = words_of(message->idiag_family, &message->id.idiag_dst[0]);
@@ -79,20 +92,19 @@ int note_peer(const nlmsghdr* header, void* data) {
     return MNL_CB_OK;
 }
 
-/// @p data: a map by port.
+/// @p data: a ConnectingSearch.
 int note_connecting(const nlmsghdr* header, void* data) {
     const auto* message = static_cast<const inet_diag_msg*>(mnl_nlmsg_get_payload(header));
     if (mnl_nlmsg_get_payload_len(header) < sizeof *message)
         return MNL_CB_OK;
-    const tcp_info info = info_of(header);
-    if (info.tcpi_bytes_received > kOpeningBytes)
+    auto& search = *static_cast<ConnectingSearch*>(data);
+    const std::optional<QueuePhase> phase = phase_of(*message, search.trusted);
+    if (phase == QueuePhase::live)
         return MNL_CB_OK;
-    auto& ports = *static_cast<std::map<std::uint16_t, Connecting>*>(data);
-    Connecting& connecting = ports[ntohs(message->id.idiag_sport)];
-    connecting.idle_time =
-        std::min(connecting.idle_time, std::chrono::milliseconds(info.tcpi_last_data_recv));
-    connecting.is_unanswered |= info.tcpi_bytes_received > kGreetingBytes &&
-                                info.tcpi_bytes_sent - info.tcpi_bytes_retrans <= kGreetingBytes;
+    Connecting& connecting = search.found[ntohs(message->id.idiag_sport)];
+    auto& least = phase ? connecting.idle_time : connecting.unidentified_idle_time;
+    least = std::min(least, std::chrono::milliseconds(info_of(header).tcpi_last_data_recv));
+    connecting.is_unanswered |= phase == QueuePhase::waiting;
     return MNL_CB_OK;
 }
 
@@ -216,10 +228,11 @@ std::vector<char> make_abort_request(const inet_diag_msg& connection) {
 
 }  // namespace
 
-Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports) {
+Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports,
+                                    const TrustedQueues& trusted) {
     if (ports.empty())
         return plan::Peers();
-    Search search{.ports = ports};
+    Search search{.ports = ports, .trusted = trusted};
     if (Status done = ask_for_all(ports, note_peer, &search); !done)
         return pass(done.error());
     return std::move(search.found);
@@ -238,11 +251,11 @@ Result<std::set<plan::Endpoint>> tcp_listeners() {
     return found;
 }
 
-Result<std::map<std::uint16_t, Connecting>> hosts_connecting() {
-    std::map<std::uint16_t, Connecting> ports;
-    if (Status done = ask_for_all({}, note_connecting, &ports); !done)
+Result<std::map<std::uint16_t, Connecting>> hosts_connecting(const TrustedQueues& trusted) {
+    ConnectingSearch search{.trusted = trusted};
+    if (Status done = ask_for_all({}, note_connecting, &search); !done)
         return pass(done.error());
-    return ports;
+    return std::move(search.found);
 }
 
 Result<PeerActivities> peer_activities() {
@@ -281,7 +294,8 @@ int Hangups::fd() const {
 }
 
 plan::Peers Hangups::take(const std::set<std::uint16_t>& ports) {
-    Search search{.ports = ports};
+    const TrustedQueues unknown;
+    Search search{.ports = ports, .trusted = unknown};
     std::vector<char> message(MNL_SOCKET_BUFFER_SIZE);
     ssize_t length = 0;
     while ((length = mnl_socket_recvfrom(socket_.get(), message.data(), message.size())) > 0)

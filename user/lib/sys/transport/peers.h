@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "plan/state/kernel_state.h"
+#include "sys/transport/queues.h"
 
 struct mnl_socket;
 
@@ -17,24 +18,28 @@ namespace dnvme::sys {
 /// Returns the peers with established TCP connections to the local @p ports, using sock_diag(7).
 /// This includes kernel sockets such as those of nvmet. Addresses are in inet_ntop(3) form. An
 /// unresponsive peer stays listed until TCP or the protocol above drops it. For several connections
-/// from one address, the shortest idle time is used. Errors: not_found (the kernel has no
-/// tcp_diag), and errors from the kernel.
-Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports);
+/// from one address, the shortest idle time is used. If @p trusted is known, only its connections
+/// count, so that a stranger cannot influence the choice of a portal or an owner. Errors: not_found
+/// (the kernel has no tcp_diag), and errors from the kernel.
+Result<plan::Peers> connected_peers(const std::set<std::uint16_t>& ports,
+                                    const TrustedQueues& trusted);
 
 /// Returns all listening TCP sockets, in the form of KernelState::foreign_listeners. Errors: as
 /// connected_peers().
 Result<std::set<plan::Endpoint>> tcp_listeners();
 
-/// Summarizes the NVMe/TCP queues that have received nothing since their Connect command.
+/// Summarizes the connections to one port that belong to no live controller.
 struct Connecting {
-    /// The shortest idle time of these queues. The maximum value if there are none.
+    /// The shortest idle time of the trusted ones. The maximum value if there are none.
     std::chrono::milliseconds idle_time = std::chrono::milliseconds::max();
-    /// Whether one of these queues is still waiting for the response to its Connect.
+    /// Whether one of them is in QueuePhase::waiting.
     bool is_unanswered = false;
+    /// The same time for the others: hosts that have not authenticated yet, and strangers.
+    std::chrono::milliseconds unidentified_idle_time = std::chrono::milliseconds::max();
 };
-/// Returns the summary for each local port that has such queues. The kernel scans all sockets, so a
-/// query for one port would cost the same. Errors: as connected_peers().
-Result<std::map<std::uint16_t, Connecting>> hosts_connecting();
+/// Returns the summary for each local port that has such connections. The kernel scans all sockets,
+/// so a query for one port would cost the same. Errors: as connected_peers().
+Result<std::map<std::uint16_t, Connecting>> hosts_connecting(const TrustedQueues& trusted);
 
 /// Summarizes all established TCP connections between this machine and one address.
 struct PeerActivity {

@@ -6,8 +6,10 @@
 namespace dnvme::sys {
 
 void Settling::begin(Time now) {
-    if (now >= last_poll_ + kAnswer)
+    if (now >= last_poll_ + kAnswer) {
         answers_due_.reset();
+        identified_by_.reset();
+    }
     quiet_at_ = now;
     end_ = now + 2 * time_;
 }
@@ -19,8 +21,11 @@ bool Settling::waits_for(const Connecting& hosts, Time now) {
     const bool is_due = hosts.is_unanswered && now < answers_due_;
     if (is_due)
         end_ = now + 2 * time_;
-    if (is_due || hosts.idle_time < time_)
-        quiet_at_ = now + kBetweenQueues;
+    const bool has_unidentified = hosts.unidentified_idle_time < time_;
+    if (has_unidentified && !identified_by_)
+        identified_by_ = now + time_;
+    if (is_due || hosts.idle_time < time_ || (has_unidentified && now < identified_by_))
+        quiet_at_ = now + kQuiet;
     return now < std::min(quiet_at_, end_);
 }
 

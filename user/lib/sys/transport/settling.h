@@ -15,15 +15,15 @@ class Settling {
   public:
     using Time = std::chrono::steady_clock::time_point;
 
-    /// How long nvmet-mpath-ext delays a Connect while the host's previous connection ends (WAIT_MS
-    /// in its reconnect.c). Consecutive cuts share one such wait.
+    /// How long nvmet-mpath-ext delays a response while the host's previous connection ends
+    /// (WAIT_MS in its reconnect.c). Consecutive cuts share one such wait.
     static constexpr std::chrono::milliseconds kAnswer{3000};
-    /// The gap between the Connect of the admin queue and that of the next queue, during which a
-    /// connecting host is not visible.
-    static constexpr std::chrono::milliseconds kBetweenQueues{250};
+    /// How long a port must show no connecting host. The next one may be about to start.
+    static constexpr std::chrono::milliseconds kQuiet{250};
 
-    /// @p time is how long a host may take from its last Connect command to a live controller. The
-    /// limit for all hosts of a port together is twice that.
+    /// @p time is how long a connecting host may pause between two commands. The limit for all
+    /// hosts of a port together is twice that. Unidentified connections may be a stranger's, so
+    /// they get @p time only once for consecutive cuts.
     explicit Settling(std::chrono::milliseconds time) : time_(time) {}
 
     /// Starts the wait for a port that is about to be cut.
@@ -34,8 +34,10 @@ class Settling {
   private:
     const std::chrono::milliseconds time_;
     Time last_poll_{};
-    /// deadline for Connect responses, shared by consecutive cuts
+    /// deadline for delayed responses, shared by consecutive cuts
     std::optional<Time> answers_due_;
+    /// end of the wait for unidentified connections, shared by consecutive cuts
+    std::optional<Time> identified_by_;
     Time quiet_at_{};  ///< end of this wait if no more activity is seen
     Time end_{};       ///< latest end of this wait
 };

@@ -55,6 +55,14 @@ TEST_F(SettlingTest, CutsThatFollowEachOtherWaitForAnswersOnce) {
     EXPECT_GT(wait(never_answered), 4000);
 }
 
+TEST_F(SettlingTest, StrangersDelayCutsThatFollowEachOtherOnce) {
+    const auto stranger = [](milliseconds) { return Connecting{.unidentified_idle_time = 0ms}; };
+    EXPECT_NEAR(static_cast<double>(wait(stranger)), 1250, 20);
+    EXPECT_EQ(wait(stranger), 0);
+    now_ += 1min;
+    EXPECT_GT(wait(stranger), 1000);
+}
+
 TEST_F(SettlingTest, CutsThatWaitForNobodyUseUpNoTime) {
     for (int cut = 0; cut < 10; ++cut) {
         wait([](milliseconds) { return Connecting(); });
