@@ -17,6 +17,7 @@
 #include "cluster/archive.h"
 #include "cluster/open_store.h"
 #include "core/daemon.h"
+#include "monitoring/endpoint.h"
 #include "runtime/instance_lock.h"
 #include "runtime/memory_protection.h"
 #include "runtime/options.h"
@@ -71,7 +72,8 @@ std::vector<std::string> lock_files(const Config& config, bool simulate) {
 
 /// Returns true if the node has entered a cluster, and must open the store of that cluster.
 Result<bool> serve_until_stopped(Daemon& daemon, store::Store& store, Archive& archive,
-                                 Membership& membership, StateThread& thread) {
+                                 Membership& membership, MetricsEndpoint& endpoint,
+                                 StateThread& thread) {
     Service service(daemon, archive, membership, thread);
     AccessService access(daemon, store, archive, membership, thread);
     auto servers = serve(service, access, membership);
@@ -79,12 +81,15 @@ Result<bool> serve_until_stopped(Daemon& daemon, store::Store& store, Archive& a
         return pass(servers.error());
     }
     thread.post([&daemon] { daemon.start(); });
+    endpoint.set_source([&service] { return service.monitoring().scrape(); });
     const Status ended = thread.run();
+    endpoint.set_source(nullptr);
     if (access.needs_reopening()) {
         spdlog::info("this node is in a cluster now; reopening the store");
     } else {
         spdlog::info("stopping; the kernel devices remain and continue to serve I/O");
         notify_stopping();
+        membership.begin_stop();
     }
     daemon.stop();
     for (const auto& server : *servers) {
@@ -99,7 +104,7 @@ Result<bool> serve_until_stopped(Daemon& daemon, store::Store& store, Archive& a
 
 /// Returns what serve_until_stopped() returns.
 Result<bool> run_on_store(Membership& membership, bool simulate, const Surroundings& surroundings,
-                          StateThread& thread) {
+                          MetricsEndpoint& endpoint, StateThread& thread) {
     const Config config =
         membership.state().active() ? membership.cluster_config() : membership.base_config();
     auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
@@ -118,7 +123,7 @@ Result<bool> run_on_store(Membership& membership, bool simulate, const Surroundi
     Archive archive(guarded, config);
     Daemon daemon(config, simulate, std::move(*identity),
                   surroundings.wrap_store(std::move(*store)), std::move(*kernel), thread);
-    return serve_until_stopped(daemon, guarded, archive, membership, thread);
+    return serve_until_stopped(daemon, guarded, archive, membership, endpoint, thread);
 }
 
 Result<std::unique_ptr<StateThread>> make_state_thread() {
@@ -146,18 +151,20 @@ Status run(const Config& config, bool simulate, const Surroundings& surroundings
         return pass(thread.error());
     }
     feed_watchdog();
+    // It takes seconds to stop, so it outlives the lease of the node and the etcd member.
+    MetricsEndpoint endpoint(config.metrics_listen);
     const auto membership = Membership::open(config);
     if (!membership) {
         return pass(membership.error());
     }
-    const auto again = run_on_store(**membership, simulate, surroundings, **thread);
+    const auto again = run_on_store(**membership, simulate, surroundings, endpoint, **thread);
     if (!again || !*again) {
         return again ? Status() : pass(again.error());
     }
     thread->reset();
     return make_state_thread()
         .and_then([&](const auto& next) {
-            return run_on_store(**membership, simulate, surroundings, *next);
+            return run_on_store(**membership, simulate, surroundings, endpoint, *next);
         })
         .map([](bool /*again*/) {});
 }

@@ -10,16 +10,18 @@ namespace {
 
 constexpr std::array kQueries{"GetInfo",   "GetCluster", "GetStatus",     "GetMembership",
                               "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
-                              "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents"};
+                              "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
+                              "WaitJob",   "GetMetrics", "GetIoStats"};
 constexpr std::array kOperatorChanges{
-    "CreateVolume",  "DeleteVolume",   "AttachVolume",   "DetachVolume",
-    "ResizeVolume",  "RenameVolume",   "SetVolume",      "RevertVolume",
-    "FlattenVolume", "ActivateVolume", "CreateSnapshot", "DeleteSnapshot",
-    "CreateHost",    "DeleteHost",     "ExportSnapshot", "ImportSnapshot"};
+    "CreateVolume",   "DeleteVolume",   "AttachVolume", "DetachVolume",  "ResizeVolume",
+    "RenameVolume",   "SetVolume",      "RevertVolume", "FlattenVolume", "ActivateVolume",
+    "CreateSnapshot", "DeleteSnapshot", "CreateHost",   "DeleteHost",    "ExportSnapshot",
+    "ImportSnapshot", "SetHost",        "GetHostSecret"};
 /// The handlers limit the results to the caller's host.
-constexpr std::array kHostQueries{"GetInfo", "ListHosts", "ListVolumes"};
+constexpr std::array kHostQueries{"GetInfo", "ListHosts", "ListVolumes", "GetHostSecret"};
 constexpr std::array kNotForAdmins{"InitCluster", "JoinCluster", "AdmitNode"};
-constexpr std::array kWithoutStore{"GetInfo", "GetStatus", "GetMembership"};
+constexpr std::array kWithoutStore{"GetInfo", "GetStatus", "GetMembership", "GetMetrics",
+                                   "GetIoStats"};
 
 template <class Table>
 bool lists(const Table& table, std::string_view method) {

@@ -11,12 +11,14 @@
 #include "agent/agent_round.h"
 #include "agent/identity_check.h"
 #include "base/unix_time.h"
+#include "keys/key_ring.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/names.h"
 #include "plan/policy/preallocation.h"
 #include "plan/policy/snapshots.h"
 #include "plan/state/portals.h"
+#include "store/moved.h"
 
 namespace dnvme::daemon {
 
@@ -174,7 +176,8 @@ Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
         ran = run_steps({{"apply the plan", &Agent::apply}, {"record", &Agent::record}}, *round);
     }
     if (!ran) {
-        spdlog::error("{}", ran.error().message());
+        spdlog::log(store::is_moved(ran.error()) ? spdlog::level::debug : spdlog::level::err, "{}",
+                    ran.error().message());
         round->outcome.broken = ran.error();
     }
     keep(*round);
@@ -255,6 +258,7 @@ Result<Observation> Agent::observe_outcome(const Recent& recent) {
     kernel_.ask_members(round.actual);
     isolation_.poll(round.records, round.actual);
     note_busy_ports(round.cluster, round.actual);
+    note_keys(round.cluster);
     round.outcome = last_;
     return show(round);
 }
@@ -272,8 +276,9 @@ Result<Observation> Agent::observe_round(Round& round) {
         !ran) {
         return pass(ran.error());
     }
-    // A failover must not wait for this.
-    if (!last_.has_served && !plan::holds_io(round.actual) &&
+    // A failover must not wait for this. Its last run may be the last one for a long time.
+    const bool has_just_served = last_.has_served && clock_() - seen_at_ <= kStillTrue;
+    if (!has_just_served && !plan::holds_io(round.actual) &&
         !is_in_owner_change(settings_.node, round.cluster, unix_now_ms())) {
         space_.refresh(round.actual);
     }
@@ -300,7 +305,10 @@ Result<Observation> Agent::show(Round& round) {
                        .spared = members_.spared(),
                        .space = space_.all(),
                        .snapshots = std::move(snapshots),
-                       .last = last_};
+                       .last = last_,
+                       .revision = round.records.revision,
+                       .secrets = round.secrets,
+                       .key_failure = key_failure_};
 }
 
 Status Agent::load(Round& round) {
@@ -406,7 +414,23 @@ Status Agent::probe(Round& round) {
     members_.note_leases(round.actual);
     isolation_.poll(round.records, round.actual);
     note_busy_ports(round.cluster, round.actual);
+    note_keys(round.cluster);
     return {};
+}
+
+void Agent::note_keys(model::Cluster& cluster) const {
+    if (!key_ring_) {
+        return;
+    }
+    cluster.key_ring = key_ring_;
+    model::NodeKeys& own = cluster.node_keys[settings_.node];
+    own.key_ids = key_ring_->ids();
+    own.lacks_dhchap = cluster.nodes.contains(settings_.node) && kernel_.has_dhchap() == false;
+    own.no_authentication = own.lacks_dhchap ? "its kernel has no DH-HMAC-CHAP" : "";
+    if (!settings_.authenticates_nodes) {
+        own.no_authentication = "security.authenticate_nodes is false";
+    }
+    own.no_tls = own.no_authentication.empty() ? kernel_.why_no_tls() : own.no_authentication;
 }
 
 void Agent::note_busy_ports(model::Cluster& cluster, const plan::KernelState& kernel) const {
@@ -420,6 +444,8 @@ bool Agent::has_drifted(const Observation& seen) const {
     const auto name = [](const auto& entry) -> const std::string& { return entry.first; };
     return plan::needs_preallocation_steps(seen.kernel) ||
            seen.kernel.ports != seen_.kernel.ports ||
+           seen.kernel.host_secrets != seen_.kernel.host_secrets ||
+           seen.kernel.psks != seen_.kernel.psks ||
            seen.kernel.subsystems != seen_.kernel.subsystems ||
            !std::ranges::equal(seen.kernel.dm, seen_.kernel.dm, {}, name, name);
 }
@@ -450,6 +476,7 @@ Status Agent::load_modules(Round& round) {
     }
     const Status loaded = kernel_.load_node_modules();
     has_modules_ = loaded.has_value();
+    note_keys(round.cluster);
     if (!loaded) {
         round.outcome.module_error = Error(Code::precondition, loaded.error().message());
         round.fail(kNodeModules, *round.outcome.module_error);
@@ -495,6 +522,7 @@ Status Agent::desire(Round& round) {
     for (const auto& [nqn, why] : round.desired.busy_ports) {
         round.fail(FailureScopes::of_busy_port(nqn), busy_port_error(settings_.node, why));
     }
+    round.secrets = plan::secret_progress(round.desired.kernel, round.actual);
     round.awaits_portal_change = has_outdated_connection(round.desired.kernel, round.actual);
     return {};
 }

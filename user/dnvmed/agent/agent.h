@@ -20,6 +20,7 @@
 #include "agent/watch_filter.h"
 #include "base/result.h"
 #include "plan/desired/absent_thins.h"
+#include "plan/desired/secrets.h"
 #include "plan/planner/planner.h"
 #include "store/records.h"
 #include "sys/backend/backend.h"
@@ -117,6 +118,10 @@ struct Observation {
     std::map<std::string, v1::PoolSpace> space{};         ///< see SpaceMeter::all()
     SnapshotUsage snapshots{};                            ///< see Agent::measure_snapshots_with()
     Outcome last;                                         ///< result of the last run
+    std::int64_t revision = 0;                            ///< of `cluster` and `statuses`
+    /// `none` if the desired state was not computed.
+    plan::SecretProgress secrets = plan::SecretProgress::none;
+    std::string key_failure{};  ///< see Agent::use_keys()
 };
 
 /// Reconciles the kernel state of this node with the store. State thread only.
@@ -145,6 +150,14 @@ class Agent {
     void measure_snapshots_with(std::function<SnapshotUsage(const model::Cluster&)> source) {
         snapshot_usage_ = std::move(source);
     }
+    /// Sets the cluster keys, and why they cannot be read or saved, if that is so. Until the first
+    /// call, the node does not authenticate other nodes.
+    void use_keys(std::shared_ptr<const keys::KeyRing> ring, std::string failure = "") {
+        key_ring_ = std::move(ring);
+        key_failure_ = std::move(failure);
+    }
+    /// Sets Cluster::key_ring, and updates Cluster::node_keys for this node.
+    void note_keys(model::Cluster& cluster) const;
     /// See SpaceMeter::all().
     [[nodiscard]] const std::map<std::string, v1::PoolSpace>& space() const { return space_.all(); }
 
@@ -258,6 +271,8 @@ class Agent {
     /// The thin devices that a running pool turned out to lack.
     std::set<plan::ThinId> lost_thins_;
     std::function<void(const Outcome&)> listener_;
+    std::shared_ptr<const keys::KeyRing> key_ring_;
+    std::string key_failure_;
     Outcome last_;
     bool was_member_ = false;                        ///< see identity_mismatch()
     bool has_modules_ = false;                       ///< load_modules() has succeeded

@@ -95,6 +95,7 @@ bool extends_export(const plan::Action& action) {
         return !access->inaccessible;
     }
     return std::holds_alternative<plan::CreateNvmetHost>(action) ||
+           std::holds_alternative<plan::SetHostSecret>(action) ||
            std::holds_alternative<plan::CreateSubsystem>(action) ||
            std::holds_alternative<plan::CreateNamespace>(action) ||
            std::holds_alternative<plan::AllowHost>(action) ||
@@ -143,6 +144,11 @@ bool Agent::Round::may_take(const std::string& owner, const plan::Action& action
         if (needs_module(action, module)) {
             fail(owner, error);
         }
+    }
+    // A host whose secret could not be set would be admitted without authentication.
+    if (const auto* allow = std::get_if<plan::AllowHost>(&action);
+        allow != nullptr && outcome.failed.contains(allow->host_nqn)) {
+        fail(owner, outcome.failed.at(allow->host_nqn));
     }
     return may_go_on(owner);
 }

@@ -44,6 +44,7 @@ struct Agent::Round {
     bool has_given_receipt = false;                  ///< this run recorded a member's receipt
     bool has_written = false;                        ///< this run has written to the store
     bool awaits_portal_change = false;  ///< a connection still leads to a former portal
+    plan::SecretProgress secrets = plan::SecretProgress::none;
 
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }
     void fail(const std::string& owner, const Error& error) {

@@ -43,7 +43,7 @@ concept OnHead = requires(const A& a) {
 }
 &&!OnPath<A>;
 template <class A>
-concept OnHost = OneOf<A, plan::CreateNvmetHost, plan::RemoveNvmetHost>;
+concept OnHost = OneOf<A, plan::CreateNvmetHost, plan::SetHostSecret, plan::RemoveNvmetHost>;
 
 std::uint16_t port_id(const plan::CreatePort& action) {
     return action.port.id;
@@ -270,6 +270,12 @@ std::string FailureScopes::of(const plan::Action& action) const {
             } else if constexpr (std::same_as<A, plan::Connect>) {
                 // A refused connect is not a failure: the other node may not be ready yet.
                 return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
+            } else if constexpr (std::same_as<A, plan::AddPsk>) {
+                return a.psk.identity;
+            } else if constexpr (std::same_as<A, plan::RemovePsk>) {
+                return a.identity;
+            } else if constexpr (std::same_as<A, plan::Reauthenticate>) {
+                return a.connection.nqn;
             } else if constexpr (std::same_as<A, plan::Disconnect>) {
                 return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
             } else if constexpr (OnPath<A>) {

@@ -7,6 +7,7 @@
 #include <google/protobuf/util/message_differencer.h>
 #include <spdlog/spdlog.h>
 
+#include "model/cluster_keys.h"
 #include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/leg_sets.h"
@@ -68,7 +69,8 @@ scrub::MemberDevice find_member_device(const model::Topology& topology,
 }
 
 /// Empty if the leg can be scrubbed.
-std::string scrub_obstacle(const v1::Leg& leg, const std::vector<scrub::MemberDevice>& devices) {
+std::string scrub_obstacle(const v1::Leg& leg, const std::vector<scrub::MemberDevice>& devices,
+                           const keys::Secret& key) {
     for (std::size_t i = 0; i < devices.size(); ++i) {
         const v1::LogicalDisk& member = leg.members(static_cast<int>(i));
         if (member.sync() != v1::LogicalDisk::IN_SYNC) {
@@ -81,10 +83,24 @@ std::string scrub_obstacle(const v1::Leg& leg, const std::vector<scrub::MemberDe
             }
         }
     }
+    if (leg.has_key() && key.empty()) {
+        return "the owner cannot unwrap the key of the pool";
+    }
     if (leg.repair().active()) {
         return "the pool is being repaired";
     }
     return leg.formatted() ? "" : "the volume is being created";
+}
+
+std::vector<keys::Secret> pool_keys_of(const model::Cluster& cluster, const v1::Volume& volume) {
+    std::vector<keys::Secret> all;
+    for (const v1::Leg& leg : volume.legs()) {
+        all.push_back(
+            leg.has_key()
+                ? model::unwrap_key(cluster, leg.key(), leg.uuid()).value_or(keys::Secret())
+                : keys::Secret());
+    }
+    return all;
 }
 
 bool is_pass_complete(const v1::Volume& volume, const v1::ScrubPass& progress) {
@@ -115,6 +131,7 @@ void Scrubber::update(const model::Cluster& cluster, const FoundDisks& disks,
             task = std::move(old->second);
             task.volume = volume;
         }
+        task.keys = pool_keys_of(cluster, volume);
         tasks_.emplace(volume.uuid(), std::move(task));
     }
 }
@@ -178,7 +195,8 @@ void Scrubber::start_step(Task& task, TimePoint now) {
     }
     const v1::Leg& leg = task.volume.legs(static_cast<int>(task.pass.leg()));
     const auto& devices = task.devices[task.pass.leg()];
-    const std::string obstacle = has_free_slot(task) ? scrub_obstacle(leg, devices)
+    const keys::Secret& key = task.keys[task.pass.leg()];
+    const std::string obstacle = has_free_slot(task) ? scrub_obstacle(leg, devices, key)
                                                      : "other scrubs are running on this node";
     if (!obstacle.empty()) {
         task.pass.set_paused(obstacle);
@@ -191,7 +209,8 @@ void Scrubber::start_step(Task& task, TimePoint now) {
                              .leg = leg,
                              .members = devices,
                              .pass = task.pass,
-                             .budget_bytes = std::clamp(budget, model::kRaidChunk, kMaxScrubStep)});
+                             .budget_bytes = std::clamp(budget, model::kRaidChunk, kMaxScrubStep),
+                             .key = key});
 }
 
 /// A complete pass is saved at once; next_step then limits the retries.

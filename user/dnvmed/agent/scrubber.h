@@ -43,7 +43,8 @@ class Scrubber {
     struct Task {
         v1::Volume volume;  ///< the record, with the last saved progress
         Devices devices;
-        v1::ScrubPass pass;  ///< the current progress
+        std::vector<keys::Secret> keys{};  ///< by leg; empty if unencrypted or unavailable
+        v1::ScrubPass pass;                ///< the current progress
         std::future<Result<scrub::Progress>> step{};
         TimePoint step_started{};
         TimePoint next_step{};

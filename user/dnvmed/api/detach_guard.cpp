@@ -10,6 +10,7 @@
 
 #include "health/host_paths.h"
 #include "model/frontends.h"
+#include "operations/object_ids.h"
 
 namespace dnvme::daemon {
 
@@ -90,8 +91,9 @@ Status check_host_disconnected(Daemon& daemon, const v1::AttachRequest& request,
     if (!records) {
         return pass(records.error());
     }
-    const auto volume = find(records->cluster.volumes, "volume", request.volume());
-    const auto host = find(records->cluster.hosts, "host", request.host());
+    const v1::AttachRequest named = with_names(records->cluster, "DetachVolume", request);
+    const auto volume = find(records->cluster.volumes, "volume", named.volume());
+    const auto host = find(records->cluster.hosts, "host", named.host());
     if (!volume || !host || std::ranges::count(volume->hosts(), host->name()) == 0) {
         return {};
     }

@@ -16,7 +16,8 @@ Result<v1::HostList> limit_to_host(const v1::CredentialRecord& caller,
         }
     }
     for (const std::string& name : request.names()) {
-        if (own.hosts().empty() || own.hosts(0).host().name() != name) {
+        if (own.hosts().empty() ||
+            (own.hosts(0).host().name() != name && caller.host_uuid() != name)) {
             return fail(Code::not_found,
                         fmt::format("host '{}' is not the host of this credential", name));
         }

@@ -2,10 +2,17 @@
 #include "api/inventory.h"
 
 #include <algorithm>
+#include <array>
 
+#include <absl/strings/ascii.h>
+
+#include "api/page.h"
+#include "model/find_uuid.h"
 #include "model/snapshots.h"
 #include "model/transfers.h"
 #include "operations/intent.h"
+#include "operations/object_ids.h"
+#include "status/jobs.h"
 #include "status/space.h"
 #include "status/view.h"
 
@@ -24,16 +31,24 @@ bool has_labels(const Record& record, const v1::ListRequest& request) {
     return request.labels().empty();
 }
 
-/// Calls @p take for each requested record, in the order of the request or else by name.
-template <class Record, class Take>
+/// Calls @p take for each requested record, in the order of the request or else by name. Without
+/// names, records for which @p is_hidden is true are skipped. Sets the page token of @p list.
+template <class Record, class List, class Take>
 Status for_each(const std::map<std::string, Record>& records, const char* noun,
-                const v1::ListRequest& request, const Take& take) {
+                const v1::ListRequest& request, List& list, const Take& take,
+                bool (*is_hidden)(const std::type_identity_t<Record>&) = nullptr) {
+    auto page = Page::open(noun, request.page_size(), request.page_token());
+    if (!page) {
+        return pass(page.error());
+    }
     if (request.names().empty()) {
         for (const auto& [name, record] : records) {
-            if (has_labels(record, request)) {
+            if (has_labels(record, request) && (is_hidden == nullptr || !is_hidden(record)) &&
+                page->takes(name)) {
                 take(record);
             }
         }
+        list.set_next_page_token(page->next_token());
         return {};
     }
     for (const auto& name : request.names()) {
@@ -48,6 +63,16 @@ Status for_each(const std::map<std::string, Record>& records, const char* noun,
     return {};
 }
 
+/// Legs are shown with their volume, and attached snapshots among the snapshots.
+bool is_internal_volume(const v1::Volume& volume) {
+    return model::is_part(volume) || volume.read_only() || !volume.copy_of().empty() ||
+           model::is_transfer_name(volume.name());
+}
+
+bool is_internal_host(const v1::Host& host) {
+    return model::is_transfer_name(host.name());
+}
+
 void add_parts(const Observation& seen, const v1::Volume& volume, v1::VolumeList& list) {
     const std::string prefix = volume.name() + "/";
     const auto& all = seen.cluster.volumes;
@@ -57,11 +82,22 @@ void add_parts(const Observation& seen, const v1::Volume& volume, v1::VolumeList
     }
 }
 
+/// Some jobs are known only from the status of the volume's owner.
+bool is_job_hidden(const Observation& seen, v1::Job::Kind kind, const std::string& uuid) {
+    const v1::Volume* volume = model::find_uuid(seen.cluster.volumes, uuid);
+    if (volume == nullptr ||
+        (kind != v1::Job::PREALLOCATE && kind != v1::Job::RESYNC && kind != v1::Job::RESIZE)) {
+        return false;
+    }
+    const v1::Health health = view_volume(seen, *volume).health();
+    return health != v1::HEALTH_OK && health != v1::HEALTH_DEGRADED;
+}
+
 }  // namespace
 
 Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& request) {
     v1::NodeList list;
-    auto listed = for_each(seen.cluster.nodes, "node", request, [&](const v1::Node& node) {
+    auto listed = for_each(seen.cluster.nodes, "node", request, list, [&](const v1::Node& node) {
         *list.add_nodes() = view_node(seen, node);
     });
     return listed.map([&] { return list; });
@@ -69,13 +105,14 @@ Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& 
 
 Result<v1::DiskList> list_disks(const Observation& seen, const v1::ListRequest& request) {
     v1::DiskList list;
-    auto listed = for_each(seen.cluster.disks, "disk", request, [&](const v1::Disk& disk) {
+    auto listed = for_each(seen.cluster.disks, "disk", request, list, [&](const v1::Disk& disk) {
         *list.add_disks() = view_disk(seen, disk);
     });
     return listed.map([&] { return list; });
 }
 
-Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListRequest& request) {
+Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListRequest& given) {
+    const v1::ListRequest request = with_names(seen.cluster, "ListVolumes", given);
     for (const std::string& name : request.names()) {
         if (seen.cluster.snapshots.contains(name) && !seen.cluster.volumes.contains(name)) {
             return fail(Code::not_found,
@@ -83,22 +120,24 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
         }
     }
     v1::VolumeList list;
-    auto listed = for_each(seen.cluster.volumes, "volume", request, [&](const v1::Volume& volume) {
-        // Legs are shown with their volume, and attached snapshots among the snapshots.
-        if (request.names().empty() &&
-            (model::is_part(volume) || volume.read_only() || !volume.copy_of().empty() ||
-             model::is_transfer_name(volume.name()))) {
-            return;
-        }
-        *list.add_volumes() = view_volume(seen, volume);
-        if (request.with_parts()) {
-            add_parts(seen, volume, list);
-        }
-    });
+    auto listed = for_each(
+        seen.cluster.volumes, "volume", request, list,
+        [&](const v1::Volume& volume) {
+            *list.add_volumes() = view_volume(seen, volume);
+            if (request.with_parts()) {
+                add_parts(seen, volume, list);
+            }
+        },
+        is_internal_volume);
     return listed.map([&] { return list; });
 }
 
-Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListRequest& request) {
+Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListRequest& given) {
+    const v1::ListRequest request = with_names(seen.cluster, "ListSnapshots", given);
+    auto page = Page::open("snapshot", request.page_size(), request.page_token());
+    if (!page) {
+        return pass(page.error());
+    }
     const model::Cluster& cluster = seen.cluster;
     std::vector<const v1::Snapshot*> all;
     for (const auto& [name, snapshot] : cluster.snapshots) {
@@ -122,30 +161,80 @@ Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListR
     }
     v1::SnapshotList list;
     for (const v1::Snapshot* snapshot : all) {
-        if (request.names().empty() || std::ranges::any_of(request.names(), [&](const auto& name) {
+        const bool is_selected =
+            request.names().empty() || std::ranges::any_of(request.names(), [&](const auto& name) {
                 return matches(snapshot, name);
-            })) {
+            });
+        if (is_selected &&
+            page->takes(fmt::format("{:020} {}", snapshot->created_unix_ms(), snapshot->name()))) {
             *list.add_snapshots() = view_snapshot(seen, *snapshot);
         }
+    }
+    list.set_next_page_token(page->next_token());
+    return list;
+}
+
+/// Jobs are in the order of their nouns and names.
+Result<v1::JobList> list_jobs(const Observation& seen, const v1::ListJobsRequest& request) {
+    return Page::open("job", request.page_size(), request.page_token()).map([&](Page page) {
+        constexpr std::array<std::string_view, 4> kNouns{"node", "volume", "host", "head"};
+        const v1::JobList all = list_jobs(seen);
+        std::map<std::string, int> counts;
+        v1::JobList list;
+        for (const v1::Job& job : all.jobs()) {
+            const std::string object = fmt::format(
+                "{} {}", std::ranges::find(kNouns, job.noun()) - kNouns.begin(), job.name());
+            if (page.takes(fmt::format("{} {:06}", object, counts[object]++))) {
+                *list.add_jobs() = job;
+            }
+        }
+        list.set_next_page_token(page.next_token());
+        return list;
+    });
+}
+
+Result<v1::JobList> find_jobs(const Observation& seen, const std::string& id) {
+    const std::size_t colon = id.find(':');
+    v1::Job::Kind kind = v1::Job::KIND_UNSPECIFIED;
+    if (colon == std::string::npos ||
+        !v1::Job::Kind_Parse(absl::AsciiStrToUpper(id.substr(0, colon)), &kind)) {
+        return fail(Code::invalid, "the job id is not KIND:UUID: see 'dnvmectl job list'");
+    }
+    const std::string uuid = id.substr(colon + 1);
+    if (kind != v1::Job::DELETE && model::find_uuid(seen.cluster.volumes, uuid) == nullptr &&
+        model::find_uuid(seen.cluster.nodes, uuid) == nullptr) {
+        return fail(Code::not_found, "the object of the job does not exist");
+    }
+    const v1::JobList all = list_jobs(seen);
+    v1::JobList list;
+    for (const v1::Job& job : all.jobs()) {
+        if (job.kind() == kind && job.id().ends_with(":" + uuid)) {
+            *list.add_jobs() = job;
+        }
+    }
+    if (list.jobs().empty() && is_job_hidden(seen, kind, uuid)) {
+        return fail(Code::conflict,
+                    "the state of the job is unknown because its volume is not served: see "
+                    "'dnvmectl status', and try again");
     }
     return list;
 }
 
 Result<v1::HeadList> list_heads(const Observation& seen, const v1::ListRequest& request) {
     v1::HeadList list;
-    auto listed = for_each(seen.cluster.heads, "head", request, [&](const v1::Head& head) {
+    auto listed = for_each(seen.cluster.heads, "head", request, list, [&](const v1::Head& head) {
         *list.add_heads() = view_head(seen, head);
     });
     return listed.map([&] { return list; });
 }
 
-Result<v1::HostList> list_hosts(const model::Cluster& cluster, const v1::ListRequest& request) {
+Result<v1::HostList> list_hosts(const model::Cluster& cluster, const v1::ListRequest& given) {
+    const v1::ListRequest request = with_names(cluster, "ListHosts", given);
     v1::HostList list;
-    auto listed = for_each(cluster.hosts, "host", request, [&](const v1::Host& host) {
-        if (!request.names().empty() || !model::is_transfer_name(host.name())) {
-            *list.add_hosts() = view_host(cluster, host);
-        }
-    });
+    auto listed = for_each(
+        cluster.hosts, "host", request, list,
+        [&](const v1::Host& host) { *list.add_hosts() = view_host(cluster, host); },
+        is_internal_host);
     return listed.map([&] { return list; });
 }
 

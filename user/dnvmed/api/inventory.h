@@ -15,4 +15,9 @@ Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListR
 Result<v1::HeadList> list_heads(const Observation& seen, const v1::ListRequest& request);
 Result<v1::HostList> list_hosts(const model::Cluster& cluster, const v1::ListRequest& request);
 
+/// Errors: invalid.
+Result<v1::JobList> list_jobs(const Observation& seen, const v1::ListJobsRequest& request);
+/// The jobs with the v1::Job::id @p id. Errors: invalid, not_found.
+Result<v1::JobList> find_jobs(const Observation& seen, const std::string& id);
+
 }  // namespace dnvme::daemon

@@ -2,6 +2,8 @@
 #include "api/service.h"
 
 #include <algorithm>
+#include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <grpcpp/resource_quota.h>
@@ -11,13 +13,15 @@
 #include <sys/stat.h>
 
 #include "access/authorizer.h"
-#include "access/credentials.h"
 #include "api/detach_guard.h"
 #include "api/host_scope.h"
 #include "api/inventory.h"
 #include "api/pool_service.h"
-#include "base/unix_time.h"
 #include "core/relayed.h"
+#include "keys/psk.h"
+#include "model/cluster_keys.h"
+#include "model/find_uuid.h"
+#include "operations/request_ids.h"
 #include "runtime/operation_events.h"
 #include "runtime/status_code.h"
 #include "status/jobs.h"
@@ -30,9 +34,13 @@ constexpr int kMaxThreads = 64;
 constexpr int kHandshakeTimeoutMs = 20000;
 /// Each client that follows events occupies a thread. The rest remain for other requests.
 constexpr int kMaxFollowers = 16;
+/// Calls of WaitJob count as followers, and leave room for those of WatchEvents.
+constexpr int kMaxJobWaiters = 8;
 /// How soon a disconnected follower is detected when there are no events.
 constexpr std::chrono::milliseconds kFollowPeriod{500};
 constexpr std::chrono::milliseconds kAtOnce{0};
+constexpr std::chrono::seconds kPollJobs{1};
+constexpr std::uint32_t kLongestWaitS = 60;
 
 /// Counts a follower during the lifetime of this object.
 struct Follower {
@@ -52,6 +60,23 @@ bool write(grpc::ServerWriter<v1::Event>& events, const Burst& burst) {
     return std::ranges::all_of(burst, [&](const v1::Event& event) { return events.Write(event); });
 }
 
+/// Ends a request that a check before its planning has refused. That check does not apply to the
+/// repeat of a recorded request, which changes nothing.
+template <class Request>
+grpc::Status refuse_unless_repeated(Daemon& daemon, const char* method, const Request& request,
+                                    const Error& refusal, grpc::ServerWriter<v1::Event>& events) {
+    if (request.dry_run() || request.request_id().empty()) {
+        return to_grpc(for_client(refusal));
+    }
+    const Status done = daemon.carry_out(
+        [method, request, refusal](const Context& context) {
+            return plan_request(context, method, request, request.request_id(),
+                                [&](const auto& /*resolved*/) { return pass(refusal); });
+        },
+        false, [&](const Burst& burst) { return write(events, burst); });
+    return done ? grpc::Status::OK : to_grpc(done.error());
+}
+
 std::unique_ptr<grpc::Server> listen_at(Service& service, AccessService& access,
                                         Membership& membership, const std::string& address,
                                         std::shared_ptr<grpc::ServerCredentials> credentials) {
@@ -64,6 +89,7 @@ std::unique_ptr<grpc::Server> listen_at(Service& service, AccessService& access,
     builder.AddListeningPort(address, std::move(credentials));
     builder.RegisterService(&service);
     builder.RegisterService(&service.transfers());
+    builder.RegisterService(&service.monitoring());
     builder.RegisterService(&access);
     std::vector<std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface>>
         interceptors;
@@ -82,21 +108,15 @@ std::string api_listen_address(const v1::Peer& self) {
 
 template <class List>
 grpc::Status Service::list(Lister<List> lister, const v1::ListRequest& request, List& list) {
-    return answer(thread_.ask<List>([&]() -> Result<List> {
-        const auto seen = daemon_.agent().observe();
-        if (!seen) {
-            return pass(for_client(seen.error()));
-        }
-        return lister(*seen, request);
-    }),
-                  list);
+    return answer(
+        daemon_.observe().and_then([&](const auto& seen) { return lister(*seen, request); }), list);
 }
 
 template <class Request>
-grpc::Status Service::change(Verb<Request> verb, const Request& request, Events& events) {
-    const Status done = daemon_.carry_out(
-        [verb, request](const daemon::Context& context) { return verb(context, request); },
-        request.dry_run(), [&](const Burst& burst) { return write(events, burst); });
+grpc::Status Service::change(const char* method, Verb<Request> verb, const Request& request,
+                             Events& events) {
+    const Status done = daemon_.carry_out(client_request(method, verb, request), request.dry_run(),
+                                          [&](const Burst& burst) { return write(events, burst); });
     return done ? grpc::Status::OK : to_grpc(done.error());
 }
 
@@ -109,8 +129,7 @@ grpc::Status Service::change_there(const v1::RelayedRequest& request, Context& c
 
 grpc::Status Service::GetInfo(Context* /*context*/, const v1::GetInfoRequest* /*request*/,
                               v1::Info* info) {
-    return answer(thread_.ask<v1::Info>([this] { return daemon_.info().map_error(for_client); }),
-                  *info);
+    return answer(daemon_.info(), *info);
 }
 
 grpc::Status Service::ListNodes(Context* /*context*/, const v1::ListRequest* request,
@@ -133,7 +152,12 @@ grpc::Status Service::ListVolumes(Context* context, const v1::ListRequest* reque
         return list(list_volumes, *request, *volumes);
     }
     const auto limited = hosts_for(*caller, {}).and_then([&](const v1::HostList& own) {
-        return limit_to_attached(own, *request);
+        return daemon_.records().map_error(for_client).and_then([&](const store::Loaded& loaded) {
+            // The error quotes the original request, to hide the names of other volumes.
+            auto named =
+                limit_to_attached(own, with_names(loaded.cluster, "ListVolumes", *request));
+            return named ? named : limit_to_attached(own, *request);
+        });
     });
     if (!limited || limited->names().empty()) {
         return limited ? grpc::Status::OK : to_grpc(limited.error());
@@ -169,7 +193,7 @@ grpc::Status Service::ListHosts(Context* context, const v1::ListRequest* request
 
 grpc::Status Service::CreateNode(Context* /*context*/, const v1::CreateNodeRequest* request,
                                  Events* events) {
-    return change(create_node, *request, *events);
+    return change("CreateNode", create_node, *request, *events);
 }
 
 grpc::Status Service::SetNode(Context* context, const v1::SetNodeRequest* request, Events* events) {
@@ -185,11 +209,16 @@ grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* 
                                     NodeRemoval::deleted);
     });
     if (!spare) {
-        return to_grpc(for_client(spare.error()));
+        return refuse_unless_repeated(daemon_, "DeleteNode", *request, spare.error(), *events);
     }
-    grpc::Status deleted = change(delete_node, *request, *events);
+    grpc::Status deleted = change("DeleteNode", delete_node, *request, *events);
     if (!deleted.ok() && deleted.error_code() != grpc::StatusCode::NOT_FOUND) {
         return deleted;
+    }
+    // After the repeat of a request, the name may belong to a node that has joined since.
+    const auto now = daemon_.records();
+    if (!now || (!request->dry_run() && now->cluster.nodes.contains(request->name()))) {
+        return now ? deleted : to_grpc(for_client(now.error()));
     }
     // A trusted node without a record is left by an interrupted join or delete.
     const auto was_trusted = membership_.remove_peer(request->name(), request->dry_run());
@@ -208,7 +237,7 @@ grpc::Status Service::CreateDisk(Context* context, const v1::CreateDiskRequest* 
 
 grpc::Status Service::SetDisk(Context* /*context*/, const v1::SetLabelsRequest* request,
                               Events* events) {
-    return change(set_disk, *request, *events);
+    return change("SetDisk", set_disk, *request, *events);
 }
 
 grpc::Status Service::DeleteDisk(Context* context, const v1::DeleteRequest* request,
@@ -220,27 +249,27 @@ grpc::Status Service::DeleteDisk(Context* context, const v1::DeleteRequest* requ
 
 grpc::Status Service::CreateVolume(Context* /*context*/, const v1::CreateVolumeRequest* request,
                                    Events* events) {
-    return change(create_volume, *request, *events);
+    return change("CreateVolume", create_volume, *request, *events);
 }
 
 grpc::Status Service::DeleteVolume(Context* /*context*/, const v1::DeleteRequest* request,
                                    Events* events) {
-    return change(delete_volume, *request, *events);
+    return change("DeleteVolume", delete_volume, *request, *events);
 }
 
 grpc::Status Service::RevertVolume(Context* /*context*/, const v1::RevertVolumeRequest* request,
                                    Events* events) {
-    return change(revert_volume, *request, *events);
+    return change("RevertVolume", revert_volume, *request, *events);
 }
 
 grpc::Status Service::FlattenVolume(Context* /*context*/, const v1::FlattenVolumeRequest* request,
                                     Events* events) {
-    return change(flatten_volume, *request, *events);
+    return change("FlattenVolume", flatten_volume, *request, *events);
 }
 
 grpc::Status Service::CreateSnapshot(Context* /*context*/, const v1::CreateSnapshotRequest* request,
                                      Events* events) {
-    return change(create_snapshot, *request, *events);
+    return change("CreateSnapshot", create_snapshot, *request, *events);
 }
 
 grpc::Status Service::ListSnapshots(Context* /*context*/, const v1::ListRequest* request,
@@ -250,17 +279,58 @@ grpc::Status Service::ListSnapshots(Context* /*context*/, const v1::ListRequest*
 
 grpc::Status Service::DeleteSnapshot(Context* /*context*/, const v1::DeleteRequest* request,
                                      Events* events) {
-    return change(delete_snapshot, *request, *events);
+    return change("DeleteSnapshot", delete_snapshot, *request, *events);
 }
 
 grpc::Status Service::CreateHost(Context* /*context*/, const v1::CreateHostRequest* request,
                                  Events* events) {
-    return change(create_host, *request, *events);
+    return change("CreateHost", create_host, *request, *events);
+}
+
+grpc::Status Service::SetHost(Context* /*context*/, const v1::SetHostRequest* request,
+                              Events* events) {
+    return change("SetHost", set_host, *request, *events);
+}
+
+grpc::Status Service::GetHostSecret(Context* context, const v1::GetHostSecretRequest* request,
+                                    v1::HostSecret* secret) {
+    v1::ListRequest only;
+    only.add_names(request->name());
+    const auto visible = caller_of(membership_, *context).and_then([&](const auto& caller) {
+        return hosts_for(caller, only);
+    });
+    auto loaded = visible ? daemon_.records().map_error(for_client) : pass(visible.error());
+    const auto ring = loaded ? daemon_.key_ring() : pass(loaded.error());
+    if (!ring) {
+        return to_grpc(ring.error());
+    }
+    loaded->cluster.key_ring = *ring;
+    const v1::Host* host =
+        visible->hosts().empty()
+            ? nullptr
+            : model::find_uuid(loaded->cluster.hosts, visible->hosts(0).host().uuid());
+    if (host == nullptr) {
+        return to_grpc({Code::not_found, fmt::format("host '{}' does not exist", request->name())});
+    }
+    const auto found = model::host_secret(loaded->cluster, *host);
+    if (!found) {
+        return to_grpc({Code::precondition, found.error().message() + ": see 'dnvmectl status'"});
+    }
+    secret->set_dhchap_secret(found->reveal());
+    secret->set_tls_key(found->empty() ? "" : keys::configured_psk(*found).reveal());
+    return grpc::Status::OK;
+}
+
+grpc::Status Service::RotateClusterKey(Context* /*context*/,
+                                       const v1::RotateClusterKeyRequest* request, Events* events) {
+    const Status done = daemon_.rotate_key(
+        request->dry_run(), [&](const Burst& burst) { return write(*events, burst); });
+    return done ? grpc::Status::OK : to_grpc(for_client(done.error()));
 }
 
 grpc::Status Service::DeleteHost(Context* /*context*/, const v1::DeleteRequest* request,
                                  Events* events) {
-    return change(delete_host, *request, *events);
+    return change("DeleteHost", delete_host, *request, *events);
 }
 
 grpc::Status Service::AttachVolume(Context* /*context*/, const v1::AttachRequest* request,
@@ -275,74 +345,100 @@ grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* re
     const Status unused =
         check_host_disconnected(daemon_, *request, [&] { return !context->IsCancelled(); });
     if (!unused) {
-        return to_grpc(for_client(unused.error()));
+        return refuse_unless_repeated(daemon_, "DetachVolume", *request, unused.error(), *events);
     }
-    return change(detach_volume, *request, *events);
+    return change("DetachVolume", detach_volume, *request, *events);
 }
 
 grpc::Status Service::ActivateVolume(Context* /*context*/, const v1::ActivateVolumeRequest* request,
                                      Events* events) {
-    return change(activate_volume, *request, *events);
+    return change("ActivateVolume", activate_volume, *request, *events);
 }
 
 grpc::Status Service::SetVolume(Context* /*context*/, const v1::SetVolumeRequest* request,
                                 Events* events) {
-    return change(set_volume, *request, *events);
+    return change("SetVolume", set_volume, *request, *events);
 }
 
 grpc::Status Service::RenameVolume(Context* /*context*/, const v1::RenameVolumeRequest* request,
                                    Events* events) {
-    return change(rename_volume, *request, *events);
+    return change("RenameVolume", rename_volume, *request, *events);
 }
 
 grpc::Status Service::ScrubVolume(Context* /*context*/, const v1::ScrubVolumeRequest* request,
                                   Events* events) {
-    return change(scrub_volume, *request, *events);
+    return change("ScrubVolume", scrub_volume, *request, *events);
 }
 
 grpc::Status Service::RepairVolume(Context* /*context*/, const v1::RepairVolumeRequest* request,
                                    Events* events) {
-    return change(repair_volume, *request, *events);
+    return change("RepairVolume", repair_volume, *request, *events);
 }
 
 grpc::Status Service::CheckPools(Context* context, const v1::CheckPoolsRequest* request,
                                  Events* events) {
-    const Status done = check_pools(daemon_, *context, *request,
-                                    [&](const Burst& burst) { return write(*events, burst); });
+    const auto loaded = daemon_.records();
+    if (!loaded) {
+        return to_grpc(for_client(loaded.error()));
+    }
+    const Status done =
+        check_pools(daemon_, *context, with_names(loaded->cluster, "CheckPools", *request),
+                    [&](const Burst& burst) { return write(*events, burst); });
     return done ? grpc::Status::OK : to_grpc(done.error());
 }
 
 grpc::Status Service::ResizeVolume(Context* /*context*/, const v1::ResizeVolumeRequest* request,
                                    Events* events) {
-    return change(resize_volume, *request, *events);
+    return change("ResizeVolume", resize_volume, *request, *events);
 }
 
 grpc::Status Service::ReplaceDisk(Context* /*context*/, const v1::ReplaceDiskRequest* request,
                                   Events* events) {
-    return change(replace_disk, *request, *events);
+    return change("ReplaceDisk", replace_disk, *request, *events);
 }
 
 grpc::Status Service::DrainNode(Context* /*context*/, const v1::DrainNodeRequest* request,
                                 Events* events) {
-    return change(drain_node, *request, *events);
+    return change("DrainNode", drain_node, *request, *events);
 }
 
 grpc::Status Service::RebalanceNode(Context* /*context*/, const v1::RebalanceNodeRequest* request,
                                     Events* events) {
-    return change(rebalance_node, *request, *events);
+    return change("RebalanceNode", rebalance_node, *request, *events);
 }
 
 grpc::Status Service::SetMaintenance(Context* /*context*/, const v1::SetMaintenanceRequest* request,
                                      Events* events) {
-    return change(set_maintenance, *request, *events);
+    return change("SetMaintenance", set_maintenance, *request, *events);
 }
 
-grpc::Status Service::ListJobs(Context* /*context*/, const v1::ListJobsRequest* /*request*/,
+grpc::Status Service::ListJobs(Context* /*context*/, const v1::ListJobsRequest* request,
                                v1::JobList* jobs) {
-    return answer(thread_.ask<v1::JobList>([this] {
-        return daemon_.agent().observe().map(list_jobs).map_error(for_client);
-    }),
-                  *jobs);
+    return answer(
+        daemon_.observe().and_then([&](const auto& seen) { return list_jobs(*seen, *request); }),
+        *jobs);
+}
+
+grpc::Status Service::WaitJob(Context* context, const v1::WaitJobRequest* request,
+                              v1::JobList* jobs) {
+    if (request->timeout_s() > kLongestWaitS) {
+        return to_grpc({Code::invalid, fmt::format("the timeout exceeds {} seconds: repeat the "
+                                                   "call to wait longer",
+                                                   kLongestWaitS)});
+    }
+    const Follower follower(followers_);
+    const auto deadline =
+        std::chrono::steady_clock::now() + std::chrono::seconds(request->timeout_s());
+    while (true) {
+        auto left = daemon_.observe().and_then(
+            [&](const auto& seen) { return find_jobs(*seen, request->id()); });
+        // Without a free thread, the call degrades to one poll.
+        if (!left || left->jobs().empty() || context->IsCancelled() ||
+            follower.number > kMaxJobWaiters || std::chrono::steady_clock::now() >= deadline) {
+            return answer(std::move(left), *jobs);
+        }
+        std::this_thread::sleep_for(kPollJobs);
+    }
 }
 
 grpc::Status Service::ListHeads(Context* /*context*/, const v1::ListRequest* request,
@@ -359,27 +455,27 @@ grpc::Status Service::CreateHead(Context* context, const v1::CreateHeadRequest* 
 
 grpc::Status Service::SetHead(Context* /*context*/, const v1::SetHeadRequest* request,
                               Events* events) {
-    return change(set_head, *request, *events);
+    return change("SetHead", set_head, *request, *events);
 }
 
 grpc::Status Service::DeleteHead(Context* /*context*/, const v1::DeleteRequest* request,
                                  Events* events) {
-    return change(delete_head, *request, *events);
+    return change("DeleteHead", delete_head, *request, *events);
 }
 
 grpc::Status Service::CreatePath(Context* /*context*/, const v1::CreatePathRequest* request,
                                  Events* events) {
-    return change(create_path, *request, *events);
+    return change("CreatePath", create_path, *request, *events);
 }
 
 grpc::Status Service::SetPath(Context* /*context*/, const v1::SetPathRequest* request,
                               Events* events) {
-    return change(set_path, *request, *events);
+    return change("SetPath", set_path, *request, *events);
 }
 
 grpc::Status Service::DeletePath(Context* /*context*/, const v1::PathRequest* request,
                                  Events* events) {
-    return change(delete_path, *request, *events);
+    return change("DeletePath", delete_path, *request, *events);
 }
 
 grpc::Status Service::ActivatePath(Context* context, const v1::PathRequest* request,
@@ -391,20 +487,13 @@ grpc::Status Service::ActivatePath(Context* context, const v1::PathRequest* requ
 
 grpc::Status Service::GetStatus(Context* /*context*/, const v1::GetStatusRequest* /*request*/,
                                 v1::ClusterStatus* status) {
-    auto found = thread_.ask<v1::ClusterStatus>([this] { return daemon_.status(); });
-    if (found) {
-        for (const v1::Problem& problem :
-             expiring_credentials(membership_.last_read(), unix_now())) {
-            *found->add_problems() = problem;
-        }
-        if (const std::string problem = membership_.problem(); !problem.empty()) {
-            *found->add_problems() =
-                health::problem(health::kNodeActionFailed, daemon_.node(), problem);
-        }
-        std::ranges::stable_sort(*found->mutable_problems(), std::greater(),
-                                 &v1::Problem::severity);
+    const auto inspection = daemon_.inspect();
+    if (!inspection) {
+        return to_grpc(inspection.error());
     }
-    return answer(std::move(found), *status);
+    *status = daemon_.status(*inspection);
+    add_membership_problems(membership_, daemon_.node(), *status);
+    return grpc::Status::OK;
 }
 
 grpc::Status Service::WatchEvents(Context* context, const v1::WatchEventsRequest* request,
@@ -415,9 +504,21 @@ grpc::Status Service::WatchEvents(Context* context, const v1::WatchEventsRequest
                 fmt::format("{} clients are already following the events: stop one of them",
                             kMaxFollowers)};
     }
-    EventLog::Part part;
+    const auto first = daemon_.events().find(request->resume_token());
+    if (!first) {
+        return {first.error().code() == Code::compacted ? grpc::StatusCode::OUT_OF_RANGE
+                                                        : grpc::StatusCode::INVALID_ARGUMENT,
+                first.error().message()};
+    }
+    EventLog::Part part{.events = {}, .next = *first};
+    bool has_position = !request->resume_token().empty();
     do {
-        part = daemon_.events().read(part.next, request->follow() ? kFollowPeriod : kAtOnce);
+        const std::uint64_t from = part.next;
+        part = daemon_.events().read(from, request->follow() ? kFollowPeriod : kAtOnce);
+        if (std::exchange(has_position, true) && part.next - from > part.events.size()) {
+            return {grpc::StatusCode::OUT_OF_RANGE,
+                    "the client read too slowly and has missed events: list the objects again"};
+        }
         if (const auto caller = caller_of(membership_, *context); !caller) {
             return {grpc::StatusCode::UNAUTHENTICATED, caller.error().message()};
         }

@@ -9,6 +9,7 @@
 #include <grpcpp/server.h>
 
 #include "api/access_service.h"
+#include "api/monitoring_service.h"
 #include "api/transfer_service.h"
 #include "cluster/archive.h"
 #include "core/daemon.h"
@@ -17,8 +18,8 @@
 
 namespace dnvme::daemon {
 
-/// The gRPC service. Its methods run in gRPC's threads and forward the requests to the state
-/// thread. They do not access the daemon's state directly.
+/// The gRPC service. Its methods run in gRPC's threads and forward changes to the state
+/// thread. They answer queries from an Observation.
 class Service final : public v1::Dnvme::Service {
   public:
     Service(Daemon& daemon, Archive& archive, Membership& membership, StateThread& thread)
@@ -26,9 +27,11 @@ class Service final : public v1::Dnvme::Service {
           archive_(archive),
           membership_(membership),
           thread_(thread),
-          transfers_(daemon) {}
+          transfers_(daemon),
+          monitoring_(daemon, membership) {}
 
     TransferService& transfers() { return transfers_; }
+    MonitoringService& monitoring() { return monitoring_; }
 
     using Context = grpc::ServerContext;
     using Events = grpc::ServerWriter<v1::Event>;
@@ -71,6 +74,12 @@ class Service final : public v1::Dnvme::Service {
                                 Events* events) override;
     grpc::Status CreateHost(Context* context, const v1::CreateHostRequest* request,
                             Events* events) override;
+    grpc::Status SetHost(Context* context, const v1::SetHostRequest* request,
+                         Events* events) override;
+    grpc::Status GetHostSecret(Context* context, const v1::GetHostSecretRequest* request,
+                               v1::HostSecret* secret) override;
+    grpc::Status RotateClusterKey(Context* context, const v1::RotateClusterKeyRequest* request,
+                                  Events* events) override;
     grpc::Status DeleteHost(Context* context, const v1::DeleteRequest* request,
                             Events* events) override;
     grpc::Status AttachVolume(Context* context, const v1::AttachRequest* request,
@@ -102,6 +111,8 @@ class Service final : public v1::Dnvme::Service {
                           v1::JobList* jobs) override;
     grpc::Status SetMaintenance(Context* context, const v1::SetMaintenanceRequest* request,
                                 Events* events) override;
+    grpc::Status WaitJob(Context* context, const v1::WaitJobRequest* request,
+                         v1::JobList* jobs) override;
     grpc::Status ListHeads(Context* context, const v1::ListRequest* request,
                            v1::HeadList* list) override;
     grpc::Status CreateHead(Context* context, const v1::CreateHeadRequest* request,
@@ -142,7 +153,8 @@ class Service final : public v1::Dnvme::Service {
     template <class List>
     grpc::Status list(Lister<List> lister, const v1::ListRequest& request, List& list);
     template <class Request>
-    grpc::Status change(Verb<Request> verb, const Request& request, Events& events);
+    grpc::Status change(const char* method, Verb<Request> verb, const Request& request,
+                        Events& events);
     Result<v1::HostList> hosts_for(const v1::CredentialRecord& caller,
                                    const v1::ListRequest& request);
     grpc::Status change_there(const v1::RelayedRequest& request, Context& context, Events& events);
@@ -152,6 +164,7 @@ class Service final : public v1::Dnvme::Service {
     Membership& membership_;
     StateThread& thread_;
     TransferService transfers_;
+    MonitoringService monitoring_;
     std::atomic<int> followers_ = 0;
 };
 

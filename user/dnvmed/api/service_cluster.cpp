@@ -48,7 +48,14 @@ Result<Upload> receive(grpc::ServerReader<v1::RestorePart>& parts) {
 
 grpc::Status Service::GetCluster(Context* /*context*/, const v1::GetClusterRequest* /*request*/,
                                  v1::ClusterView* view) {
-    return answer(thread_.ask<v1::ClusterView>([this] { return archive_.show(); }), *view);
+    auto found = archive_.show();
+    if (const auto ring = daemon_.key_ring(); found && ring) {
+        found->set_key_id((*ring)->current(found->uuid()));
+        if (const keys::ClusterKey* key = (*ring)->find(found->key_id())) {
+            found->set_key_created_unix_s(key->created_unix_ms / 1000);
+        }
+    }
+    return answer(std::move(found), *view);
 }
 
 grpc::Status Service::BackupCluster(Context* /*context*/,

@@ -10,6 +10,7 @@
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "runtime/status_code.h"
+#include "status/object_info.h"
 #include "thin/ranges.h"
 #include "transfer/transfer_steps.h"
 
@@ -117,7 +118,8 @@ Status TransferCall::send_opened(std::uint64_t mapped_bytes) {
     v1::TransferEvent event;
     *event.mutable_opened()->mutable_header() = transfer_.header;
     *event.mutable_opened()->mutable_volume() = last_.volume();
-    *event.mutable_opened()->mutable_host() = transfer_.host;
+    *event.mutable_opened()->mutable_host() = info_of(transfer_.host);
+    event.mutable_opened()->set_dhchap_secret(transfer_.secret.reveal());
     event.mutable_opened()->set_mapped_bytes(mapped_bytes);
     return send(event);
 }
@@ -227,6 +229,7 @@ Status TransferCall::open_export(const v1::ExportRequest& request) {
 
 Status TransferCall::open_import(const v1::ImportRequest::Begin& request) {
     transfer_.header = request.header();
+    transfer_.encrypt = request.encrypt();
     return check_header(transfer_.header)
         .and_then([&] { return daemon_.records(); })
         .and_then([&](const store::Loaded& records) {

@@ -25,6 +25,7 @@ class Archive {
     /// @p store must be the store that @p config names, and must outlive this object.
     Archive(store::GuardedStore& store, const Config& config) : store_(store), config_(config) {}
 
+    /// Any thread.
     Result<v1::ClusterView> show();
     Result<BackupFile> back_up();
     /// Restores the backup whose content is @p file.

@@ -53,6 +53,7 @@ Status poll(store::GuardedStore& store) {
 Result<store::EtcdOptions> etcd_options_of(const Config& config) {
     store::EtcdOptions options{.endpoints = config.store.endpoints,
                                .current_endpoints = config.store.current_endpoints,
+                               .is_stopping = config.store.is_stopping,
                                .client = config.node,
                                .ca_file = config.store.ca,
                                .cert_file = config.store.cert,

@@ -9,6 +9,7 @@
 
 #include "base/unix_time.h"
 #include "base/version.h"
+#include "health/node_status.h"
 #include "store/notes.h"
 #include "store/statuses.h"
 
@@ -202,7 +203,7 @@ void Registration::write_status() {
 /// Keeps dirty_ set if a newer status was queued during the write.
 void Registration::mark_written(const v1::NodeStatus& status) {
     MutexLock lock(mutex_);
-    dirty_ = whole().SerializeAsString() != status.SerializeAsString();
+    dirty_ = !is_same_status(whole(), status);
 }
 
 /// Writes the status. Returns false if another daemon is registered.

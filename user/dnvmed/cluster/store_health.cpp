@@ -36,8 +36,15 @@ void StoreHealth::note_answer() {
 }
 
 std::optional<StoreHealth::Outage> StoreHealth::outage() {
-    MutexLock lock(mutex_);
-    return outage_;
+    std::optional<Outage> outage;
+    {
+        MutexLock lock(mutex_);
+        outage = outage_;
+    }
+    if (std::string cause = outage && cause_ ? cause_() : ""; !cause.empty()) {
+        outage->why = std::move(cause);
+    }
+    return outage;
 }
 
 Error StoreHealth::error() {

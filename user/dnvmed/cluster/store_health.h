@@ -22,9 +22,10 @@ class StoreHealth {
     };
 
     /// @p words names the store in messages. @p recovered runs in the thread that detects the end
-    /// of an outage.
-    StoreHealth(std::string words, std::function<void()> recovered)
-        : words_(std::move(words)), recovered_(std::move(recovered)) {}
+    /// of an outage. If the optional @p cause returns a text, that replaces Outage::why.
+    StoreHealth(std::string words, std::function<void()> recovered,
+                std::function<std::string()> cause = {})
+        : words_(std::move(words)), recovered_(std::move(recovered)), cause_(std::move(cause)) {}
 
     void note(const Error& error);
     void note_answer();
@@ -36,6 +37,7 @@ class StoreHealth {
   private:
     const std::string words_;
     const std::function<void()> recovered_;
+    const std::function<std::string()> cause_;
     Mutex mutex_;
     std::optional<Outage> outage_ DNVME_GUARDED_BY(mutex_);
 };

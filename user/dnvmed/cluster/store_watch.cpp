@@ -67,7 +67,8 @@ void StoreWatch::report(const store::Changes& changes) {
     for (const store::Event& event : changes.events) {
         if (store::is_record(event.key)) {
             records.insert(event.mod_revision);
-        } else {
+        } else if (!event.key.starts_with(store::kRequestPrefix) &&
+                   !event.key.starts_with(store::kAnswerPrefix)) {
             statuses = std::max(statuses, event.mod_revision);
         }
         of_absent |= event.key.starts_with(store::kOfflineMarkerPrefix) ||

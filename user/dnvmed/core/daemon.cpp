@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <random>
 #include <utility>
 
@@ -12,9 +13,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/unix_time.h"
-#include "base/version.h"
 #include "core/relayed.h"
-#include "health/health_checks.h"
 #include "health/host_paths.h"
 #include "health/node_status.h"
 #include "model/failover_timers.h"
@@ -23,11 +22,14 @@
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/topology.h"
+#include "operations/request_ids.h"
 #include "operations/snapshot/flatten.h"
 #include "plan/state/portals.h"
 #include "runtime/node_name.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
+#include "store/codec.h"
+#include "store/moved.h"
 #include "sys/nvme_host/initiator.h"
 #include "sys/os/thread_pool.h"
 
@@ -43,7 +45,16 @@ plan::Settings settings_of(const Config& config, const Identity& identity) {
             .drain_ms = config.drain_ms,
             .confirm_reads = config.confirm_reads.value_or(identity.can_be_paused),
             .timeout = std::chrono::seconds(config.timeout_s),
-            .retry = std::chrono::seconds(config.retry_s)};
+            .retry = std::chrono::seconds(config.retry_s),
+            .authenticates_nodes = config.authenticate_nodes};
+}
+
+/// Empty if the daemon has no state directory of its own.
+std::string key_file(const StoreConfig& store, bool simulated) {
+    if (store.path == ":memory:" || (simulated && store.path == StoreConfig().path)) {
+        return "";
+    }
+    return std::filesystem::absolute(store.path).parent_path() / "cluster.key";
 }
 
 /// The time allowed for other nodes to do their part of a request.
@@ -111,10 +122,13 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       thread_(thread),
       store_(std::move(store)),
       kernel_(std::move(kernel)),
-      health_(store_words(config.store), [this] { thread_.post([this] { store_recovered(); }); }),
+      health_(
+          store_words(config.store), [this] { thread_.post([this] { store_recovered(); }); },
+          config.store.outage_cause),
       observed_(*store_, health_,
                 [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }),
       impatient_(observed_, health_),
+      keys_(config.node, key_file(config.store, simulated)),
       agent_(impatient_, *kernel_, settings_of(config, identity)),
       operations_(impatient_, *kernel_, agent_, config.node),
       waiting_(operations_, thread, kTimeout,
@@ -141,6 +155,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       next_repair_(thread),
       next_sweep_(thread),
       next_flatten_(thread),
+      observations_(thread, observation_source()),
       registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                     registration_listener()),
       coordinator_(observed_, registration_, config.node, config.automatic,
@@ -151,6 +166,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       watch_(observed_, watch_listener()),
       relay_(observed_, registration_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
+    agent_.use_keys(keys_.ring(), keys_.failure());
     agent_.on_outcome([this](const Outcome& outcome) { after_run(outcome); });
     agent_.measure_snapshots_with(
         [this](const model::Cluster& cluster) { return inspector_.usage(cluster); });
@@ -202,11 +218,13 @@ void Daemon::start() {
     coordinator_.start();
     watch_.start();
     relay_.start();
+    has_started_ = true;
     sd_notify(0, "READY=1");
 }
 
 void Daemon::stop() {
     events_.close();
+    observations_.close();
     waiting_.give_up();
 }
 
@@ -256,12 +274,19 @@ const store::Loaded* Daemon::note_events(std::int64_t revision) {
         return nullptr;
     }
     if (noted_) {
-        events_.add(cluster_events(*noted_, *loaded, unix_now()));
+        events_.add(cluster_events(*noted_, *loaded, unix_now()), loaded->revision);
+    } else {
+        // A restore or a migration writes the cluster record again, in a store with other
+        // revisions.
+        events_.begin(fmt::format("{}-{}-{}", loaded->cluster.self.uuid(), config_.store.kind,
+                                  loaded->revisions.at(store::kClusterKey)),
+                      loaded->revision);
     }
     if (const auto self = loaded->cluster.nodes.find(node()); self != loaded->cluster.nodes.end()) {
         stalls_.watch(model::node_nqn(self->second.uuid()));
     }
     noted_ = std::move(*loaded);
+    update_keys(*noted_);
     return &*noted_;
 }
 
@@ -269,7 +294,8 @@ const store::Loaded* Daemon::note_events(std::int64_t revision) {
 /// coalesces the updates.
 void Daemon::statuses_changed(std::int64_t revision, bool of_absent) {
     statuses_ = revision;
-    const bool is_calm = noted_ && noted_->statuses.absent.empty() && agent_.last().settled();
+    const bool is_calm =
+        noted_ && noted_->statuses.absent.empty() && agent_.last().settled() && keys_.is_settled();
     if (of_absent || !is_calm || !waiting_.is_empty()) {
         poll_statuses();
     } else if (!next_statuses_.is_set()) {
@@ -351,7 +377,7 @@ void Daemon::connections_ended() {
         return;
     }
     for (const std::string& other : heartbeats_.hung_up(noted_->cluster, ended)) {
-        const auto left = sys::connected_peers(ports);
+        const auto left = sys::connected_peers(ports, sys::trusted_queues());
         if (!left || is_among(noted_->cluster, *left, other)) {
             continue;
         }
@@ -379,55 +405,6 @@ void Daemon::poll_silent_nodes() {
     if (!set) {
         spdlog::error("{}", set.error().message());
     }
-}
-
-Result<v1::Info> Daemon::info() {
-    const auto loaded = records();
-    if (!loaded) {
-        return pass(loaded.error());
-    }
-    v1::Info info;
-    info.set_version(std::string(version()));
-    info.set_node(config_.node);
-    info.set_cluster_uuid(loaded->cluster.self.uuid());
-    info.set_simulated(simulated_);
-    return info;
-}
-
-Result<v1::ClusterStatus> Daemon::status() {
-    v1::ClusterStatus status;
-    auto current = agent_.observe();
-    *status.mutable_store() = view_store(config_.store, health_.outage());
-    if (current) {
-        if (!in_place_) {
-            *status.add_problems() =
-                health::problem(health::kNodeStarting, node(), why_not_in_place());
-        }
-        // The published findings of this node are as old as its last report.
-        for (auto* group : {&current->statuses.online, &current->statuses.without_modules}) {
-            if (const auto own = group->find(node()); own != group->end()) {
-                own->second.clear_problems();
-                add_local_problems(config_, *current, own->second);
-            }
-        }
-        add_seen(*current, true, status);
-        for (v1::NodeView& view : *status.mutable_nodes()) {
-            if (!in_place_ && view.node().name() == node()) {
-                view.set_problem(why_not_in_place());
-            }
-        }
-        return status;
-    }
-    const auto known = agent_.observe_with(noted_.value_or(store::Loaded()));
-    if (!known) {
-        return pass(known.error());
-    }
-    if (status.store().reachable()) {
-        status.mutable_store()->set_reachable(false);
-        status.mutable_store()->set_problem(current.error().message());
-    }
-    add_seen(*known, false, status);
-    return status;
 }
 
 Result<v1::HostConnections> Daemon::list_host_connections() {
@@ -483,9 +460,8 @@ Status Daemon::carry_out(Planner planner, bool dry_run, const Listener& listener
 
 Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener) {
     const auto attempt = [&] {
-        return carry_out(
-            [request](const Context& context) { return attach_volume(context, request); },
-            request.dry_run(), listener);
+        return carry_out(client_request("AttachVolume", attach_volume, request), request.dry_run(),
+                         listener);
     };
     Status first = attempt();
     if (first || first.error().sys_errno() != EADDRINUSE) {
@@ -514,6 +490,10 @@ void Daemon::after_run(const Outcome& outcome) {
         keep_name();
     }
     schedule(outcome);
+    if (const store::Loaded& read = agent_.records();
+        !noted_ || read.revision >= noted_->revision) {
+        update_keys(read);
+    }
     activations_.refresh();
     poll_for_io();
     poll_portals();
@@ -528,6 +508,7 @@ void Daemon::after_run(const Outcome& outcome) {
                   is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
     devices_.hurry(hosts_wait_ && !outcome.down.empty());
     report_on(outcome);
+    observations_.probe_if_overdue();
 }
 
 void Daemon::report_on(const Outcome& outcome) {
@@ -579,6 +560,7 @@ void Daemon::poll_portals() {
 /// The agent's records lack what its last run has written, so the noted ones are used.
 void Daemon::update_scrubs() {
     if (in_place_ && noted_) {
+        noted_->cluster.key_ring = keys_.ring();
         scrubber_.update(noted_->cluster, agent_.disks(), agent_.kernel());
         run_scrubs_in(std::chrono::milliseconds(0));
     }
@@ -669,13 +651,14 @@ void Daemon::cancel_inspections(model::Cluster cluster, const std::vector<Edit>&
 
 void Daemon::report() {
     const auto begin = std::chrono::steady_clock::now();
-    const auto seen = agent_.observe({.records = noted_ ? &*noted_ : nullptr});
+    auto seen = agent_.observe({.records = noted_ ? &*noted_ : nullptr});
     poll_took_ =
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
     if (seen) {
         report(*seen);
         follow_changes(*seen);
         update_inspections();
+        observations_.publish(std::make_shared<const Observation>(std::move(*seen)), begin);
         return;
     }
     report_in(kReportAgain);
@@ -706,6 +689,7 @@ void Daemon::publish(v1::NodeStatus status, bool is_awaited) {
 void Daemon::report(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, reported_, unix_now());
     add_local_problems(config_, seen, status);
+    *status.mutable_keys() = keys_.report(seen);
     heartbeats_.report(seen.cluster, seen.statuses, seen.kernel.peers, status);
     poll_failed_ = false;
     reported_at_ = std::chrono::steady_clock::now();
@@ -754,6 +738,7 @@ void Daemon::report_revision(std::int64_t revision) {
 void Daemon::report_observed_state(const std::optional<Observation>& seen) {
     if (seen) {
         report(*seen);
+        observations_.publish(std::make_shared<const Observation>(*seen));
     } else if (reports_shortage(reported_)) {
         report();
     }
@@ -788,7 +773,7 @@ void Daemon::schedule(const Outcome& outcome) {
     if (outcome.again) {
         delay = std::min(delay, *outcome.again);
     }
-    if (!outcome.settled()) {
+    if (!outcome.settled() && !(outcome.broken && store::is_moved(*outcome.broken))) {
         spdlog::warn("the node is not in the desired state: next attempt in {} ms", delay.count());
     }
     reconcile_in(delay);

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "agent/agent.h"
 #include "agent/scrubber.h"
+#include "cluster/key_keeper.h"
 #include "cluster/registration.h"
 #include "cluster/relay.h"
 #include "cluster/store_health.h"
@@ -30,6 +33,7 @@
 #include "runtime/identity.h"
 #include "runtime/state_thread.h"
 #include "status/event_log.h"
+#include "status/observations.h"
 #include "sys/transport/peers.h"
 
 namespace dnvme::daemon {
@@ -54,9 +58,26 @@ class Daemon {
     [[nodiscard]] const std::string& node() const { return config_.node; }
     /// Reads the current records from the store. Any thread.
     Result<store::Loaded> records() { return store::load(impatient_); }
+    /// Any thread except the state thread.
     Result<v1::Info> info();
-    /// The cluster status. Also works while the store is unreachable.
-    Result<v1::ClusterStatus> status();
+    /// The present state, with all changes that were acknowledged before the call. Any thread
+    /// except the state thread.
+    Result<Observations::Shared> observe();
+
+    struct Inspection {
+        Observations::Shared seen;  ///< has the last known records if the store is unreachable
+        v1::StoreView store;
+    };
+    /// Like observe(), but also works while the store is unreachable.
+    Result<Inspection> inspect();
+    /// Does not wait. Inspection::seen is null while the daemon starts. Any thread.
+    Inspection last_inspection();
+    /// Runs the health checks. Any thread.
+    v1::ClusterStatus status(const Inspection& inspection);
+    /// The present I/O counters of this node. Does not use the state thread. Any thread.
+    v1::NodeIo read_io();
+    /// Any thread.
+    [[nodiscard]] const Observations& observations() const { return observations_; }
     /// The hosts that are currently connected to this node. Any thread except the state thread.
     Result<v1::HostConnections> list_host_connections();
     /// Executes a request and reports its progress and result to @p sink, possibly after returning.
@@ -74,6 +95,10 @@ class Daemon {
     /// removes them. Errors: no_space (too many transfers). Any thread except the state thread.
     Status admit_transfer(const std::string& name);
     void dismiss_transfer(const std::string& name);
+    /// The cluster keys of this node. Any thread except the state thread.
+    Result<std::shared_ptr<const keys::KeyRing>> key_ring();
+    /// Implements RotateClusterKey. Any thread except the state thread.
+    Status rotate_key(bool dry_run, const Listener& listener);
     /// Forwards requests to other nodes. Any thread except the state thread.
     Relay& relay() { return relay_; }
     /// The log of cluster events. Any thread.
@@ -84,6 +109,7 @@ class Daemon {
   private:
     Registration::Listener registration_listener();
     StoreWatch::Listener watch_listener();
+    Observations::Source observation_source();
     void take_up_work();
     std::string why_not_in_place();
     void refuse(const Error& why);
@@ -124,6 +150,9 @@ class Daemon {
     [[nodiscard]] std::vector<std::string> abandoned_transfers() const;
     void sweep_transfers();
     void retry_flattens();
+    void update_keys(const store::Loaded& records);
+    Result<std::string> wait_until_key_is_adopted();
+    Status rewrap_all();
 
     const Config config_;
     const bool simulated_;
@@ -134,6 +163,8 @@ class Daemon {
     StoreHealth health_;
     ObservedStore observed_;
     ImpatientStore impatient_;  ///< used by the state thread
+    KeyKeeper keys_;
+    std::mutex rotation_;  ///< held during rotate_key()
     Agent agent_;
     Operations operations_;
     Waiting waiting_;
@@ -174,7 +205,9 @@ class Daemon {
     Alarm next_sweep_;
     Alarm next_flatten_;
     std::map<std::string, std::weak_ptr<QueueSink>> sweeps_;  ///< in progress, by transfer
-    bool in_place_ = false;
+    Observations observations_;
+    std::atomic<bool> has_started_ = false;
+    std::atomic<bool> in_place_ = false;
     std::optional<bool> name_is_kept_;  ///< last state that keep_name() wrote, if any
     /// The last run had no failure, and is_in_owner_change() was true after it.
     bool hosts_wait_ = false;

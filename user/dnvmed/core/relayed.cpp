@@ -3,6 +3,7 @@
 
 #include "operations/intent.h"
 #include "operations/node/portals.h"
+#include "operations/request_ids.h"
 #include "runtime/status_code.h"
 
 namespace dnvme::daemon {
@@ -32,6 +33,7 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kLivenessProbe:
         case v1::RelayedRequest::kPoolQuery:
+        case v1::RelayedRequest::kReadIo:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -39,28 +41,28 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
 }
 
 template <class Request>
-Status run(Daemon& daemon, Result<Intent> (*verb)(const Context&, const Request&),
-           const Request& request, const Listener& listener) {
-    return daemon.carry_out(
-        [verb, request](const Context& context) { return verb(context, request); },
-        request.dry_run(), listener);
+Status run(Daemon& daemon, const char* method,
+           Result<Intent> (*verb)(const Context&, const Request&), const Request& request,
+           const Listener& listener) {
+    return daemon.carry_out(client_request(method, verb, request), request.dry_run(), listener);
 }
 
 Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listener& listener) {
     switch (request.request_case()) {
         case v1::RelayedRequest::kCreateDisk:
-            return run(daemon, create_disk, request.create_disk(), listener);
+            return run(daemon, "CreateDisk", create_disk, request.create_disk(), listener);
         case v1::RelayedRequest::kDeleteDisk:
-            return run(daemon, delete_disk, request.delete_disk(), listener);
+            return run(daemon, "DeleteDisk", delete_disk, request.delete_disk(), listener);
         case v1::RelayedRequest::kActivatePath:
-            return run(daemon, activate_path, request.activate_path(), listener);
+            return run(daemon, "ActivatePath", activate_path, request.activate_path(), listener);
         case v1::RelayedRequest::kCreateHead:
-            return run(daemon, create_head, request.create_head(), listener);
+            return run(daemon, "CreateHead", create_head, request.create_head(), listener);
         case v1::RelayedRequest::kSetNode:
-            return run(daemon, set_node, request.set_node(), listener);
+            return run(daemon, "SetNode", set_node, request.set_node(), listener);
         case v1::RelayedRequest::kListHostConnections:
         case v1::RelayedRequest::kLivenessProbe:
         case v1::RelayedRequest::kPoolQuery:
+        case v1::RelayedRequest::kReadIo:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -104,6 +106,10 @@ v1::RelayedAnswer answer_relayed(Daemon& daemon, const v1::RelayedRequest& reque
             return to_relayed(connections.error());
         }
         *answer.mutable_host_connections() = std::move(*connections);
+        return answer;
+    }
+    if (request.read_io()) {
+        *answer.mutable_node_io() = daemon.read_io();
         return answer;
     }
     if (request.has_pool_query()) {

@@ -22,6 +22,17 @@ bool HealthReport::has_timed_out_at(const std::string& node, const std::string& 
            std::ranges::count(status->second.silent(), node) != 0;
 }
 
+bool HealthReport::lacks_key(const std::string& node, const std::string& key_id) const {
+    const auto status = statuses_->online.find(node);
+    return status != statuses_->online.end() && status->second.has_keys() &&
+           std::ranges::count(status->second.keys().key_ids(), key_id) == 0;
+}
+
+bool HealthReport::lacks_tls(const std::string& node) const {
+    const auto status = statuses_->online.find(node);
+    return status != statuses_->online.end() && !status->second.keys().no_tls().empty();
+}
+
 DiskHealth HealthReport::disk(const v1::Disk* disk) const {
     const v1::FoundDisk* found = find_disk(*statuses_, disk);
     if (found == nullptr) {

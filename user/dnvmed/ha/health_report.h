@@ -46,6 +46,10 @@ class HealthReport {
     [[nodiscard]] std::optional<std::int64_t> offline_since(const std::string& node) const;
     /// Whether the heartbeat of the data path of @p node has timed out at the node @p observer.
     [[nodiscard]] bool has_timed_out_at(const std::string& node, const std::string& observer) const;
+    /// Whether @p node reports its cluster keys, and the one with this id is not among them.
+    [[nodiscard]] bool lacks_key(const std::string& node, const std::string& key_id) const;
+    /// Whether @p node reports that it cannot use TLS.
+    [[nodiscard]] bool lacks_tls(const std::string& node) const;
 
     /// @p disk may be null, which gives unknown.
     [[nodiscard]] DiskHealth disk(const v1::Disk* disk) const;

@@ -11,6 +11,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
+#include "model/tls.h"
 
 namespace dnvme::daemon {
 
@@ -153,6 +154,14 @@ std::optional<std::string> why_unfit(const model::Topology& topology, HealthRepo
                                      const v1::Volume& volume, const std::string& node) {
     if (model::is_left_out(topology, volume, node)) {
         return "it is isolated from the other nodes";
+    }
+    for (const v1::Leg& leg : volume.legs()) {
+        if (leg.has_key() && health.lacks_key(node, leg.key().key_id())) {
+            return "it lacks cluster key " + leg.key().key_id();
+        }
+    }
+    if (model::has_tls_between_nodes(volume) && health.lacks_tls(node)) {
+        return "it cannot use TLS";
     }
     const Stuck stuck(topology, health, volume, node);
     auto why = stuck.fault_reason(Members::in_use);

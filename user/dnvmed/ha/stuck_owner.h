@@ -12,9 +12,9 @@
 /// display only.
 namespace dnvme::daemon {
 
-/// Why @p node could not serve @p volume; not set if it could. Either the node is isolated, or it
-/// has an unresponsive disk. That disk holds a member in use, or blocks the release of a leg of the
-/// same multi-active volume.
+/// Why @p node could not serve @p volume; not set if it could. The node is isolated, lacks the
+/// cluster key or TLS, or has an unresponsive disk. That disk holds a member in use, or blocks the
+/// release of a leg of the same multi-active volume.
 std::optional<std::string> why_unfit(const model::Topology& topology, HealthReport health,
                                      const v1::Volume& volume, const std::string& node);
 

@@ -43,6 +43,9 @@ inline constexpr Check kNodeIsolated{"NODE_ISOLATED", kWarning, "node"};
 inline constexpr Check kNodeUnreachable{"NODE_UNREACHABLE", kWarning, "node"};
 inline constexpr Check kNodeClockSkew{"NODE_CLOCK_SKEW", kWarning, "node"};
 inline constexpr Check kNodeActionFailed{"NODE_ACTION_FAILED", kWarning, "node"};
+inline constexpr Check kNodeUnauthenticated{"NODE_UNAUTHENTICATED", kNotice, "node"};
+inline constexpr Check kTlsUnavailable{"TLS_UNAVAILABLE", kWarning, "node"};
+inline constexpr Check kClusterKeyMissing{"CLUSTER_KEY_MISSING", kError, "node"};
 inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
 
 inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};

@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include "base/unix_time.h"
 #include "health/host_paths.h"
@@ -284,9 +286,24 @@ std::string lack_words(const std::string& where, const std::string& fault_reason
                                 : fmt::format("{}: {}", where, fault_reason);
 }
 
+bool is_same_status(const v1::NodeStatus& one, const v1::NodeStatus& other) {
+    // By default, the entries of a map are serialized in any order.
+    const auto canonical = [](const v1::NodeStatus& status) {
+        std::string bytes;
+        {
+            google::protobuf::io::StringOutputStream sink(&bytes);
+            google::protobuf::io::CodedOutputStream stream(&sink);
+            stream.SetSerializationDeterministic(true);
+            status.SerializeToCodedStream(&stream);
+        }
+        return bytes;
+    };
+    return canonical(one) == canonical(other);
+}
+
 bool reports_changes(const v1::NodeStatus& status, v1::NodeStatus before) {
     before.set_revision(status.revision());
-    return before.SerializeAsString() != status.SerializeAsString();
+    return !is_same_status(before, status);
 }
 
 bool reports_shortage(const v1::NodeStatus& status) {

@@ -41,6 +41,8 @@ std::string lack_words(const std::string& where, const std::string& fault_reason
 
 /// Whether the two statuses differ in anything but their revision.
 bool reports_changes(const v1::NodeStatus& status, v1::NodeStatus before);
+/// Whether all fields are equal.
+bool is_same_status(const v1::NodeStatus& one, const v1::NodeStatus& other);
 
 /// Whether @p status reports a failed action or a waiting volume. Other nodes may be waiting for
 /// that condition to clear.

@@ -14,6 +14,7 @@
 #include "rebalance/node_rebalance.h"
 #include "store/batches.h"
 #include "store/codec.h"
+#include "store/moved.h"
 
 namespace dnvme::daemon {
 
@@ -166,7 +167,8 @@ void Coordinator::campaign(store::LeaseId lease) {
             clocks = Clocks();
         }
         if (auto done = led ? lead(election, clocks) : Status(); !done) {
-            spdlog::log(is_blind_ ? spdlog::level::err : spdlog::level::debug, "as leader: {}",
+            const bool is_error = is_blind_ && !store::is_moved(done.error());
+            spdlog::log(is_error ? spdlog::level::err : spdlog::level::debug, "as leader: {}",
                         done.error().message());
         }
         registration_.publish_clocks(clocks.wrong());

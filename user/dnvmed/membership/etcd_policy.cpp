@@ -11,6 +11,7 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr int kMaxVoters = 5;
+constexpr std::uint32_t kClientPortBelowApi = 2;
 
 std::string endpoint_at(const v1::Peer& peer, std::uint32_t ports_below) {
     const bool is_ipv6 = peer.address().find(':') != std::string::npos;
@@ -61,7 +62,11 @@ std::string etcd_peer_url(const v1::Peer& peer) {
 }
 
 std::string etcd_client_url(const v1::Peer& peer) {
-    return "https://" + endpoint_at(peer, 2);
+    return "https://" + endpoint_at(peer, kClientPortBelowApi);
+}
+
+std::uint16_t etcd_client_port(const v1::Peer& peer) {
+    return static_cast<std::uint16_t>(peer.port() - kClientPortBelowApi);
 }
 
 const v1::Peer* find_peer(const PeerList& peers, const std::string& name) {

@@ -19,6 +19,7 @@ using EtcdMembers = std::vector<store::EtcdMember>;
 std::string api_endpoint(const v1::Peer& peer);
 std::string etcd_peer_url(const v1::Peer& peer);
 std::string etcd_client_url(const v1::Peer& peer);
+std::uint16_t etcd_client_port(const v1::Peer& peer);
 
 /// Both return null if there is none.
 const v1::Peer* find_peer(const PeerList& peers, const std::string& name);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "membership/membership.h"
 
+#include <csignal>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -9,6 +10,7 @@
 #include "base/unix_time.h"
 #include "cluster/open_store.h"
 #include "store/notes.h"
+#include "sys/transport/reachability.h"
 
 namespace dnvme::daemon {
 
@@ -25,6 +27,18 @@ constexpr std::chrono::seconds kStoreTimeout{5};
 /// Held by the one voter that is restarting.
 constexpr const char* kRestartKey = "/dnvme/.etcd_restart";
 constexpr std::chrono::seconds kRestartTimeout{30};
+constexpr std::chrono::milliseconds kPeerProbeTimeout{500};
+constexpr const char* kProbablyRemoved =
+    "the other nodes refuse the certificate of this node, so it was probably removed from the "
+    "cluster: see 'dnvmectl cluster members' on another node, then stop dnvmed here or run "
+    "'dnvmectl cluster join' with a new token";
+
+/// The state thread handles a signal only after its current call to the store.
+bool is_stop_signal_pending() {
+    sigset_t pending;
+    return sigpending(&pending) == 0 &&
+           (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
 
 }  // namespace
 
@@ -35,8 +49,14 @@ Result<bool> has_moved(store::Store& local) {
 }
 
 Membership::Membership(const Config& config)
-    : config_(config),
+    : config_(with_callbacks(config)),
       files_(std::filesystem::absolute(config.store.path).parent_path() / "cluster") {}
+
+Config Membership::with_callbacks(Config config) {
+    config.store.is_stopping = [this] { return is_stopping_ || is_stop_signal_pending(); };
+    config.store.outage_cause = [this] { return is_refused_ ? kProbablyRemoved : ""; };
+    return config;
+}
 
 Result<std::unique_ptr<Membership>> Membership::open(const Config& config) {
     std::unique_ptr<Membership> membership(new Membership(config));
@@ -50,6 +70,7 @@ Result<std::unique_ptr<Membership>> Membership::open(const Config& config) {
 }
 
 Membership::~Membership() {
+    begin_stop();
     {
         const MutexLock lock(mutex_);
         stop_ = true;
@@ -368,6 +389,7 @@ Status Membership::follow_etcd() {
         return cluster_;
     }();
     const auto members = cluster->list();
+    note_refusal(!members && is_refused_by_peers());
     if (!members) {
         const MutexLock lock(mutex_);
         is_reachable_ = false;
@@ -411,6 +433,36 @@ Status Membership::follow_etcd() {
             break;
     }
     return supervise_etcd();
+}
+
+/// Whether the etcd member of another node accepts TCP but fails the TLS handshake, and none
+/// completes it. A removed node cannot read the store, so it has no better evidence.
+bool Membership::is_refused_by_peers() {
+    const v1::LocalMembership now = state();
+    auto options = etcd_options_of(cluster_config());
+    bool is_refused = false;
+    for (const v1::Peer& peer : now.peers()) {
+        if (!options || options->is_stopping()) {
+            return is_refused_;
+        }
+        if (peer.name() == now.self().name() ||
+            !sys::probe_portal(peer.address(), etcd_client_port(peer), kPeerProbeTimeout)) {
+            continue;
+        }
+        options->endpoints = {etcd_client_url(peer)};
+        const auto handshake = store::try_handshake(*options);
+        if (handshake == store::Handshake::completed) {
+            return false;
+        }
+        is_refused |= handshake == store::Handshake::failed;
+    }
+    return is_refused;
+}
+
+void Membership::note_refusal(bool is_refused) {
+    if (!is_refused_.exchange(is_refused) && is_refused) {
+        spdlog::error("{}", kProbablyRemoved);
+    }
 }
 
 /// The restart also ends the connections of a removed node.

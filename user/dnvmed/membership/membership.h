@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -25,8 +26,12 @@ class Membership {
     /// Also stops the etcd member.
     ~Membership();
 
+    /// Keeps an unreachable etcd from delaying the end of the daemon. This affects all connections
+    /// that were opened with base_config() or cluster_config().
+    void begin_stop() { is_stopping_ = true; }
+
     [[nodiscard]] const NodeFiles& files() const { return files_; }
-    /// The configuration as the user wrote it.
+    /// The configuration with the store that the user chose. It refers to this object.
     [[nodiscard]] const Config& base_config() const { return config_; }
     /// Whether the daemon runs etcd in a cluster, as opposed to using an external one.
     [[nodiscard]] bool manages_etcd() const { return config_.store.kind != "etcd"; }
@@ -60,6 +65,7 @@ class Membership {
 
   private:
     explicit Membership(const Config& config);
+    Config with_callbacks(Config config);
     Status recover();
     Status wait_until_removed(const std::string& name);
     Status publish(const v1::LocalMembership& state);
@@ -72,10 +78,14 @@ class Membership {
     Status supervise_etcd() DNVME_REQUIRES(work_);
     Status follow_store() DNVME_REQUIRES(work_);
     Status follow_etcd() DNVME_REQUIRES(work_);
+    bool is_refused_by_peers();
+    void note_refusal(bool is_refused);
     Status restart_etcd(bool is_voter) DNVME_REQUIRES(work_);
 
     const Config config_;
     const NodeFiles files_;
+    std::atomic<bool> is_stopping_ = false;
+    std::atomic<bool> is_refused_ = false;  ///< the last result of is_refused_by_peers()
 
     Mutex work_;  ///< held while the state or the etcd process changes; taken before mutex_
     EtcdProcess etcd_ DNVME_GUARDED_BY(work_);

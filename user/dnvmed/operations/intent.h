@@ -61,6 +61,15 @@ struct Intent {
     /// Checks that the request took effect, and returns the view of the object. Returns no event
     /// after a delete.
     std::function<Result<std::optional<v1::Event>>(const Observation&)> finish;
+    /// Written together with the edits, and deleted if they are reverted. See request_ids.h.
+    std::optional<store::Write> request_note{};
+
+    struct Recorded {
+        std::int64_t revision = 0;
+        std::set<std::string> nodes;  ///< the other nodes to wait for
+    };
+    /// Set if an earlier call has written the records. There are no edits then.
+    std::optional<Recorded> resumes{};
 };
 
 /// The input from which an operation builds its intent.
@@ -72,10 +81,12 @@ struct Context {
     const store::Statuses& statuses;  ///< the statuses of all nodes
     /// The result of sys::Kernel::probe_exports() on this node. Null if it is unknown.
     const plan::KernelState* exports = nullptr;
+    /// For the notes of request ids only. It outlives the request.
+    store::Store* store = nullptr;
 
     /// The same context with other records, which must outlive the result.
     [[nodiscard]] Context with(const model::Cluster& edited) const {
-        return {edited, disks, heads, node, statuses, exports};
+        return {edited, disks, heads, node, statuses, exports, store};
     }
 };
 
@@ -167,6 +178,7 @@ Result<Intent> set_path(const Context& context, const v1::SetPathRequest& reques
 Result<Intent> delete_path(const Context& context, const v1::PathRequest& request);
 Result<Intent> activate_path(const Context& context, const v1::PathRequest& request);
 Result<Intent> create_host(const Context& context, const v1::CreateHostRequest& request);
+Result<Intent> set_host(const Context& context, const v1::SetHostRequest& request);
 Result<Intent> delete_host(const Context& context, const v1::DeleteRequest& request);
 
 }  // namespace dnvme::daemon

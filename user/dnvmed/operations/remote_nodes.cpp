@@ -31,6 +31,18 @@ class Finder {
             }
         }
     }
+    void operator()(const v1::Host& host) {
+        for (const auto& [name, volume] : cluster_.volumes) {
+            if (std::ranges::find(volume.hosts(), host.name()) == volume.hosts().end()) {
+                continue;
+            }
+            for (const std::string& node : topology_.nodes_of(volume)) {
+                if (statuses_.online.contains(node)) {
+                    found_.insert(node);
+                }
+            }
+        }
+    }
     void operator()(const v1::Head& head) { found_.insert(head.node()); }
     template <class Other>
     void operator()(const Other& /*record*/) {}

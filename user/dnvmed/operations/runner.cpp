@@ -10,9 +10,13 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
+#include "base/unix_time.h"
 #include "model/multi_active.h"
 #include "operations/remote_nodes.h"
+#include "operations/request_ids.h"
+#include "operations/tls.h"
 #include "store/batches.h"
+#include "store/notes.h"
 
 namespace dnvme::daemon {
 
@@ -29,10 +33,15 @@ store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
     return records;
 }
 
-/// Returns the revision of the store.
+/// Returns the revision of the store. The condition of @p note makes the transaction conflict with
+/// a concurrent repeat of the request.
 Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
-                            std::span<const Edit> edits) {
+                            std::span<const Edit> edits, const std::optional<store::Step>& note) {
     store::Change change(loaded);
+    if (note) {
+        change.put_note(note->write);
+        change.require({.key = note->write.key, .mod_revision = note->mod_revision});
+    }
     for (const Edit& edit : edits) {
         apply(change, edit);
     }
@@ -45,18 +54,43 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
 /// Pieces that were written before an error stay. After a conflict, the caller plans the rest
 /// again.
 Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
-                                      std::span<const Edit> volumes) {
+                                      std::span<const Edit> volumes,
+                                      const std::optional<store::Step>& note) {
     while (true) {
         const std::size_t count = store::count_fitting(
             volumes,
             [](const Edit& edit) -> const v1::Volume& { return std::get<v1::Volume>(edit); });
-        auto written = commit(store, loaded, volumes.first(count));
+        auto written = commit(store, loaded, volumes.first(count),
+                              count == volumes.size() ? note : std::nullopt);
         volumes = volumes.subspan(count);
         if (!written || volumes.empty()) {
             return written;
         }
         loaded.allocation_revision = *written;
     }
+}
+
+std::optional<store::Step> creation_of_note(const Intent& intent) {
+    return intent.request_note ? std::optional(store::Step{.write = *intent.request_note})
+                               : std::nullopt;
+}
+
+/// Errors: precondition (a repeat has confirmed the note), and those of Store.
+Result<std::optional<store::Step>> deletion_of_note(store::Store& store, const Intent& intent) {
+    if (!intent.request_note) {
+        return std::nullopt;
+    }
+    const std::string& key = intent.request_note->key;
+    const auto now = store.list(key);
+    if (!now) {
+        return pass(now.error());
+    }
+    if (const store::Entry* entry = store::find_entry(*now, key);
+        entry != nullptr && entry->value != intent.request_note->value) {
+        return fail(Code::precondition, "a repeat of the request has succeeded");
+    }
+    return store::Step{.write = {.key = key, .value = std::nullopt},
+                       .mod_revision = store::revision_in(*now, key)};
 }
 
 Status check_there(const Intent& intent, const std::map<std::string, std::string>& missing) {
@@ -98,6 +132,16 @@ std::string others_sentence(const std::string& node) {
     return fmt::format("node {} applies the change", node);
 }
 
+/// A request is often repeated because a node has failed. Intent::finish of the repeat decides
+/// whether it is complete without that node.
+std::set<std::string> awaited_nodes(const Pending& pending, const store::Statuses& statuses) {
+    std::set<std::string> nodes = pending.nodes;
+    if (pending.intent.resumes) {
+        std::erase_if(nodes, [&](const auto& node) { return !statuses.online.contains(node); });
+    }
+    return nodes;
+}
+
 /// Reports the steps of the other nodes, which are the last ones of the plan.
 void report_steps(const Pending& pending, EventSink& events) {
     std::size_t done = pending.steps - pending.nodes.size();
@@ -120,6 +164,12 @@ Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dr
         if (dry_run) {
             return std::nullopt;
         }
+        if (prepared->intent.resumes) {
+            return resume(std::move(prepared->intent));
+        }
+        if (prepared->intent.request_note) {
+            forget_old_requests();
+        }
         const auto written = record(*prepared, events);
         if (written) {
             return carry_out(std::move(*prepared), *written, events);
@@ -130,11 +180,42 @@ Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dr
     }
 }
 
+Result<std::optional<Pending>> Operations::resume(Intent intent) {
+    if (auto reconciled = agent_.reconcile().of(intent.owners); !reconciled) {
+        return pass(undo(intent, {}, reconciled.error()), intent.what);
+    }
+    const Intent::Recorded recorded = intent.resumes.value_or(Intent::Recorded());
+    return Pending{.intent = std::move(intent),
+                   .nodes = recorded.nodes,
+                   .revision = recorded.revision,
+                   .steps = 0,
+                   .heard = true};
+}
+
+/// Lets the client repeat a request whose effect a later decision has removed.
+void Operations::forget_request(const Intent& intent) {
+    const auto deleted = deletion_of_note(store_, intent).and_then([&](const auto& deletion) {
+        return deletion ? store::write_steps(store_, {*deletion}, store::kEtcdLimits) : Status();
+    });
+    if (!deleted) {
+        spdlog::warn("cannot release a request id: {}", deleted.error().message());
+    }
+}
+
+/// A failure only delays this until a later request.
+void Operations::forget_old_requests() {
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= next_forgetting_ && !forget_expired_requests(store_, unix_now()).value_or(false)) {
+        next_forgetting_ = now + std::chrono::minutes(1);
+    }
+}
+
 Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
     auto loaded = store::load(store_);
     if (!loaded) {
         return pass(loaded.error());
     }
+    agent_.note_keys(loaded->cluster);
     const auto exports = kernel_.probe_exports();
     if (exports) {
         agent_.note_busy_ports(loaded->cluster, *exports);
@@ -144,9 +225,13 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
                            .heads = kernel_.heads(),
                            .node = node_,
                            .statuses = loaded->statuses,
-                           .exports = exports ? &*exports : nullptr});
+                           .exports = exports ? &*exports : nullptr,
+                           .store = &store_});
     if (!intent) {
         return pass(intent.error());
+    }
+    if (intent->resumes) {
+        return Prepared{.loaded = {}, .intent = std::move(*intent), .others = {}, .sentences = {}};
     }
     auto others = others_of(loaded->cluster, intent->edits, loaded->statuses, node_);
     std::erase_if(others, [&](const auto& node) { return intent->without.contains(node); });
@@ -169,6 +254,9 @@ Status Operations::simulate(Prepared& prepared) {
     }
     if (auto whole = check_needs(prepared.others, loaded.statuses, intent.needs); !whole) {
         return whole;
+    }
+    if (auto able = check_tls_nodes(loaded.cluster, intent.edits); !able) {
+        return able;
     }
     auto simulated = agent_.simulate(edited(loaded, intent.edits));
     if (!simulated) {
@@ -236,10 +324,12 @@ std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& e
     }
     if (intent.check_stands) {
         if (auto stands = intent.check_stands(recent->cluster); !stands) {
+            forget_request(intent);
             return pass(stands.error(), intent.what);
         }
     }
-    auto heard = heard_from(pending.nodes, recent->statuses, pending.revision, intent.owners);
+    auto heard = heard_from(awaited_nodes(pending, recent->statuses), recent->statuses,
+                            pending.revision, intent.owners);
     if (heard && *heard && intent.is_recorded && !intent.is_recorded(recent->cluster)) {
         heard.reset();
     }
@@ -277,8 +367,9 @@ Status Operations::run_pre_commit_steps(const Intent& intent, std::size_t total,
 }
 
 Result<std::int64_t> Operations::write(const Intent& intent, const store::Loaded& loaded) {
-    auto written = intent.is_divisible ? commit_in_pieces(store_, loaded, intent.edits)
-                                       : commit(store_, loaded, intent.edits);
+    const auto note = creation_of_note(intent);
+    auto written = intent.is_divisible ? commit_in_pieces(store_, loaded, intent.edits, note)
+                                       : commit(store_, loaded, intent.edits, note);
     if (written) {
         return written;
     }
@@ -335,7 +426,9 @@ Status Operations::take_back(const Intent& intent) {
     for (int tries = 1;; ++tries) {
         const auto written = store::load(store_).and_then([&](const store::Loaded& loaded) {
             return intent.undo(loaded.cluster).and_then([&](const std::vector<Edit>& edits) {
-                return commit(store_, loaded, edits);
+                return deletion_of_note(store_, intent).and_then([&](const auto& deletion) {
+                    return commit(store_, loaded, edits, deletion);
+                });
             });
         });
         if (written) {

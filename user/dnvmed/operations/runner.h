@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -61,6 +62,9 @@ class Operations {
     Status reconcile(const Intent& intent, std::int64_t revision, EventSink& events);
     Error undo(const Intent& intent, const std::set<std::string>& others, Error error);
     Status take_back(const Intent& intent);
+    Result<std::optional<Pending>> resume(Intent intent);
+    void forget_request(const Intent& intent);
+    void forget_old_requests();
     /// Runs Intent::finish, if it is set, and returns the observation that it used.
     Result<std::optional<Observation>> finish(const Intent& intent, EventSink& events,
                                               const Recent& recent = {});
@@ -69,6 +73,7 @@ class Operations {
     sys::Kernel& kernel_;
     Agent& agent_;
     const std::string node_;
+    std::chrono::steady_clock::time_point next_forgetting_;
 };
 
 }  // namespace dnvme::daemon

@@ -18,6 +18,7 @@
 #include "base/whole_file.h"
 #include "model/names.h"
 #include "store/etcd.h"
+#include "sys/os/number.h"
 
 namespace dnvme::daemon {
 
@@ -83,6 +84,18 @@ std::optional<std::string> take_endpoints(const toml::node& value, Config& confi
     return std::nullopt;
 }
 
+/// Debian builds the HTTP server of prometheus-cpp without IPv6.
+std::optional<std::string> take_metrics_listen(const toml::node& value, Config& config) {
+    const std::string text = value.value_exact<std::string>().value_or("");
+    const std::size_t colon = text.find(':');
+    const auto port = sys::to_number<std::uint16_t>(text.substr(colon + 1));
+    if (!model::check_portal(text.substr(0, colon), port.value_or(0))) {
+        return R"(an IPv4 address and a port, such as "192.0.2.10:4416")";
+    }
+    config.metrics_listen = text;
+    return std::nullopt;
+}
+
 template <class Number>
 Take number(Number Config::*member, std::int64_t least, std::int64_t most) {
     return [=](const toml::node& value, Config& config) -> std::optional<std::string> {
@@ -132,6 +145,8 @@ const std::vector<Key>& keys() {
         {"failover", "offline_s", number(&Config::offline_s, 0, kDayS)},
         {"failover", "liveness_probe_ms",
          number(&Config::liveness_probe_ms, 0, kMaxLivenessProbeMs)},
+        {"metrics", "listen", take_metrics_listen},
+        {"security", "authenticate_nodes", yes_or_no(&Config::authenticate_nodes)},
         {"log", "level", text(&Config::log_level)},
     };
     return all;

@@ -26,6 +26,9 @@ struct StoreConfig {
     std::string password_file{};
     /// Not a setting. It is set if the daemon manages etcd, whose members change at run time.
     std::function<std::vector<std::string>()> current_endpoints{};
+    /// Not settings either, and optional. See store::EtcdOptions and StoreHealth.
+    std::function<bool()> is_stopping{};
+    std::function<std::string()> outage_cause{};
 
     [[nodiscard]] std::vector<std::string> present_endpoints() const {
         return current_endpoints ? current_endpoints() : endpoints;
@@ -49,7 +52,9 @@ struct Config {
     std::uint32_t offline_s = 0;            ///< offline time that forces failover; 0: never
     std::uint32_t liveness_probe_ms = 500;  ///< timeout of LivenessProbe; 0: disabled
     std::optional<bool> confirm_reads{};    ///< default: Identity::can_be_paused
+    bool authenticate_nodes = true;         ///< see plan::Settings::authenticates_nodes
     std::string log_level = "info";
+    std::string metrics_listen{};  ///< ADDRESS:PORT; empty: no Prometheus endpoint
     // These two are not settings. See runtime/node_name.h.
     std::string name_file{};
     std::string ignored_name{};  ///< a configured name that differs from the one in name_file

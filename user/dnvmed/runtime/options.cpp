@@ -39,6 +39,10 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
     app.add_flag(
         "--sim", options.simulate,
         "Simulate a single node, without root; the records stay in memory unless --store is given");
+    app.add_flag("--sim-configured-store", options.simulate_on_configured_store,
+                 "With --sim, use the store in the configuration file; for tests")
+        ->needs("--sim", "--config")
+        ->excludes("--store");
     app.add_flag("--check-config", options.check_config, "Check the configuration and exit");
     app.add_flag("--halt", options.halt,
                  "Stop all I/O until the next reboot, and exit; used at system shutdown")
@@ -60,7 +64,7 @@ Result<Config> effective_config(const Options& options) {
     if (!config) {
         return config;
     }
-    if (options.simulate) {
+    if (options.simulate && !options.simulate_on_configured_store) {
         config->store = {.kind = "sqlite", .path = ":memory:"};
     }
     if (options.store) {

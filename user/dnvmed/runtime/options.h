@@ -16,6 +16,7 @@ struct Options {
     std::optional<std::string> node;
     std::optional<std::string> log_level;
     bool simulate = false;
+    bool simulate_on_configured_store = false;
     bool check_config = false;
     bool halt = false;
 };

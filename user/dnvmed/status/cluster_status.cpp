@@ -10,13 +10,16 @@
 #include "health/health_checks.h"
 #include "health/host_paths.h"
 #include "health/node_status.h"
+#include "model/cluster_keys.h"
 #include "model/find_uuid.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/tls.h"
 #include "model/topology.h"
 #include "model/transfers.h"
 #include "model/validity.h"
+#include "status/object_info.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
 #include "status/space.h"
@@ -32,7 +35,7 @@ bool is_right(const v1::VolumeView& view) {
 
 v1::NodeView unknown_node(const v1::Node& node) {
     v1::NodeView view;
-    *view.mutable_node() = node;
+    *view.mutable_node() = info_of(node);
     view.set_problem("its state cannot be read from the store");
     return view;
 }
@@ -90,7 +93,7 @@ void StatusBuilder::check_store() {
 }
 
 void StatusBuilder::check_node(const v1::NodeView& view) {
-    const v1::Node& node = view.node();
+    const v1::NodeInfo& node = view.node();
     add_all(node_problems(seen_, node.name()));
     for (const auto* group : {&seen_.statuses.online, &seen_.statuses.without_modules}) {
         if (group->contains(node.name())) {
@@ -128,7 +131,7 @@ void StatusBuilder::check_volume(const v1::VolumeView& view) {
     } else if (view.health() != v1::HEALTH_OK) {
         report(health::kVolumeUnknown);
     }
-    add_all(scrub_problems(seen_.cluster, view.volume()));
+    add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
 }
 
 void StatusBuilder::check_failover(const v1::Volume& part) {
@@ -202,6 +205,37 @@ void add_identity_problems(const Config& config, const Observation& seen, v1::No
     }
 }
 
+void add_key_problems(const Observation& seen, v1::NodeStatus& status) {
+    const auto own = seen.cluster.node_keys.find(seen.node);
+    if (own == seen.cluster.node_keys.end() || !seen.cluster.nodes.contains(seen.node)) {
+        return;
+    }
+    std::set<std::string> missing = model::wrapping_key_ids(seen.cluster);
+    std::erase_if(missing, [&](const auto& id) { return own->second.key_ids.contains(id); });
+    if (!seen.key_failure.empty()) {
+        *status.add_problems() =
+            health::problem(health::kClusterKeyMissing, seen.node, seen.key_failure);
+    } else if (!missing.empty()) {
+        *status.add_problems() = health::problem(
+            health::kClusterKeyMissing, seen.node,
+            fmt::format("it does not have the cluster key {}: start a node that has it, or restore "
+                        "cluster.key from your copy",
+                        fmt::join(missing, ", ")));
+    }
+    if (const std::string& why = own->second.no_authentication;
+        !why.empty() && seen.cluster.nodes.size() > 1) {
+        *status.add_problems() =
+            health::problem(health::kNodeUnauthenticated, seen.node,
+                            "its connections with other nodes are not authenticated: " + why);
+    }
+    if (const std::string& why = own->second.no_tls;
+        !why.empty() && model::has_volume_with_tls(seen.cluster, seen.node)) {
+        *status.add_problems() =
+            health::problem(health::kTlsUnavailable, seen.node,
+                            "it has volumes with TLS, and cannot make new connections: " + why);
+    }
+}
+
 void add_grown_disks(const Observation& seen, v1::NodeStatus& status) {
     for (const sys::BlockDevice& device : seen.disks.usable) {
         const v1::Disk* disk = model::find_uuid(seen.cluster.disks, device.label_uuid);
@@ -268,6 +302,7 @@ void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) 
 void add_local_problems(const Config& config, const Observation& seen, v1::NodeStatus& status) {
     add_identity_problems(config, seen, status);
     add_grown_disks(seen, status);
+    add_key_problems(seen, status);
     if (!config.automatic && seen.cluster.nodes.size() > 1) {
         *status.add_problems() = health::problem(health::kFailoverDisabled, seen.node,
                                                  "failover.automatic is false, so volumes do not "

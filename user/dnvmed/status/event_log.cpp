@@ -4,18 +4,51 @@
 #include <algorithm>
 #include <utility>
 
+#include <absl/strings/numbers.h>
+
 namespace dnvme::daemon {
 
-void EventLog::add(std::vector<v1::ClusterEvent> events) {
+void EventLog::begin(std::string store, std::int64_t revision) {
+    MutexLock lock(mutex_);
+    store_ = std::move(store);
+    complete_after_ = revision_ = revision;
+}
+
+/// A token names the revision up to which its reader has seen all events. Only the last event of a
+/// revision has completed that revision.
+void EventLog::add(std::vector<v1::ClusterEvent> events, std::int64_t revision) {
     MutexLock lock(mutex_);
     for (v1::ClusterEvent& event : events) {
-        events_.push_back(std::move(event));
+        const std::int64_t seen = &event == &events.back() ? revision : revision_;
+        event.set_resume_token(store_ + "-" + std::to_string(seen));
+        events_.push_back({.event = std::move(event), .revision = revision});
     }
+    revision_ = revision;
     while (events_.size() > kMost) {
+        complete_after_ = events_.front().revision;
         events_.pop_front();
         ++first_;
     }
     changed_.notify_all();
+}
+
+Result<std::uint64_t> EventLog::find(const std::string& token) {
+    MutexLock lock(mutex_);
+    if (token.empty()) {
+        return first_;
+    }
+    const std::size_t dash = token.rfind('-');
+    std::int64_t seen = 0;
+    if (dash == std::string::npos || !absl::SimpleAtoi(token.substr(dash + 1), &seen)) {
+        return fail(Code::invalid, "the resume token is malformed: use that of an event");
+    }
+    if (token.substr(0, dash) != store_ || seen < complete_after_) {
+        return fail(Code::compacted,
+                    "this node does not have all events since the resume token: try another node, "
+                    "or list the objects again and start without a token");
+    }
+    const auto is_seen = [seen](const Logged& one) { return one.revision <= seen; };
+    return first_ + (std::ranges::find_if_not(events_, is_seen) - events_.begin());
 }
 
 void EventLog::close() {
@@ -33,7 +66,7 @@ EventLog::Part EventLog::read(std::uint64_t from, std::chrono::milliseconds time
     }
     Part part{.events = {}, .next = first_ + events_.size(), .over = closed_};
     for (std::uint64_t i = std::max(from, first_); i < part.next; ++i) {
-        part.events.push_back(events_[i - first_]);
+        part.events.push_back(events_[i - first_].event);
     }
     return part;
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include "base/size.h"
@@ -48,10 +49,14 @@ class JobFinder {
 
     v1::JobList find() {
         for (const auto& [name, node] : seen_.cluster.nodes) {
+            object_ = node.uuid();
             add_evacuation(node);
             add_rebalance(node);
         }
         for (const auto& [name, volume] : seen_.cluster.volumes) {
+            object_ = !volume.leg_of().empty()        ? volume.leg_of()
+                      : !volume.frontend_of().empty() ? volume.frontend_of()
+                                                      : volume.uuid();
             add(volume);
         }
         add_deletes("host", seen_.cluster.hosts);
@@ -66,11 +71,13 @@ class JobFinder {
         job.set_noun(noun);
         job.set_name(name);
         job.set_what(std::move(what));
+        job.set_id(absl::AsciiStrToLower(v1::Job::Kind_Name(kind)) + ":" + object_);
         return job;
     }
     template <class Record>
     void add_deletes(const char* noun, const std::map<std::string, Record>& records) {
         for (const auto& [name, record] : records) {
+            object_ = record.uuid();
             if (record.deleting()) {
                 add(v1::Job::DELETE, noun, name, "is being removed");
             }
@@ -90,6 +97,7 @@ class JobFinder {
     const Observation& seen_;
     const model::Topology topology_;
     v1::JobList jobs_;
+    std::string object_;  ///< uuid of the object whose jobs are being added
 };
 
 /// The job ends when nothing remains to be moved.

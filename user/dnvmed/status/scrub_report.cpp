@@ -79,12 +79,16 @@ std::optional<v1::ScrubView> view_scrub(const model::Cluster& cluster, const v1:
     for (const v1::Volume* part : parts) {
         const v1::Scrub& record = part->scrub();
         view.set_running(view.running() || record.has_current());
+        view.set_started_unix_ms(
+            std::max(view.started_unix_ms(), record.current().started_unix_ms()));
+        view.set_checked_bytes(view.checked_bytes() + record.checked_bytes());
         view.set_paused(view.paused().empty() ? record.current().paused() : view.paused());
         percents += record.has_current() ? scrub::percent_done(*part) : 100;
         completed_unix_ms = std::min(completed_unix_ms, record.completed_unix_ms());
     }
     view.set_percent(view.running() ? static_cast<std::uint32_t>(percents / parts.size()) : 0);
     view.set_completed_unix_s(completed_unix_ms / 1000);
+    view.set_completed_unix_ms(completed_unix_ms);
     for (const v1::ScrubFinding& finding : findings_of_parts(parts)) {
         view.add_findings(scrub::describe(finding, parts.front()->redundancy()));
         if (is_read_error(finding)) {

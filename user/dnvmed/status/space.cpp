@@ -16,6 +16,7 @@
 #include "model/topology.h"
 #include "scheduler/allocator.h"
 #include "scheduler/grow_legs.h"
+#include "status/object_info.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -254,7 +255,7 @@ v1::Space disk_space(const Observation& seen, const v1::Disk& disk) {
 
 v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snapshot) {
     v1::SnapshotView view;
-    *view.mutable_snapshot() = snapshot;
+    *view.mutable_snapshot() = info_of(snapshot);
     view.set_ready(model::is_ready(seen.cluster, snapshot));
     if (const v1::Volume* volume = model::find_uuid(seen.cluster.volumes, snapshot.volume_uuid())) {
         view.set_volume(volume->name());

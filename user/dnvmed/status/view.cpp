@@ -14,6 +14,7 @@
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
 #include "status/flatten_progress.h"
+#include "status/object_info.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
 #include "status/space.h"
@@ -134,7 +135,7 @@ void add_status(const sys::HeadStatus& status, v1::HeadView& view) {
 
 v1::HeadView view_head(const Observation& seen, const v1::Head& head) {
     v1::HeadView view;
-    *view.mutable_head() = head;
+    *view.mutable_head() = info_of(head);
     if (head.node() != seen.node) {
         view.set_health(v1::HEALTH_UNKNOWN);
         view.set_problem(
@@ -155,7 +156,7 @@ v1::HeadView view_head(const Observation& seen, const v1::Head& head) {
 
 v1::NodeView view_node(const Observation& seen, const v1::Node& node) {
     v1::NodeView view;
-    *view.mutable_node() = node;
+    *view.mutable_node() = info_of(node);
     view_registration(seen, node.name(), view);
     const model::Topology topology(seen.cluster);
     view.set_volume_count(static_cast<std::uint32_t>(
@@ -167,7 +168,7 @@ v1::NodeView view_node(const Observation& seen, const v1::Node& node) {
 
 v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
     v1::DiskView view;
-    *view.mutable_disk() = disk;
+    *view.mutable_disk() = info_of(disk);
     view.set_free_bytes(plan::free_bytes(seen.cluster, disk));
     *view.mutable_space() = disk_space(seen, disk);
     if (disk.node() != seen.node) {
@@ -188,10 +189,7 @@ v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
 
 v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     v1::VolumeView view;
-    *view.mutable_volume() = volume;
-    if (!model::is_active_active(volume)) {
-        view.mutable_volume()->set_mode(v1::MODE_ACTIVE_STANDBY);
-    }
+    *view.mutable_volume() = info_of(volume);
     const VolumeState state = volume_state(seen, volume);
     view.set_health(state.health);
     view.set_problem(state.problem);
@@ -232,7 +230,7 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
 
 v1::HostView view_host(const model::Cluster& cluster, const v1::Host& host) {
     v1::HostView view;
-    *view.mutable_host() = host;
+    *view.mutable_host() = info_of(host);
     for (const auto& volume : volumes_of(cluster, host.name())) {
         view.add_volumes(volume);
     }

@@ -6,8 +6,11 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "model/cluster_keys.h"
+#include "model/encryption.h"
 #include "model/flatten.h"
 #include "model/leg_sets.h"
+#include "model/multi_active.h"
 #include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
@@ -34,11 +37,23 @@ const v1::Snapshot* find_identity(const model::Cluster& cluster, const v1::Volum
     return model::find_uuid(cluster.snapshots, convert_identity(identity, volume.uuid()));
 }
 
+Status give_secret(const model::Cluster& cluster, Transfer& transfer) {
+    return model::new_wrapped_key(cluster, keys::kDhchapKeyBytes, transfer.host.uuid())
+        .and_then([&](v1::WrappedKey wrapped) {
+            *transfer.host.mutable_secret() = std::move(wrapped);
+            return model::host_secret(cluster, transfer.host);
+        })
+        .map([&](keys::Secret secret) { transfer.secret = std::move(secret); });
+}
+
 /// @p volumes are the records of the transfer volume, the main one first. After a failure,
 /// end_transfer() deletes them.
-Intent open_transfer(const Context& context, const Transfer& transfer,
-                     std::vector<v1::Volume> volumes, std::string what) {
+Result<Intent> open_transfer(const Context& context, Transfer& transfer,
+                             std::vector<v1::Volume> volumes, std::string what) {
     v1::Volume& main = volumes.front();
+    if (auto given = main.tls_hosts() ? give_secret(context.cluster, transfer) : Status(); !given) {
+        return pass(given.error(), what);
+    }
     main.add_hosts(transfer.host.name());
     Intent intent;
     intent.what = std::move(what);
@@ -223,6 +238,7 @@ Result<Intent> create_import_target(const Context& context, const std::string& n
     request.set_name(name);
     request.set_size_bytes(transfer.header.size_bytes());
     request.set_sector_bytes(transfer.header.sector_bytes());
+    request.set_encrypt(transfer.encrypt);
     auto intent = create_volume(context, request);
     if (intent) {
         std::get<v1::Volume>(intent->edits.front()).set_source(transfer.host.name());
@@ -253,6 +269,10 @@ Result<Intent> begin_import(const Context& context, const std::string& name, Tra
                     fmt::format("the stream has sectors of {} bytes, and volume '{}' of {}: import "
                                 "into a new volume",
                                 header.sector_bytes(), name, model::sector_of(*volume)));
+    }
+    if (transfer.encrypt && !model::is_encrypted(model::gathered(cluster, *volume))) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' is not encrypted: import into a new volume", name));
     }
     const bool is_full = header.base_identity().empty();
     const v1::Snapshot* base = find_identity(cluster, *volume, header.base_identity());

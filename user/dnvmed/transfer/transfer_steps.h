@@ -18,6 +18,8 @@ struct Transfer {
     v1::StreamHeader header{};
     std::optional<v1::Snapshot> base{};
     std::string volume_uuid{};  ///< of the volume to which the snapshot belongs
+    bool encrypt = false;       ///< see v1::ImportRequest::Begin
+    keys::Secret secret{};      ///< of `host`, if the volume requires TLS
 };
 
 /// Returns a transfer with a new name and NQN.

@@ -33,6 +33,7 @@ class ForwardingKernel : public sys::Kernel {
         return machine_->reaches_any(portals);
     }
     Status load_node_modules() override { return machine_->load_node_modules(); }
+    std::string why_no_tls() override { return machine_->why_no_tls(); }
     Status run(const plan::Action& action) override { return machine_->run(action); }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
         return machine_->fence_all(fences);

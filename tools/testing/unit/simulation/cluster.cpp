@@ -12,6 +12,7 @@
 #include "data_path.h"
 #include "ha/failover.h"
 #include "health/node_status.h"
+#include "keys/key_ring.h"
 #include "leader/coordinator.h"
 #include "model/flatten.h"
 #include "model/leg_sets.h"
@@ -59,6 +60,7 @@ void Node::start() {
         line, machine,
         plan::Settings{.node = name, .boot = fmt::format("{}/{}", name, machine.boot_id())},
         clock_);
+    agent_->use_keys(network_.key_ring);
     operations_ = std::make_unique<daemon::Operations>(line, machine, *agent_, name);
     status = {};
 }
@@ -174,10 +176,15 @@ void Node::look_at_requests(bool late) {
     });
 }
 
-Cluster::Cluster(Protections protections, bool takes_heads)
+Cluster::Cluster(Protections protections, bool takes_heads, bool encrypts)
     : store_(store::open_sqlite(":memory:").value()) {
     network.takes_heads = takes_heads;
     network.protections = protections;
+    if (encrypts) {
+        keys::KeyRing ring;
+        ring.generate(records().self.uuid(), 0).value();
+        network.key_ring = std::make_shared<const keys::KeyRing>(std::move(ring));
+    }
     for (int number = 1; number <= kNodes; number++)
         add_node(number);
     must(nodes.begin()->second.ask(create_host()));

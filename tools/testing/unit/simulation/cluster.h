@@ -69,7 +69,7 @@ class Node final : private store::ForwardingStore {
 /// happens can happen again. Agents, operations and what the leader decides are those of dnvmed.
 class Cluster {
   public:
-    Cluster(Protections protections, bool takes_heads);
+    Cluster(Protections protections, bool takes_heads, bool encrypts = false);
 
     store::Store& store() { return *store_; }
     [[nodiscard]] model::Cluster records() const;

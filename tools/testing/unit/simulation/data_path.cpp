@@ -226,7 +226,9 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
     if (!is_of_host_)
         return fate;
     const std::string leg = thin_of(thin).first;
-    const plan::DmDevice& data = machine.kernel.dm.at(model::dm_uuid(DmKind::tdata, leg));
+    const std::string crypt = model::dm_uuid(DmKind::crypt, leg);
+    const plan::DmDevice& data = machine.kernel.dm.at(
+        machine.kernel.dm.contains(crypt) ? crypt : model::dm_uuid(DmKind::tdata, leg));
     may_fail_ |= fate == Fate::fails &&
                  model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
     Ledger::Members read = took_;

@@ -37,6 +37,8 @@ struct Network {
     ThinLedger thin_ledger{ledger, thins};
     Protections protections;
     bool takes_heads = false;  ///< as plan::KernelState::takes_heads
+    /// The cluster keys of every node. If they are set, new volumes are encrypted.
+    std::shared_ptr<const keys::KeyRing> key_ring;
 };
 
 /// Of a host, as it leaves the gate of a member.

@@ -118,7 +118,11 @@ Planner create_volume(const std::string& name) {
     request.set_legs(std::max(request.actives(), one_in(4) ? 2U : 1U));
     if (request.actives() > 1 && one_in(2))
         request.set_mode(v1::MODE_ACTIVE_ACTIVE);
-    return bind("create", daemon::create_volume, request);
+    const Planner plain = bind("create", daemon::create_volume, request);
+    request.set_encrypt(true);
+    return [plain, request](const daemon::Context& context) {
+        return context.cluster.key_ring ? daemon::create_volume(context, request) : plain(context);
+    };
 }
 
 Planner attach(const std::string& volume) {

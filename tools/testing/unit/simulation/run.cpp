@@ -74,7 +74,7 @@ bool outlives(const model::Cluster& cluster, const v1::Volume& volume, const std
 class Life {
   public:
     Life(Protections protections, unsigned seed)
-        : cluster_(protections, /*takes_heads=*/seed % 3 == 1),
+        : cluster_(protections, /*takes_heads=*/seed % 3 == 1, /*encrypts=*/seed % 11 < 3),
           changes_controllers_(seed % 2 == 0),
           changes_rates_(seed % 4 == 2),
           takes_snapshots_(seed % 5 == 2 || seed % 5 == 3),

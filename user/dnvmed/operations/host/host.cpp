@@ -3,7 +3,9 @@
 #include <fmt/ranges.h>
 
 #include "base/uuid.h"
+#include "model/cluster_keys.h"
 #include "operations/completion.h"
+#include "operations/keys.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -19,7 +21,30 @@ Status check_new_nqn(const model::Cluster& cluster, const std::string& nqn) {
             return fail(Code::exists, fmt::format("host '{}' already has the NQN {}", name, nqn));
         }
     }
+    for (const auto& [name, node] : cluster.nodes) {
+        if (model::node_nqn(node.uuid()) == nqn) {
+            return fail(Code::exists, fmt::format("node '{}' already has the NQN {}", name, nqn));
+        }
+    }
     return {};
+}
+
+Status give_new_secret(const model::Cluster& cluster, v1::Host& host) {
+    return model::new_wrapped_key(cluster, keys::kDhchapKeyBytes, host.uuid())
+        .map([&](v1::WrappedKey secret) { *host.mutable_secret() = std::move(secret); });
+}
+
+Status check_host_change(const v1::Host& host, const v1::SetHostRequest& request) {
+    if (request.has_authenticate() == request.rotate_secret()) {
+        return fail(Code::invalid, "either turn authentication on or off, or rotate the secret");
+    }
+    if (request.rotate_secret() && !host.has_secret()) {
+        return fail(Code::precondition,
+                    fmt::format("host '{0}' has no secret: create one with 'dnvmectl host set {0} "
+                                "--authenticate'",
+                                host.name()));
+    }
+    return check_not_deleting("host", host);
 }
 
 }  // namespace
@@ -35,10 +60,49 @@ Result<Intent> create_host(const Context& context, const v1::CreateHostRequest& 
     host.set_uuid(make_uuid());
     host.set_name(request.name());
     host.set_nqn(request.nqn());
+    if (auto given = request.authenticate() ? give_new_secret(context.cluster, host) : Status();
+        !given) {
+        return pass(given.error());
+    }
     Intent intent;
     intent.what = fmt::format("create host '{}'", host.name());
     intent.edits = {host};
     intent.finish = show(host);
+    return intent;
+}
+
+Result<Intent> set_host(const Context& context, const v1::SetHostRequest& request) {
+    auto host = find(context.cluster.hosts, "host", request.name());
+    if (!host) {
+        return pass(host.error());
+    }
+    if (auto valid = check_host_change(*host, request); !valid) {
+        return pass(valid.error());
+    }
+    Intent intent;
+    intent.what = fmt::format("change host '{}'", host->name());
+    if (request.rotate_secret() || (request.authenticate() && !host->has_secret())) {
+        if (auto given = give_new_secret(context.cluster, *host); !given) {
+            return pass(given.error());
+        }
+        if (!volumes_of(context.cluster, host->name()).empty()) {
+            intent.warnings.push_back(fmt::format(
+                "host '{}' loses each path that reconnects before the host has the new secret",
+                host->name()));
+        }
+    } else if (!request.authenticate()) {
+        host->clear_secret();
+    }
+    for (const std::string& name : volumes_of(context.cluster, host->name())) {
+        const v1::Volume& volume = context.cluster.volumes.at(name);
+        if (auto able = check_authenticates(context.cluster, volume, *host);
+            !able && !request.rotate_secret()) {
+            return pass(able.error());
+        }
+    }
+    intent.edits = {*host};
+    intent.owners = {host->nqn()};
+    intent.finish = show(*host);
     return intent;
 }
 

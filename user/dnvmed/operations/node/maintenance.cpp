@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "operations/node/maintenance.h"
+
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -71,8 +73,19 @@ bool has_left(const Observation& seen, const v1::Volume& volume, const std::stri
            (health == v1::HEALTH_OK || health == v1::HEALTH_DEGRADED);
 }
 
-/// Returns the view of the node when other nodes serve all of @p volumes.
-auto show_left(const v1::Node& node, std::vector<std::string> volumes) {
+}  // namespace
+
+std::vector<std::string> volumes_that_leave(const Context& context, const std::string& node) {
+    std::vector<std::string> names;
+    for (const Prospect& prospect : prospects(context.cluster, context.statuses, node)) {
+        if (prospect.successor || will_be_fenced(context, prospect, node)) {
+            names.push_back(prospect.volume);
+        }
+    }
+    return names;
+}
+
+decltype(Intent::finish) show_left(const v1::Node& node, std::vector<std::string> volumes) {
     return [name = node.name(), shown = show(node), volumes = std::move(volumes)](
                const Observation& seen) -> Result<std::optional<v1::Event>> {
         for (const std::string& volume : volumes) {
@@ -88,8 +101,6 @@ auto show_left(const v1::Node& node, std::vector<std::string> volumes) {
         return shown(seen);
     };
 }
-
-}  // namespace
 
 Status check_takes_new(const model::Cluster& cluster, const std::string& name) {
     const auto node = cluster.nodes.find(name);
@@ -126,10 +137,8 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
                                 "only good copy: run 'dnvmectl volume repair' before you stop it",
                                 prospect.volume));
             }
-            if (prospect.successor || will_be_fenced(context, prospect, node->name())) {
-                moving.push_back(prospect.volume);
-            }
         }
+        moving = volumes_that_leave(context, node->name());
         begin_evacuation(context.cluster, *node, v1::Evacuation::MAINTENANCE);
     } else {
         node->clear_evacuation();

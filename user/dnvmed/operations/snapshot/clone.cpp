@@ -6,6 +6,7 @@
 
 #include "base/size.h"
 #include "base/uuid.h"
+#include "model/encryption.h"
 #include "model/find_uuid.h"
 #include "model/frontends.h"
 #include "model/growth.h"
@@ -147,6 +148,7 @@ Result<std::vector<std::string>> Cloner::make(const std::string& name, std::uint
     main.set_name(name);
     main.set_size_bytes(size_bytes);
     main.set_read_only(read_only);
+    main.set_tls_hosts(source_.tls_hosts());
     main.set_source(model::is_complete(origin_) ? origin_.name() : source_.name());
     if (!model::is_multi_active(source_)) {
         return add_on_leg_set(main, origin_.parts(0)).map([this] { return names_; });
@@ -187,6 +189,7 @@ Status check_only_clone_options(v1::CreateVolumeRequest request) {
     request.clear_labels();
     request.clear_dry_run();
     request.clear_source();
+    request.clear_encrypt();
     if (is_independent) {
         request.clear_independent();
         request.clear_legs();
@@ -292,6 +295,12 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
     const auto source = volume_of(context.cluster, *origin);
     if (!source) {
         return pass(source.error());
+    }
+    if (request.encrypt() && !model::is_encrypted(model::gathered(context.cluster, *source))) {
+        return fail(Code::invalid,
+                    fmt::format("a clone cannot be encrypted, because '{}' is not: export a "
+                                "snapshot, and import it with 'dnvmectl snapshot import --encrypt'",
+                                request.source()));
     }
     const bool is_live = !model::is_complete(*origin);
     if (is_live) {

@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "base/unix_time.h"
+#include "model/encryption.h"
 #include "model/find_uuid.h"
 #include "model/flatten.h"
 #include "model/growth.h"
@@ -15,6 +16,7 @@
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/snapshots.h"
+#include "model/tls.h"
 #include "model/topology.h"
 #include "model/transfers.h"
 #include "model/validity.h"
@@ -117,7 +119,10 @@ v1::CreateVolumeRequest request_for_destination(const model::Cluster& cluster,
     request.set_redundancy(flatten.redundancy());
     request.set_members(flatten.members());
     request.set_thin(flatten.thin());
+    request.set_encrypt(model::is_encrypted(part));
     *request.mutable_placement() = flatten.placement();
+    request.mutable_placement()->set_needs_tls(part.placement().needs_tls());
+    request.set_tls(model::has_tls_between_nodes(part) ? v1::TLS_NODES : v1::TLS_NONE);
     const int members = std::max(1, flatten.disks_size() / std::max<int>(1, request.legs()));
     for (int i = 0; i < flatten.disks_size(); ++i) {
         v1::Pin& pin = *request.add_pins();

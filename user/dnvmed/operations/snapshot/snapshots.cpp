@@ -45,7 +45,7 @@ bool has_become_clone(const model::Cluster& cluster, const v1::Snapshot& snapsho
 }  // namespace
 
 Result<v1::Snapshot> find_snapshot(const model::Cluster& cluster, const std::string& name) {
-    if (!model::is_snapshot_name(name)) {
+    if (!model::is_snapshot_name(name) && !is_uuid(name)) {
         return fail(Code::invalid,
                     fmt::format("'{}' is not the name of a snapshot: expected VOLUME@NAME", name));
     }

@@ -10,14 +10,17 @@
 #include "agent/found_disks.h"
 #include "base/uuid.h"
 #include "health/node_status.h"
+#include "model/cluster_keys.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
+#include "model/encryption.h"
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
 #include "model/sectors.h"
 #include "model/topology.h"
 #include "operations/labels.h"
+#include "operations/tls.h"
 #include "operations/volume/multi_active_design.h"
 #include "operations/volume/standbys.h"
 #include "placement/request.h"
@@ -188,6 +191,10 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     wanted.share_nodes =
         offline.empty() && paused.empty() &&
         (!wanted.pins.empty() || nodes_with_disks(present) == nodes_with_disks(context.cluster));
+    if (std::string nodes = wanted.rules.needs_tls() ? nodes_without_tls(present) : "";
+        !nodes.empty()) {
+        absent->push_back(std::move(nodes));
+    }
     auto legs = plan::place_legs(present, wanted);
     if (!legs && !absent->empty()) {
         return fail(legs.error().code(),
@@ -195,6 +202,12 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
                                 legs.error().message()));
     }
     return legs;
+}
+
+v1::PlacementRules requested_rules(const v1::CreateVolumeRequest& request) {
+    v1::PlacementRules rules = request.placement();
+    rules.set_needs_tls(rules.needs_tls() || request.tls() != v1::TLS_NONE);
+    return rules;
 }
 
 Result<plan::PlacedLegs> place(const Context& context, const v1::CreateVolumeRequest& request,
@@ -206,14 +219,14 @@ Result<plan::PlacedLegs> place(const Context& context, const v1::CreateVolumeReq
     return place(context, plan::LegsWanted{.legs = wish.legs,
                                            .shape = wish.shape,
                                            .layout = layout.leg,
-                                           .rules = request.placement(),
+                                           .rules = requested_rules(request),
                                            .pins = *pins,
                                            .sector_bytes = wish.sector});
 }
 
 /// Records the placement rules of the request, if there are any.
 void record_rules(const v1::CreateVolumeRequest& request, v1::Volume& volume) {
-    v1::PlacementRules rules = request.placement();
+    v1::PlacementRules rules = requested_rules(request);
     rules.set_pinned(!request.pins().empty());
     if (rules.ByteSizeLong() != 0) {
         *volume.mutable_placement() = rules;
@@ -333,6 +346,24 @@ Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDe
     return design;
 }
 
+/// Applies the options of the request that each leg records.
+Status set_leg_options(const model::Cluster& cluster, const v1::CreateVolumeRequest& request,
+                       v1::Volume& volume) {
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        leg.set_preallocate(request.preallocate());
+        leg.set_tls(is_for_nodes(request.tls()));
+        if (!request.encrypt()) {
+            continue;
+        }
+        auto key = model::new_wrapped_key(cluster, model::kPoolKeyBytes, leg.uuid());
+        if (!key) {
+            return pass(key.error(), "cannot encrypt the volume");
+        }
+        *leg.mutable_key() = *std::move(key);
+    }
+    return model::set_rebuild_rate(volume, request.rebuild_bytes_per_s());
+}
+
 /// Warns if the standbys of a parity volume cannot take over automatically, as a user would expect.
 void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>& volumes,
                     std::vector<std::string>& warnings) {
@@ -394,11 +425,8 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
     }
     v1::Volume volume = make_volume(request.name(), *wish, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
-    for (v1::Leg& leg : *volume.mutable_legs()) {
-        leg.set_preallocate(request.preallocate());
-    }
     record_rules(request, volume);
-    if (auto possible = model::set_rebuild_rate(volume, request.rebuild_bytes_per_s()); !possible) {
+    if (auto possible = set_leg_options(context.cluster, request, volume); !possible) {
         return pass(possible.error());
     }
     auto warnings = warn_of_defaults(context.cluster, request, volume);
@@ -407,6 +435,7 @@ Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolum
         return pass(volumes.error());
     }
     *volumes->front().mutable_labels() = request.labels();
+    volumes->front().set_tls_hosts(is_for_hosts(request.tls()));
     warn_of_parity(context.cluster, *volumes, warnings);
     return with_lease(request, {.volumes = std::move(*volumes),
                                 .notes = std::move(legs->notes),

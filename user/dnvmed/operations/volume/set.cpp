@@ -14,6 +14,7 @@
 #include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
+#include "operations/tls.h"
 #include "operations/volume/controllers.h"
 #include "operations/volume/standbys.h"
 #include "operations/volume/volumes.h"
@@ -94,11 +95,15 @@ Status check(const v1::SetVolumeRequest& request, const v1::Volume& volume) {
         return fail(Code::invalid,
                     "change the standbys of legs and their site or rate in separate commands");
     }
+    if (request.has_tls() && model::is_multi_active(volume) &&
+        (request.has_standbys() || request.has_controllers() || is_for_legs(request))) {
+        return fail(Code::invalid, "change TLS and the other settings in separate commands");
+    }
     if (!request.has_standbys() && !request.has_controllers() && !is_for_legs(request) &&
-        request.labels().empty() && request.remove().empty()) {
+        !request.has_tls() && request.labels().empty() && request.remove().empty()) {
         return fail(Code::invalid,
                     "nothing to change: specify a number of standbys or of controllers, a site, a "
-                    "rebuild rate, or labels to set or to remove");
+                    "rebuild rate, TLS, or labels to set or to remove");
     }
     return {};
 }
@@ -111,6 +116,9 @@ Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request
     }
     if (done && is_for_legs(request)) {
         done = change_legs(cluster, request, volume, intent);
+    }
+    if (done && request.has_tls()) {
+        done = set_tls(cluster, request.tls(), volume, intent);
     }
     return done.and_then([&] {
         return change_labels(*volume.mutable_labels(), fmt::format("volume '{}'", volume.name()),

@@ -18,6 +18,7 @@
 #include "model/topology.h"
 #include "model/transfers.h"
 #include "operations/completion.h"
+#include "operations/keys.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
 #include "operations/volume/pool_repair.h"
@@ -278,6 +279,9 @@ Result<Intent> attach_snapshot(const Context& context, const v1::AttachRequest& 
         return pass(volumes.error());
     }
     v1::Volume& volume = volumes->front();
+    if (auto able = check_authenticates(context.cluster, volume, *host); !able) {
+        return pass(able.error());
+    }
     add_host(volume, host->name());
     Intent intent;
     intent.what = fmt::format("attach snapshot '{}' to host '{}'", volume.name(), host->name());
@@ -419,8 +423,11 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
         return fail(Code::exists, fmt::format("volume '{}' is already attached to host '{}'",
                                               volume.name(), host.name()));
     }
-    if (auto said = check_retries(request, volume); !said) {
-        return pass(said.error());
+    if (auto able = check_retries(request, volume).and_then([&] {
+            return check_authenticates(context.cluster, found->volume, found->host);
+        });
+        !able) {
+        return pass(able.error());
     }
     add_host(volume, host.name());
     Intent intent;

@@ -237,7 +237,7 @@ TEST_P(ClusterTest, SilentStoreIsNamedAndNothingIsTouched) {
     ASSERT_FALSE(done);
     EXPECT_EQ(done.error().code(), Code::conflict);
     EXPECT_THAT(done.error().message(),
-                AllOf(HasSubstr("the test's store"), HasSubstr("has not answered since")));
+                AllOf(HasSubstr(":memory:"), HasSubstr("has not answered since")));
     const auto status = n2_->status();
     EXPECT_FALSE(status.store().reachable());
     EXPECT_NE(status.store().since_unix_s(), 0);

@@ -37,6 +37,18 @@ TEST(Config, EmptyFileMeansDefaults) {
     EXPECT_EQ(config->log_level, "info");
 }
 
+TEST(Config, MetricsAreOffUnlessAnAddressIsGiven) {
+    EXPECT_EQ(parse_config("", "dnvmed.toml")->metrics_listen, "");
+    const auto text = [](const std::string& value) { return "[metrics]\nlisten = " + value; };
+    for (const char* valid : {"'0.0.0.0:4416'", "'127.0.0.1:1'"}) {
+        EXPECT_EQ(error_of(text(valid)), "no error");
+    }
+    for (const char* invalid : {"4416", "''", "'4416'", "':4416'", "'::1:4416'", "'n1:4416'",
+                                "'127.0.0.1:0'", "'127.0.0.1:4416s'", "'[::1]:4416'"}) {
+        EXPECT_THAT(error_of(text(invalid)), HasSubstr("metrics.listen must be")) << invalid;
+    }
+}
+
 TEST(Config, EveryKeyIsTaken) {
     const auto config = parse_config(R"(
         [node]

@@ -9,6 +9,7 @@
 #include "api/inventory.h"
 #include "fixtures/machine.h"
 #include "health/node_status.h"
+#include "model/layout.h"
 #include "model/leg_sets.h"
 #include "model/names.h"
 #include "model/snapshots.h"

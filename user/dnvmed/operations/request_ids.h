@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "operations/object_ids.h"
+#include "operations/runner.h"
+
+/// Makes changes idempotent. See "Request ids" in Documentation/reference/api.md, and AIP-155.
+namespace dnvme::daemon {
+
+/// How long a request id is remembered at least, in seconds.
+inline constexpr std::int64_t kRequestIdLifetimeS = 3600;
+
+/// Plans the request of a client. If the request was recorded before under @p id, the intent only
+/// waits for its completion. Otherwise @p planner gets the request with its uuids resolved, and
+/// the intent records @p id, unless that is empty. Errors: invalid (the id is malformed, or was
+/// used for another request), and those of Store and of @p planner.
+Result<Intent> plan_request(
+    const Context& context, const std::string& method, const google::protobuf::Message& request,
+    const std::string& id,
+    const std::function<Result<Intent>(const google::protobuf::Message& resolved)>& planner);
+
+/// Binds plan_request() to a function from intent.h. @p method is the name of the RPC.
+template <class Request>
+Planner client_request(std::string method, Result<Intent> (*verb)(const Context&, const Request&),
+                       Request request) {
+    return [method = std::move(method), verb,
+            request = std::move(request)](const Context& context) {
+        return plan_request(context, method, request, request.dry_run() ? "" : request.request_id(),
+                            [&](const google::protobuf::Message& resolved) {
+                                return verb(context, static_cast<const Request&>(resolved));
+                            });
+    };
+}
+
+/// Deletes some notes of expired request ids. Returns whether more are left. Errors: of Store.
+Result<bool> forget_expired_requests(store::Store& store, std::int64_t now_unix_s);
+
+}  // namespace dnvme::daemon
