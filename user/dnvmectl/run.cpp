@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/run.h"
 
-#include <cstdlib>
+#include <algorithm>
+#include <array>
+#include <string_view>
 
 #include <fmt/format.h>
 
-#include "client/context_file.h"
 #include "dnvmectl/cli/usage.h"
 #include "dnvmectl/commands/commands.h"
 #include "dnvmectl/output/exit_code.h"
@@ -25,19 +26,19 @@ void refuse_empty(int argc, const char* const* argv) {
     }
 }
 
-Result<Client> connect_to_daemon(const GlobalOptions& options) {
-    if (options.context.empty()) {
-        return Client::connect(options.socket, options.timeout);
-    }
-    if (!options.verbose) {
-        setenv("GRPC_VERBOSITY", "NONE", 0);  // gRPC logs each failed TLS handshake
-    }
-    return api::read_context(options.context).and_then([&](const v1::ClientContext& context) {
-        return Client::connect(context, options.timeout);
-    });
+/// Whether @p command, such as "volume create", makes one change that has a request id.
+bool takes_request_id(std::string_view command) {
+    constexpr std::array<std::string_view, 16> kVerbs{
+        "create", "set",      "delete", "maintenance", "drain",  "rebalance", "replace", "attach",
+        "detach", "activate", "rename", "resize",      "revert", "flatten",   "scrub",   "repair"};
+    return !command.starts_with("credential ") &&
+           std::ranges::count(kVerbs, command.substr(command.find(' ') + 1)) != 0;
 }
 
 Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {
+    if (!line.options.request_id.empty() && !takes_request_id(line.command)) {
+        return fail(Code::invalid, "this command does not take a request id: omit --request-id");
+    }
     if (line.run_locally) {
         return line.run_locally(line.options, streams);
     }

@@ -1,14 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/cli/session.h"
 
+#include <cstdlib>
 #include <utility>
 
+#include "client/context_file.h"
 #include "dnvmectl/output/text.h"
 
 namespace dnvme::ctl {
 
+Result<Client> connect_to_daemon(const GlobalOptions& options) {
+    if (options.context.empty()) {
+        return Client::connect(options.socket, options.timeout);
+    }
+    if (!options.verbose) {
+        setenv("GRPC_VERBOSITY", "NONE", 0);  // gRPC logs each failed TLS handshake
+    }
+    return api::read_context(options.context).and_then([&](const v1::ClientContext& context) {
+        return Client::connect(context, options.timeout);
+    });
+}
+
 Result<DisksByUuid> disks_by_uuid(Session& session) {
-    const auto answer = session.client.ask(&Client::Stub::ListDisks, v1::ListRequest());
+    const auto answer = ask_all_pages(session.client, &Client::Stub::ListDisks, v1::ListRequest());
     if (!answer) {
         return tl::unexpected(answer.error());
     }

@@ -21,8 +21,30 @@ struct Session {
     ExitCode exit_code = ExitCode::ok;  ///< used if the verb succeeds
 };
 
+/// Uses the context file if there is one, and otherwise the socket.
+Result<Client> connect_to_daemon(const GlobalOptions& options);
+
 /// All disks of the cluster.
 Result<DisksByUuid> disks_by_uuid(Session& session);
+
+inline constexpr std::uint32_t kPageSize = 500;
+
+/// Fetches a list in pages, and joins them.
+template <class Request, class List>
+Result<List> ask_all_pages(Client& client, Client::AskRpc<Request, List> rpc, Request request) {
+    request.set_page_size(kPageSize);
+    List all;
+    do {
+        auto page = client.ask(rpc, request);
+        if (!page) {
+            return page;
+        }
+        request.set_page_token(page->next_page_token());
+        page->clear_next_page_token();
+        all.MergeFrom(*page);
+    } while (!request.page_token().empty());
+    return all;
+}
 
 /// The result of a change: its plan and, except after a dry run or a delete, the object.
 struct Outcome {
@@ -50,8 +72,10 @@ void print_warnings(const Session& session, const v1::Plan& plan);
 void print_notes(const Session& session, const v1::Plan& plan);
 
 template <class Request>
-Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc,
-                           const Request& request) {
+Result<Outcome> run_change(Session& session, Client::ChangeRpc<Request> rpc, Request request) {
+    if constexpr (requires { request.request_id(); }) {
+        request.set_request_id(session.options.request_id);
+    }
     EventSink sink(session);
     const Status done =
         session.client.change(rpc, request, [&sink](const v1::Event& e) { sink.take(e); });

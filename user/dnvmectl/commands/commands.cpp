@@ -25,9 +25,13 @@ effect, unless the message says that dnvmed is retrying or that the result is
 unknown. Interrupting dnvmectl does not stop a change that has started. Commands
 that ask for confirmation need --yes if standard input is not a terminal.
 
+For an hour, a change that is repeated with the same --request-id and the same
+arguments has no further effect, on any node. It waits for the first one and
+prints the result. An ID has at most 128 letters, digits, "-", "_" and ".".
+
 On a node, dnvmectl uses the Unix socket of dnvmed. Elsewhere, it needs a
 context file from 'credential create', and uses the first node in that file that
-accepts the connection. An option takes precedence over both environment
+answers and reaches the store. An option takes precedence over both environment
 variables, and DNVME_CONTEXT over DNVME_SOCKET.
 
 Sizes take the units K, M, G, T, P and E, which are powers of 1024: 10G, 10Gi
@@ -118,6 +122,9 @@ void add_daemon_options(CLI::App& app, GlobalOptions& options) {
                     kAskTimeout.count(), kChangeTimeout.count()),
         parse_timeout)
         ->type_name("SECONDS");
+    app.add_option("--request-id", options.request_id,
+                   "Unique ID of a change, which makes it safe to repeat")
+        ->type_name("ID");
 }
 
 void add_noun(CLI::App& app, const std::string& name, const std::string& description,
@@ -145,6 +152,8 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_attach(*app.get_subcommand("volume"), line);
     add_volume_detach(*app.get_subcommand("volume"), line);
     add_volume_activate(*app.get_subcommand("volume"), line);
+    add_host_set(*app.get_subcommand("host"), line);
+    add_host_secret(*app.get_subcommand("host"), line);
     add_host_connect(*app.get_subcommand("host"), line);
     add_volume_set(*app.get_subcommand("volume"), line);
     add_volume_rename(*app.get_subcommand("volume"), line);
@@ -169,11 +178,13 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_failover_list(*app.get_subcommand("failover"), line);
     add_failover_show(*app.get_subcommand("failover"), line);
     add_job_list(*app.get_subcommand("job"), line);
+    add_job_wait(*app.get_subcommand("job"), line);
     add_cluster_init(*app.get_subcommand("cluster"), line);
     add_cluster_token(*app.get_subcommand("cluster"), line);
     add_cluster_join(*app.get_subcommand("cluster"), line);
     add_cluster_members(*app.get_subcommand("cluster"), line);
     add_cluster_show(*app.get_subcommand("cluster"), line);
+    add_cluster_rotate_key(*app.get_subcommand("cluster"), line);
     add_cluster_backup(*app.get_subcommand("cluster"), line);
     add_cluster_restore(*app.get_subcommand("cluster"), line);
     add_cluster_migrate_store(*app.get_subcommand("cluster"), line);
@@ -182,7 +193,9 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_credential_revoke(*app.get_subcommand("credential"), line);
     add_status(app, line);
     add_events(app, line);
+    add_top(app, line);
     add_metrics(app, line);
+    add_support_bundle(app, line);
     add_info(app, line);
 }
 

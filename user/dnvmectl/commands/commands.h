@@ -12,7 +12,9 @@ void build(CLI::App& app, CommandLine& line);
 void add_info(CLI::App& app, CommandLine& line);
 void add_status(CLI::App& app, CommandLine& line);
 void add_events(CLI::App& app, CommandLine& line);
+void add_top(CLI::App& app, CommandLine& line);
 void add_metrics(CLI::App& app, CommandLine& line);
+void add_support_bundle(CLI::App& app, CommandLine& line);
 
 /// These add their verb to each of the nouns node, disk, volume, snapshot, host and head.
 void add_list(CLI::App& app, CommandLine& line);
@@ -30,6 +32,8 @@ void add_disk_set(CLI::App& disk, CommandLine& line);
 void add_disk_replace(CLI::App& disk, CommandLine& line);
 void add_volume_create(CLI::App& volume, CommandLine& line);
 void add_host_create(CLI::App& host, CommandLine& line);
+void add_host_set(CLI::App& host, CommandLine& line);
+void add_host_secret(CLI::App& host, CommandLine& line);
 /// Adds both connect and disconnect.
 void add_host_connect(CLI::App& host, CommandLine& line);
 
@@ -44,12 +48,14 @@ void add_path_activate(CLI::App& path, CommandLine& line);
 void add_path_delete(CLI::App& path, CommandLine& line);
 
 void add_job_list(CLI::App& job, CommandLine& line);
+void add_job_wait(CLI::App& job, CommandLine& line);
 
 void add_cluster_init(CLI::App& cluster, CommandLine& line);
 void add_cluster_token(CLI::App& cluster, CommandLine& line);
 void add_cluster_join(CLI::App& cluster, CommandLine& line);
 void add_cluster_members(CLI::App& cluster, CommandLine& line);
 void add_cluster_show(CLI::App& cluster, CommandLine& line);
+void add_cluster_rotate_key(CLI::App& cluster, CommandLine& line);
 void add_cluster_backup(CLI::App& cluster, CommandLine& line);
 void add_cluster_restore(CLI::App& cluster, CommandLine& line);
 void add_cluster_migrate_store(CLI::App& cluster, CommandLine& line);

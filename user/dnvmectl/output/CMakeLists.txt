@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Formats results as tables, JSON and metrics, and shows progress.
+# Formats results as tables and JSON, and shows progress.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 pkg_check_modules(smartcols REQUIRED IMPORTED_TARGET smartcols)

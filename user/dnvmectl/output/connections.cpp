@@ -54,7 +54,8 @@ void add_connections(const v1::VolumeView& view, std::vector<Connection>& connec
                                    .controller = controller.number(),
                                    .address = portal.address(),
                                    .port = portal.port(),
-                                   .subsystem_nqn = controller.subsystem_nqn()});
+                                   .subsystem_nqn = controller.subsystem_nqn(),
+                                   .tls = view.volume().tls_hosts()});
         }
     }
 }

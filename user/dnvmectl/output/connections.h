@@ -15,6 +15,11 @@ namespace dnvme::ctl {
 inline constexpr int kReconnectSeconds = 2;
 inline constexpr int kLossSeconds = -1;
 
+/// The file from which the printed `nvme connect` commands read the secret of a host.
+inline constexpr auto kHostSecretFile = "/etc/nvme/dnvme.secret";
+/// The same for its TLS key.
+inline constexpr auto kHostTlsKeyFile = "/etc/nvme/dnvme.psk";
+
 /// An NVMe/TCP connection from a host to a controller of a volume.
 struct Connection {
     std::string volume;
@@ -22,7 +27,10 @@ struct Connection {
     std::string address;
     std::uint32_t port = 0;
     std::string subsystem_nqn;
-    bool live = true;  ///< false while an existing connection is reconnecting
+    bool tls = false;
+    bool live = true;        ///< false while an existing connection is reconnecting
+    std::string device{};    ///< of an existing connection, such as "nvme3"
+    std::string host_nqn{};  ///< of an existing connection
 };
 
 /// A connection and the result of an operation on it, such as "connected" or "not connected".

@@ -33,14 +33,19 @@ ordered_json summary(const v1::VolumeView& view, const v1::Failover& failover) {
 ordered_json connection(const v1::Portal& portal, const v1::ControllerView& controller,
                         const Attachment& attachment) {
     const std::string& subsystem = controller.subsystem_nqn();
-    const std::string& host = attachment.host.host().nqn();
-    return {{"controller", controller.number()},
-            {"transport", "tcp"},
-            {"address", portal.address()},
-            {"port", portal.port()},
-            {"subsystem_nqn", subsystem},
-            {"host_nqn", host},
-            {"command", connect_command(portal, subsystem, host)}};
+    const v1::HostInfo& host = attachment.host.host();
+    const bool tls = attachment.volume.volume().tls_hosts();
+    ordered_json shown = {{"controller", controller.number()},
+                          {"transport", "tcp"},
+                          {"address", portal.address()},
+                          {"port", portal.port()},
+                          {"subsystem_nqn", subsystem},
+                          {"host_nqn", host.nqn()},
+                          {"command", connect_command(portal, subsystem, host, tls)}};
+    if (tls) {
+        shown["tls_key_command"] = tls_key_command(subsystem, host);
+    }
+    return shown;
 }
 
 ordered_json of_head(const v1::HeadView& view, const v1::PathView& path) {
@@ -63,6 +68,7 @@ class JsonFormatter final : public Formatter {
         print(document);
     }
     void list(const v1::JobList& jobs) override { print(to_json(jobs)); }
+    void job_ended(const std::string& id) override { print({{"ended", {{"id", id}}}}); }
     void event(const v1::ClusterEvent& event) override {
         out_ << text(to_json(event), kOneLine) << std::endl;
     }
@@ -90,6 +96,7 @@ class JsonFormatter final : public Formatter {
     }
     void show(const v1::SnapshotView& view) override { print(to_json(view)); }
     void show(const v1::HostView& view) override { print(to_json(view)); }
+    void show(const v1::HostSecret& secret) override { print(to_json(secret)); }
     void show(const v1::HeadView& view) override { print(to_json(view)); }
     void show_path(const v1::HeadView& view, const v1::PathView& path) override {
         print(of_head(view, path));
@@ -106,6 +113,8 @@ class JsonFormatter final : public Formatter {
     void changed(const v1::NodeView& view) override { print(to_json(view)); }
     void changed(const v1::DiskView& view) override { print(to_json(view)); }
     void changed(const v1::VolumeView& view) override { print(to_json(view)); }
+    void changed(const v1::HostView& view, bool /*is_rotation*/) override { print(to_json(view)); }
+    void key_rotated(const v1::ClusterView& view) override { print(to_json(view)); }
     void evacuation_changed(const v1::NodeView& view, const v1::Plan& plan) override {
         ordered_json document = to_json(view);
         document["notes"] = to_json(plan)["notes"];

@@ -43,13 +43,13 @@ Cell health_cell(const v1::VolumeView& view) {
 }
 
 /// The sync state, with the progress if it is known: "rebuilding 42%".
-Cell sync_cell(const v1::LogicalDisk& member, const v1::VolumeView& view) {
+Cell sync_cell(const v1::MemberInfo& member, const v1::VolumeView& view) {
     const auto rebuild = std::find_if(view.rebuilds().begin(), view.rebuilds().end(),
                                       [&](const auto& one) { return one.uuid() == member.uuid(); });
     const std::string done =
         rebuild == view.rebuilds().end() ? "" : fmt::format(" {}%", rebuild->percent());
     return {word(member.sync()) + done,
-            member.sync() == v1::LogicalDisk::IN_SYNC ? Tone::good : Tone::warning};
+            member.sync() == v1::MemberInfo::IN_SYNC ? Tone::good : Tone::warning};
 }
 
 /// Shows an empty value as "-", so that every row has the same number of fields.
@@ -93,7 +93,7 @@ std::string exact_size(std::uint64_t bytes) {
 /// The default sector size is not printed.
 constexpr std::uint32_t kDefaultSector = 512;
 
-std::uint32_t sector_bytes(const v1::Volume& volume) {
+std::uint32_t sector_bytes(const v1::VolumeInfo& volume) {
     return volume.legs().empty() ? 0 : volume.legs(0).sector_bytes();
 }
 
@@ -113,7 +113,7 @@ std::string disk_name(const std::string& uuid, const DisksByUuid& disks) {
 }
 
 /// Names and node of a member's disks.
-std::vector<Cell> disk_cells(const v1::LogicalDisk& member, const DisksByUuid& disks) {
+std::vector<Cell> disk_cells(const v1::MemberInfo& member, const DisksByUuid& disks) {
     const auto found = disks.find(member.disk_uuid());
     if (found == disks.end()) {
         return {member.disk_uuid(), "-"};
@@ -159,7 +159,7 @@ void add_problem(Table& table, const std::string& name, const std::string& probl
 
 /// The offsets of all slices of a member, in order. Those on other disks than the first one have
 /// the name of the disk as a prefix.
-std::string offsets_cell(const v1::LogicalDisk& member, const DisksByUuid& disks) {
+std::string offsets_cell(const v1::MemberInfo& member, const DisksByUuid& disks) {
     std::string cell = format_size(member.offset_bytes());
     for (const auto& slice : member.further_slices()) {
         const std::string disk =
@@ -169,10 +169,10 @@ std::string offsets_cell(const v1::LogicalDisk& member, const DisksByUuid& disks
     return cell;
 }
 
-void add_members(Table& table, int number, const v1::Leg& leg, const v1::VolumeView& view,
+void add_members(Table& table, int number, const v1::LegInfo& leg, const v1::VolumeView& view,
                  const DisksByUuid& disks) {
     for (int i = 0; i < leg.members_size(); ++i) {
-        const v1::LogicalDisk& member = leg.members(i);
+        const v1::MemberInfo& member = leg.members(i);
         const auto disk = disk_cells(member, disks);
         table.row({std::to_string(number), std::to_string(leg.epoch()), std::to_string(i), disk[0],
                    disk[1], offsets_cell(member, disks), format_size(member.size_bytes()),
@@ -181,10 +181,10 @@ void add_members(Table& table, int number, const v1::Leg& leg, const v1::VolumeV
 }
 
 Table member_table(const v1::VolumeView& view, const DisksByUuid& disks) {
-    const v1::Volume& volume = view.volume();
+    const v1::VolumeInfo& volume = view.volume();
     Table table({"LEG", "EPOCH", "MEMBER", "DISK", "NODE", "OFFSET", "SIZE", "STATE"});
     for (int i = 0; i < view.legs_size(); ++i) {
-        for (const v1::Leg& leg : view.legs(i).volume().legs()) {
+        for (const v1::LegInfo& leg : view.legs(i).volume().legs()) {
             add_members(table, i, leg, view.legs(i), disks);
         }
     }
@@ -226,23 +226,35 @@ Table controller_table(const v1::VolumeView& view) {
     return table;
 }
 
-/// The owner columns appear only if some volume can change its owner.
-std::vector<std::string> volume_headers(bool owners) {
+bool is_encrypted(const v1::VolumeView& view) {
+    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    return !legs.empty() && legs[0].encrypted();
+}
+
+/// The owner columns appear only if some volume can change its owner, and the column ENCRYPTED only
+/// if some volume is encrypted.
+std::vector<std::string> volume_headers(bool owners, bool encryption) {
     std::vector<std::string> headers{"NAME", "SIZE", "LEGS", "REDUNDANCY", "HEALTH", "HOSTS"};
+    if (encryption) {
+        headers.emplace_back("ENCRYPTED");
+    }
     if (owners) {
         headers.insert(headers.end(), {"CONTROLLERS", "OWNER", "EPOCH"});
     }
     return headers;
 }
 
-std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners) {
-    const v1::Volume& volume = view.volume();
+std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners, bool encryption) {
+    const v1::VolumeInfo& volume = view.volume();
     std::vector<Cell> row{volume.name(),
                           volume.retained() ? "-" : format_size(volume.size_bytes()),
                           std::to_string(volume.legs_size()),
                           redundancy_word(view),
                           health_cell(view),
                           joined(volume.hosts())};
+    if (encryption) {
+        row.emplace_back(is_encrypted(view) ? "yes" : "no");
+    }
     if (owners && volume.mode() == v1::MODE_ACTIVE_ACTIVE) {
         row.insert(row.end(), {std::to_string(view.controllers_size()), "all", "-"});
     } else if (owners) {
@@ -266,6 +278,16 @@ void add_store(Table& table, const v1::StoreView& store) {
     const std::string where =
         fmt::format("{} at {}", store.kind(), fmt::join(store.endpoints(), ", "));
     table.row({"store", store.reachable() ? where : Cell(where + " is unreachable", Tone::bad)});
+}
+
+std::string authentication_of(const v1::HostInfo& host) {
+    return host.authenticates() ? "dh-hmac-chap" : "none";
+}
+
+std::string cluster_key_text(const v1::ClusterView& view) {
+    return view.key_id().empty() ? "-"
+                                 : fmt::format("{}, created {}", view.key_id(),
+                                               time_words(view.key_created_unix_s()));
 }
 
 void add_nodes(Table& table, const v1::ClusterStatus& status) {
@@ -363,7 +385,7 @@ Cell state_cell(const v1::SnapshotView& view) {
     return view.ready() ? Cell("ready", Tone::good) : Cell("creating", Tone::warning);
 }
 
-std::string created_text(const v1::Snapshot& snapshot) {
+std::string created_text(const v1::SnapshotInfo& snapshot) {
     return time_words(snapshot.created_unix_ms() / 1000);
 }
 
@@ -407,7 +429,7 @@ void add_preallocation(Table& table, const v1::VolumeView& view) {
 }
 
 /// The recorded lease applies only while the volume has a standby.
-void add_lease(Table& table, const v1::Volume& volume) {
+void add_lease(Table& table, const v1::VolumeInfo& volume) {
     if (!volume.standbys().empty() && !volume.legs().empty() && volume.legs(0).has_lease_ms()) {
         table.row({"lease", fmt::format("{} ms", volume.legs(0).lease_ms())});
     }
@@ -472,6 +494,7 @@ class TableFormatter final : public Formatter {
         table.row({"uuid", view.uuid()})
             .row({"store", fmt::format("{} ({})", view.store(), view.store_kind())})
             .row({"revision", std::to_string(view.revision())})
+            .row({"key", cluster_key_text(view)})
             .row({"nodes", std::to_string(view.nodes())})
             .row({"disks", std::to_string(view.disks())})
             .row({"volumes", std::to_string(view.volumes())})
@@ -496,16 +519,27 @@ class TableFormatter final : public Formatter {
     }
 
     void list(const v1::JobList& jobs) override {
-        Table table({"JOB", "OBJECT", "NODE", "PROGRESS", "SINCE", "DETAILS"});
+        if (quiet_) {
+            std::set<std::string> printed;
+            for (const v1::Job& job : jobs.jobs()) {
+                if (printed.insert(job.id()).second) {
+                    out_ << job.id() << '\n';
+                }
+            }
+            return;
+        }
+        Table table({"JOB", "OBJECT", "NODE", "PROGRESS", "SINCE", "DETAILS", "ID"});
         for (const v1::Job& job : jobs.jobs()) {
             table.row({word(job.kind()), fmt::format("{} {}", job.noun(), job.name()),
                        or_dash(job.node()),
                        job.has_percent() ? fmt::format("{}%", job.percent()) : "-",
                        job.since_unix_s() == 0 ? "-" : time_words(job.since_unix_s()),
-                       or_dash(job.what())});
+                       or_dash(job.what()), job.id()});
         }
         print(table);
     }
+
+    void job_ended(const std::string& id) override { say("job {} has ended", id); }
 
     void event(const v1::ClusterEvent& event) override {
         out_ << fmt::format("{}  {} {} {}", time_words(event.time_unix_s()), event.noun(),
@@ -516,7 +550,7 @@ class TableFormatter final : public Formatter {
     void list(const v1::NodeList& nodes) override {
         Table table({"NAME", "STATE", "PORTALS", "LABELS"});
         for (const v1::NodeView& view : nodes.nodes()) {
-            const v1::Node& node = view.node();
+            const v1::NodeInfo& node = view.node();
             list_row(table,
                      {node.name(), registration_cell(view.registration()),
                       portal_list(node.portals()), label_list(node)},
@@ -529,7 +563,7 @@ class TableFormatter final : public Formatter {
         Table table(
             {"NAME", "NODE", "SIZE", "PROVISIONED", "ALLOCATED", "USED", "FREE", "HEALTH", "PATH"});
         for (const v1::DiskView& view : disks.disks()) {
-            const v1::Disk& disk = view.disk();
+            const v1::DiskInfo& disk = view.disk();
             list_row(
                 table,
                 {disk.name(), disk.node(), format_size(disk.size_bytes()),
@@ -544,9 +578,10 @@ class TableFormatter final : public Formatter {
     void list(const v1::VolumeList& volumes) override {
         const auto& views = volumes.volumes();
         const bool owners = std::any_of(views.begin(), views.end(), has_standbys);
-        Table table(volume_headers(owners));
+        const bool encryption = std::ranges::any_of(views, is_encrypted);
+        Table table(volume_headers(owners, encryption));
         for (const v1::VolumeView& view : views) {
-            list_row(table, volume_row(view, owners), view.problem());
+            list_row(table, volume_row(view, owners, encryption), view.problem());
             if (view.volume().retained() && !quiet_) {
                 table.note(fmt::format("  {}: {}", view.volume().name(), kRetained));
             }
@@ -557,7 +592,7 @@ class TableFormatter final : public Formatter {
     void list(const v1::SnapshotList& snapshots) override {
         Table table({"NAME", "CREATED", "SIZE", "STATE", "USED", "EXCLUSIVE", "HOSTS"});
         for (const v1::SnapshotView& view : snapshots.snapshots()) {
-            const v1::Snapshot& snapshot = view.snapshot();
+            const v1::SnapshotInfo& snapshot = view.snapshot();
             list_row(table,
                      {snapshot.name(), created_text(snapshot), format_size(snapshot.size_bytes()),
                       state_cell(view), used_text(view, "-"), exclusive_text(view, "-"),
@@ -567,9 +602,10 @@ class TableFormatter final : public Formatter {
     }
 
     void list(const v1::HostList& hosts) override {
-        Table table({"NAME", "NQN", "VOLUMES"});
+        Table table({"NAME", "NQN", "AUTHENTICATION", "VOLUMES"});
         for (const v1::HostView& view : hosts.hosts()) {
-            list_row(table, {view.host().name(), view.host().nqn(), joined(view.volumes())});
+            list_row(table, {view.host().name(), view.host().nqn(), authentication_of(view.host()),
+                             joined(view.volumes())});
         }
         print(table);
     }
@@ -595,7 +631,7 @@ class TableFormatter final : public Formatter {
     }
 
     void show(const v1::NodeView& view) override {
-        const v1::Node& node = view.node();
+        const v1::NodeInfo& node = view.node();
         Table table;
         table.row({"name", node.name()})
             .row({"uuid", node.uuid()})
@@ -607,7 +643,7 @@ class TableFormatter final : public Formatter {
     }
 
     void show(const v1::DiskView& view) override {
-        const v1::Disk& disk = view.disk();
+        const v1::DiskInfo& disk = view.disk();
         const v1::Space& space = view.space();
         Table table;
         table.row({"name", disk.name()})
@@ -628,7 +664,7 @@ class TableFormatter final : public Formatter {
     }
 
     void show(const v1::VolumeView& view, const DisksByUuid& disks) override {
-        const v1::Volume& volume = view.volume();
+        const v1::VolumeInfo& volume = view.volume();
         Table table;
         table.row({"name", volume.name()})
             .row({"uuid", volume.uuid()})
@@ -636,6 +672,12 @@ class TableFormatter final : public Formatter {
                                    : std::vector<Cell>{"size", exact_size(volume.size_bytes())});
         add_space(table, view);
         add_preallocation(table, view);
+        if (is_encrypted(view)) {
+            table.row({"encryption", "AES-256-XTS"});
+        }
+        if (tls_of(volume) != v1::TLS_NONE) {
+            table.row({"tls", word(tls_of(volume))});
+        }
         table.row({"chunk", format_size(volume.chunk_bytes())})
             .row({"redundancy", redundancy_word(view)})
             .row({"health", health_cell(view)})
@@ -674,7 +716,7 @@ class TableFormatter final : public Formatter {
     }
 
     void show(const v1::SnapshotView& view) override {
-        const v1::Snapshot& snapshot = view.snapshot();
+        const v1::SnapshotInfo& snapshot = view.snapshot();
         Table table;
         table.row({"name", snapshot.name()})
             .row({"uuid", snapshot.uuid()})
@@ -695,12 +737,18 @@ class TableFormatter final : public Formatter {
         table.row({"name", view.host().name()})
             .row({"uuid", view.host().uuid()})
             .row({"nqn", view.host().nqn()})
+            .row({"authentication", authentication_of(view.host())})
             .row({"volumes", joined(view.volumes())});
         print(table);
     }
 
+    void show(const v1::HostSecret& secret) override {
+        out_ << (secret.dhchap_secret().empty() ? secret.tls_key() : secret.dhchap_secret())
+             << '\n';
+    }
+
     void show(const v1::HeadView& view) override {
-        const v1::Head& head = view.head();
+        const v1::HeadInfo& head = view.head();
         Table table;
         table.row({"name", head.name()})
             .row({"uuid", head.uuid()})
@@ -758,12 +806,12 @@ class TableFormatter final : public Formatter {
     }
 
     void created(const v1::VolumeView& view) override {
-        const v1::Volume& volume = view.volume();
-        say("volume {} created{}: {}, {} {}, redundancy {}{}{}", volume.name(),
+        const v1::VolumeInfo& volume = view.volume();
+        say("volume {} created{}: {}, {} {}, redundancy {}{}{}{}", volume.name(),
             volume.source().empty() ? "" : " from " + volume.source(),
             format_size(volume.size_bytes()), volume.legs_size(),
             volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view), and_standbys(view),
-            and_sectors(sector_bytes(volume)));
+            and_sectors(sector_bytes(volume)), is_encrypted(view) ? ", encrypted" : "");
         if (view.has_flattened_bytes()) {
             flattened(view);
         }
@@ -776,7 +824,21 @@ class TableFormatter final : public Formatter {
     }
 
     void created(const v1::HostView& view) override {
-        say("host {} created: {}", view.host().name(), view.host().nqn());
+        say("host {} created: {}{}", view.host().name(), view.host().nqn(),
+            view.host().authenticates() ? ", with authentication" : "");
+    }
+
+    void changed(const v1::HostView& view, bool is_rotation) override {
+        if (is_rotation) {
+            say("secret of host {} rotated", view.host().name());
+        } else {
+            say("authentication of host {}: {}", view.host().name(),
+                authentication_of(view.host()));
+        }
+    }
+
+    void key_rotated(const v1::ClusterView& view) override {
+        say("cluster key rotated to {}", view.key_id());
     }
 
     void created(const v1::HeadView& view) override {
@@ -794,14 +856,16 @@ class TableFormatter final : public Formatter {
     }
 
     void changed(const v1::VolumeView& view) override {
-        const v1::Volume& volume = view.volume();
+        const v1::VolumeInfo& volume = view.volume();
         const std::string& site = volume.placement().preferred_site();
         const std::string rate = rebuild_rate(view);
-        say("volume {} has {} controller{} and {}{}{}; labels: {}", volume.name(),
+        say("volume {} has {} controller{} and {}{}{}{}; labels: {}", volume.name(),
             view.controllers_size(), view.controllers_size() == 1 ? "" : "s",
             site.empty() ? "no preferred site" : "preferred site " + site,
             volume.has_preferred_owner() && !site.empty() ? ", and moves there in a minute" : "",
-            rate.empty() ? "" : "; rebuild rate: " + rate, label_list(volume));
+            rate.empty() ? "" : "; rebuild rate: " + rate,
+            tls_of(volume) == v1::TLS_NONE ? "" : "; TLS: " + word(tls_of(volume)),
+            label_list(volume));
     }
 
     void evacuation_changed(const v1::NodeView& view, const v1::Plan& plan) override {
@@ -837,10 +901,15 @@ class TableFormatter final : public Formatter {
 
     // Prints only commands, so that the output can be piped to the host's shell.
     void attached(const Attachment& attachment) override {
-        const std::string& host = attachment.host.host().nqn();
+        const v1::HostInfo& host = attachment.host.host();
+        const bool tls = attachment.volume.volume().tls_hosts();
+        std::set<std::string> with_key;
         for (const v1::ControllerView& controller : attachment.volume.controllers()) {
+            if (tls && with_key.insert(controller.subsystem_nqn()).second) {
+                out_ << tls_key_command(controller.subsystem_nqn(), host) << '\n';
+            }
             for (const v1::Portal& portal : controller.portals()) {
-                out_ << connect_command(portal, controller.subsystem_nqn(), host) << '\n';
+                out_ << connect_command(portal, controller.subsystem_nqn(), host, tls) << '\n';
             }
         }
     }
@@ -858,7 +927,7 @@ class TableFormatter final : public Formatter {
     }
 
     void flattened(const v1::VolumeView& view) override {
-        const v1::Volume& volume = view.volume();
+        const v1::VolumeInfo& volume = view.volume();
         if (view.has_flattened_bytes()) {
             say("volume {} is being flattened: see 'dnvmectl job list' for progress",
                 volume.name());
@@ -872,7 +941,7 @@ class TableFormatter final : public Formatter {
     }
 
     void activated(const v1::VolumeView& view) override {
-        const v1::Volume& volume = view.volume();
+        const v1::VolumeInfo& volume = view.volume();
         if (volume.fenced()) {
             say("volume {} is fenced as of epoch {}", volume.name(), volume.epoch());
             return;

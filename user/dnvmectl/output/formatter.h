@@ -15,7 +15,7 @@
 namespace dnvme::ctl {
 
 /// Disks by UUID. Member records refer to disks only by UUID.
-using DisksByUuid = std::map<std::string, v1::Disk>;
+using DisksByUuid = std::map<std::string, v1::DiskInfo>;
 
 /// A volume that a host may now connect to.
 struct Attachment {
@@ -39,6 +39,7 @@ class Formatter {
     virtual void show(const v1::ClusterView& view) = 0;
     virtual void status(const v1::ClusterStatus& status) = 0;
     virtual void list(const v1::JobList& jobs) = 0;
+    virtual void job_ended(const std::string& id) = 0;
     /// Prints one line and flushes it.
     virtual void event(const v1::ClusterEvent& event) = 0;
 
@@ -56,6 +57,7 @@ class Formatter {
     virtual void show(const v1::VolumeView& view, const DisksByUuid& disks) = 0;
     virtual void show(const v1::SnapshotView& view) = 0;
     virtual void show(const v1::HostView& view) = 0;
+    virtual void show(const v1::HostSecret& secret) = 0;
     virtual void show(const v1::HeadView& view) = 0;
     virtual void show_path(const v1::HeadView& view, const v1::PathView& path) = 0;
 
@@ -73,6 +75,8 @@ class Formatter {
     virtual void changed(const v1::DiskView& view) = 0;
     /// The settings of a volume were changed.
     virtual void changed(const v1::VolumeView& view) = 0;
+    /// The authentication of a host was turned on or off, or its secret was rotated.
+    virtual void changed(const v1::HostView& view, bool is_rotation) = 0;
     /// An evacuation started or ended. The notes of @p plan describe the effect on volumes.
     virtual void evacuation_changed(const v1::NodeView& view, const v1::Plan& plan) = 0;
     /// A rebalance started or was cancelled. The notes of @p plan list the first moves.
@@ -105,6 +109,7 @@ class Formatter {
     /// The state of a volume's scrub after a request, which the notes of @p plan describe.
     virtual void scrubbed(const v1::VolumeView& view, const v1::Plan& plan) = 0;
     virtual void checked(const v1::PoolReport& report, bool is_repair) = 0;
+    virtual void key_rotated(const v1::ClusterView& view) = 0;
     virtual void backed_up(const BackupWritten& backup) = 0;
     virtual void restored(const v1::RestoreResult& result) = 0;
     virtual void migrated(const v1::MigrateResult& result, const std::string& config) = 0;

@@ -91,8 +91,10 @@ ordered_json list_to_json(const Message& message, const FieldDescriptor& field) 
     return list;
 }
 
+/// dnvmectl prints whole lists, which have no page token.
 bool left_out(const Message& message, const FieldDescriptor& field) {
-    return field.has_presence() && !message.GetReflection()->HasField(message, &field);
+    return (field.has_presence() || field.name() == "next_page_token") &&
+           !message.GetReflection()->HasField(message, &field);
 }
 
 }  // namespace

@@ -27,6 +27,8 @@ struct GlobalOptions {
     bool verbose = false;
     /// How long to wait for the daemon; unset: kAskTimeout or kChangeTimeout.
     std::optional<std::chrono::seconds> timeout = std::nullopt;
+    /// Makes the change idempotent. May be empty.
+    std::string request_id = {};
 };
 
 }  // namespace dnvme::ctl

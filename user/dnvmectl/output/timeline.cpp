@@ -25,7 +25,7 @@ std::string node_of(const v1::VolumeView& view, std::uint32_t controller) {
 std::string place_of(const v1::VolumeView& view, const DisksByUuid& disks,
                      const std::string& member_uuid) {
     for (const auto& leg : view.volume().legs()) {
-        const auto member = std::ranges::find(leg.members(), member_uuid, &v1::LogicalDisk::uuid);
+        const auto member = std::ranges::find(leg.members(), member_uuid, &v1::MemberInfo::uuid);
         if (member == leg.members().end()) {
             continue;
         }
@@ -109,7 +109,7 @@ void add_resumption(std::vector<Moment>& moments, const v1::Resumption& resumpti
 }  // namespace
 
 std::vector<v1::Failover> failovers_of(const v1::VolumeView& view) {
-    const v1::Volume& volume = view.volume();
+    const v1::VolumeInfo& volume = view.volume();
     std::vector<v1::Failover> all(volume.past_failovers().begin(), volume.past_failovers().end());
     if (volume.has_owner_change()) {
         v1::Failover& last = all.emplace_back();

@@ -118,7 +118,7 @@ std::string word(const google::protobuf::EnumValueDescriptor& value) {
         name.remove_prefix(prefix.size());
     }
     if (name == "UNSPECIFIED") {
-        return value.type() == v1::LogicalDisk::FaultReason_descriptor() ? "none" : "unknown";
+        return value.type() == v1::MemberInfo::FaultReason_descriptor() ? "none" : "unknown";
     }
     std::string text(name);
     std::transform(text.begin(), text.end(), text.begin(), [](unsigned char c) {
@@ -135,7 +135,7 @@ std::string word(v1::Problem::Severity severity) {
     return enum_word(severity);
 }
 
-std::string redundancy_word(const v1::Volume& volume) {
+std::string redundancy_word(const v1::VolumeInfo& volume) {
     const std::string word = enum_word(volume.redundancy());
     return volume.members() == 0 ? word : fmt::format("{}:{}", word, volume.members());
 }
@@ -152,7 +152,7 @@ std::string word(v1::Role role) {
     return enum_word(role);
 }
 
-std::string word(v1::LogicalDisk::Sync sync) {
+std::string word(v1::MemberInfo::Sync sync) {
     return enum_word(sync);
 }
 
@@ -200,6 +200,28 @@ Result<v1::Policy> parse_policy(const std::string& text) {
 
 Result<v1::Mode> parse_mode(const std::string& text) {
     return parse_enum<v1::Mode>(text, "mode");
+}
+
+Result<v1::Tls> parse_tls(const std::string& text) {
+    for (const v1::Tls tls : {v1::TLS_NONE, v1::TLS_HOSTS, v1::TLS_NODES, v1::TLS_ALL}) {
+        if (word(tls) == text) {
+            return tls;
+        }
+    }
+    return fail(
+        Code::invalid,
+        fmt::format("'{}' is not a valid use of TLS: choose from hosts, nodes, all, none", text));
+}
+
+std::string word(v1::Tls tls) {
+    return enum_word(tls);
+}
+
+v1::Tls tls_of(const v1::VolumeInfo& volume) {
+    if (std::ranges::any_of(volume.legs(), &v1::LegInfo::tls)) {
+        return volume.tls_hosts() ? v1::TLS_ALL : v1::TLS_NODES;
+    }
+    return volume.tls_hosts() ? v1::TLS_HOSTS : v1::TLS_NONE;
 }
 
 Result<v1::Retries> parse_retries(const std::string& text) {
@@ -269,10 +291,19 @@ Result<std::map<std::string, std::string>> parse_labels(const std::vector<std::s
 }
 
 std::string connect_command(const v1::Portal& portal, const std::string& subsystem_nqn,
-                            const std::string& host_nqn) {
-    return fmt::format("nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}", portal.address(),
-                       portal.port(), subsystem_nqn, for_shell(host_nqn), kReconnectSeconds,
-                       kLossSeconds);
+                            const v1::HostInfo& host, bool tls) {
+    return fmt::format(
+        "nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}{}{}", portal.address(),
+        portal.port(), subsystem_nqn, for_shell(host.nqn()), kReconnectSeconds, kLossSeconds,
+        host.authenticates() ? fmt::format(" -S \"$(cat {})\"", kHostSecretFile) : "",
+        tls ? " --tls" : "");
+}
+
+std::string tls_key_command(const std::string& subsystem_nqn, const v1::HostInfo& host) {
+    return fmt::format(
+        "nvme check-tls-key --insert --identity 1 --subsysnqn {} --hostnqn {} --keydata "
+        "\"$(cat {})\"",
+        subsystem_nqn, for_shell(host.nqn()), kHostTlsKeyFile);
 }
 
 bool has_own_legs(const v1::VolumeView& view) {

@@ -14,8 +14,17 @@ if(TARGET dnvmed)
     endforeach()
     add_test(NAME dnvmectl_guide COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${bin})
     # Simulated nodes with a real etcd, on loopback.
-    foreach(name access bootstrap)
+    foreach(name access bootstrap monitoring host_secret)
         add_test(NAME dnvmectl_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${bin})
+    endforeach()
+    foreach(name python_client request_ids)
+        add_test(NAME dnvmectl_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${bin})
+    endforeach()
+    foreach(name ExternalEtcd Ipv6 FiveNodes Interruption Rejoin TotalLoss)
+        add_test(NAME dnvmectl_bootstrap.${name}
+                 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bootstrap_variants_test.py ${bin} ${name}Test)
+        set_tests_properties(dnvmectl_bootstrap.${name} PROPERTIES
+                             LABELS full SKIP_REGULAR_EXPRESSION "OK \\(skipped=")
     endforeach()
 endif()
 add_test(NAME dnvmectl_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/help_test.py ${bin}/dnvmectl)

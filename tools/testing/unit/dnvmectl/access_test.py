@@ -7,6 +7,7 @@
 
 import re
 import time
+import unittest
 from pathlib import Path
 
 from sim_cluster import Node, SimClusterCase, main, nqn, wait_until
@@ -15,16 +16,18 @@ from tls_client import ApiClient, Identity, etcd_accepts, openssl, sign_again
 PROTOS = Path(__file__).resolve().parents[4] / "user/proto/dnvme/v1"
 
 # These lists restate the manual. Do not derive them from the daemon's table.
-HOST = set("GetInfo ListHosts ListVolumes".split())
-VIEWER = HOST | set("""GetCluster GetMembership GetStatus ListDisks ListHeads ListJobs ListNodes
-    ListSnapshots WatchEvents""".split())
+EVERY_ROLE = set("GetInfo ListHosts ListVolumes".split())
+HOST = EVERY_ROLE | {"GetHostSecret"}
+VIEWER = EVERY_ROLE | set("""GetCluster GetMembership GetStatus ListDisks ListHeads ListJobs
+    ListNodes ListSnapshots WaitJob WatchEvents GetIoStats GetMetrics""".split())
 OPERATOR = VIEWER | set("""ActivateVolume AttachVolume CreateHost CreateSnapshot CreateVolume
     DeleteHost DeleteSnapshot DeleteVolume DetachVolume ExportSnapshot FlattenVolume ImportSnapshot
-    RenameVolume ResizeVolume RevertVolume SetVolume""".split())
+    RenameVolume ResizeVolume RevertVolume SetVolume SetHost GetHostSecret""".split())
 ADMIN = OPERATOR | set("""ActivatePath BackupCluster CheckPools CreateCredential CreateDisk
     CreateHead CreateNode CreatePath CreateToken DeleteDisk DeleteHead DeleteNode DeletePath
     DrainNode ListCredentials MigrateStore RebalanceNode RepairVolume ReplaceDisk RestoreCluster
-    RevokeCredential ScrubVolume SetDisk SetHead SetMaintenance SetNode SetPath""".split())
+    RevokeCredential ScrubVolume SetDisk SetHead SetMaintenance SetNode SetPath
+    RotateClusterKey""".split())
 JOIN = {"AdmitNode"}
 UNIX_SOCKET_ONLY = {"InitCluster", "JoinCluster"}
 
@@ -104,6 +107,15 @@ class AccessTest(SimClusterCase):
         for command in ("volume list v2", "volume list v1 v3", "host list h2"):
             self.assertNotRegex(host.run(command).stdout, r"\b(v2|v3|h2)\b")
 
+    def test_host_gets_only_its_own_secret(self) -> None:
+        for name in ("h1", "h2"):
+            self.node.ctl(f"host set {name} --authenticate")
+        host = self.remote("the-host")
+        self.assertRegex(host.run("host secret h1").stdout, r"^DHHC-1:00:")
+        refused = host.run("host secret h2")
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertNotIn("DHHC", refused.stdout + refused.stderr)
+
     def test_new_host_does_not_inherit_a_credential(self) -> None:
         self.node.ctl(f"host create h3 --nqn {nqn('h3')}")
         self.create_credential("old-host", "--role host --host h3")
@@ -177,6 +189,28 @@ class AccessTest(SimClusterCase):
         for path in (self.context_file("the-admin"), self.node.state / "membership",
                      self.node.state / "node.key"):
             self.assertEqual(path.stat().st_mode & 0o077, 0, path)
+
+
+class PublicMessagesTest(unittest.TestCase):
+    @staticmethod
+    def public_files() -> dict[str, str]:
+        """The files that define a service, and all that they import."""
+        texts = {path.name: path.read_text() for path in PROTOS.glob("*.proto")}
+        names = [name for name, text in texts.items() if re.search(r"(?m)^service ", text)]
+        for name in names:
+            names += set(re.findall(r'import "dnvme/v1/(.*)"', texts[name])) - set(names)
+        return {name: texts[name] for name in names}
+
+    def test_api_uses_no_stored_record(self) -> None:
+        self.assertEqual({name.removesuffix(".proto") for name in self.public_files()},
+                         {"access", "api", "backup", "monitoring", "objects", "transfer", "types"})
+
+    def test_only_known_messages_have_secrets(self) -> None:
+        field = r"(?m)^ +(?:repeated )?(?:string|bytes) \w*(secret|private_key|psk|_keys?) = "
+        found = {name for text in self.public_files().values()
+                 for name, body in re.findall(r"(?ms)^message (\w+) \{$(.*?)^\}", text)
+                 if re.search(field, body)}
+        self.assertEqual(found, {"Admission", "ClientContext", "HostSecret", "TransferEvent"})
 
 
 if __name__ == "__main__":

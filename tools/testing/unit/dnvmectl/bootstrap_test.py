@@ -15,6 +15,7 @@ import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 from sim_cluster import ADDRESS, Node, SimClusterCase, main, nqn, wait_until
@@ -32,6 +33,10 @@ def records(node: Node) -> list[Any]:
 def etcd_record(node: Node) -> bytes:
     """LocalMembership.etcd, which contains the member ID."""
     return protobuf_fields((node.state / "membership").read_bytes()).get(10, b"")
+
+
+def etcd_pids(node: Node) -> list[str]:
+    return re.findall(r"started etcd at .*, process (\d+)", node.log())
 
 
 class BootstrapTest(SimClusterCase):
@@ -78,6 +83,8 @@ class BootstrapTest(SimClusterCase):
         node = self.nodes[0]
         uuid, kind, _, hosts = records(node)
         self.assertEqual(kind, "sqlite")
+        assert node.daemon
+        Path(f"/proc/{node.daemon.pid}/oom_score_adj").write_text("999")
         authorities = set()
         for _ in range(2):
             node.ctl(f"cluster init {node.options}")
@@ -85,6 +92,9 @@ class BootstrapTest(SimClusterCase):
             authorities.add((node.state / "ca.pem").read_text())
         self.assertEqual(len(authorities), 1)
         wait_until("n1 is a voter", lambda: node.store_roles() == {"n1": "voter"})
+        self.assertNotRegex(node.log(), r"(error|warning): .*(has moved|not in the desired state)")
+        # This is how etcd shares the daemon's exemption from the OOM killer.
+        self.assertEqual(Path(f"/proc/{etcd_pids(node)[-1]}/oom_score_adj").read_text(), "999\n")
 
     def test_03_invalid_tokens_are_refused(self) -> None:
         revoked = self.create_token()
@@ -105,6 +115,10 @@ class BootstrapTest(SimClusterCase):
             self.assertEqual(records(second), records(first))
             self.assertEqual(first.names("node"), ["n1", "n2"])
         self.assert_join_is_refused(third, token)
+        self.assertEqual(second.run(f"cluster join {token} {second.options}").stderr, "")
+        ignored = second.run(f"cluster join {token} {second.options} --portal 127.0.0.9")
+        self.assertEqual(ignored.returncode, 0)
+        self.assertRegex(ignored.stderr, "--portal was ignored.* 127.0.0.2:4420: use .*node set")
 
     def test_05_three_nodes_become_three_voters(self) -> None:
         third = self.nodes[2]
@@ -166,17 +180,14 @@ class BootstrapTest(SimClusterCase):
                 while not stop.is_set():
                     client.call("Access/ListCredentials")
 
-        def started(node: Node) -> list[str]:
-            return re.findall(r"started etcd at .*, process (\d+)", node.log())
-
         with ThreadPoolExecutor(6) as pool:
             readers = [pool.submit(read_store, node) for node in self.nodes * 2]
             try:
                 for node in self.nodes:
-                    before = started(node)
+                    before = etcd_pids(node)
                     os.kill(int(before[-1]), signal.SIGTERM)
                     wait_until("etcd is started again, or a daemon has ended",
-                               lambda: started(node) != before or not self.all_are_running())
+                               lambda: etcd_pids(node) != before or not self.all_are_running())
                     self.assertTrue(self.all_are_running())
                     node.retry("host list")
             finally:
@@ -202,6 +213,31 @@ class BootstrapTest(SimClusterCase):
             wait_until(f"port {port} refuses n3",
                        lambda: [etcd_accepts(port, who) for who in probes] == [True, False, True])
         self.assertEqual(second.names("host"), ["h1", "h2", "h3"])
+
+    def test_10_deleted_node_says_that_it_was_removed(self) -> None:
+        third = self.nodes[2]
+        third.start()
+        wait_until("n3 names the cause",
+                   lambda: "probably removed" in third.problems().get("STORE_UNREACHABLE", ""))
+        self.assertRegex(third.run("host list").stderr, "probably removed.*cluster join")
+
+    def test_11_context_skips_a_node_that_cannot_check_credentials(self) -> None:
+        context = json.loads(self.context_file("alice").read_text())
+        endpoints = [f"{ADDRESS}:{node.port}" for node in reversed(self.nodes)]
+        for name, chosen in (("only-n3", endpoints[:1]), ("n3-first", endpoints)):
+            self.context_file(name).write_text(json.dumps({**context, "endpoints": chosen}))
+        self.assertIn("cannot check credentials", self.remote("only-n3").run("host list").stderr)
+        self.assertIn("h3", self.remote("n3-first").retry("host list"))
+
+    def test_12_daemon_stops_without_waiting_for_a_quorum(self) -> None:
+        first, second, _ = self.nodes
+        first.stop()
+        self.assertNotIn("stops without waiting", first.log().rpartition("stopping;")[2])
+        wait_until("n2 notices", lambda: "STORE_UNREACHABLE" in second.problems())
+        self.assertNotIn("removed", second.problems()["STORE_UNREACHABLE"])
+        start = len(second.log())
+        second.stop()
+        self.assertIn("stops without waiting for etcd", second.log()[start:])
 
 
 if __name__ == "__main__":

@@ -81,6 +81,16 @@ grpc::Status FakeDaemon::ListHosts(grpc::ServerContext* context, const v1::ListR
     return finish(context);
 }
 
+grpc::Status FakeDaemon::GetHostSecret(grpc::ServerContext* context,
+                                       const v1::GetHostSecretRequest* /*request*/,
+                                       v1::HostSecret* answer) {
+    if (host_secret.dhchap_secret().empty()) {
+        return {grpc::StatusCode::PERMISSION_DENIED, "denied"};
+    }
+    *answer = host_secret;
+    return finish(context);
+}
+
 grpc::Status FakeDaemon::ListVolumes(grpc::ServerContext* context, const v1::ListRequest* request,
                                      v1::VolumeList* answer) {
     const bool is_snapshot =

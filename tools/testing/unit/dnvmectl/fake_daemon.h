@@ -22,6 +22,7 @@ class FakeDaemon final : public v1::Dnvme::Service {
     /// Do not answer until the client has given up.
     bool hang = false;
     v1::HostList hosts;
+    v1::HostSecret host_secret;
     v1::VolumeView volume;
     /// An attached snapshot, which is listed only by name.
     v1::VolumeView snapshot;
@@ -34,6 +35,10 @@ class FakeDaemon final : public v1::Dnvme::Service {
                          v1::Info* info) override;
     grpc::Status ListHosts(grpc::ServerContext* context, const v1::ListRequest* request,
                            v1::HostList* answer) override;
+    /// Denies access unless `host_secret` is set.
+    grpc::Status GetHostSecret(grpc::ServerContext* context,
+                               const v1::GetHostSecretRequest* request,
+                               v1::HostSecret* answer) override;
     grpc::Status ListVolumes(grpc::ServerContext* context, const v1::ListRequest* request,
                              v1::VolumeList* answer) override;
     grpc::Status AttachVolume(grpc::ServerContext* context, const v1::AttachRequest* request,

@@ -92,6 +92,7 @@ def check_syntax(path: Path, programs: Path) -> bool:
     valid = True
     for example in EXAMPLE.findall(CONSOLE.sub("", path.read_text())):
         example = re.sub(r'"\$[^"]*"', "nqn.2014-08.com.example:h1", example)
+        example = re.sub(r" --context \S+", "", example)
         example = example.replace(" --load", "")  # never load modules on this machine
         command = [str(programs / "dnvmectl"), "--socket", "/nowhere", *shlex.split(example)[1:]]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,

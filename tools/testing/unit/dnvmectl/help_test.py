@@ -2,17 +2,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The help of every command fits a terminal and has examples that dnvmectl accepts."""
 
+import os
 import re
 import shlex
 import subprocess
 import sys
+import tempfile
 import unittest
 
 from helptext import help_of, read_help, read_verbs, section
 
-PROGRAM = sys.argv.pop(1)
+PROGRAM = os.path.abspath(sys.argv.pop(1))
 EXIT_UNREACHABLE = 3
-EXITS_OF_NODE_CHECK = (0, 6)
+EXITS_WITHOUT_DAEMON = {"node check": (0, 6), "support-bundle": (0,)}
 
 COMMANDS = {"", *(names[0] for names in read_help(PROGRAM).commands),
             *read_verbs(PROGRAM, aliases=False)}
@@ -29,14 +31,16 @@ class Help(unittest.TestCase):
 
     def test_every_example_is_valid(self) -> None:
         """A valid command line gets as far as connecting to the daemon, if it needs one."""
+        directory = self.enterContext(tempfile.TemporaryDirectory())
         for example in section_lines("Examples?"):
             command = re.sub(r"\$\(.*\)", "value", example[example.index("dnvmectl"):])
             words = shlex.split(re.split(r" [|>]", command)[0])
             self.assertNotIn("--load", words, "the example would load modules on this machine")
             done = subprocess.run([PROGRAM, "--socket", "/nonexistent", *words[1:]],
                                   stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                  check=False)
-            expected = EXITS_OF_NODE_CHECK if "node check" in example else (EXIT_UNREACHABLE,)
+                                  check=False, cwd=directory)
+            expected = EXITS_WITHOUT_DAEMON.get(" ".join(words[1:]).split(" --")[0],
+                                                (EXIT_UNREACHABLE,))
             self.assertIn(done.returncode, expected, f"{example}: {done.stderr}")
 
     def test_every_line_fits_80_columns(self) -> None:

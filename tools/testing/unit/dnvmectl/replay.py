@@ -4,7 +4,8 @@
 A script contains commands and their expected output. A shell runs each line "$ dnvmectl ...". The
 following lines are its standard output ("> "), standard error ("! ") and non-zero exit code
 ("= 2"). All other lines are comments. Values that vary between runs are normalised: UUIDs, serial
-numbers, times, revisions, the IDs of retained volumes, the directory and the version.
+numbers, times, revisions, the IDs of retained volumes and keys, secrets, the directory and
+the version.
 """
 
 import json
@@ -28,7 +29,9 @@ RETAINED = re.compile(r"(?<=~)[0-9a-f]{8}\b")
 DATE = re.compile(r"\b20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC")
 REVISION = re.compile(r'(\brevision"?:? +)\d+')
-SECONDS = re.compile(r'(?<="since_unix_s": )\d+')
+SECONDS = re.compile(r'(?<="since_unix_s": )\d+|(?<="key_created_unix_s": )\d+')
+KEY_ID = re.compile(r"(?m)(\bkey\b.*?|key_id\": \")\b[0-9a-f]{16}\b")
+SECRET = re.compile(r"(?:(?<=DHHC-1:00:)|(?<=NVMeTLSkey-1:01:))[A-Za-z0-9+/]{48}(?=:)")
 VERSION = re.compile(r"(?<![\d.])\d+\.\d+\.\d+(?![\d.])")
 SHOWS_SPACE = re.compile(r"disk (list|show)|volume show|metrics|json volume")
 EXPECTATION = ("> ", ">", "! ", "!", "= ")
@@ -51,6 +54,8 @@ class Normaliser:
         text = UUID.sub(self.number_uuid, text)
         text = SERIAL.sub("0" * 20, text)
         text = RETAINED.sub("5d41c0a7", text)
+        text = KEY_ID.sub(r"\g<1>3f9a61c07be2d845", text)
+        text = SECRET.sub("...", text)
         text = DATE.sub("2026-01-31T23:59:59Z", text)
         text = REVISION.sub(r"\g<1>12", text)
         text = SECONDS.sub("0", TIME.sub("TIME", text))

@@ -36,9 +36,13 @@ def wait_until(what: str, condition: Callable[[], object]) -> None:
         time.sleep(0.2)
 
 
-def is_listening(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex((ADDRESS, port)) == 0
+def tcp_socket(address: str) -> socket.socket:
+    return socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
+
+
+def is_listening(port: int, address: str = ADDRESS) -> bool:
+    with tcp_socket(address) as probe:
+        return probe.connect_ex((address, port)) == 0
 
 
 def nqn(host: str) -> str:
@@ -84,15 +88,18 @@ class Client:
 class Node(Client):
     """A daemon. The methods of Client use its Unix socket."""
 
-    def __init__(self, programs: Path, directory: Path, number: int, port: int) -> None:
+    def __init__(self, programs: Path, directory: Path, number: int, address: str,
+                 port: int) -> None:
         self.name = f"n{number}"
         self.programs = programs
         self.directory = directory / self.name
         self.directory.mkdir()
         self.state = self.directory / "cluster"
+        self.address = address
         self.port = port
         self.etcd_ports = (port - 2, port - 1)
-        self.options = f"--address {ADDRESS} --port {port} --portal 127.0.0.{number}"
+        self.options = f"--address {address} --port {port} --portal 127.0.0.{number}"
+        self.config = self.directory / "dnvmed.toml"
         self.daemon: subprocess.Popen[bytes] | None = None
         super().__init__(programs, "--socket", self.directory / "socket")
 
@@ -101,7 +108,11 @@ class Node(Client):
         # setpriv ends the daemon even if the test is killed.
         command: list[str | Path] = [
             "setpriv", "--pdeathsig", "KILL", self.programs / "dnvmed", "--sim", "--socket", path,
-            "--store", self.directory / "store.db", "--node", self.name, "--log-level", "debug"]
+            "--node", self.name, "--log-level", "debug"]
+        if self.config.exists():
+            command += ["--config", self.config, "--sim-configured-store"]
+        else:
+            command += ["--store", self.directory / "store.db"]
         with open(log, "ab") as output:
             self.daemon = subprocess.Popen(command, stdout=output, stderr=output,
                                            start_new_session=True)
@@ -113,7 +124,8 @@ class Node(Client):
         self.daemon.send_signal(how)
         status = self.daemon.wait(WAIT_LIMIT_S)
         assert status == 0 or how == signal.SIGKILL, f"dnvmed ended with {status}"
-        wait_until("etcd ends with dnvmed", lambda: not any(map(is_listening, self.etcd_ports)))
+        wait_until("etcd ends with dnvmed",
+                   lambda: not any(is_listening(port, self.address) for port in self.etcd_ports))
         self.daemon = None
 
     def close(self) -> None:
@@ -125,6 +137,10 @@ class Node(Client):
     def log(self) -> str:
         """The output of all runs of the daemon and its etcd member."""
         return (self.directory / "log").read_text(errors="replace")
+
+    def problems(self) -> dict[str, str]:
+        """The messages of `status`, by code."""
+        return {found["code"]: found["message"] for found in self.json("status")["problems"]}
 
     def store_roles(self) -> dict[str, str]:
         rows = [line.split() for line in self.retry("cluster members").splitlines()[1:]]
@@ -148,6 +164,7 @@ class Node(Client):
 class SimClusterCase(unittest.TestCase):
     """The tests of a class share their nodes. After each test, no log may contain a secret."""
 
+    address = ADDRESS
     programs: Path
     directory: Path
     nodes: list[Node]
@@ -165,13 +182,19 @@ class SimClusterCase(unittest.TestCase):
             port = random.choice(PORTS)
             with suppress(OSError), ExitStack() as sockets:
                 for number in range(port - 2, port + 1):
-                    sockets.enter_context(socket.socket()).bind((ADDRESS, number))
+                    sockets.enter_context(tcp_socket(cls.address)).bind((cls.address, number))
                 if all(node.port != port for node in cls.nodes):
                     return port
 
     @classmethod
-    def start_node(cls) -> Node:
-        node = Node(cls.programs, cls.directory, len(cls.nodes) + 1, cls.free_port())
+    def start_node(cls, external_etcd: str = "", metrics_port: int = 0) -> Node:
+        node = Node(cls.programs, cls.directory, len(cls.nodes) + 1, cls.address, cls.free_port())
+        if external_etcd:
+            node.config.write_text(f'[store]\nkind = "etcd"\nendpoints = ["{external_etcd}"]\n'
+                                   f'path = "{node.directory}/store.db"\n')
+        elif metrics_port:
+            node.config.write_text(f'[store]\npath = "{node.directory}/store.db"\n'
+                                   f'[metrics]\nlisten = "{ADDRESS}:{metrics_port}"\n')
         cls.nodes.append(node)
         cls.addClassCleanup(node.close)
         node.start()
@@ -188,6 +211,22 @@ class SimClusterCase(unittest.TestCase):
         cls.secrets += [token[start:start + 60] for start in range(0, len(token) - 60, 60)]
         cls.keep_secret(Identity.of_token(token).key)
         return token
+
+    @classmethod
+    def join(cls, node: Node, token_options: str = "") -> None:
+        node.ctl(f"cluster join {cls.create_token(token_options)} {node.options}")
+
+    @classmethod
+    def form_cluster(cls, count: int) -> None:
+        first = cls.start_node()
+        first.ctl(f"cluster init {first.options}")
+        for _ in range(count - 1):
+            cls.join(cls.start_node())
+
+    @classmethod
+    def wait_for_voters(cls, count: int) -> None:
+        wait_until(f"each node reports {count} voters", lambda: all(
+            list(node.store_roles().values()).count("voter") == count for node in cls.nodes))
 
     @classmethod
     def context_file(cls, name: str) -> Path:

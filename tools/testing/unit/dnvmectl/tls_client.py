@@ -99,6 +99,10 @@ class ApiClient:
             pass
         return str(responses.code().name)
 
+    def read(self, method: str) -> bytes:
+        """Like call(), but the call must succeed. Returns its encoded responses."""
+        return b"".join(self.channel.stream_stream(f"/dnvme.v1.{method}")(iter([b""]), TIMEOUT_S))
+
 
 def etcd_accepts(port: int, identity: Identity | None) -> bool | None:
     """Whether etcd serves this client on a client or peer port. None if nothing listens."""

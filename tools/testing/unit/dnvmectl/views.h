@@ -9,21 +9,21 @@ namespace dnvme::ctl {
 
 inline v1::VolumeView make_volume_view() {
     v1::VolumeView view;
-    v1::Volume& volume = *view.mutable_volume();
+    v1::VolumeInfo& volume = *view.mutable_volume();
     volume.set_uuid("11111111-2222-4333-8444-555555555555");
     volume.set_name("v1");
     volume.set_size_bytes(10ULL << 30);
     volume.set_chunk_bytes(65536);
     volume.set_redundancy(v1::REDUNDANCY_RAID1);
     volume.set_epoch(1);
-    v1::Leg& leg = *volume.add_legs();
+    v1::LegInfo& leg = *volume.add_legs();
     leg.set_epoch(3);
     for (const char* disk : {"disk-uuid-1", "disk-uuid-2"}) {
-        v1::LogicalDisk& member = *leg.add_members();
+        v1::MemberInfo& member = *leg.add_members();
         member.set_disk_uuid(disk);
         member.set_offset_bytes(1 << 20);
         member.set_size_bytes(11ULL << 30);
-        member.set_sync(v1::LogicalDisk::IN_SYNC);
+        member.set_sync(v1::MemberInfo::IN_SYNC);
     }
     view.set_health(v1::HEALTH_OK);
     view.mutable_pool_space()->set_provisioned_bytes(10ULL << 30);

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "dnvme/v1/access.grpc.pb.h"
 #include "dnvmectl/cli/arguments.h"
@@ -100,21 +101,43 @@ Result<v1::Membership> active_membership(Client& client) {
     return membership;
 }
 
-Status create_node_if_missing(Client& client, const v1::CreateNodeRequest& request) {
-    const auto node = find_view<NodeNoun>(client, request.name());
-    if (node) {
-        return {};
+/// Returns the record of the node, which may be an earlier one.
+Result<v1::NodeView> create_node_if_missing(Client& client, const v1::CreateNodeRequest& request) {
+    auto node = find_view<NodeNoun>(client, request.name());
+    if (node || node.error().code() != Code::not_found) {
+        return node;
     }
-    if (node.error().code() != Code::not_found) {
-        return pass(node.error());
-    }
-    Status created = client.change(&Client::Stub::CreateNode, request, [](const v1::Event&) {});
+    const Status created =
+        client.change(&Client::Stub::CreateNode, request, [](const v1::Event&) {});
     // An earlier attempt may have completed in the meantime.
-    return !created && find_view<NodeNoun>(client, request.name()) ? Status() : created;
+    node = find_view<NodeNoun>(client, request.name());
+    return node || created ? node : pass(created.error());
+}
+
+template <class Portals>
+std::vector<std::string> portal_texts(const Portals& portals) {
+    std::vector<std::string> texts;
+    for (v1::Portal portal : portals) {
+        portal.set_address(model::canonical_address(portal.address()));
+        texts.push_back(to_string(portal));
+    }
+    return texts;
+}
+
+/// Changing the portals can interrupt hosts, so that is left to `node set`.
+void warn_of_ignored_portals(const Session& session, const std::vector<v1::Portal>& given,
+                             const v1::NodeInfo& node) {
+    if (!given.empty() && portal_texts(given) != portal_texts(node.portals())) {
+        session.streams.err << fmt::format(
+            "dnvmectl: warning: --portal was ignored, because node {0} already exists with the "
+            "portals {1}: use 'dnvmectl node set {0} --portal' to change them\n",
+            node.name(), fmt::join(portal_texts(node.portals()), ", "));
+    }
 }
 
 /// Waits until the daemon uses the store of the cluster, and then creates the node record.
-Status finish_bootstrap(Session& session, v1::CreateNodeRequest node) {
+Status finish_bootstrap(Session& session, const BootstrapOptions& arguments,
+                        v1::CreateNodeRequest node) {
     report_bootstrap_step(session, "waiting for dnvmed to open the store of the cluster");
     const auto membership = retry_on_socket(session.options, active_membership);
     if (!membership) {
@@ -122,12 +145,13 @@ Status finish_bootstrap(Session& session, v1::CreateNodeRequest node) {
     }
     node.set_name(membership->node());
     report_bootstrap_step(session, fmt::format("registering node {}", node.name()));
-    const Status created = retry_on_socket(
+    const auto created = retry_on_socket(
         session.options, [&node](Client& client) { return create_node_if_missing(client, node); });
     if (!created) {
         return pass(created.error(),
                     "the node is in the cluster, but has no record yet (repeat the command)");
     }
+    warn_of_ignored_portals(session, arguments.portals, created->node());
     AccessReport(session.options, session.streams).joined(*membership);
     return {};
 }
@@ -168,7 +192,7 @@ Status bootstrap(Session& session, const BootstrapOptions& arguments,
     }
     v1::CreateNodeRequest node;
     node.mutable_portals()->Assign(portals->begin(), portals->end());
-    return finish_bootstrap(session, std::move(node));
+    return finish_bootstrap(session, arguments, std::move(node));
 }
 
 Status init_cluster(Session& session, const BootstrapOptions& arguments) {

@@ -22,7 +22,8 @@ constexpr auto kClusterShowHelp =
 }  // namespace
 
 void add_cluster_show(CLI::App& cluster, CommandLine& line) {
-    add_verb(cluster, line, "show", "Show the store's location and record counts", show_cluster)
+    add_verb(cluster, line, "show", "Show the store, the cluster key and record counts",
+             show_cluster)
         ->footer(kClusterShowHelp);
 }
 

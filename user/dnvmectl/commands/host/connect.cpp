@@ -9,6 +9,14 @@ namespace {
 
 using Run = Status (*)(Session&, Initiator&, const ConnectArguments&);
 
+void add_secret_options(CLI::App& verb, ConnectArguments& arguments) {
+    verb.add_option("--secret-file", arguments.secret_file,
+                    "Read the host's secret from this file instead of fetching it")
+        ->type_name("FILE");
+    verb.add_flag("--reconnect", arguments.reconnect,
+                  "Replace connections with an old secret instead of reauthenticating them");
+}
+
 void add(CLI::App& host, CommandLine& line, const char* name, const char* description,
          const char* help, Run run) {
     const auto arguments = std::make_shared<ConnectArguments>();
@@ -27,6 +35,9 @@ void add(CLI::App& host, CommandLine& line, const char* name, const char* descri
                 "no volume specified: name one or more volumes, or use --all");
         }
     });
+    if (run == connect_host) {
+        add_secret_options(*verb, *arguments);
+    }
     add_dry_run(*verb, arguments->dry_run);
 }
 
@@ -43,8 +54,14 @@ snapshot read-only.
 The kernel detects an unresponsive target after 5 seconds and reconnects every 2
 seconds without limit. I/O waits until the volume is available.
 
-Example:
-  dnvmectl host connect --all)";
+If the host authenticates, the command fetches its secret. Existing connections
+with an older secret reauthenticate, and those without one are replaced. I/O
+continues. Use --reconnect after 'host set --authenticate': reauthentication
+fails I/O on a connection that was made while no secret was required.
+
+Examples:
+  dnvmectl host connect --all
+  dnvmectl host connect v1 --secret-file /etc/nvme/dnvme.secret)";
 
 constexpr auto kHostDisconnectHelp =
     R"(Unmount the volumes first: the command does not check whether they are in use.

@@ -9,6 +9,7 @@ namespace {
 struct HostCreateOptions {
     std::string name;
     std::string nqn;
+    bool authenticate = false;
     bool dry_run = false;
 };
 
@@ -16,13 +17,18 @@ Status create(Session& session, const HostCreateOptions& arguments) {
     v1::CreateHostRequest request;
     request.set_name(arguments.name);
     request.set_nqn(arguments.nqn);
+    request.set_authenticate(arguments.authenticate);
     request.set_dry_run(arguments.dry_run);
     return run_create(session, &Client::Stub::CreateHost, request, &v1::Event::host);
 }
 
 constexpr auto kHostCreateHelp =
-    R"(Example:
-  dnvmectl host create h1 --nqn $(ssh h1 cat /etc/nvme/hostnqn))";
+    R"(Without --authenticate, any machine that claims the NQN is admitted. With it,
+the host needs a secret, which 'host connect' fetches and 'host secret' prints.
+
+Examples:
+  dnvmectl host create h1 --nqn $(ssh h1 cat /etc/nvme/hostnqn)
+  dnvmectl host create h2 --nqn $(ssh h2 cat /etc/nvme/hostnqn) --authenticate)";
 
 }  // namespace
 
@@ -36,6 +42,8 @@ void add_host_create(CLI::App& host, CommandLine& line) {
     verb->add_option("--nqn", arguments->nqn, "NQN of the host, from its /etc/nvme/hostnqn")
         ->type_name("NQN")
         ->required();
+    verb->add_flag("--authenticate", arguments->authenticate,
+                   "Require the host to authenticate with DH-HMAC-CHAP");
     add_dry_run(*verb, arguments->dry_run);
 }
 

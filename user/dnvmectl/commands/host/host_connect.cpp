@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/whole_file.h"
 #include "dnvmectl/cli/nouns.h"
 #include "dnvmectl/output/words.h"
 
@@ -19,6 +20,7 @@ namespace {
 struct ConnectionSets {
     std::vector<Connection> wanted;
     std::vector<Connection> present;
+    v1::HostInfo host{};  ///< the record of this machine, if it has one
 };
 
 enum class Aim { connect, disconnect };
@@ -69,7 +71,50 @@ Result<ConnectionSets> find_paths(Session& session, Initiator& initiator,
     if (!wanted) {
         return tl::unexpected(wanted.error());
     }
-    return ConnectionSets{.wanted = std::move(*wanted), .present = std::move(*present)};
+    ConnectionSets sets{.wanted = std::move(*wanted), .present = std::move(*present)};
+    for (const v1::HostView& view : hosts->hosts()) {
+        if (view.host().nqn() == *nqn) {
+            sets.host = view.host();
+        }
+    }
+    return sets;
+}
+
+Result<keys::Secret> read_secret_file(const std::string& path) {
+    auto text = read_whole(path);
+    if (!text) {
+        return fail(Code::invalid, "cannot use the secret file: " + text.error().message());
+    }
+    text->erase(text->find_last_not_of(" \t\r\n") + 1);
+    // The kernel would log a malformed secret, and take a comma for the start of another option.
+    constexpr std::string_view kShortest = "DHHC-1:00:A:";
+    if (text->size() < kShortest.size() || !text->starts_with("DHHC-1:") || !text->ends_with(':') ||
+        text->find_first_of(", \t\r\n") != std::string::npos) {
+        return fail(Code::invalid,
+                    fmt::format("{} does not contain a DH-HMAC-CHAP secret: fill it with the "
+                                "output of 'dnvmectl host secret'",
+                                path));
+    }
+    return keys::Secret(*std::move(text));
+}
+
+/// Empty if the host does not authenticate. A secret file is then ignored, because a connection
+/// with a secret that the target never asked for cannot reauthenticate safely.
+Result<keys::Secret> find_secret(Session& session, const v1::HostInfo& host,
+                                 const std::string& file) {
+    if (!host.authenticates()) {
+        return keys::Secret();
+    }
+    if (!file.empty()) {
+        return read_secret_file(file);
+    }
+    v1::GetHostSecretRequest request;
+    request.set_name(host.name());
+    const auto answer = session.client.ask(&Client::Stub::GetHostSecret, request);
+    if (!answer) {
+        return pass(answer.error(), "cannot fetch the secret of this host (see --secret-file)");
+    }
+    return keys::Secret(answer->dhchap_secret());
 }
 
 /// Runs operations on connections and collects the results. A dry run collects a plan instead.
@@ -128,15 +173,49 @@ bool is_of(const Connection& connection, const Connection& other) {
 /// connection is kept.
 class Reconnection {
   public:
-    Reconnection(Initiator& initiator, Round& round, ConnectionSets sets)
-        : initiator_(initiator), round_(round), sets_(std::move(sets)) {}
+    Reconnection(Initiator& initiator, Round& round, ConnectionSets sets, keys::Secret secret)
+        : initiator_(initiator),
+          round_(round),
+          sets_(std::move(sets)),
+          secret_(std::move(secret)) {}
+
+    /// Gives the existing connections the current secret. A secret from a file may be wrong, and
+    /// would then end every connection. It is therefore first used for new connections, whose
+    /// failure leaves the old ones intact.
+    void update_secrets(const ConnectArguments& arguments) {
+        if (secret_.empty()) {
+            return;
+        }
+        bool is_verified = arguments.secret_file.empty();
+        const bool may_reauthenticate = is_verified && !arguments.reconnect;
+        for (const Connection& connection : existing_connections()) {
+            const auto old = initiator_.secret_of(connection);
+            if (!old) {
+                round_.fail(old.error());
+                continue;
+            }
+            if (*old == secret_) {
+                continue;
+            }
+            updated_.push_back(connection);
+            // The kernel cannot add a secret to a connection that was made without one.
+            if (!old->empty() && (connection.live ? may_reauthenticate : is_verified)) {
+                round_.run("update the secret of", "secret updated", connection,
+                           [&] { return initiator_.set_secret(connection, secret_); });
+            } else {
+                round_.run("reconnect to", "reconnected with the secret", connection, [&] {
+                    return initiator_.replace(connection, secret_).map([&] { is_verified = true; });
+                });
+            }
+        }
+    }
 
     void run() {
         for (const Connection& connection : sets_.wanted) {
-            if (contains_endpoint(sets_.present, connection)) {
-                round_.record("already connected", connection);
-            } else {
+            if (!contains_endpoint(sets_.present, connection)) {
                 connect(connection);
+            } else if (!contains_endpoint(updated_, connection)) {
+                round_.record("already connected", connection);
             }
         }
         for (const Connection& old : obsolete_connections(sets_.present, sets_.wanted)) {
@@ -168,9 +247,29 @@ class Reconnection {
     }
 
   private:
+    /// This host's connections to the selected volumes, live ones first. Dead connections to
+    /// controllers that were moved are left out.
+    [[nodiscard]] std::vector<Connection> existing_connections() const {
+        std::vector<Connection> existing = obsolete_connections(sets_.present, sets_.wanted);
+        std::erase_if(existing, [](const Connection& old) { return !old.live; });
+        for (const Connection& wanted : sets_.wanted) {
+            for (const Connection& present : sets_.present) {
+                if (same_endpoint(present, wanted)) {
+                    existing.push_back(present);
+                    existing.back().volume = wanted.volume;
+                    existing.back().controller = wanted.controller;
+                }
+            }
+        }
+        std::erase_if(existing,
+                      [&](const Connection& other) { return other.host_nqn != sets_.host.nqn(); });
+        std::ranges::stable_partition(existing, &Connection::live);
+        return existing;
+    }
+
     void connect(const Connection& connection) {
         const Status done = round_.attempt("connect to", "connected", connection,
-                                           [&] { return initiator_.connect(connection); });
+                                           [&] { return initiator_.connect(connection, secret_); });
         if (done) {
             sets_.present.push_back(connection);
         } else {
@@ -205,6 +304,8 @@ class Reconnection {
     Initiator& initiator_;
     Round& round_;
     ConnectionSets sets_;
+    const keys::Secret secret_;
+    std::vector<Connection> updated_;
     std::vector<std::pair<Connection, Error>> refused_;
 };
 
@@ -215,8 +316,13 @@ Status connect_host(Session& session, Initiator& initiator, const ConnectArgumen
     if (!sets) {
         return tl::unexpected(sets.error());
     }
+    auto secret = find_secret(session, sets->host, arguments.secret_file);
+    if (!secret) {
+        return tl::unexpected(secret.error());
+    }
     Round round(session, arguments.dry_run);
-    Reconnection reconnection(initiator, round, *std::move(sets));
+    Reconnection reconnection(initiator, round, *std::move(sets), *std::move(secret));
+    reconnection.update_secrets(arguments);
     reconnection.run();
     if (!arguments.dry_run) {
         reconnection.protect_snapshots();

@@ -2,6 +2,7 @@
 #include "dnvmectl/commands/host/initiator.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -15,8 +16,12 @@
 #include <libnvme.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <unistd.h>
 
 #include "base/fd.h"
+#include "keys/psk.h"
+#include "sys/tls/psk_keyring.h"
+#include "sys/tls/tlshd.h"
 
 namespace dnvme::ctl {
 
@@ -28,6 +33,11 @@ constexpr int kTemporaryLossSeconds = 300;
 constexpr std::chrono::seconds kScanTimeout{30};
 constexpr std::chrono::seconds kDeviceTimeout{5};
 constexpr std::chrono::milliseconds kPollInterval{20};
+constexpr auto kFabrics = "/dev/nvme-fabrics";
+constexpr auto kTlsOption = ",tls";
+constexpr auto kAuthWorkqueue = "/sys/bus/workqueue/devices/nvme-auth-wq";
+constexpr auto kMultipathParameter = "/sys/module/nvme_core/parameters/multipath";
+constexpr std::size_t kPageBytes = 4096;
 
 struct FreeTree {
     void operator()(nvme_root* root) const { nvme_free_tree(root); }
@@ -38,6 +48,17 @@ using Text = std::unique_ptr<char, decltype(&std::free)>;
 
 std::string text_of(const char* text) {
     return text == nullptr ? "" : text;
+}
+
+/// Empty if the file cannot be read.
+std::string first_line_of(const std::filesystem::path& file) {
+    std::string line;
+    std::getline(std::ifstream(file), line);
+    return line;
+}
+
+std::filesystem::path sysfs_of(const std::string& device) {
+    return std::filesystem::path("/sys/class/nvme") / device;
 }
 
 /// Reads the current NVMe topology from the kernel.
@@ -67,37 +88,97 @@ void for_each_controller(const Tree& tree, Visit visit) {
 }
 
 Connection connection_of(nvme_ctrl_t c) {
+    const std::string device = text_of(nvme_ctrl_get_name(c));
+    std::error_code error;
     return {.volume = {},
             .controller = 0,
             .address = text_of(nvme_ctrl_get_traddr(c)),
             .port = static_cast<std::uint32_t>(
                 std::strtoul(text_of(nvme_ctrl_get_trsvcid(c)).c_str(), nullptr, 10)),
             .subsystem_nqn = text_of(nvme_subsystem_get_nqn(nvme_ctrl_get_subsystem(c))),
-            .live = text_of(nvme_ctrl_get_state(c)) == "live"};
+            .tls = std::filesystem::exists(sysfs_of(device) / "tls_key", error),
+            .live = text_of(nvme_ctrl_get_state(c)) == "live",
+            .device = device,
+            .host_nqn = first_line_of(sysfs_of(device) / "hostnqn")};
 }
 
-nvme_fabrics_config settings(bool is_temporary) {
-    nvme_fabrics_config config{};
-    nvmf_default_config(&config);
-    config.keep_alive_tmo = kKeepAliveSeconds;
-    config.reconnect_delay = kReconnectSeconds;
-    config.ctrl_loss_tmo = is_temporary ? kTemporaryLossSeconds : kLossSeconds;
-    return config;
+/// Reads a short answer of the kernel, without its line end. Empty after an error.
+std::string read_answer(const Fd& fd) {
+    std::array<char, kPageBytes> buffer{};
+    const ssize_t size = read(fd.get(), buffer.data(), buffer.size());
+    const std::string answer(buffer.data(), size > 0 ? static_cast<std::size_t>(size) : 0);
+    return answer.substr(0, answer.find('\n'));
 }
 
-/// Waits for the namespace scan, which the kernel runs after connecting. @p controller is the
-/// controller's sysfs directory.
-void wait_for_namespace(const std::filesystem::path& controller) {
+/// Creates a controller and returns its name. This bypasses libnvme 1.3, which does not report that
+/// a secret was rejected.
+Result<std::string> create_controller(std::string options, const keys::Secret& secret,
+                                      const std::string& what) {
+    const Fd fabrics(open(kFabrics, O_RDWR | O_CLOEXEC));
+    if (!fabrics.valid()) {
+        return fail(Code::precondition,
+                    fmt::format("{}: cannot open {}: run as root, after 'modprobe nvme-tcp'", what,
+                                kFabrics));
+    }
+    const auto lacks_dhchap = [&] {
+        return fail(Code::precondition,
+                    what +
+                        ": this host must authenticate, but its kernel lacks DH-HMAC-CHAP: "
+                        "use a newer kernel, or 'dnvmectl host set --no-authenticate'");
+    };
+    if (!secret.empty()) {
+        // The device lists the supported options. The kernel logs an unknown one with its value.
+        if (first_line_of(kFabrics).find("dhchap_secret") == std::string::npos) {
+            return lacks_dhchap();
+        }
+        options += ",dhchap_secret=" + secret.reveal();
+    }
+    if (::write(fabrics.get(), options.data(), options.size()) < 0) {
+        const int reason = errno;
+        // Linux 6.1 accepts the option even if it was built without authentication.
+        if (reason == EIO && !secret.empty() && access(kAuthWorkqueue, F_OK) != 0) {
+            return lacks_dhchap();
+        }
+        // tlshd reports a handshake that the node has ended as a timeout.
+        if ((reason == EACCES || reason == ETIMEDOUT) &&
+            options.find(kTlsOption) != std::string::npos) {
+            return fail(Code::precondition,
+                        what +
+                            ": the TLS handshake failed: the node is unreachable, runs no tlshd, "
+                            "or has another secret for this host; see the logs of tlshd");
+        }
+        return initiator_error(reason, what);
+    }
+    const std::string answer = read_answer(fabrics);  // "instance=3,cntlid=1"
+    constexpr std::string_view kInstance = "instance=";
+    if (!answer.starts_with(kInstance)) {
+        return fail(Code::internal, what + ": the kernel did not name the new controller");
+    }
+    return "nvme" + answer.substr(kInstance.size(), answer.find(',') - kInstance.size());
+}
+
+/// Returns 0 or an errno value.
+int write_attribute(const std::string& device, const char* attribute, const std::string& value) {
+    const Fd fd(open((sysfs_of(device) / attribute).c_str(), O_WRONLY | O_CLOEXEC));
+    return fd.valid() && ::write(fd.get(), value.data(), value.size()) >= 0 ? 0 : errno;
+}
+
+/// Waits for the namespace scan, which the kernel runs after connecting. Returns whether the
+/// controller @p device has a namespace.
+bool wait_for_namespace(const std::string& device) {
     const auto is_namespace = [](const std::filesystem::directory_entry& entry) {
         return entry.path().filename().string().starts_with("nvme");
     };
     const auto end = std::chrono::steady_clock::now() + kScanTimeout;
     std::error_code error;
-    while (std::ranges::none_of(std::filesystem::directory_iterator(controller, error),
-                                is_namespace) &&
-           !error && std::chrono::steady_clock::now() < end) {
+    while (std::ranges::none_of(std::filesystem::directory_iterator(sysfs_of(device), error),
+                                is_namespace)) {
+        if (error || std::chrono::steady_clock::now() >= end) {
+            return false;
+        }
         std::this_thread::sleep_for(kPollInterval);
     }
+    return true;
 }
 
 /// Returns the device nodes of a subsystem. The paths of a multipath device have none.
@@ -105,8 +186,7 @@ std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn) 
     std::vector<std::filesystem::path> devices;
     std::error_code error;
     for (const auto& disk : std::filesystem::directory_iterator("/sys/block", error)) {
-        std::string nqn;
-        std::getline(std::ifstream(disk.path() / "device/subsysnqn"), nqn);
+        const std::string nqn = first_line_of(disk.path() / "device/subsysnqn");
         const std::filesystem::path node = "/dev" / disk.path().filename();
         if (nqn == subsystem_nqn && std::filesystem::exists(node, error)) {
             devices.push_back(node);
@@ -138,6 +218,34 @@ Status set_device_read_only(const std::filesystem::path& device) {
     return {};
 }
 
+/// Removes the keys of a host for a subsystem, except for the one with the identity @p kept.
+Status remove_psks(const sys::PskKeyring& keyring, const std::string& host_nqn,
+                   const std::string& subsystem_nqn, const std::string& kept = "") {
+    const auto psks = keyring.list();
+    if (!psks) {
+        return pass(psks.error());
+    }
+    const std::string prefix = keys::psk_identity_prefix(host_nqn, subsystem_nqn);
+    Status done;
+    for (const auto& [identity, serial] : *psks) {
+        if (done && identity.starts_with(prefix) && identity != kept) {
+            done = keyring.remove(identity);
+        }
+    }
+    return done;
+}
+
+/// Makes the key that belongs to @p secret the only one of a host for a subsystem. The kernel looks
+/// the key up whenever it connects or reconnects.
+Status set_psk(const keys::Secret& secret, const std::string& host_nqn,
+               const std::string& subsystem_nqn) {
+    const keys::Psk psk = keys::derive_psk(secret, host_nqn, subsystem_nqn);
+    return sys::PskKeyring::of_kernel().and_then([&](const sys::PskKeyring& keyring) {
+        return keyring.add(psk).and_then(
+            [&] { return remove_psks(keyring, host_nqn, subsystem_nqn, psk.identity); });
+    });
+}
+
 class LibNvme final : public Initiator {
   public:
     LibNvme() = default;
@@ -166,30 +274,57 @@ class LibNvme final : public Initiator {
         return found;
     }
 
-    Status connect(const Connection& connection) override {
-        const auto nqn = host_nqn();
-        if (!nqn) {
-            return pass(nqn.error());
+    Status connect(const Connection& connection, const keys::Secret& secret) override {
+        return create(connection, "", secret, "connect to " + to_string(connection))
+            .map([](const std::string& device) { wait_for_namespace(device); });
+    }
+
+    Result<keys::Secret> secret_of(const Connection& existing) override {
+        const Fd fd(
+            open((sysfs_of(existing.device) / "dhchap_secret").c_str(), O_RDONLY | O_CLOEXEC));
+        if (const int reason = errno; !fd.valid() && reason != ENOENT) {
+            return initiator_error(reason, "read the secret of " + existing.device);
         }
-        const Text id(nvmf_hostid_from_file(), &std::free);
-        const Tree tree(nvme_create_root(nullptr, 0));
-        const char* host_id = is_temporary() ? temporary_id_.c_str() : id.get();
-        nvme_host_t host = tree ? nvme_lookup_host(tree.get(), nqn->c_str(), host_id) : nullptr;
-        nvme_ctrl_t c = host == nullptr
-                            ? nullptr
-                            : nvme_create_ctrl(tree.get(), connection.subsystem_nqn.c_str(), "tcp",
-                                               connection.address.c_str(), nullptr, nullptr,
-                                               std::to_string(connection.port).c_str());
-        if (c == nullptr) {
-            return libnvme_error(errno, "connect to " + to_string(connection));
+        const std::string text = fd.valid() ? read_answer(fd) : "";
+        return keys::Secret(text == "none" ? "" : text);
+    }
+
+    Status set_secret(const Connection& existing, const keys::Secret& secret) override {
+        if (Status set = existing.tls ? set_psk(secret, existing.host_nqn, existing.subsystem_nqn)
+                                      : Status();
+            !set) {
+            return set;
         }
-        const nvme_fabrics_config config = settings(is_temporary());
-        if (nvmf_add_ctrl(host, c, &config) != 0) {
-            const int reason = errno;
-            nvme_free_ctrl(c);
-            return libnvme_error(reason, "connect to " + to_string(connection));
+        if (const int reason = write_attribute(existing.device, "dhchap_secret", secret.reveal());
+            reason != 0) {
+            return initiator_error(reason, "update the secret of " + to_string(existing));
         }
-        wait_for_namespace(text_of(nvme_ctrl_get_sysfs_dir(c)));
+        return {};
+    }
+
+    Status replace(const Connection& existing, const keys::Secret& secret) override {
+        const std::string what = "reconnect to " + to_string(existing);
+        if (first_line_of(kMultipathParameter) != "Y") {
+            return fail(Code::precondition,
+                        what +
+                            ": without native NVMe multipath, its block device would be removed: "
+                            "unmount it, run 'dnvmectl host disconnect', and connect again");
+        }
+        // The target ends the old connection and waits for its commands before the new one serves.
+        const auto device = create(existing, ",duplicate_connect", secret, what);
+        if (!device) {
+            return pass(device.error());
+        }
+        if (!wait_for_namespace(*device)) {
+            return fail(Code::internal, what + ": the namespace did not appear: see 'dmesg'");
+        }
+        // The kernel may have removed the old controller already, because it cannot reconnect.
+        const int reason = *device == existing.device
+                               ? 0
+                               : write_attribute(existing.device, "delete_controller", "1");
+        if (reason != 0 && reason != ENOENT && reason != ENODEV) {
+            return initiator_error(reason, what);
+        }
         return {};
     }
 
@@ -214,14 +349,74 @@ class LibNvme final : public Initiator {
         Status done;
         for_each_controller(tree, [&](nvme_ctrl_t c) {
             if (same_endpoint(connection_of(c), connection) && nvme_disconnect_ctrl(c) != 0) {
-                done = libnvme_error(errno, "disconnect from " + to_string(connection));
+                done = initiator_error(errno, "disconnect from " + to_string(connection));
             }
         });
+        if (connection.tls) {
+            restore_psk(connection.subsystem_nqn, {});
+        }
         return done;
     }
 
   private:
     [[nodiscard]] bool is_temporary() const { return !temporary_nqn_.empty(); }
+
+    /// Like create_controller(), and also provides the TLS key.
+    Result<std::string> create(const Connection& connection, const std::string& more_options,
+                               const keys::Secret& secret, const std::string& what) {
+        const auto options = options_for(connection);
+        if (!options || !connection.tls) {
+            return options.and_then([&](const std::string& plain) {
+                return create_controller(plain + more_options, secret, what);
+            });
+        }
+        if (const std::string why = sys::why_no_tls(); !why.empty()) {
+            return fail(Code::precondition,
+                        fmt::format("{}: this host cannot use TLS: {}; see 'dnvmectl node check "
+                                    "--role host'",
+                                    what, why));
+        }
+        auto device =
+            set_psk(secret, host_nqn().value_or(""), connection.subsystem_nqn).and_then([&] {
+                return create_controller(*options + more_options + kTlsOption, secret, what);
+            });
+        if (!device) {
+            restore_psk(connection.subsystem_nqn, secret);
+        }
+        return device;
+    }
+
+    /// Leaves the TLS key that the remaining connections to a subsystem need, or none. @p tried is
+    /// the secret of a failed connect, whose key has replaced theirs; it is empty otherwise.
+    void restore_psk(const std::string& subsystem_nqn, const keys::Secret& tried) {
+        const std::string nqn = host_nqn().value_or("");
+        std::vector<keys::Secret> in_use;
+        for (const Connection& other : connections().value_or(std::vector<Connection>())) {
+            if (other.tls && other.subsystem_nqn == subsystem_nqn && other.host_nqn == nqn) {
+                in_use.push_back(secret_of(other).value_or(keys::Secret()));
+            }
+        }
+        if (in_use.empty()) {
+            (void)sys::PskKeyring::of_kernel().and_then([&](const sys::PskKeyring& keyring) {
+                return remove_psks(keyring, nqn, subsystem_nqn);
+            });
+        } else if (!tried.empty() && std::ranges::count(in_use, tried) == 0) {
+            (void)set_psk(in_use.front(), nqn, subsystem_nqn);
+        }
+    }
+
+    Result<std::string> options_for(const Connection& connection) {
+        const Text id_in_file(nvmf_hostid_from_file(), &std::free);
+        const std::string id = is_temporary() ? temporary_id_ : text_of(id_in_file.get());
+        return host_nqn().map([&](const std::string& nqn) {
+            return fmt::format(
+                "transport=tcp,traddr={},trsvcid={},nqn={},hostnqn={}{},keep_alive_tmo={},"
+                "reconnect_delay={},ctrl_loss_tmo={}",
+                connection.address, connection.port, connection.subsystem_nqn, nqn,
+                id.empty() ? "" : ",hostid=" + id, kKeepAliveSeconds, kReconnectSeconds,
+                is_temporary() ? kTemporaryLossSeconds : kLossSeconds);
+        });
+    }
 
     const std::string temporary_nqn_{};
     const std::string temporary_id_{};
@@ -229,14 +424,16 @@ class LibNvme final : public Initiator {
 
 }  // namespace
 
-tl::unexpected<Error> libnvme_error(int reason, const std::string& what) {
-    if (reason == ENVME_CONNECT_OPEN) {
-        return fail(
-            Code::precondition,
-            what + ": cannot open /dev/nvme-fabrics: run as root, after 'modprobe nvme-tcp'");
+tl::unexpected<Error> initiator_error(int reason, const std::string& what) {
+    if (reason == EKEYREJECTED) {
+        return fail(Code::precondition,
+                    what +
+                        ": the node rejected the secret of this host: it may have been rotated; "
+                        "'dnvmectl host secret' prints the current one");
     }
-    if (reason >= ENVME_CONNECT_RESOLVE) {
-        return fail(Code::internal, fmt::format("{}: {}", what, nvme_errno_to_string(reason)));
+    if (reason == ENOKEY) {
+        return fail(Code::precondition,
+                    what + ": the node requires a secret: see 'dnvmectl host show', and try again");
     }
     auto error = fail_errno(reason, what);
     if (reason == EACCES || reason == EPERM) {

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "dnvmectl/output/connections.h"
+#include "keys/secret.h"
 
 namespace dnvme::ctl {
 
@@ -20,9 +21,19 @@ class Initiator {
     /// Returns the live and the reconnecting connections. Their volume and controller fields are
     /// unset.
     virtual Result<std::vector<Connection>> connections() = 0;
-    /// Connects, then waits up to 30 seconds for the namespace to appear. Errors: precondition (not
-    /// root, or module not loaded), internal (any other kernel error).
-    virtual Status connect(const Connection& connection) = 0;
+    /// Connects, then waits up to 30 seconds for the namespace to appear. An empty @p secret
+    /// connects without authentication. Errors: precondition (not root, module not loaded, or
+    /// authentication failed), internal (any other kernel error).
+    virtual Status connect(const Connection& connection, const keys::Secret& secret) = 0;
+    /// Returns the DH-HMAC-CHAP secret of an existing connection. Empty if it has none.
+    virtual Result<keys::Secret> secret_of(const Connection& existing) = 0;
+    /// Changes the secret of a connection that has one. A live connection then reauthenticates in
+    /// the background. That fails I/O if the target required no secret when it last connected, and
+    /// a wrong secret ends the connection.
+    virtual Status set_secret(const Connection& existing, const keys::Secret& secret) = 0;
+    /// Makes a second connection to the same portal with @p secret, and removes @p existing only
+    /// when the new one has the namespace. Errors: as for connect().
+    virtual Status replace(const Connection& existing, const keys::Secret& secret) = 0;
     /// Marks the block device of a connected subsystem read-only. Errors: not_found (the device did
     /// not appear), internal (any kernel error).
     virtual Status set_read_only(const std::string& subsystem_nqn) = 0;
@@ -30,8 +41,8 @@ class Initiator {
     virtual Status disconnect(const Connection& connection) = 0;
 };
 
-/// Converts the errno value @p reason, which may be a libnvme-specific code, to an error.
-tl::unexpected<Error> libnvme_error(int reason, const std::string& what);
+/// Explains the errno value @p reason of an operation on a connection.
+tl::unexpected<Error> initiator_error(int reason, const std::string& what);
 
 /// Returns the libnvme implementation.
 std::unique_ptr<Initiator> open_initiator();

@@ -7,7 +7,8 @@ namespace dnvme::ctl {
 namespace {
 
 Status list_jobs(Session& session) {
-    const auto answer = session.client.ask(&Client::Stub::ListJobs, v1::ListJobsRequest());
+    const auto answer =
+        ask_all_pages(session.client, &Client::Stub::ListJobs, v1::ListJobsRequest());
     if (!answer) {
         return tl::unexpected(answer.error());
     }
@@ -22,6 +23,8 @@ resized, flattened or deleted.
 
 The progress of a node counts controllers and members, regardless of size. A
 member counts as moved when its rebuild, a separate job, has been scheduled.
+
+The ID is for 'job wait'. With --quiet, only the IDs are printed.
 
 Example:
   dnvmectl job list)";

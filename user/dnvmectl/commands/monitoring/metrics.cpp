@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "dnvmectl/output/metrics.h"
-
+#include "dnvme/v1/monitoring.grpc.pb.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
 
@@ -8,41 +7,18 @@ namespace dnvme::ctl {
 
 namespace {
 
-template <class Request, class Answer>
-Status read(Session& session, Client::AskRpc<Request, Answer> rpc, Answer& into) {
-    auto answer = session.client.ask(rpc, Request());
-    if (!answer) {
-        return tl::unexpected(answer.error());
-    }
-    into = std::move(*answer);
-    return {};
-}
-
 Status print_metrics(Session& session) {
-    Readings readings;
-    Status done = read(session, &Client::Stub::GetStatus, readings.status);
-    if (done && readings.status.store().reachable()) {
-        done = read(session, &Client::Stub::ListDisks, readings.disks)
-                   .and_then(
-                       [&] { return read(session, &Client::Stub::ListVolumes, readings.volumes); })
-                   .and_then([&] {
-                       return read(session, &Client::Stub::ListSnapshots, readings.snapshots);
-                   })
-                   .and_then([&] { return read(session, &Client::Stub::ListJobs, readings.jobs); });
-    }
-    if (done) {
-        session.streams.out << metrics(readings);
-    }
-    return done;
+    return session.client.ask(&v1::Monitoring::Stub::GetMetrics, v1::GetMetricsRequest())
+        .map([&session](const v1::Metrics& metrics) { session.streams.out << metrics.text(); });
 }
 
 constexpr auto kMetricsHelp =
-    R"(The command ignores --output. To use the textfile collector of the Prometheus
-node exporter, run the command periodically on one node and rename the file into
-the collector's directory.
+    R"(Prints the metrics of the cluster and the I/O counters of the node that answers.
+The command ignores --output. To let Prometheus scrape the same metrics, set
+metrics.listen in dnvmed.toml.
 
 Example:
-  dnvmectl metrics >dnvme.new && mv dnvme.new dnvme.prom)";
+  dnvmectl metrics | grep dnvme_disk_free_bytes)";
 
 }  // namespace
 

@@ -149,8 +149,9 @@ Status with_transfer_device(Session& session, const v1::TransferEvent::Opened& o
                                         .controller = controller.number(),
                                         .address = portal.address(),
                                         .port = portal.port(),
-                                        .subsystem_nqn = controller.subsystem_nqn()};
-            done = initiator->connect(connection);
+                                        .subsystem_nqn = controller.subsystem_nqn(),
+                                        .tls = opened.volume().volume().tls_hosts()};
+            done = initiator->connect(connection, keys::Secret(opened.dhchap_secret()));
             if (done) {
                 connected.push_back(connection);
             }
@@ -257,7 +258,8 @@ Status import_extents(stream::Reader& reader, stream::Device& device, ByteProgre
     }
 }
 
-Status import_snapshot(Session& session, const std::string& volume, const std::string& path) {
+Status import_snapshot(Session& session, const v1::ImportRequest::Begin& begin,
+                       const std::string& path) {
     auto source = stream::open_source(path);
     if (!source) {
         return pass(source.error());
@@ -270,7 +272,7 @@ Status import_snapshot(Session& session, const std::string& volume, const std::s
     catch_interrupts();
     TransferRpc<v1::ImportRequest> rpc(session, &v1::Transfers::Stub::ImportSnapshot);
     v1::ImportRequest request;
-    request.mutable_begin()->set_volume(volume);
+    *request.mutable_begin() = begin;
     *request.mutable_begin()->mutable_header() = *header;
     rpc.send(request);
     const auto copy = [&](stream::Device& device) {
@@ -299,8 +301,9 @@ the snapshot over NVMe/TCP, and continues through a failover.
 A full stream has all data of the snapshot. With --since, the stream has only
 the blocks that differ from an earlier snapshot of the same volume. Blocks of
 zeroes are not stored. The stream has checksums, but is neither compressed nor
-encrypted. FILE is created or replaced only when the stream is complete.
-Standard output is reserved for the stream, so -o json has no effect.
+encrypted, even if the volume is. FILE is created or replaced only when the
+stream is complete. Standard output is reserved for the stream, so -o json has
+no effect.
 
 Examples:
   dnvmectl snapshot export v1@monday v1-monday.dnvme
@@ -340,16 +343,20 @@ void add_snapshot_export(CLI::App& snapshot, CommandLine& line) {
 }
 
 void add_snapshot_import(CLI::App& snapshot, CommandLine& line) {
-    const auto volume = std::make_shared<std::string>();
+    const auto begin = std::make_shared<v1::ImportRequest::Begin>();
     const auto path = std::make_shared<std::string>("-");
     CLI::App* verb = add_verb(
         snapshot, line, "import", "Create a snapshot from an exported stream",
-        [volume, path](Session& session) { return import_snapshot(session, *volume, *path); });
+        [begin, path](Session& session) { return import_snapshot(session, *begin, *path); });
     verb->footer(kSnapshotImportHelp);
-    verb->add_option("VOLUME", *volume, "Name of the volume that gets the snapshot")
+    verb->add_option("VOLUME", *begin->mutable_volume(),
+                     "Name of the volume that gets the snapshot")
         ->type_name("")
         ->required();
     verb->add_option("FILE", *path, "File to read (default: -, standard input)")->type_name("");
+    verb->add_flag_callback(
+        "--encrypt", [begin] { begin->set_encrypt(true); },
+        "Encrypt a new volume; an existing one must be encrypted");
 }
 
 }  // namespace dnvme::ctl

@@ -33,6 +33,18 @@ Status show_attached(Session& session, const Outcome& outcome, const std::string
     if (!host) {
         return tl::unexpected(host.error());
     }
+    if (host->host().authenticates() && !session.options.quiet) {
+        session.streams.err << fmt::format(
+            "Host {0} authenticates: save the output of 'dnvmectl host secret {0}' in {1} on it, "
+            "or use 'dnvmectl host connect'.\n",
+            name, kHostSecretFile);
+    }
+    if (outcome.object.volume().volume().tls_hosts() && !session.options.quiet) {
+        session.streams.err << fmt::format(
+            "The volume requires TLS: also save the output of 'dnvmectl host secret {} --tls' in "
+            "{}.\n",
+            name, kHostTlsKeyFile);
+    }
     session.formatter.attached({.volume = outcome.object.volume(), .host = *host});
     return {};
 }
@@ -45,7 +57,9 @@ Status attach(Session& session, const v1::AttachRequest& request) {
 
 constexpr auto kVolumeAttachHelp =
     R"(The command prints the 'nvme connect' commands that the host must run, one for
-each portal of each controller.
+each portal of each controller. If the host authenticates, they read its secret
+from /etc/nvme/dnvme.secret; see 'host secret'. For a volume with TLS, an
+earlier command loads the key from /etc/nvme/dnvme.psk.
 
 A snapshot is attached read-only. The host is not informed of this: writes fail
 with an I/O error, unless 'dnvmectl host connect' has marked the device.

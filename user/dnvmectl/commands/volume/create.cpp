@@ -23,6 +23,8 @@ struct VolumeCreateOptions {
     std::uint32_t sector_bytes = 0;  ///< 0: the daemon's default
     bool thin = false;
     bool preallocate = false;
+    bool encrypt = false;
+    v1::Tls tls = v1::TLS_NONE;
     std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 0;  ///< 0: the daemon's default
     v1::Mode mode = v1::MODE_UNSPECIFIED;
@@ -45,6 +47,8 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_sector_bytes(arguments.sector_bytes);
     request.set_thin(arguments.thin);
     request.set_preallocate(arguments.preallocate);
+    request.set_encrypt(arguments.encrypt);
+    request.set_tls(arguments.tls);
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
@@ -158,6 +162,13 @@ The first write to each block of a volume is several times slower than later
 writes. --preallocate does that work in the background, while the volume can
 already be used; see 'dnvmectl job list'. Such a volume ignores discards.
 
+--encrypt cannot be changed later. The data is lost without the cluster key, so
+keep a copy of /var/lib/dnvme/cluster.key; backups of the store do not contain
+it. A clone is encrypted if its source is.
+
+--tls needs tlshd on the nodes and hosts, and hosts that authenticate. TLS
+between nodes cannot be changed later. A clone has the setting of its source.
+
 In --include and --exclude, the key "node" matches the node name. Several
 --include values for one key are alternatives. With --preferred-site, the volume
 fails back once a node in that site has been healthy for a minute. That site is
@@ -205,6 +216,11 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
                    "Reserve disk space on demand (default: all at once)");
     verb->add_flag("--preallocate", arguments->preallocate,
                    "Zero and map all blocks in the background; not with --thin");
+    verb->add_flag("--encrypt", arguments->encrypt,
+                   "Encrypt the volume, its snapshots and its clones on the disks");
+    add_parsed(*verb, "--tls", arguments->tls,
+               "Connections that use TLS: hosts, nodes, all or none (default: none)", parse_tls)
+        ->type_name("WORD");
     add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Set a label, such as app=db; repeatable");
     add_controllers(*verb, *arguments);

@@ -55,7 +55,7 @@ Result<v1::VolumeView> wait_for_scrub(Session& session, const v1::VolumeView& vi
 
 /// Returns the latest scrub completion time of the volume and its legs.
 std::int64_t last_completion(const v1::VolumeView& view) {
-    std::int64_t latest = view.volume().scrub().completed_unix_ms();
+    std::int64_t latest = view.scrub().completed_unix_ms();
     for (const v1::VolumeView& leg : view.legs()) {
         latest = std::max(latest, last_completion(leg));
     }

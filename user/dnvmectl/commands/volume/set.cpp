@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
+#include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
 
@@ -14,6 +15,7 @@ struct VolumeSetOptions {
     std::optional<std::uint32_t> controllers;
     std::uint64_t rebuild_bytes_per_s = 0;  ///< 0: not given
     bool no_rebuild_rate = false;
+    std::optional<v1::Tls> tls;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
     bool dry_run = false;
@@ -33,6 +35,9 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     }
     if (arguments.rebuild_bytes_per_s != 0 || arguments.no_rebuild_rate) {
         request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
+    }
+    if (arguments.tls) {
+        request.set_tls(*arguments.tls);
     }
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
@@ -91,6 +96,8 @@ Changing the rebuild rate pauses I/O briefly. It turns the rest of a partial
 resynchronisation into a full one, and restarts the copy of a leg without
 redundancy.
 
+--tls can change only the part for hosts, and only while no host is attached.
+
 Examples:
   dnvmectl volume set v1 --standbys 2
   dnvmectl volume set v1 --preferred-site a --rebuild-rate 50M)";
@@ -100,7 +107,7 @@ Examples:
 void add_volume_set(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeSetOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "set", "Change controllers, labels, site or rebuild rate",
+        add_verb(volume, line, "set", "Change controllers, labels, site, rebuild rate or TLS",
                  [arguments](Session& session) { return set(session, make_request(*arguments)); });
     verb->footer(kVolumeSetHelp);
     add_name(*verb, arguments->name, "Name of the volume");
@@ -120,7 +127,12 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
     CLI::Option* no_rate = verb->add_flag("--no-rebuild-rate", arguments->no_rebuild_rate,
                                           "Remove the volume's rebuild limit");
     no_rate->excludes(rate);
-    require_any(*verb, {standbys, controllers, labels, remove, site, none, rate, no_rate});
+    CLI::Option* tls =
+        add_taken(
+            *verb, "--tls", parse_tls, [arguments](v1::Tls value) { arguments->tls = value; },
+            "Connections that use TLS: hosts, nodes, all or none")
+            ->type_name("WORD");
+    require_any(*verb, {standbys, controllers, labels, remove, site, none, rate, no_rate, tls});
     add_dry_run(*verb, arguments->dry_run);
 }
 

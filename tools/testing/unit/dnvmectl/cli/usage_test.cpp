@@ -26,13 +26,14 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
               "path, leg, "
               "failover, job, "
               "cluster, credential, "
-              "status, events, metrics, info\n"
+              "status, events, top, metrics, support-bundle, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"foo"},
               "dnvmectl: unknown command 'foo': choose from node, disk, volume, snapshot, host, "
               "head, path, "
               "leg, "
-              "failover, job, cluster, credential, status, events, metrics, info\n"
+              "failover, job, cluster, credential, status, events, top, metrics, "
+              "support-bundle, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},
               "dnvmectl: volume: missing command: choose from create, list, show, attach, detach, "
@@ -134,6 +135,12 @@ TEST(Usage, BadAccessOptions) {
              {{"cluster", "token", "--ttl", "60"}, "'60' is not a valid lifetime"},
              {{"cluster", "token", "--ttl", "0h"}, "'0h' is not a valid lifetime"},
              {{"cluster", "token", "--ttl", "50000d"}, "'50000d' is not a valid lifetime"},
+             {{"host", "set", "h1"}, "nothing to change"},
+             {{"host", "set", "h1", "--authenticate", "--no-authenticate"}, "excludes"},
+             {{"host", "set", "h1", "--no-authenticate", "--rotate-secret"}, "excludes"},
+             {{"host", "secret"}, "NAME is required"},
+             {{"volume", "set", "v1", "--tls", "on"}, "choose from hosts, nodes, all, none"},
+             {{"host", "disconnect", "--all", "--reconnect"}, "unknown option '--reconnect'"},
              {{"credential", "create", "c", "--role", "admin"}, "--file is required"},
              {{"credential", "create", "c", "--role", "join", "--file", "f"},
               "'join' is not a valid role"}}) {
@@ -162,6 +169,10 @@ TEST(Usage, HelpFitsA80ColumnTerminal) {
                                                                      {"volume", "list"},
                                                                      {"host"},
                                                                      {"host", "create"},
+                                                                     {"host", "set"},
+                                                                     {"host", "secret"},
+                                                                     {"host", "connect"},
+                                                                     {"cluster", "rotate-key"},
                                                                      {"head", "set"},
                                                                      {"path", "set"}}) {
         auto arguments = command;

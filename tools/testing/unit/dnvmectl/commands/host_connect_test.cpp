@@ -2,12 +2,13 @@
 // A host connects once to each attached volume, and one failure does not block other connections.
 #include "dnvmectl/commands/host/host_connect.h"
 
+#include <cerrno>
+#include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
 
 #include <gmock/gmock.h>
-#include <libnvme.h>
 
 #include "fake_daemon.h"
 #include "views.h"
@@ -26,7 +27,10 @@ class FakeInitiator : public Initiator {
   public:
     Result<std::string> host_nqn() override { return nqn; }
     Result<std::vector<Connection>> connections() override { return present; }
-    Status connect(const Connection& connection) override {
+    Status connect(const Connection& connection, const keys::Secret& secret) override {
+        if (!required_secret.empty() && secret.reveal() != required_secret) {
+            return initiator_error(EKEYREJECTED, "connect");
+        }
         if (broken.contains(connection.address)) {
             return fail(Code::internal, "no route to " + connection.address);
         }
@@ -35,6 +39,25 @@ class FakeInitiator : public Initiator {
             return fail(Code::internal, "duplicate cntlid");
         }
         present.push_back(connection);
+        present.back().host_nqn = nqn;
+        secrets[connection.address] = secret.reveal();
+        return {};
+    }
+    Result<keys::Secret> secret_of(const Connection& existing) override {
+        return keys::Secret(secrets[existing.address]);
+    }
+    Status set_secret(const Connection& existing, const keys::Secret& secret) override {
+        EXPECT_NE(secrets[existing.address], "") << "the kernel refuses this";
+        secrets[existing.address] = secret.reveal();
+        changes.push_back("set " + existing.address);
+        return {};
+    }
+    Status replace(const Connection& existing, const keys::Secret& secret) override {
+        if (secret.reveal() != required_secret) {
+            return initiator_error(EKEYREJECTED, "reconnect");
+        }
+        secrets[existing.address] = secret.reveal();
+        changes.push_back("replace " + existing.address);
         return {};
     }
     Status set_read_only(const std::string& subsystem_nqn) override {
@@ -54,6 +77,9 @@ class FakeInitiator : public Initiator {
     std::map<std::string, std::string>
         twins;  ///< the previous address of a controller, by its current one
     bool has_lost_device = false;
+    std::string required_secret;
+    std::map<std::string, std::string> secrets;  ///< by address
+    std::vector<std::string> changes;            ///< calls of set_secret() and replace()
 };
 
 class HostConnectTest : public testing::Test {
@@ -216,13 +242,6 @@ TEST_F(HostConnectTest, AHostThatNobodyKnowsEndsWhatItHasOrIsToldSo) {
     EXPECT_EQ(again.error().code(), Code::not_found);
 }
 
-TEST(Libnvme, ItsOwnErrorsAreSaidInWords) {
-    EXPECT_THAT(libnvme_error(ENVME_CONNECT_OPEN, "connect").value().message(),
-                HasSubstr("run as root, after 'modprobe nvme-tcp'"));
-    EXPECT_THAT(libnvme_error(ENVME_CONNECT_WRITE, "connect").value().message(),
-                HasSubstr("failed to write to nvme-fabrics device"));
-}
-
 TEST_F(HostConnectTest, DryRunConnectsNothing) {
     ASSERT_TRUE(run(connect_host, {.volumes = {}, .all = true, .dry_run = true}));
     EXPECT_THAT(out.str(), HasSubstr("connect to 192.0.2.1:4420, controller 0 of volume v1\n"));
@@ -241,6 +260,107 @@ TEST_F(HostConnectTest, WhoIsNotAttachedIsRefused) {
     expect_refused({.volumes = {"v2"}}, Code::precondition, "'dnvmectl volume attach v2 h1'");
     initiator.nqn = "nqn.h2";
     expect_refused(all_volumes, Code::not_found, "no host has the NQN of this machine, nqn.h2");
+}
+
+constexpr auto kFirstSecret = "DHHC-1:00:first:";
+constexpr auto kSecondSecret = "DHHC-1:00:second:";
+
+class HostSecretTest : public HostConnectTest {
+  protected:
+    ~HostSecretTest() override { std::remove(file.c_str()); }
+
+    void require(const std::string& secret) {
+        daemon.hosts.mutable_hosts(0)->mutable_host()->set_authenticates(true);
+        daemon.host_secret.set_dhchap_secret(secret);
+        initiator.required_secret = secret;
+    }
+    void connect_and_rotate() {
+        require(kFirstSecret);
+        ASSERT_TRUE(run(connect_host, all_volumes));
+        require(kSecondSecret);
+    }
+    ConnectArguments from_file(const std::string& text) {
+        std::ofstream(file) << text;
+        return {.volumes = {}, .all = true, .secret_file = file};
+    }
+    void expect_secrets(const std::string& secret) {
+        EXPECT_THAT(initiator.secrets,
+                    testing::AllOf(SizeIs(2), testing::Each(testing::Pair(testing::_, secret))));
+        EXPECT_THAT(out.str(), testing::Not(HasSubstr("DHHC")));
+    }
+
+    const std::string file = daemon.socket() + ".secret";
+};
+
+TEST_F(HostSecretTest, NewConnectionsUseTheFetchedSecret) {
+    require(kFirstSecret);
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    expect_secrets(kFirstSecret);
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(initiator.changes, IsEmpty());
+}
+
+TEST_F(HostSecretTest, ARotatedSecretIsWrittenToTheExistingConnections) {
+    connect_and_rotate();
+    ASSERT_TRUE(run(connect_host, {.volumes = {}, .all = true, .dry_run = true}));
+    EXPECT_THAT(out.str(), HasSubstr("update the secret of 192.0.2.1:4420"));
+    expect_secrets(kFirstSecret);
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_EQ(out.str(),
+              "192.0.2.1:4420, controller 0 of volume v1: secret updated\n"
+              "[2001:db8::1]:4420, controller 0 of volume v1: secret updated\n");
+    EXPECT_THAT(initiator.changes, testing::ElementsAre("set 192.0.2.1", "set 2001:db8::1"));
+    expect_secrets(kSecondSecret);
+}
+
+TEST_F(HostSecretTest, ConnectionsWithoutASecretAreReplaced) {
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    require(kFirstSecret);
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(initiator.changes,
+                testing::ElementsAre("replace 192.0.2.1", "replace 2001:db8::1"));
+    expect_secrets(kFirstSecret);
+}
+
+TEST_F(HostSecretTest, ReconnectReauthenticatesNoLiveConnection) {
+    connect_and_rotate();
+    initiator.present[0].live = false;
+    ASSERT_TRUE(run(connect_host, {.volumes = {}, .all = true, .reconnect = true}));
+    EXPECT_THAT(initiator.changes, testing::ElementsAre("replace 2001:db8::1", "set 192.0.2.1"));
+}
+
+TEST_F(HostSecretTest, ConnectionsOfAnotherHostNqnAreLeftAlone) {
+    connect_and_rotate();
+    initiator.present[0].host_nqn = "nqn.node";
+    ASSERT_TRUE(run(connect_host, all_volumes));
+    EXPECT_THAT(initiator.changes, testing::ElementsAre("set 2001:db8::1"));
+}
+
+TEST_F(HostSecretTest, AWrongSecretFileChangesNoConnection) {
+    connect_and_rotate();
+    initiator.present[0].live = false;
+    const Status done = run(connect_host, from_file("DHHC-1:00:wrong:\n"));
+    ASSERT_FALSE(done);
+    EXPECT_THAT(done.error().message(), HasSubstr("the node rejected the secret of this host"));
+    expect_secrets(kFirstSecret);
+    ASSERT_TRUE(run(connect_host, from_file(kSecondSecret)));
+    expect_secrets(kSecondSecret);
+}
+
+TEST_F(HostSecretTest, ASecretFileNeedsNoAccessToTheSecret) {
+    require(kFirstSecret);
+    daemon.host_secret.Clear();
+    expect_refused(all_volumes, Code::precondition, "--secret-file");
+    for (const char* malformed : {"", "DHHC-1:", "password:", "DHHC-1:00:a,tos=1:"}) {
+        expect_refused(from_file(malformed), Code::invalid, "does not contain a DH-HMAC-CHAP");
+    }
+    ASSERT_TRUE(run(connect_host, from_file(std::string(kFirstSecret) + "\n")));
+    expect_secrets(kFirstSecret);
+}
+
+TEST_F(HostSecretTest, AHostThatDoesNotAuthenticateIgnoresTheFile) {
+    ASSERT_TRUE(run(connect_host, from_file(kFirstSecret)));
+    expect_secrets("");
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ TEST(FormatJson, AttachmentIsTheSameAsTheCommands) {
 
 TEST(FormatJson, FailoversSayHowLongTheyTook) {
     v1::VolumeList list;
-    v1::Volume& volume = *list.add_volumes()->mutable_volume();
+    v1::VolumeInfo& volume = *list.add_volumes()->mutable_volume();
     volume.set_name("v1");
     v1::Failover& past = *volume.add_past_failovers();
     past.set_epoch(2);
@@ -74,8 +74,9 @@ TEST(FormatJson, EventIsALine) {
     event.set_name("v1");
     event.set_what("is ok");
     make_json_formatter(out)->event(event);
-    EXPECT_EQ(out.str(), R"({"time_unix_s":1,"noun":"volume","name":"v1","what":"is ok"})"
-                         "\n");
+    EXPECT_EQ(out.str(),
+              R"({"time_unix_s":1,"noun":"volume","name":"v1","what":"is ok","resume_token":""})"
+              "\n");
 }
 
 TEST(FormatJson, InvalidUtf8IsReplaced) {

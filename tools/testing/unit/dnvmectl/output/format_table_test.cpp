@@ -71,7 +71,7 @@ TEST_F(FormatTableTest, LeaseOfLegsThatHaveAStandby) {
 
 v1::VolumeView make_moved_view() {
     v1::VolumeView view = make_volume_view();
-    v1::Volume& volume = *view.mutable_volume();
+    v1::VolumeInfo& volume = *view.mutable_volume();
     volume.set_owner(1);
     volume.set_epoch(2);
     view.mutable_controllers(0)->set_node("n1");
@@ -85,7 +85,7 @@ v1::VolumeView make_moved_view() {
     owner_change.set_forced(true);
     for (const char* number : {"1", "2"}) {
         const int index = *number - '1';
-        v1::LogicalDisk& member = *volume.mutable_legs(0)->mutable_members(index);
+        v1::MemberInfo& member = *volume.mutable_legs(0)->mutable_members(index);
         member.set_uuid(std::string("member-") + number);
         owner_change.add_receipts()->set_member(member.uuid());
     }
@@ -101,7 +101,7 @@ v1::VolumeView make_moved_view() {
 TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
     DisksByUuid disks;
     for (const char* number : {"1", "2"}) {
-        v1::Disk& disk = disks[std::string("disk-uuid-") + number];
+        v1::DiskInfo& disk = disks[std::string("disk-uuid-") + number];
         disk.set_name(std::string("d") + number);
         disk.set_node(std::string("n") + number);
     }
@@ -121,7 +121,7 @@ TEST_F(FormatTableTest, FailoverInTheOrderOfItsSteps) {
 
 TEST_F(FormatTableTest, FailoverNamesLegsThatAreVolumes) {
     v1::VolumeView view = make_moved_view();
-    v1::Volume& leg = *view.add_legs()->mutable_volume();
+    v1::VolumeInfo& leg = *view.add_legs()->mutable_volume();
     leg.set_uuid("disk-uuid-2");
     leg.set_name("v1/1");
     EXPECT_THAT(last_failover(view), testing::HasSubstr("fence receipt from leg v1/1, idle"));
@@ -180,7 +180,7 @@ TEST_F(FormatTableTest, FailoverWithItsReason) {
 v1::VolumeView make_returned_view() {
     v1::VolumeView view = make_moved_view();
     const v1::Failover first = failovers_of(view).back();
-    v1::Volume& volume = *view.mutable_volume();
+    v1::VolumeInfo& volume = *view.mutable_volume();
     *volume.add_past_failovers() = first;
     volume.set_owner(0);
     volume.set_epoch(3);
@@ -363,7 +363,7 @@ TEST_F(FormatTableTest, QuietSaysNothingAboutWhatWasDone) {
 }
 
 TEST_F(FormatTableTest, VolumeIsShownWithMembersOnDisksByName) {
-    v1::Disk disk;
+    v1::DiskInfo disk;
     disk.set_name("d1");
     disk.set_node("n1");
     const DisksByUuid disks{{"disk-uuid-1", disk}};

@@ -11,13 +11,15 @@ namespace dnvme::ctl {
 namespace {
 
 TEST(Json, SizesAreExactNumbers) {
-    v1::Disk disk;
+    v1::DiskInfo disk;
     disk.set_size_bytes(std::numeric_limits<std::uint64_t>::max());
     EXPECT_EQ(to_json(disk)["size_bytes"].dump(), "18446744073709551615");
 }
 
 TEST(Json, EveryFieldIsThereInTheOrderOfTheProto) {
-    EXPECT_EQ(to_json(v1::Host()).dump(), R"({"uuid":"","name":"","nqn":"","deleting":false})");
+    EXPECT_EQ(
+        to_json(v1::HostInfo()).dump(),
+        R"({"uuid":"","name":"","nqn":"","deleting":false,"authenticates":false,"cluster_key_id":""})");
 }
 
 TEST(Json, MessagesThatAreNotSetAreLeftOut) {
@@ -28,7 +30,7 @@ TEST(Json, MessagesThatAreNotSetAreLeftOut) {
 }
 
 TEST(Json, MapsAreSortedObjects) {
-    v1::Node node;
+    v1::NodeInfo node;
     (*node.mutable_labels())["site"] = "a";
     (*node.mutable_labels())["rack"] = "3";
     (*node.mutable_labels())["zone"] = "z";
@@ -36,9 +38,9 @@ TEST(Json, MapsAreSortedObjects) {
 }
 
 TEST(Json, ListsKeepTheirOrderAndEnumsAreWords) {
-    v1::Leg leg;
-    leg.add_members()->set_sync(v1::LogicalDisk::STALE);
-    leg.add_members()->set_sync(v1::LogicalDisk::IN_SYNC);
+    v1::LegInfo leg;
+    leg.add_members()->set_sync(v1::MemberInfo::STALE);
+    leg.add_members()->set_sync(v1::MemberInfo::IN_SYNC);
     const auto members = to_json(leg)["members"];
     ASSERT_EQ(members.size(), 2U);
     EXPECT_EQ(members[0]["sync"], "stale");

@@ -19,8 +19,8 @@ TEST(Words, EnumsAreLowerCaseWithoutPrefix) {
     EXPECT_EQ(word(v1::HEALTH_DEGRADED), "degraded");
     EXPECT_EQ(word(v1::HEALTH_DOWN), "down");
     EXPECT_EQ(word(v1::HEALTH_UNSPECIFIED), "unknown");
-    EXPECT_EQ(word(v1::LogicalDisk::IN_SYNC), "in-sync");
-    EXPECT_EQ(word(v1::LogicalDisk::REBUILDING), "rebuilding");
+    EXPECT_EQ(word(v1::MemberInfo::IN_SYNC), "in-sync");
+    EXPECT_EQ(word(v1::MemberInfo::REBUILDING), "rebuilding");
 }
 
 TEST(Words, NumberOfANewerDaemonIsUnknown) {
@@ -31,7 +31,7 @@ TEST(Words, RedundancyIsReadBack) {
     for (const char* text : {"none", "raid1", "raid1:3", "raid5:3", "raid6:16", "raid10:4"}) {
         const auto wish = parse_redundancy(text);
         ASSERT_TRUE(wish) << text;
-        v1::Volume volume;
+        v1::VolumeInfo volume;
         volume.set_redundancy(wish->kind);
         volume.set_members(wish->members);
         EXPECT_EQ(redundancy_word(volume), text);
@@ -91,8 +91,14 @@ TEST(Words, LabelsSplitAtTheFirstEqualsSign) {
 }
 
 TEST(Words, ConnectCommandIsWhatNvmeCliTakes) {
-    EXPECT_EQ(connect_command(*parse_portal("[2001:db8::1]:4421"), "nqn.s", "nqn.h"),
+    v1::HostInfo host;
+    host.set_nqn("nqn.h");
+    const v1::Portal portal = *parse_portal("[2001:db8::1]:4421");
+    EXPECT_EQ(connect_command(portal, "nqn.s", host),
               "nvme connect -t tcp -a 2001:db8::1 -s 4421 -n nqn.s -q nqn.h -c 2 -l -1");
+    host.set_authenticates(true);
+    EXPECT_THAT(connect_command(portal, "nqn.s", host),
+                testing::EndsWith(R"x( -l -1 -S "$(cat /etc/nvme/dnvme.secret)")x"));
 }
 
 }  // namespace

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "dnvmectl/cli/arguments.h"
+#include "dnvmectl/commands/commands.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+void print_next_step(const Session& session, const v1::HostView& view, bool is_rotation) {
+    if (view.host().authenticates() && !view.volumes().empty() && !session.options.quiet) {
+        session.streams.err << fmt::format("Run 'dnvmectl host connect --all{}' on host {} now.\n",
+                                           is_rotation ? "" : " --reconnect", view.host().name());
+    }
+}
+
+Status set_host(Session& session, const v1::SetHostRequest& request) {
+    return run_and_show(session, &Client::Stub::SetHost, request, [&](const Outcome& outcome) {
+        session.formatter.changed(outcome.object.host(), request.rotate_secret());
+        print_next_step(session, outcome.object.host(), request.rotate_secret());
+        return Status();
+    });
+}
+
+constexpr auto kHostSetHelp =
+    R"(Established connections keep working. However, Linux removes a connection that
+reconnects without the current secret, and I/O fails when none is left. If the
+host is connected, run 'host connect --all' on it immediately afterwards. After
+--authenticate, add the option --reconnect to that command.
+
+Authentication needs DH-HMAC-CHAP in the kernel of the host, and of every node
+with a controller of its volumes. Debian's Linux 6.1 lacks it.
+
+Examples:
+  dnvmectl host set h1 --authenticate
+  dnvmectl host set h1 --rotate-secret)";
+
+}  // namespace
+
+void add_host_set(CLI::App& host, CommandLine& line) {
+    const auto request = std::make_shared<v1::SetHostRequest>();
+    CLI::App* verb = add_verb(host, line, "set", "Change the authentication of a host",
+                              [request](Session& session) { return set_host(session, *request); });
+    verb->footer(kHostSetHelp);
+    add_name(*verb, *request->mutable_name(), "Name of the host");
+    CLI::Option* on = verb->add_flag_callback(
+        "--authenticate", [request] { request->set_authenticate(true); },
+        "Require a secret; an existing secret is kept");
+    CLI::Option* off = verb->add_flag_callback(
+        "--no-authenticate", [request] { request->set_authenticate(false); },
+        "Delete the secret, and admit the host by its NQN");
+    CLI::Option* rotate = verb->add_flag_callback(
+        "--rotate-secret", [request] { request->set_rotate_secret(true); }, "Replace the secret");
+    on->excludes(off)->excludes(rotate);
+    off->excludes(rotate);
+    require_any(*verb, {on, off, rotate});
+    add_dry_run(*verb, *request);
+}
+
+}  // namespace dnvme::ctl
