@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The connections to the nodes, and the failover between them. Internal."""
+
+import json
+import logging
+import time
+from collections.abc import Callable, Generator
+from os import PathLike, fspath
+from pathlib import Path
+from typing import Any, TypeVar
+
+import grpc  # type: ignore[import, import-untyped]
+
+from dnvme import errors
+
+T = TypeVar("T")
+FilePath = str | PathLike[str]
+
+_LOG = logging.getLogger("dnvme")
+_FIRST_PAUSE_S = 0.1
+_LONGEST_PAUSE_S = 2.0
+_OPTIONS = [
+    ("grpc.max_receive_message_length", -1),
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.enable_retries", 0),
+    ("grpc.use_local_subchannel_pool", 1),
+    # Despite its name, this is the timeout of a connection attempt.
+    ("grpc.min_reconnect_backoff_ms", 5000),
+    ("grpc.max_reconnect_backoff_ms", 2000),
+]
+# The certificate of every node is valid for this name.
+_TLS_OPTIONS = [*_OPTIONS, ("grpc.ssl_target_name_override", "dnvme")]
+
+
+class Node:
+    """The channel to one daemon."""
+
+    def __init__(self, endpoint: str, channel: Any) -> None:
+        self.endpoint = endpoint
+        self.channel = channel
+
+    def send(self, method: Any, request: Any, timeout: float) -> Generator[Any, None, None]:
+        """Yields the responses of one call. A unary call is a stream of one message on the wire."""
+        call = self.channel.unary_stream(method.path, type(request).SerializeToString,
+                                         method.response.FromString)(request, timeout)
+        try:
+            yield from call
+        except grpc.RpcError as failure:
+            error = errors.from_status(failure.code().name, failure.details())
+            if isinstance(error, errors.TransientError):
+                error.args = (f"{self.endpoint}: {error}",)
+            raise error from None
+        finally:
+            call.cancel()
+
+
+def open_socket(path: FilePath) -> list[Node]:
+    return [Node(fspath(path), grpc.insecure_channel(f"unix:{fspath(path)}", _OPTIONS))]
+
+
+def open_context(path: FilePath) -> list[Node]:
+    try:
+        context = json.loads(Path(path).read_bytes())
+        endpoints = list(context["endpoints"])
+        pems = [context[key].encode() for key in ("ca_certificate", "private_key", "certificate")]
+    except (ValueError, KeyError, TypeError, AttributeError):
+        endpoints, pems = [], []  # The exception is dropped, because it may hold the private key.
+    # Without a CA certificate, gRPC would trust the system's certificate authorities.
+    if not endpoints or not all(pems):
+        raise errors.InvalidArgument(f"{fspath(path)} is not a valid context file: create one with "
+                                     "'dnvmectl credential create'")
+    credentials = grpc.ssl_channel_credentials(*pems)
+    return [Node(endpoint, grpc.secure_channel(f"dns:///{endpoint}", credentials, _TLS_OPTIONS))
+            for endpoint in endpoints]
+
+
+class Failover:
+    """Stays with one node until a call fails on it. Thread-safe."""
+
+    def __init__(self, nodes: list[Node]) -> None:
+        self.nodes = nodes
+        self.current = nodes[0]
+
+    def leave(self, node: Node) -> None:
+        self.current = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+
+    def retry(self, attempt: Callable[[Node, float], T], timeout: float, per_attempt: float) -> T:
+        """Calls attempt(node, timeout) on one node after the other, until it has a definite result.
+
+        The attempt must be idempotent. After `timeout`, the last TransientError is raised.
+        """
+        deadline = time.monotonic() + timeout
+        pause = _FIRST_PAUSE_S
+        while True:
+            node = self.current
+            try:
+                return attempt(node, min(per_attempt, deadline - time.monotonic()))
+            except errors.TransientError as error:
+                self.leave(node)
+                if time.monotonic() + pause + _FIRST_PAUSE_S >= deadline:
+                    raise
+                _LOG.info("retrying after an error: %s", error)
+            time.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE_S)
