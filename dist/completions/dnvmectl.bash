@@ -11,13 +11,13 @@ _dnvmectl_verbs() {
 	disk) echo "create add list show set replace delete remove" ;;
 	volume) echo "create list show attach detach activate failover set rename resize revert flatten scrub repair check-pool delete" ;;
 	snapshot) echo "create list show export import delete" ;;
-	host) echo "create list show connect disconnect delete" ;;
+	host) echo "create list show set secret connect disconnect delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
 	leg) echo "activate failover" ;;
 	failover) echo "list show" ;;
-	job) echo "list" ;;
-	cluster) echo "init token join members show backup restore migrate-store" ;;
+	job) echo "list wait" ;;
+	cluster) echo "init token join members show rotate-key backup restore migrate-store" ;;
 	credential) echo "create list revoke" ;;
 	esac
 }
@@ -36,12 +36,15 @@ _dnvmectl_options() {
 	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
 	snapshot\ create) echo "--label --dry-run" ;;
 	snapshot\ export) echo "--since" ;;
+	snapshot\ import) echo "--encrypt" ;;
 	volume\ create) echo "--size --from --independent --wait --legs --redundancy --chunk --actives --mode --standbys --node \
-		--standby-nodes --lease-ms --thin --preallocate --label --include --exclude \
-		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --dry-run" ;;
+		--standby-nodes --lease-ms --thin --preallocate --encrypt --label --include --exclude \
+		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --tls --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
-		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --dry-run" ;;
-	host\ create) echo "--nqn --dry-run" ;;
+		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --dry-run" ;;
+	host\ secret) echo "--tls" ;;
+	host\ create) echo "--nqn --authenticate --dry-run" ;;
+	host\ set) echo "--authenticate --no-authenticate --rotate-secret --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;
 	path\ create) echo "--device --subsystem --portal --nsid --priority --dry-run" ;;
@@ -58,14 +61,17 @@ _dnvmectl_options() {
 	node\ check) echo "--role --portal --load" ;;
 	node\ drain | node\ rebalance) echo "--cancel --dry-run" ;;
 	disk\ replace) echo "--dry-run" ;;
-	events) echo "--follow" ;;
+	events) echo "--follow --resume" ;;
 	status) echo "--check" ;;
+	top) echo "--interval --count" ;;
+	support-bundle) echo "--file" ;;
 	failover\ show) echo "--epoch" ;;
-	host\ connect | host\ disconnect) echo "--all --dry-run" ;;
+	host\ connect) echo "--all --secret-file --reconnect --dry-run" ;;
+	host\ disconnect) echo "--all --dry-run" ;;
 	cluster\ init | cluster\ join) echo "--address --port --portal --dry-run" ;;
 	cluster\ token) echo "--ttl --node --dry-run" ;;
 	credential\ create) echo "--role --host --ttl --file --dry-run" ;;
-	credential\ revoke) echo "--dry-run" ;;
+	credential\ revoke | cluster\ rotate-key) echo "--dry-run" ;;
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
 	volume\ delete) echo "--yes --force --dry-run" ;;
@@ -73,7 +79,7 @@ _dnvmectl_options() {
 	volume\ attach) echo "--retries --dry-run" ;;
 	volume\ detach) echo "--force --dry-run" ;;
 	esac
-	echo "--help --version --output --no-headers --quiet --verbose --socket --context --timeout"
+	echo "--help --version --output --no-headers --quiet --verbose --socket --context --timeout --request-id"
 }
 
 # Prints the names of all objects of one kind, or nothing if the daemon is unreachable.
@@ -106,7 +112,7 @@ _dnvmectl_arguments() {
 	volume\ revert\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
 		volume\ flatten\ 0 | volume\ scrub\ 0 | volume\ repair\ 0 | volume\ check-pool\ 0 | \
 		volume\ failover\ 0 | failover\ show\ 0 | failover\ list\ *) _dnvmectl_names volume ;;
-	*\ attach\ 1 | *\ detach\ 1) _dnvmectl_names host ;;
+	*\ attach\ 1 | *\ detach\ 1 | host\ secret\ 0) _dnvmectl_names host ;;
 	node\ maintenance\ 0 | node\ drain\ 0 | node\ rebalance\ 0) _dnvmectl_names node ;;
 	node\ maintenance\ 1) echo "on off" ;;
 	disk\ replace\ [01]) _dnvmectl_names disk ;;
@@ -115,6 +121,7 @@ _dnvmectl_arguments() {
 	path\ *\ 1) _dnvmectl_names path ;;
 	host\ connect\ * | host\ disconnect\ *) _dnvmectl_volumes_and_snapshots ;;
 	cluster\ show\ * | job\ list\ * | credential\ list\ *) ;;
+	job\ wait\ 0) _dnvmectl_names job ;;
 	credential\ revoke\ 0) _dnvmectl_names credential ;;
 	cluster\ backup\ 0 | cluster\ restore\ 0 | cluster\ migrate-store\ 0) compgen -f -- "$current" ;;
 	*\ show\ 0 | *\ set\ 0 | *\ delete\ 0 | *\ remove\ 0 | *\ list\ *) _dnvmectl_names "${1%% *}" ;;
@@ -130,6 +137,7 @@ _dnvmectl_values() {
 	--activation) echo "none nvme reservation" ;;
 	--policy) echo "active-standby round-robin" ;;
 	--mode) echo "active-standby active-active" ;;
+	--tls) echo "hosts nodes all none" ;;
 	--retries) echo "ask at-once" ;;
 	--role) [ "${words[0]-}" = credential ] && echo "admin operator viewer host" || echo "node host" ;;
 	--host) _dnvmectl_names host ;;
@@ -137,12 +145,14 @@ _dnvmectl_values() {
 	--from) _dnvmectl_volumes_and_snapshots ;;
 	--since) _dnvmectl_names snapshot ;;
 	--disk) _dnvmectl_names disk ;;
-	--socket | --context | --file | --device) compgen -f -- "$current" ;;
+	--socket | --context | --file | --secret-file | --device) compgen -f -- "$current" ;;
 	esac
 }
 
 _dnvmectl_takes_value() {
 	case $1 in
+	--tls) [ "${words[0]-}" = volume ] && return 0 || return 1 ;;
+	--request-id | --resume) return 0 ;;
 	-o | --output | --socket | --timeout | --portal | --label | --name | --node | --size | --legs | \
 		--redundancy | --chunk | --actives | --mode | --standbys | --standby-nodes | --controller | \
 		--controllers | --retries | --nqn | --identity | --activation | \
@@ -151,7 +161,7 @@ _dnvmectl_takes_value() {
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \
 		--anti-affinity | --preferred-site | --place | --lease-ms | --sector-size | --epoch | \
 		--add-portal | --remove-portal | --role | --context | --address | --port | --ttl | --host | --file | \
-		--rebuild-rate | --rate | --every | --disk | --from | --since) return 0 ;;
+		--secret-file | --rebuild-rate | --rate | --every | --disk | --from | --interval | --count | --since) return 0 ;;
 	esac
 	return 1
 }
@@ -175,7 +185,7 @@ _dnvmectl() {
 		offered=$(_dnvmectl_options "${words[*]:0:2}")
 	else
 		case ${#words[@]} in
-		0) offered="node disk volume snapshot host head path leg failover job cluster credential status events metrics info" ;;
+		0) offered="node disk volume snapshot host head path leg failover job cluster credential status events top metrics support-bundle info" ;;
 		1) offered=$(_dnvmectl_verbs "${words[0]}") ;;
 		*) offered=$(_dnvmectl_arguments "${words[*]:0:2}" $((${#words[@]} - 2))) ;;
 		esac

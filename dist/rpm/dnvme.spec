@@ -31,6 +31,7 @@ BuildRequires:  ninja-build
 BuildRequires:  systemd-rpm-macros
 BuildRequires:  grpc-plugins
 BuildRequires:  protobuf-compiler
+BuildRequires:  python3-devel
 BuildRequires:  cli11-devel
 BuildRequires:  expected-devel
 BuildRequires:  json-devel
@@ -41,7 +42,9 @@ BuildRequires:  pkgconfig(devmapper)
 BuildRequires:  pkgconfig(expat)
 BuildRequires:  pkgconfig(fmt)
 BuildRequires:  pkgconfig(grpc++)
+BuildRequires:  pkgconfig(libarchive)
 BuildRequires:  pkgconfig(libisal)
+BuildRequires:  pkgconfig(libkeyutils)
 BuildRequires:  pkgconfig(libkmod)
 BuildRequires:  pkgconfig(libmnl)
 BuildRequires:  pkgconfig(libnvme)
@@ -49,6 +52,7 @@ BuildRequires:  pkgconfig(libsystemd)
 BuildRequires:  pkgconfig(libudev)
 BuildRequires:  pkgconfig(mount)
 BuildRequires:  pkgconfig(openssl)
+BuildRequires:  pkgconfig(prometheus-cpp-pull)
 BuildRequires:  pkgconfig(protobuf)
 BuildRequires:  pkgconfig(smartcols)
 BuildRequires:  pkgconfig(spdlog)
@@ -62,6 +66,7 @@ Requires:       device-mapper-persistent-data
 Recommends:     dm-dnvme-dkms = %{version}-%{release}
 Recommends:     nvmet-mpath-ext-dkms = %{version}-%{release}
 Recommends:     etcd
+Suggests:       ktls-utils
 Suggests:       nvme-mpath-ext-dkms
 Conflicts:      dm-dnvme-dkms < %{version}
 Conflicts:      nvme-mpath-ext-dkms < %{version}
@@ -78,10 +83,22 @@ manage the multipath heads of a host.
 %package client
 Summary:        Distributed block store for NVMe: command line
 Recommends:     nvme-cli
+Suggests:       ktls-utils
 
 %description client
 This package contains dnvmectl, which manages a dnvme cluster and connects a
 host to its volumes, with completion for bash and zsh.
+
+%package -n python3-dnvme
+Summary:        Distributed block store for NVMe: Python client
+BuildArch:      noarch
+Requires:       python3 >= 3.11
+Requires:       python3-grpcio
+Requires:       python3-protobuf
+
+%description -n python3-dnvme
+This package contains the Python module dnvme, with which programs manage the
+volumes, snapshots and hosts of a dnvme cluster.
 
 %package -n dm-dnvme-dkms
 Summary:        Distributed block store for NVMe: device-mapper target
@@ -133,6 +150,7 @@ tools/setup/build-packages programs
 
 %install
 DESTDIR=%{buildroot} ZSH_FUNCTIONS=site-functions tools/setup/install-dnvme programs sources
+DESTDIR=%{buildroot} PYTHON_LIB=%{python3_sitelib} tools/setup/install-dnvme python
 strip %{buildroot}%{_bindir}/dnvmectl %{buildroot}%{_prefix}/sbin/dnvmed
 gzip -9n %{buildroot}%{_mandir}/man?/*
 
@@ -182,6 +200,7 @@ fi
 %{_mandir}/man5/dnvmed.toml.5*
 %{_mandir}/man8/dnvmed.8*
 %{_mandir}/man8/dnvme-lvm-filter.8*
+%{_datadir}/dnvme
 %doc %{_datadir}/doc/dnvme
 
 %files client
@@ -190,6 +209,11 @@ fi
 %{_datadir}/bash-completion
 %{_datadir}/zsh
 %{_mandir}/man8/dnvmectl.8*
+
+%files -n python3-dnvme
+%license LICENSES/Apache-2.0.txt
+%{python3_sitelib}/dnvme
+%doc %{_datadir}/doc/python3-dnvme
 
 %files -n dm-dnvme-dkms
 %license LICENSES/GPL-2.0-only.txt LICENSES/Linux-syscall-note.txt
