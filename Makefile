@@ -146,6 +146,7 @@ bench-snapshot: modules programs ## count the pause of a snapshot, and the cost 
 	@tools/testing/bench/bench-snapshot $(bench-options)
 
 bench-volume: modules programs ## count the I/O costs of a whole volume, and predict its IOPS (KERNEL=)
+	@set -e; for step in debian13 modules-trixie user-debian13; do tools/testing/steps/$$step; done
 	@tools/testing/bench/bench-volume --kernel $(KERNEL)
 
 bench-placement: configure-user ## time the placement of a volume among 100000

@@ -12,15 +12,17 @@ failed=0
 # names; cluster-6.12 has all other tests. `make soak` runs the tests on both kernels.
 # shellcheck disable=SC2034 # for the steps that run them
 {
-	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest)
+	cluster_cases_for_6_1=(VolumeTest.test_power_cut MirrorTest
+		EncryptedPoolTest.test_zeroes_and_scrub_with_large)
 	cluster_cases_for_debian13=(VolumeTest.test_power_cut VolumeTest.test_only_attached MirrorTest
 		VolumeTest.test_daemon_is_protected
 		NodeLossTest.test_owner_is_lost_with_a_copy SnapshotTransferTest.test_full_and_incremental
-		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive)
+		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive test_tls.TlsTest)
 	# In addition: the tests that depend most on the behaviour of the kernel.
 	cluster_cases_for_backports=(test_unfenced.FencedTest.test_old_writes ConformanceTest.test_two_mirrors
 		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach
-		CachesTest.test_what_was_acknowledged InterruptedGrowthTest FailureBeforeSuspendTest)
+		CachesTest.test_what_was_acknowledged InterruptedGrowthTest FailureBeforeSuspendTest
+		EncryptedPoolTest.test_zeroes_and_scrub)
 	cluster_cases_for_combinations=(CombinationsTest)
 	cluster_cases_for_installation=(InstallationTest)
 	cluster_cases_for_failover=(test_activation test_caches test_failover test_faults.Faults test_frontends

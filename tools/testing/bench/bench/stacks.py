@@ -16,6 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cluster"))
 
 from rig import Machine, Rig  # noqa: E402  (found through the path set above)
 from stage import Host, StorageNode, wait_until  # noqa: E402
+from stage.tls import give_keys, start_tlshd  # noqa: E402
 
 from bench import GUEST, SOURCE, workloads  # noqa: E402
 from bench.instructions import EVEN, TIMEOUT  # noqa: E402
@@ -32,7 +33,8 @@ REGIONS_MIB = (4, 32, 128, 256, 1024)
 SCALED_DAEMON_SLEEP = 5 * 250 // workloads.TIME_SCALE
 TCP_PORT = 30000
 # An idle counting guest skips time, so keep-alive commands should be rare.
-CONNECT = f"nvme connect -t tcp -a 127.0.0.1 -s {TCP_PORT} -n bench --keep-alive-tmo=86400"
+RARE_KEEP_ALIVE = "--keep-alive-tmo=86400"
+CONNECT = f"nvme connect -t tcp -a 127.0.0.1 -s {TCP_PORT} -n bench {RARE_KEEP_ALIVE}"
 MAPPINGS = """<superblock uuid="" time="0" transaction="{transaction}" data_block_size="{block}"
     nr_data_blocks="{pool_blocks}">
   <device dev_id="{thin_id}" mapped_blocks="{blocks}" transaction="0" creation_time="0"
@@ -91,16 +93,17 @@ class Bench:
 
     @contextmanager
     def stack(self, stack: str, size_mib: int, level: str = "raid1", remote: bool = False,
-              options: str = "") -> Iterator[str]:
+              options: str = "", as_host: bool = False) -> Iterator[str]:
         """Yields the top device of an idle stack on new disks. The options are those of dm-raid,
-        or of `volume create`. With remote, the last disk is reached over NVMe/TCP."""
+        or of `volume create`. With remote, the last disk is reached over NVMe/TCP. With as_host,
+        the volume is."""
         self.disks = [f"/run/bench{number}" for number in range(3 if level == "raid5" else 2)]
         for disk in self.disks:
             self.run([str(GUEST / "make-nullb"), disk, *DISK])
             self.run(f"echo none >/sys/block/$(basename $(realpath {disk}))/queue/scheduler")
         members = [*self.disks[:-1], self._connect(self.disks[-1])] if remote else self.disks
         if stack == DNVME:
-            yield self._volume(members, size_mib, level, options)
+            yield self._volume(members, size_mib, level, options, as_host)
         else:
             device = self._array(members, size_mib + POOL_METADATA_MIB, level, options)
             yield self._thin(device, size_mib) if stack == THIN else device
@@ -177,7 +180,8 @@ class Bench:
         self.run("dmsetup message pool 0 create_thin 0")
         return self.create("thin", sectors, f"thin {pool} 0")
 
-    def _volume(self, members: list[str], size_mib: int, level: str, options: str) -> str:
+    def _volume(self, members: list[str], size_mib: int, level: str, options: str,
+                as_host: bool) -> str:
         """Stops dnvmed once all background work is complete."""
         self.node.start_daemon()
         self.node.ctl(f"node create {self.machine.name} --portal 127.0.0.1")
@@ -187,8 +191,18 @@ class Bench:
         if "--preallocate" in options:
             wait_until("the volume is preallocated", self._is_preallocated)
         wait_until("the array is in sync", self._is_in_sync)
+        device = self._attach() if as_host else self.run("ls /dev/mapper/dnvme-front*")
         self.node.stop_daemon()
-        return self.run("ls /dev/mapper/dnvme-front*")
+        return device
+
+    def _attach(self) -> str:
+        host, ctl = Host(self.machine), self.node.ctl
+        ctl(f"host create host1 --nqn {host.nqn} --authenticate")
+        give_keys(self.machine, ctl("host secret host1").stdout,
+                  ctl("host secret host1 --tls").stdout)
+        commands = ctl("volume attach v1 host1").stdout.splitlines()
+        self.run(" && ".join(commands[:-1]) or ":")
+        return host.connect(f"{commands[-1]} {RARE_KEEP_ALIVE}")
 
     def _is_preallocated(self) -> bool:
         """The field is absent while the amount is unknown."""
@@ -240,6 +254,23 @@ def count_preallocated(bench: Bench, stack: str) -> Iterator[Cost]:
                                [workloads.PREALLOCATED, workloads.REWRITTEN])
 
 
+def count_encrypted(bench: Bench, stack: str) -> Iterator[Cost]:
+    bench.run("modprobe aesni-intel")
+    for name, options in (("plain", ""), ("encrypted", "--encrypt"),
+                          ("encrypted, 4k sectors", "--encrypt --sector-size 4096")):
+        with bench.stack(stack, SMALL_MIB, options=options) as device:
+            yield from bench.count("encrypted", f"{stack}, {name}", device, workloads.SHORT)
+
+
+def count_tls(bench: Bench, stack: str) -> Iterator[Cost]:
+    bench.run("modprobe -a aesni-intel tls")
+    start_tlshd(bench.machine)
+    for name, options in (("plain", ""), ("TLS", "--tls hosts")):
+        with bench.stack(stack, SMALL_MIB, options=options, as_host=True) as device:
+            yield from bench.count("tls", f"{stack}, {name}", device, workloads.SHORT)
+            bench.run("nvme disconnect-all")
+
+
 def count_lease(bench: Bench, stack: str) -> Iterator[Cost]:
     reads = [workloads.READ_1, workloads.READ_32]
     with bench.stack(stack, SMALL_MIB) as frontend:
@@ -265,6 +296,8 @@ class Part:
     title: str
     stacks: tuple[str, ...]
     count: Callable[[Bench, str], Iterator[Cost]]
+    # The kernel of its guest, if the part needs a particular one.
+    kernel: str = ""
 
 
 PARTS = {
@@ -273,6 +306,8 @@ PARTS = {
     "raid5": Part("raid5 of three members", STACKS, count_raid5),
     "tcp": Part("Mirror with one member over NVMe/TCP", STACKS, count_tcp),
     "preallocated": Part("Preallocated mirror", (DNVME,), count_preallocated),
+    "encrypted": Part("Mirror with and without encryption", (DNVME,), count_encrypted),
+    "tls": Part("Host over NVMe/TCP with and without TLS", (DNVME,), count_tls, "trixie"),
     "lease": Part("Reads with a lease", (DNVME,), count_lease),
     "regions": Part("Bitmap region sizes", (RAID,), count_regions),
 }
@@ -280,15 +315,17 @@ PARTS = {
 
 def count(kernel: str, parts: Sequence[str], stacks: Sequence[str],
           fraction: float) -> Iterator[Cost]:
-    """Boots a guest and counts the selected parts on the selected stacks."""
-    cases = [(part, stack) for name, part in PARTS.items() if name in parts
-             for stack in part.stacks if stack in stacks]
-    if not cases:
-        return
-    with Rig(results=SOURCE / "build/results/bench-volume") as rig:
-        machine = rig.machine("bench", kernel=kernel, memory="4G", counting=True)
-        machine.hardware.qemu_arguments += ["-cpu", EVEN]
-        machine.boot(TIMEOUT)
-        bench = Bench(machine, fraction)
-        for part, stack in cases:
-            yield from part.count(bench, stack)
+    """Counts the selected parts on the selected stacks, in one guest for each kernel."""
+    by_kernel = defaultdict(list)
+    for name, part in PARTS.items():
+        for stack in part.stacks:
+            if name in parts and stack in stacks:
+                by_kernel[part.kernel or kernel].append((part, stack))
+    for name, cases in by_kernel.items():
+        with Rig(results=SOURCE / "build/results/bench-volume") as rig:
+            machine = rig.machine("bench", kernel=name, memory="4G", counting=True)
+            machine.hardware.qemu_arguments += ["-cpu", f"{EVEN},+aes,+pclmulqdq"]
+            machine.boot(TIMEOUT)
+            bench = Bench(machine, fraction)
+            for part, stack in cases:
+                yield from part.count(bench, stack)

@@ -36,6 +36,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
         mixed = [item for item in items if item.get_closest_marker("mixed_kernels")]
         config.hook.pytest_deselected(items=mixed)
         items[:] = [item for item in items if item not in mixed]
+    if {guests.kernel(number) for number in range(3)} - {"trixie", "backports"}:
+        newer = [item for item in items if item.get_closest_marker("debian13")]
+        config.hook.pytest_deselected(items=newer)
+        items[:] = [item for item in items if item not in newer]
     items.sort(key=lambda item: item.nodeid)
     items += [type(item).from_parent(item.parent, name=item.name)  # type: ignore[no-untyped-call]
               for _ in range(1, load.TIMINGS) for item in items]

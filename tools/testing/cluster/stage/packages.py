@@ -32,7 +32,7 @@ CCACHE_CONFIG = "max_size = 200M\nsloppiness = locale,include_file_mtime,include
 
 BUILD = """
 git -C "$SOURCE" ls-files -z --cached --others --exclude-standard \\
-    Makefile VERSION debian dist include kernel tools/setup Documentation/man |
+    Makefile VERSION clients debian dist include kernel tools/setup user/proto Documentation/man |
     tar -c -C "$SOURCE" --null --ignore-failed-read -T - | tar -x
 sed -i "s/^[0-9].*/$VERSION/" VERSION
 sed -i "1s/(.*)/($VERSION)/" debian/changelog

@@ -73,7 +73,7 @@ def connect(node: StorageNode, host: Host, name: str, options: str = "") -> tupl
     the NQN of the subsystem."""
     lines = node.ctl(f"volume attach {name} host1 {options}").stdout.splitlines()
     # The device appears only with a path to an active controller.
-    return host.connect(" && ".join(lines)), argument_of(lines[0], "-n")
+    return host.connect(" && ".join(lines)), argument_of(lines[-1], "-n")
 
 
 def disconnect(node: StorageNode, host: Host, name: str, nqn: str) -> None:

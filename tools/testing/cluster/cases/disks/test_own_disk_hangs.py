@@ -148,7 +148,8 @@ class OwnerIsStuckTest(MultiNode):
             second.ctl("volume activate v1 --controller 1", check=False)
         self.wait_served_by(1, "degraded")
         volume = second.record("v1")
-        self.assertEqual("own_moves" in volume, not asks, "whether the leader has begun it")
+        self.assertEqual(volume["automatic_switchovers"] > 0, not asks,
+                         "whether the leader has begun it")
         load.wait_writes(share=1)
         self.assertIn("disk disk1 on node store1: it does not answer",
                       second.ctl("failover show v1").stdout)

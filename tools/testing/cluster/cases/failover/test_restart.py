@@ -84,7 +84,9 @@ class RestartTest(ClusterCase):
     def last_of_two_writes(self, first: Machine, uuid: str) -> str:
         """What is there when both are done, and the disk has no more to do."""
         def refusals() -> int:
-            return first.console.text().count("controller is busy or not available")
+            """A host that authenticates is refused after its Connect, with the same status."""
+            return sum(map(first.console.text().count,
+                           ("controller is busy or not available", "Property Set error: 385")))
 
         before = refusals()
         writes = TwoWrites(first, DEVICE.format(uuid=uuid), self.nodes[1].machine, "disk2")

@@ -59,6 +59,52 @@ class HostConnectTest(Forwarded):
         self.delete_leaves_nothing(nqn)
 
 
+class HostConnectSecretTest(Forwarded):
+    """The volume has one controller, so each step affects the only connection of the host."""
+
+    def secret_in_use(self) -> str:
+        return self.host.machine.run("cat /sys/class/nvme/*/dhchap_secret").stdout
+
+    def test_secret_is_added_and_rotated_under_load(self) -> None:
+        node, run = self.nodes[0], self.host.machine.run
+        node.ctl("volume create v1 --size 64M --redundancy raid1 --standbys 0")
+        node.ctl("volume attach v1 host1")
+        nqn = node.ctl_json("volume show v1")["subsystem_nqn"]
+        self.ctl("host connect v1")
+        self.assertEqual(run(TIMEOUTS).stdout, "5 2 off\n")
+        if not run("ls /sys/class/nvme/*/dhchap_secret", check=False).ok:
+            self.ctl("host disconnect v1")
+            self.delete_leaves_nothing(nqn)
+            self.skipTest("the kernel lacks DH-HMAC-CHAP")
+        wait_until("its device is there", lambda: bool(self.host.device(nqn)))
+        load = Load(self.host, self.host.device(nqn))
+
+        node.ctl("host set host1 --authenticate")
+        self.ctl("host connect --all --reconnect")
+        first = node.ctl("host secret host1").stdout.strip()
+        wait_until("only the new connection is left", lambda: self.secret_in_use() == first + "\n")
+        load.wait_writes()
+
+        connection = self.host.connections()
+        node.ctl("host set host1 --rotate-secret")
+        self.ctl("host connect --all")
+        second = node.ctl("host secret host1").stdout.strip()
+        self.assertEqual(self.secret_in_use(), second + "\n")
+        load.wait_writes()
+
+        refused = run(f"echo {first} >/run/outdated && {BIN}/dnvmectl --socket {SOCKET} "
+                      "host connect --all --secret-file /run/outdated", check=False)
+        self.assertIn("the node rejected the secret", refused.stderr)
+        run("echo 1 >$(echo /sys/class/nvme/*/reset_controller)")
+        load.wait_writes()
+        self.assertEqual(self.host.connections(), connection)
+        load.assert_verified()
+        self.assertNotIn("DHHC", run("dmesg").stdout)
+        self.ctl("host disconnect v1")
+        node.ctl("host set host1 --no-authenticate")
+        self.delete_leaves_nothing(nqn)
+
+
 @pytest.mark.soak
 class HostFollowsTest(Forwarded):
     """store3 has nothing of the volume at first."""

@@ -168,7 +168,8 @@ class ScrubTest(NodeCase):
         region.overwrite()
         self.assertGreater(scrub(self.node)[0], 0)
         self.assertIn("corrupt on disk d0", self.node.problems()["VOLUME_MISMATCH"])
-        self.assertGreater(int(self.node.record("v1")["scrub"]["checked_bytes"]), 40 * MIB)
+        summary = self.node.ctl_json("volume show v1")["scrub"]
+        self.assertGreater(int(summary["checked_bytes"]), 40 * MIB)
         self.assert_refused("volume repair v1 --disk d1 --yes", "would read from disk d0")
         self.assertEqual(scrub(self.node, "volume repair v1 --disk d0 --yes"), (0, 0))
 
@@ -229,10 +230,10 @@ class ScrubOnClusterTest(MultiNode):
         written = write_known_data(self.host, device)
         load = Load(self.host, device, fresh=8 * MIB)
         second.ctl("volume scrub v1 --rate 1M")
-        started = second.record("v1")["scrub"]["current"]["started_unix_ms"]
+        started = second.ctl_json("volume show v1")["scrub"]["started_unix_ms"]
         first.restart_daemon()
         self.activate(first, 1)
-        self.assertEqual(second.record("v1")["scrub"]["current"]["started_unix_ms"], started)
+        self.assertEqual(second.ctl_json("volume show v1")["scrub"]["started_unix_ms"], started)
         self.activate(first, 0)
         first.ctl("volume resize v1 --size +8M")
         wait_until("the scrub ends", lambda: not self.state().get("running"))

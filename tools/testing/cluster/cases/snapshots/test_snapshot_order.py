@@ -133,7 +133,7 @@ class SnapshotDeathsTest(Ordered):
 
     def has_deleted_thins(self) -> bool:
         names = [f"v1/{leg}" for leg in range(4)] if self.attach_options else ["v1"]
-        return not any(self.nodes[0].record(name).get("deleted_thin_ids") for name in names)
+        return not any(self.nodes[0].record(name)["frees_space"] for name in names)
 
 
 def writes_of_frontends(node: StorageNode) -> int:

@@ -49,6 +49,8 @@ class Lives(MultiNode):
     size_mib = 16
     # At the end of a volume: every leg has some of it.
     written_mib = 2
+    # Further options of `volume create`.
+    options = ""
 
     def go_through(self, kinds: list[Kind]) -> None:
         """A volume of each kind, side by side."""
@@ -71,7 +73,7 @@ class Lives(MultiNode):
         """Its device on the host."""
         self.nodes[0].ctl(f"volume create {kind.name} --size {self.size_mib}M "
                           f"--redundancy {kind.redundancy} --legs {kind.legs} "
-                          f"--actives {kind.actives} --standbys {kind.standbys}")
+                          f"--actives {kind.actives} --standbys {kind.standbys} {self.options}")
         lines = self.nodes[1].ctl(f"volume attach {kind.name} host1").stdout.splitlines()
         self.assertEqual(len(lines), max(kind.actives, kind.standbys + 1))
         device = self.host.connect(lines[0])
