@@ -11,6 +11,8 @@ from contextlib import closing
 from types import SimpleNamespace
 from typing import Any, NamedTuple
 
+from google.protobuf import descriptor_pb2  # type: ignore[import, import-untyped]
+
 from dnvme import errors
 from dnvme.nodes import Failover, FilePath, Node, open_context, open_socket
 
@@ -31,6 +33,7 @@ class _Method(NamedTuple):
     path: str
     request: Any
     response: Any
+    is_stream: bool
 
 
 def _load(file: str) -> Iterator[Any]:
@@ -41,13 +44,19 @@ def _load(file: str) -> Iterator[Any]:
     yield module
 
 
+def _is_stream(rpc: Any) -> bool:
+    file = descriptor_pb2.FileDescriptorProto.FromString(rpc.containing_service.file.serialized_pb)
+    return any(method.name == rpc.name and (method.server_streaming or method.client_streaming)
+               for service in file.service for method in service.method)
+
+
 _MODULES = [module for file in ("access", "monitoring", "api")
             for module in _load(f"dnvme/v1/{file}.proto")]
 #: All messages, enums and enum values of the API, such as api.Health and api.HEALTH_OK.
 api: Any = SimpleNamespace(**{name: value for module in _MODULES
                               for name, value in vars(module).items() if name[0].isupper()})
 _METHODS = {rpc.name: _Method(f"/{service.full_name}/{rpc.name}", getattr(api, rpc.input_type.name),
-                              getattr(api, rpc.output_type.name))
+                              getattr(api, rpc.output_type.name), _is_stream(rpc))
             for module in _MODULES for service in module.DESCRIPTOR.services_by_name.values()
             for rpc in service.methods}
 
@@ -98,6 +107,8 @@ class Client:
     def call(self, method: str, /, **fields: Any) -> Message:
         """Makes a call with one response, such as call("GetStatus"). Only queries are retried."""
         rpc = _METHODS[method]
+        if rpc.is_stream:
+            raise errors.InvalidArgument(f"{method} is a stream, which call() does not support")
         request = rpc.request(**fields)
 
         def attempt(node: Node, timeout: float) -> Message:
@@ -120,6 +131,10 @@ class Client:
         retried.
         """
         rpc = _METHODS[method]
+        if rpc.response is not api.Event:
+            if request_id:
+                raise errors.InvalidArgument(f"{method} does not take a request id")
+            return self.call(method, **fields)
         request = rpc.request(**fields)
         if method in ("CreateDisk", "CreateHead") and len(self._failover.nodes) > 1 \
                 and not request.node:
@@ -146,12 +161,13 @@ class Client:
 
     def iterate(self, method: str, /, page_size: int = 500, **fields: Any) -> Iterator[Message]:
         """Yields the objects of a list, such as iterate("ListDisks"), and fetches it in pages."""
-        token = ""
+        if hasattr(_METHODS[method].request(), "page_size"):
+            fields["page_size"] = page_size
         while True:
-            page = self.call(method, page_size=page_size, page_token=token, **fields)
+            page = self.call(method, **fields)
             yield from getattr(page, method.removeprefix("List").lower())
-            token = page.next_page_token
-            if not token:
+            fields["page_token"] = getattr(page, "next_page_token", "")
+            if not fields["page_token"]:
                 return
 
     def volumes(self, labels: Mapping[str, str] | None = None) -> Iterator[Message]:

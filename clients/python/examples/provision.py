@@ -13,10 +13,13 @@ import dnvme
 
 def main(volume: str, size_gib: str, host: str, nqn: str) -> None:
     with dnvme.Client() as client:
-        with suppress(dnvme.AlreadyExists):
+        if not any((view.host.name, view.host.nqn) == (host, nqn) for view in client.hosts()):
             client.create_host(host, nqn)
+        size = int(size_gib) * 2**30
         with suppress(dnvme.AlreadyExists):
-            client.create_volume(volume, int(size_gib) * 2**30, labels={"host": host})
+            client.create_volume(volume, size, labels={"host": host})
+        if client.get_volume(volume).volume.size_bytes != size:
+            sys.exit(f"volume {volume} exists with another size")
         with suppress(dnvme.AlreadyExists):
             client.attach_volume(volume, host)
         for controller in client.get_volume(volume).controllers:

@@ -19,7 +19,8 @@ def main(name: str, keep: str) -> None:
         for view in client.volumes(labels={"backup": "yes"}):
             uuid = view.volume.uuid
             client.create_snapshot(uuid, name, labels=LABELS, request_id=f"{uuid}.{name}")
-            for old in list(client.snapshots(uuid, labels=LABELS))[:-int(keep)]:
+            snapshots = list(client.snapshots(uuid, labels=LABELS))
+            for old in snapshots[:max(0, len(snapshots) - int(keep))]:
                 client.delete_snapshot(old.snapshot.uuid)
                 print("deleted", old.snapshot.name)
 

@@ -69,6 +69,12 @@ class PythonClientTest(SimClusterCase):
             path.write_text(text)
             self.assertRaises(dnvme.InvalidArgument, dnvme.Client, context=path)
 
+    def test_call_of_the_wrong_kind_changes_nothing(self) -> None:
+        with self.assertRaises(dnvme.InvalidArgument):
+            self.client.call("CreateHost", name="misused", nqn=nqn("misused"))
+        self.assertRaises(dnvme.NotFound, self.client.get_host, "misused")
+        self.assertRaises(dnvme.InvalidArgument, self.client.call, "BackupCluster")
+
     def test_dry_run_returns_the_plan(self) -> None:
         self.assertTrue(self.client.create_volume("planned", GIB, dry_run=True).actions)
         self.assertRaises(dnvme.NotFound, self.client.get_volume, "planned")
