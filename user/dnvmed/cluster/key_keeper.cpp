@@ -198,12 +198,12 @@ KeyKeeper::News KeyKeeper::update(const store::Loaded& records, std::int64_t now
     return news;
 }
 
-std::set<std::string> KeyKeeper::ids_in_use(const model::Cluster& cluster) const {
+/// Earlier keys are included, so that the file of every node suits every backup.
+std::set<std::string> KeyKeeper::ids_to_share(const model::Cluster& cluster) const {
     std::set<std::string> ids = model::wrapping_key_ids(cluster);
-    ids.insert(ring_->current(cluster.self.uuid()));
-    for (const auto& [name, node] : cluster.node_keys) {
-        if (cluster.nodes.contains(name)) {
-            ids.insert(node.export_key_id);
+    for (const std::string& id : ring_->ids()) {
+        if (ring_->find(id)->cluster == cluster.self.uuid()) {
+            ids.insert(id);
         }
     }
     std::erase_if(ids, [this](const std::string& id) { return ring_->find(id) == nullptr; });
@@ -266,7 +266,7 @@ const v1::NodeKeys& KeyKeeper::report(const Observation& seen) {
     v1::NodeKeys keys;
     keys.set_public_key(pair_.public_key());
     if (seen.cluster.nodes.contains(node_)) {
-        const std::set<std::string> ids = ids_in_use(seen.cluster);
+        const std::set<std::string> ids = ids_to_share(seen.cluster);
         keys.mutable_key_ids()->Assign(ids.begin(), ids.end());
         offer(seen, ids, keys);
         announce(seen, keys);

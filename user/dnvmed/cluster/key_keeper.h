@@ -49,7 +49,7 @@ class KeyKeeper {
     void note_deleted_nodes(const model::Cluster& cluster);
     [[nodiscard]] bool must_create_key(const store::Loaded& records) const;
     News note_other_nodes(const store::Loaded& records);
-    [[nodiscard]] std::set<std::string> ids_in_use(const model::Cluster& cluster) const;
+    [[nodiscard]] std::set<std::string> ids_to_share(const model::Cluster& cluster) const;
     void offer(const Observation& seen, const std::set<std::string>& ids, v1::NodeKeys& keys);
     void announce(const Observation& seen, v1::NodeKeys& keys);
 

@@ -164,6 +164,17 @@ TEST_F(KeyExchange, ANodeWithADamagedFileGetsTheKeysThatRecordsNeed) {
     EXPECT_EQ(current("n1"), id);
 }
 
+TEST_F(KeyExchange, ANewNodeGetsTheKeysThatOnlyOldBackupsNeed) {
+    form();
+    for (int rotation = 0; rotation < 2; rotation++) {
+        ASSERT_TRUE(keepers_.at("n1").rotate("cluster", ++now_));
+        converge();
+    }
+    add("n4");
+    converge();
+    EXPECT_THAT(keepers_.at("n4").ring()->ids(), testing::SizeIs(3));
+}
+
 TEST_F(KeyExchange, AKeyThatCannotBeSavedIsNotUsed) {
     form();
     const std::string before = current("n1");
