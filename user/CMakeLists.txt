@@ -24,7 +24,7 @@ foreach(folder
         lib/plan/state lib/plan/layers lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
         lib/sys/os lib/sys/transport lib/sys/tls lib/sys/dm lib/sys/nvmet lib/sys/backend
         lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
-        lib/sim lib/scrub lib/thin lib/stream lib/client lib/preflight lib/pki
+        lib/sim lib/scrub lib/thin lib/stream lib/pki lib/client lib/preflight
         dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
         dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
         dnvmed/transfer dnvmed/monitoring dnvmed/core dnvmed/membership dnvmed/access dnvmed/api dnvmed

@@ -14,5 +14,7 @@ file(GLOB sources CONFIGURE_DEPENDS targets/*.cpp)
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM name)
     dnvme_add_program(fuzz-${name} SOURCES ${source} DEPS dnvme_fuzz)
+    # Keeps checks/clang-tidy from reading all targets as one file.
+    target_compile_definitions(fuzz-${name} PRIVATE DNVME_FUZZ_TARGET=${name})
     add_dependencies(fuzzers fuzz-${name})
 endforeach()

@@ -244,6 +244,22 @@ std::string FailureScopes::of_store_step(const A& a) const {
     }
 }
 
+template <class A>
+std::string FailureScopes::of_connection_step(const A& a) const {
+    if constexpr (std::same_as<A, plan::Connect>) {
+        // A refused connect is not a failure: the other node may not be ready yet.
+        return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
+    } else if constexpr (std::same_as<A, plan::AddPsk>) {
+        return a.psk.identity;
+    } else if constexpr (std::same_as<A, plan::RemovePsk>) {
+        return a.identity;
+    } else if constexpr (std::same_as<A, plan::Reauthenticate>) {
+        return a.connection.nqn;
+    } else {
+        return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
+    }
+}
+
 std::string FailureScopes::of(const plan::Action& action) const {
     return std::visit(
         [this]<class A>(const A& a) -> std::string {
@@ -267,17 +283,9 @@ std::string FailureScopes::of(const plan::Action& action) const {
                 return port(port_id(a));
             } else if constexpr (std::same_as<A, plan::WipeRemote>) {
                 return volume_of(a.logical_disk);
-            } else if constexpr (std::same_as<A, plan::Connect>) {
-                // A refused connect is not a failure: the other node may not be ready yet.
-                return a.new_volume.empty() ? a.connection.nqn : a.new_volume;
-            } else if constexpr (std::same_as<A, plan::AddPsk>) {
-                return a.psk.identity;
-            } else if constexpr (std::same_as<A, plan::RemovePsk>) {
-                return a.identity;
-            } else if constexpr (std::same_as<A, plan::Reauthenticate>) {
-                return a.connection.nqn;
-            } else if constexpr (std::same_as<A, plan::Disconnect>) {
-                return volume_of(model::uuid_in_nqn(a.nqn).value_or(a.nqn));
+            } else if constexpr (OneOf<A, plan::Connect, plan::Disconnect, plan::Reauthenticate,
+                                       plan::AddPsk, plan::RemovePsk>) {
+                return of_connection_step(a);
             } else if constexpr (OnPath<A>) {
                 // A refused path does not block the other paths.
                 const bool is_alone =

@@ -49,6 +49,8 @@ class FailureScopes {
     [[nodiscard]] std::string of_thin_step(const A& a) const;
     template <class A>
     [[nodiscard]] std::string of_store_step(const A& a) const;
+    template <class A>
+    [[nodiscard]] std::string of_connection_step(const A& a) const;
 
     std::map<std::string, std::string> volumes_;  ///< part uuid or NQN -> volume uuid
     std::map<std::uint16_t, std::string> ports_;  ///< port id -> volume uuid

@@ -177,14 +177,17 @@ class SimClusterCase(unittest.TestCase):
 
     @classmethod
     def free_port(cls) -> int:
-        """A port that is free, like the two ports below it."""
+        """A port that is free, like the two ports below it. An abstract socket reserves it among
+        parallel tests, because a node listens only once it is in a cluster."""
         while True:
             port = random.choice(PORTS)
             with suppress(OSError), ExitStack() as sockets:
                 for number in range(port - 2, port + 1):
                     sockets.enter_context(tcp_socket(cls.address)).bind((cls.address, number))
-                if all(node.port != port for node in cls.nodes):
-                    return port
+                reservation = socket.socket(socket.AF_UNIX)
+                cls.addClassCleanup(reservation.close)
+                reservation.bind(f"\0dnvme-test-port-{port}")
+                return port
 
     @classmethod
     def start_node(cls, external_etcd: str = "", metrics_port: int = 0) -> Node:

@@ -250,7 +250,7 @@ class BadInput : public testing::TestWithParam<Design> {
         });
     }
 
-    Cluster cluster_{{}, /*takes_heads=*/true};
+    Cluster cluster_{{}, /*takes_heads=*/true, /*encrypts=*/true};
     store::Loaded before_;
 
   private:

@@ -263,7 +263,7 @@ class Reconnection {
         }
         std::erase_if(existing,
                       [&](const Connection& other) { return other.host_nqn != sets_.host.nqn(); });
-        std::ranges::stable_partition(existing, &Connection::live);
+        std::ranges::stable_sort(existing, std::greater(), &Connection::live);
         return existing;
     }
 
