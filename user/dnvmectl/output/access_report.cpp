@@ -92,6 +92,10 @@ void AccessReport::created(const v1::Token& token) const {
         return print_access_json(streams_, to_json(token));
     }
     streams_.out << printable(token.token()) << '\n';
+    if (!token.credential().subject().empty() && !options_.quiet) {
+        streams_.err << "If this token replaces a node, run 'dnvmectl cluster rotate-key' after "
+                        "the join: the old system disk has the cluster key.\n";
+    }
 }
 
 void AccessReport::created(const v1::Credential& credential, const std::string& file) const {

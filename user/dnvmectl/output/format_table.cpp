@@ -307,7 +307,9 @@ void add_nodes(Table& table, const v1::ClusterStatus& status) {
 std::string volume_summary(const v1::ClusterStatus& status) {
     std::map<std::string, int> numbers;
     for (const v1::VolumeView& view : status.volumes()) {
-        ++numbers[health_cell(view).text];
+        if (!view.volume().retained() && !is_snapshot_name(view.volume().name())) {
+            ++numbers[health_cell(view).text];
+        }
     }
     std::string details;
     for (const auto& [health, number] : numbers) {

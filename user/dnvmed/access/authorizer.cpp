@@ -2,6 +2,7 @@
 #include "access/authorizer.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/text_format.h>
 #include <grpcpp/security/auth_metadata_processor.h>
 #include <grpcpp/security/tls_credentials_options.h>
 #include <spdlog/spdlog.h>
@@ -71,8 +72,9 @@ class Authorizer : public grpc::AuthMetadataProcessor {
         if (!records) {
             const AccessRecords last = membership_.last_read();
             if (!works_without_store(method) || last.snapshot.revision == 0) {
-                return {grpc::StatusCode::UNAVAILABLE,
-                        "this node cannot check credentials, because its store is unreachable"};
+                return {grpc::StatusCode::ABORTED,
+                        "this node cannot check credentials, because its store is unreachable: "
+                        "see 'dnvmectl status'"};
             }
             records = last;
         }
@@ -93,7 +95,25 @@ class Authorizer : public grpc::AuthMetadataProcessor {
     Membership& membership_;
 };
 
-/// Logs only fields that name an object, because other fields may contain secrets.
+/// The flags and choices that are set, such as " force=true". They cannot contain a secret.
+std::string options_in(const google::protobuf::Message& request) {
+    using google::protobuf::FieldDescriptor;
+    std::vector<const FieldDescriptor*> fields;
+    request.GetReflection()->ListFields(request, &fields);
+    std::string options;
+    for (const FieldDescriptor* field : fields) {
+        if (!field->is_repeated() && field->name() != "dry_run" &&
+            (field->type() == FieldDescriptor::TYPE_BOOL ||
+             field->type() == FieldDescriptor::TYPE_ENUM)) {
+            std::string value;
+            google::protobuf::TextFormat::PrintFieldValueToString(request, field, -1, &value);
+            options += fmt::format(" {}={}", field->name(), value);
+        }
+    }
+    return options;
+}
+
+/// Of the text fields, logs only those that name an object, because others may contain secrets.
 std::string objects_in(const google::protobuf::Message& request) {
     std::string objects;
     const google::protobuf::Reflection& fields = *request.GetReflection();
@@ -113,6 +133,7 @@ std::string objects_in(const google::protobuf::Message& request) {
                 value.empty() ? "" : fmt::format(" {}={:?}", name, value.substr(0, kMaxBytes));
         }
     }
+    objects += options_in(request);
     const auto* dry_run = request.GetDescriptor()->FindFieldByName("dry_run");
     return dry_run != nullptr && fields.GetBool(request, dry_run) ? objects + " (dry run)"
                                                                   : objects;

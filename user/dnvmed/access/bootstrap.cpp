@@ -160,6 +160,7 @@ Result<v1::Admission> request_admission(const v1::ClientContext& token, const v1
             return admission;
         }
         if (status.error_code() != grpc::StatusCode::UNAVAILABLE &&
+            status.error_code() != grpc::StatusCode::ABORTED &&
             status.error_code() != grpc::StatusCode::DEADLINE_EXCEEDED) {
             return fail(Code::precondition,
                         "the cluster refuses this node: " + status.error_message());

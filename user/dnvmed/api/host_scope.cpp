@@ -19,7 +19,9 @@ Result<v1::HostList> limit_to_host(const v1::CredentialRecord& caller,
         if (own.hosts().empty() ||
             (own.hosts(0).host().name() != name && caller.host_uuid() != name)) {
             return fail(Code::not_found,
-                        fmt::format("host '{}' is not the host of this credential", name));
+                        own.hosts().empty()
+                            ? "the host of this credential was deleted: issue a new credential"
+                            : fmt::format("host '{}' is not the host of this credential", name));
         }
     }
     return own;
@@ -45,6 +47,7 @@ Result<v1::ListRequest> limit_to_attached(const v1::HostList& own, v1::ListReque
 void hide_other_hosts(const std::string& host, v1::VolumeView& view) {
     view.mutable_volume()->clear_hosts();
     view.mutable_volume()->add_hosts(host);
+    view.mutable_volume()->clear_source();
     view.clear_shares_pools_with();
     for (v1::VolumeView& leg : *view.mutable_legs()) {
         hide_other_hosts(host, leg);

@@ -198,7 +198,9 @@ Result<v1::JobList> find_jobs(const Observation& seen, const std::string& id) {
     v1::Job::Kind kind = v1::Job::KIND_UNSPECIFIED;
     if (colon == std::string::npos ||
         !v1::Job::Kind_Parse(absl::AsciiStrToUpper(id.substr(0, colon)), &kind)) {
-        return fail(Code::invalid, "the job id is not KIND:UUID: see 'dnvmectl job list'");
+        return fail(Code::invalid,
+                    "the job id is not KIND:UUID with a known kind, such as 'drain' or 'flatten': "
+                    "see 'dnvmectl job list'");
     }
     const std::string uuid = id.substr(colon + 1);
     if (kind != v1::Job::DELETE && model::find_uuid(seen.cluster.volumes, uuid) == nullptr &&

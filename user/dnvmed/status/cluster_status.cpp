@@ -155,6 +155,9 @@ void StatusBuilder::check_protection(const v1::Volume& volume) {
     for (const v1::Volume* leg : legs) {
         check_failover(*leg);
     }
+    if (volume.read_only()) {
+        return;  // the volume of this snapshot has the same findings, and can be changed
+    }
     const v1::Volume& on_disks = legs.empty() ? volume : *legs.front();
     if (on_disks.redundancy() == v1::REDUNDANCY_NONE) {
         add(health::kVolumeNoRedundancy, volume.name(),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # The API client, for dnvmectl and drivers.
 dnvme_add_component(client
-    USES base
+    USES base pki
     LIBRARIES dnvme_proto)

@@ -15,7 +15,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/unix_time.h"
 #include "dnvme/v1/access.pb.h"
+#include "pki/pki.h"
 
 namespace dnvme::api {
 
@@ -192,6 +194,12 @@ Result<Client> Client::connect(const v1::ClientContext& context,
                     "the context lacks endpoints, a certificate or the key: create a new one with "
                     "'dnvmectl credential create'");
     }
+    if (const auto own = pki::inspect(context.certificate());
+        own && own->expires_unix_s < unix_now()) {
+        return fail(
+            Code::precondition,
+            fmt::format("credential '{}' has expired: ask an admin for a new one", own->name));
+    }
     const std::chrono::seconds limit = std::min(kConnectTimeout, timeout.value_or(kConnectTimeout));
     std::optional<Client> without_store;
     for (const std::string& endpoint : context.endpoints()) {
@@ -212,7 +220,7 @@ Result<Client> Client::connect(const v1::ClientContext& context,
     }
     return fail(Code::unavailable,
                 fmt::format("cannot connect to dnvmed on {}: the nodes are unreachable or refused "
-                            "the certificate, which may be expired or of another cluster; check "
+                            "the certificate, which may be of another cluster; check "
                             "the network and 'dnvmectl credential list' on a node",
                             fmt::join(context.endpoints(), ", ")));
 }

@@ -129,7 +129,8 @@ class AccessTest(SimClusterCase):
             self.remote("the-viewer").run(f"host create h4 --nqn {nqn('h4')}").returncode, 0)
         self.remote("the-operator").ctl(f"host create h4 --nqn {nqn('h4')}")
         for line in (r"audit: the-operator \(operator\) from \S+: CreateHost name=.h4.: ok",
-                     r"audit: local socket: CreateHost name=.h1.: ok",
+                     r"audit: local socket: CreateHost name=.h1.( \S+)*: ok",
+                     r"CreateCredential name=.the-operator. role=ACCESS_ROLE_OPERATOR: ok",
                      r"access denied: .CreateHost.: .*the-viewer"):
             wait_until(f"the log has '{line}'", lambda: re.search(line, self.node.log()))
 
@@ -157,6 +158,7 @@ class AccessTest(SimClusterCase):
             wait_until("the credential expires", lambda: time.time() > expiry + 1)
             self.assertIn(client.call("Dnvme/GetInfo"), ("UNAUTHENTICATED", "UNAVAILABLE"))
         self.assert_refused(identity, "UNAVAILABLE")
+        self.assertIn("credential 'brief' has expired", self.remote("brief").run("status").stderr)
         wait_until("status warns", lambda: warnings() == ["brief"])
         self.node.ctl("credential revoke brief")
         wait_until("the warning ends", lambda: not warnings())

@@ -95,6 +95,17 @@ class HostSecretTest(SimClusterCase):
         for node in self.nodes:
             self.wait_for_secret(node)
 
+    def test_5_secret_is_not_rotated_while_a_node_of_the_host_is_offline(self) -> None:
+        first, second = self.nodes
+        first.ctl("host create h2 --nqn " + nqn("h2") + " --authenticate")
+        second.ctl("disk create /dev/sim1")
+        second.ctl("volume create v2 --size 1G --redundancy none --include node=n2")
+        second.ctl("volume attach v2 h2")
+        second.stop()
+        wait_until("n2 is offline", lambda: "offline" in first.ctl("node list"))
+        self.assertIn("node 'n2' is offline", first.run("host set h2 --rotate-secret").stderr)
+        first.ctl("host set h1 --rotate-secret")
+
 
 if __name__ == "__main__":
     main(failfast=True)

@@ -102,13 +102,18 @@ Result<v1::Membership> active_membership(Client& client) {
 }
 
 /// Returns the record of the node, which may be an earlier one.
-Result<v1::NodeView> create_node_if_missing(Client& client, const v1::CreateNodeRequest& request) {
+Result<v1::NodeView> create_node_if_missing(const Session& session, Client& client,
+                                            const v1::CreateNodeRequest& request) {
     auto node = find_view<NodeNoun>(client, request.name());
     if (node || node.error().code() != Code::not_found) {
         return node;
     }
     const Status created =
-        client.change(&Client::Stub::CreateNode, request, [](const v1::Event&) {});
+        client.change(&Client::Stub::CreateNode, request, [&](const v1::Event& event) {
+            for (const std::string& warning : event.plan().warnings()) {
+                session.streams.err << "dnvmectl: warning: " << printable(warning) << '\n';
+            }
+        });
     // An earlier attempt may have completed in the meantime.
     node = find_view<NodeNoun>(client, request.name());
     return node || created ? node : pass(created.error());
@@ -145,8 +150,9 @@ Status finish_bootstrap(Session& session, const BootstrapOptions& arguments,
     }
     node.set_name(membership->node());
     report_bootstrap_step(session, fmt::format("registering node {}", node.name()));
-    const auto created = retry_on_socket(
-        session.options, [&node](Client& client) { return create_node_if_missing(client, node); });
+    const auto created = retry_on_socket(session.options, [&](Client& client) {
+        return create_node_if_missing(session, client, node);
+    });
     if (!created) {
         return pass(created.error(),
                     "the node is in the cluster, but has no record yet (repeat the command)");

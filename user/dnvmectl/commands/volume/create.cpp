@@ -220,7 +220,8 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
                    "Encrypt the volume, its snapshots and its clones on the disks");
     add_parsed(*verb, "--tls", arguments->tls,
                "Connections that use TLS: hosts, nodes, all or none (default: none)", parse_tls)
-        ->type_name("WORD");
+        ->type_name("WORD")
+        ->excludes("--from");
     add_rebuild_rate(*verb, arguments->rebuild_bytes_per_s);
     add_labels(*verb, arguments->labels)->description("Set a label, such as app=db; repeatable");
     add_controllers(*verb, *arguments);

@@ -4,8 +4,11 @@
 
 #include "base/uuid.h"
 #include "model/cluster_keys.h"
+#include "model/frontends.h"
+#include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/keys.h"
+#include "operations/remote_nodes.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -47,6 +50,20 @@ Status check_host_change(const v1::Host& host, const v1::SetHostRequest& request
     return check_not_deleting("host", host);
 }
 
+/// The kernel of a node whose daemon is down may still serve the host, with the old secret.
+Status check_controllers_online(const Context& context, const v1::Host& host) {
+    const model::Topology topology(context.cluster);
+    std::set<std::string> nodes;
+    for (const std::string& name : volumes_of(context.cluster, host.name())) {
+        for (const v1::Volume* frontend :
+             model::frontends_of(context.cluster, context.cluster.volumes.at(name))) {
+            nodes.merge(topology.controller_nodes(*frontend));
+        }
+    }
+    nodes.erase(context.node);
+    return check_online(nodes, context.statuses);
+}
+
 }  // namespace
 
 Result<Intent> create_host(const Context& context, const v1::CreateHostRequest& request) {
@@ -82,7 +99,10 @@ Result<Intent> set_host(const Context& context, const v1::SetHostRequest& reques
     Intent intent;
     intent.what = fmt::format("change host '{}'", host->name());
     if (request.rotate_secret() || (request.authenticate() && !host->has_secret())) {
-        if (auto given = give_new_secret(context.cluster, *host); !given) {
+        if (auto given = check_controllers_online(context, *host).and_then([&] {
+                return give_new_secret(context.cluster, *host);
+            });
+            !given) {
             return pass(given.error());
         }
         if (!volumes_of(context.cluster, host->name()).empty()) {

@@ -6,6 +6,7 @@
 
 #include "base/uuid.h"
 #include "health/node_status.h"
+#include "model/portal_list.h"
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
@@ -108,6 +109,15 @@ Result<Intent> create_node(const Context& context, const v1::CreateNodeRequest& 
                 fmt::format("no active interface has the address {}; if it is wrong, correct it "
                             "with 'dnvmectl node set {} --portal'",
                             portal.address(), node.name()));
+        }
+        for (const auto& [name, other] : context.cluster.nodes) {
+            if (std::ranges::count(other.portals(), model::portal_text(portal),
+                                   model::portal_text)) {
+                intent.warnings.push_back(
+                    fmt::format("{} is also a portal of node '{}': correct it with 'dnvmectl node "
+                                "set {} --portal'",
+                                model::portal_text(portal), name, node.name()));
+            }
         }
     }
     intent.what = fmt::format("create node '{}'", node.name());
