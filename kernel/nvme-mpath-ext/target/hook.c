@@ -19,6 +19,7 @@
 #include "pending.h"
 #include "pin.h"
 #include "reconnect.h"
+#include "release.h"
 #include "scope.h"
 
 #ifndef CONFIG_KPROBES
@@ -115,6 +116,7 @@ static void nvmet_mp_hook_install_queue(struct ftrace_regs *regs)
 		    !nvmet_mp_admission_add_io_queue(sq))
 			compat_ftrace_redirect(regs, nvmet_mp_refuse_queue);
 	} else if (nvmet_mp_in_scope(ctrl) || nvmet_mp_admission_limits(ctrl)) {
+		nvmet_mp_release_enable(nvmet_mp_ctrl_transport_module(ctrl));
 		compat_ftrace_redirect(regs, nvmet_mp_reconnect_install);
 	} else {
 		nvmet_mp_reconnect_untrack();
@@ -185,6 +187,20 @@ static void nvmet_mp_hook_forget_subsystem(struct ftrace_regs *regs)
 	nvmet_mp_pin_remove((struct config_item *)compat_ftrace_argument(regs, 0));
 }
 
+/* nvmet_tcp_release_queue_work(work) */
+static void nvmet_mp_hook_release_queue(struct ftrace_regs *regs)
+{
+	if (current_work() && !nvmet_mp_release_is_nested())
+		compat_ftrace_redirect(regs, nvmet_mp_release_queue);
+}
+
+/* nvmet_port_release(item) */
+static void nvmet_mp_hook_release_port(struct ftrace_regs *regs)
+{
+	if (!nvmet_mp_release_is_nested())
+		compat_ftrace_redirect(regs, nvmet_mp_release_port);
+}
+
 /**
  * struct hook - a handler that runs on entry to a function of nvmet
  * @symbol: the name of the function
@@ -214,6 +230,16 @@ static struct hook hooks[] = {
 	{
 		.symbol = "nvmet_execute_admin_connect",
 		.handler = nvmet_mp_hook_track_connect,
+		.redirects = true,
+	},
+	{
+		.symbol = "nvmet_tcp_release_queue_work",
+		.handler = nvmet_mp_hook_release_queue,
+		.redirects = true,
+	},
+	{
+		.symbol = "nvmet_port_release",
+		.handler = nvmet_mp_hook_release_port,
 		.redirects = true,
 	},
 #ifdef CONFIG_NVME_TARGET_AUTH
@@ -339,20 +365,24 @@ static int nvmet_mp_arm(void)
 
 /*
  * Teardown order:
- * 1. Stop claiming commands.
- * 2. Unregister the hooks, which waits for running handlers.
- * 3. Wait for tasks between nvmet_mp_accept_command() and nvmet_mp_pending_execute().
- * 4. Flush nvmet's workqueue, to which a transport may have deferred that call.
+ * 1. End the release threads, while the removal of a port still waits for them.
+ * 2. Stop claiming commands.
+ * 3. Unregister the hooks, which waits for running handlers.
+ * 4. Wait for tasks between nvmet_mp_accept_command() and nvmet_mp_pending_execute().
+ * 5. Flush nvmet's workqueue, to which a transport may have deferred that call.
+ * 6. Wait for the removal of ports.
  */
 static void nvmet_mp_disarm(void)
 {
 	lockdep_assert_held(&arming);
 	if (!armed)
 		return;
+	nvmet_mp_release_stop();
 	WRITE_ONCE(armed, false);
 	nvmet_mp_hook_unregister_first(ARRAY_SIZE(hooks));
 	synchronize_rcu_tasks();
 	flush_workqueue(nvmet_wq);
+	nvmet_mp_release_reset();
 	nvmet_mp_pin_remove_all();
 }
 

@@ -4,7 +4,8 @@
  *
  * nvmet calls nvmet_report_invalid_opcode() for each unknown command, and a hook on that
  * function claims Set Namespace Active. Known commands never reach this hook. The other hooks
- * serve reconnect.h, admission.h, hosts.h, identify.h and pin.h. No read or write passes a hook.
+ * serve reconnect.h, release.h, admission.h, hosts.h, identify.h and pin.h. No read or write
+ * passes a hook.
  */
 #ifndef NVMET_MPATH_EXT_HOOK_H
 #define NVMET_MPATH_EXT_HOOK_H

@@ -30,6 +30,7 @@ static const struct mp_btf_need nvmet_mp_needs[] = {
 	[NVMET_REQ_OPS] = { "nvmet_req", "ops", "struct nvmet_fabrics_ops *" },
 	[NVMET_REQ_SG] = { "nvmet_req", "sg", "struct scatterlist *" },
 	[NVMET_REQ_SG_CNT] = { "nvmet_req", "sg_cnt", "u32" },
+	[NVMET_OPS_OWNER] = { "nvmet_fabrics_ops", "owner", "struct module *" },
 	[NVMET_OPS_TYPE] = { "nvmet_fabrics_ops", "type", "u32" },
 	[NVMET_OPS_INSTALL_QUEUE] = { "nvmet_fabrics_ops", "install_queue",
 				      "u16 (struct nvmet_sq *) *" },
@@ -74,6 +75,8 @@ static const struct mp_btf_need nvmet_mp_needs[] = {
 	{ NULL, "nvmet_copy_to_sgl", "u16 (struct nvmet_req *, u64, void *, u64)" },
 	{ NULL, "nvmet_subsys_attr_model_show", "u64 (struct config_item *, u8 *)" },
 	{ NULL, "nvmet_subsys_release", "void (struct config_item *)" },
+	{ NULL, "nvmet_port_release", "void (struct config_item *)" },
+	{ NULL, "nvmet_tcp_release_queue_work", "void (struct work_struct *)" },
 };
 
 unsigned int nvmet_mp_layout[NVMET_NR_MEMBERS] __read_mostly;

@@ -12,6 +12,7 @@
 #include <linux/types.h>
 
 struct list_head;
+struct module;
 struct mutex;
 struct nvmet_ctrl;
 struct nvmet_req;
@@ -33,6 +34,7 @@ enum nvmet_mp_member {
 	NVMET_REQ_OPS,
 	NVMET_REQ_SG,
 	NVMET_REQ_SG_CNT,
+	NVMET_OPS_OWNER,
 	NVMET_OPS_TYPE,
 	NVMET_OPS_INSTALL_QUEUE,
 	NVMET_SQ_CTRL,
@@ -147,6 +149,12 @@ static inline unsigned int nvmet_mp_ctrl_transport(const struct nvmet_ctrl *ctrl
 	const void *ops = nvmet_mp_pointer_at(ctrl, NVMET_CTRL_OPS);
 
 	return *(const unsigned int *)nvmet_mp_member(ops, NVMET_OPS_TYPE);
+}
+
+/* Returns NULL for a transport that is built in. */
+static inline struct module *nvmet_mp_ctrl_transport_module(const struct nvmet_ctrl *ctrl)
+{
+	return nvmet_mp_pointer_at(nvmet_mp_pointer_at(ctrl, NVMET_CTRL_OPS), NVMET_OPS_OWNER);
 }
 
 /* For a connected queue. Does not depend on nvmet_mp_sq_set_qid(). */

@@ -6,6 +6,7 @@
  *
  * The module also makes a reconnecting host wait until its old connection has ended. See
  * reconnect.h. A connection that has not authenticated cannot disturb others. See admission.h.
+ * Closed connections with blocked I/O cannot keep nvmet from accepting new ones. See release.h.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A host with many processors, which asks for a queue for each.
 
-A queue whose connection has ended keeps one of the 256 workers of the kernel's target until its I/O
-is done, and the same workers accept connections.
+Without nvmet-mpath-ext, a queue whose connection has ended keeps one of the 256 workers of the
+kernel's target until its I/O is done, and the same workers accept connections.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ CPUS = 8
 # With as many queues again for writes, one volume more than it takes.
 VOLUMES = WORKERS // (2 * CPUS) + 1
 ON_EACH_QUEUE = "tools/testing/cluster/guest/each_queue.py"
+RELEASE_THREADS = "/sys/module/nvmet_mpath_ext/parameters/release_threads"
 ENDING = "grep -l nvmet_sq_destroy /proc/[0-9]*/stack 2>/dev/null | wc -l"
 
 
@@ -36,15 +37,19 @@ class ManyQueuesTest(MultiNode):
     timeouts = LONG_LEASE
     leaves_guests = False
 
+    def setUp(self) -> None:
+        configure(self.nodes[0], "[export]\nio_queues = 128")
+        self.addCleanup(configure, self.nodes[0])
+
     def test_node_accepts_connections_while_many_volumes_wait(self) -> None:
         line = self.exported("own", "disk1")
-        with self.queues_that_end(each=8):
+        with self.queues_that_end(each=2 * CPUS):
             self.host.connect(line)
         self.delete_all()
 
-    def test_without_the_limit_it_accepts_none(self) -> None:
-        configure(self.nodes[0], "[export]\nio_queues = 128")
-        self.addCleanup(configure, self.nodes[0])
+    def test_without_release_threads_it_accepts_none(self) -> None:
+        self.nodes[0].machine.run(f"echo N >{RELEASE_THREADS}")
+        self.addCleanup(self.nodes[0].machine.run, f"echo Y >{RELEASE_THREADS}")
         line = self.exported("own", "disk1")
         with self.queues_that_end(each=2 * CPUS):
             connect = self.host.machine.start(line)
