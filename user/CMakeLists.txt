@@ -27,8 +27,9 @@ foreach(folder
         lib/sim lib/scrub lib/thin lib/stream lib/pki lib/client lib/preflight
         dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
         dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
-        dnvmed/transfer dnvmed/monitoring dnvmed/core dnvmed/membership dnvmed/access dnvmed/api dnvmed
-        dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/commands dnvmectl)
+        dnvmed/transfer dnvmed/monitoring dnvmed/discovery dnvmed/core
+        dnvmed/membership dnvmed/access dnvmed/api dnvmed
+        dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/host dnvmectl/commands dnvmectl)
     add_subdirectory(${folder})
 endforeach()
 

@@ -11,7 +11,7 @@ _dnvmectl_verbs() {
 	disk) echo "create add list show set replace delete remove" ;;
 	volume) echo "create list show attach detach activate failover set rename resize revert flatten scrub repair check-pool delete" ;;
 	snapshot) echo "create list show export import delete" ;;
-	host) echo "create list show set secret connect disconnect delete" ;;
+	host) echo "setup create list show set secret connect disconnect service delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
 	leg) echo "activate failover" ;;
@@ -30,8 +30,8 @@ _dnvmectl_options() {
 	case $1 in
 	node\ create | node\ add) echo "--portal --label --dry-run" ;;
 	disk\ create | disk\ add) echo "--name --node --label --force --dry-run" ;;
-	node\ set) echo "--label --remove-label --portal --add-portal --remove-portal --move-busy-ports \
-		--force --dry-run" ;;
+	node\ set) echo "--label --remove-label --portal --add-portal --remove-portal --port-count \
+		--move-busy-ports --force --dry-run" ;;
 	disk\ set) echo "--label --remove-label --dry-run" ;;
 	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
 	snapshot\ create) echo "--label --dry-run" ;;
@@ -43,6 +43,8 @@ _dnvmectl_options() {
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
 		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --dry-run" ;;
 	host\ secret) echo "--tls" ;;
+	host\ setup) echo "--authenticate --heads --no-service --root --dry-run" ;;
+	host\ service) echo "--heads" ;;
 	host\ create) echo "--nqn --authenticate --dry-run" ;;
 	host\ set) echo "--authenticate --no-authenticate --rotate-secret --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;

@@ -171,6 +171,15 @@ fi
 # The kernel keeps serving I/O while the daemon restarts.
 %systemd_postun_with_restart dnvmed.service
 
+%post client
+%systemd_post dnvme-host.service
+
+%preun client
+%systemd_preun dnvme-host.service
+
+%postun client
+%systemd_postun_with_restart dnvme-host.service
+
 %posttrans -n dm-dnvme-dkms
 %dkms_install dm-dnvme
 
@@ -194,7 +203,8 @@ fi
 %config(noreplace) %{_sysconfdir}/dnvme/dnvmed.toml
 %{_prefix}/sbin/dnvmed
 %{_prefix}/sbin/dnvme-lvm-filter
-%{_unitdir}/dnvme*.service
+%{_unitdir}/dnvme-halt.service
+%{_unitdir}/dnvmed.service
 %{_udevrulesdir}/56-dnvme.rules
 %{_sysctldir}/50-dnvme.conf
 %{_mandir}/man5/dnvmed.toml.5*
@@ -204,6 +214,7 @@ fi
 %doc %{_datadir}/doc/dnvme
 
 %files client
+%{_unitdir}/dnvme-host.service
 %license LICENSES/Apache-2.0.txt
 %{_bindir}/dnvmectl
 %{_datadir}/bash-completion

@@ -107,7 +107,7 @@ Result<bool> run_on_store(Membership& membership, bool simulate, const Surroundi
                           MetricsEndpoint& endpoint, StateThread& thread) {
     const Config config =
         membership.state().active() ? membership.cluster_config() : membership.base_config();
-    auto kernel = simulate ? sys::make_simulator() : surroundings.open_kernel();
+    auto kernel = simulate ? sys::make_simulator(config.sim_network) : surroundings.open_kernel();
     if (!kernel) {
         return pass(kernel.error());
     }

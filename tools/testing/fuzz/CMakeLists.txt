@@ -5,7 +5,7 @@
 add_library(dnvme_fuzz OBJECT driver.cpp example_cluster.cpp mutator.cpp)
 dnvme_setup(dnvme_fuzz)
 dnvme_share_pch(dnvme_fuzz dnvme_pch)
-target_include_directories(dnvme_fuzz PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(dnvme_fuzz PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ../unit/dnvmed/discovery)
 target_link_libraries(dnvme_fuzz PUBLIC dnvme_daemon dnvme_stream)
 target_link_options(dnvme_fuzz INTERFACE -fsanitize=fuzzer)
 

@@ -17,7 +17,8 @@ failed=0
 	cluster_cases_for_debian13=(VolumeTest.test_power_cut VolumeTest.test_only_attached MirrorTest
 		VolumeTest.test_daemon_is_protected
 		NodeLossTest.test_owner_is_lost_with_a_copy SnapshotTransferTest.test_full_and_incremental
-		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive test_tls.TlsTest)
+		test_pool_repair.PoolRepairTest SnapshotUsageTest.test_used_and_exclusive test_tls.TlsTest
+		StasTest StockHostTest)
 	# In addition: the tests that depend most on the behaviour of the kernel.
 	cluster_cases_for_backports=(test_unfenced.FencedTest.test_old_writes ConformanceTest.test_two_mirrors
 		MemberTest.test_member_is_lost_and_comes_back SnapshotLifeTest.test_attach

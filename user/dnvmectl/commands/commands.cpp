@@ -139,6 +139,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_disk_create(*app.get_subcommand("disk"), line);
     add_volume_create(*app.get_subcommand("volume"), line);
     add_snapshot_create(*app.get_subcommand("snapshot"), line);
+    add_host_setup(*app.get_subcommand("host"), line);
     add_host_create(*app.get_subcommand("host"), line);
     add_list(app, line);
     add_show(app, line);
@@ -155,6 +156,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_host_set(*app.get_subcommand("host"), line);
     add_host_secret(*app.get_subcommand("host"), line);
     add_host_connect(*app.get_subcommand("host"), line);
+    add_host_service(*app.get_subcommand("host"), line);
     add_volume_set(*app.get_subcommand("volume"), line);
     add_volume_rename(*app.get_subcommand("volume"), line);
     add_volume_resize(*app.get_subcommand("volume"), line);

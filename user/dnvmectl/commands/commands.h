@@ -32,6 +32,8 @@ void add_disk_set(CLI::App& disk, CommandLine& line);
 void add_disk_replace(CLI::App& disk, CommandLine& line);
 void add_volume_create(CLI::App& volume, CommandLine& line);
 void add_host_create(CLI::App& host, CommandLine& line);
+void add_host_setup(CLI::App& host, CommandLine& line);
+void add_host_service(CLI::App& host, CommandLine& line);
 void add_host_set(CLI::App& host, CommandLine& line);
 void add_host_secret(CLI::App& host, CommandLine& line);
 /// Adds both connect and disconnect.

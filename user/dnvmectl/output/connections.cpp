@@ -87,9 +87,10 @@ std::vector<Connection> obsolete_connections(const std::vector<Connection>& pres
                                              const std::vector<Connection>& wanted) {
     std::vector<Connection> others;
     for (const Connection& old : present) {
-        // A controller keeps its port when it moves, so prefer a match with the same port.
+        // A moved controller is probably one to which there is no connection yet.
         const auto same = std::ranges::max_element(wanted, {}, [&](const Connection& way) {
-            return std::pair(way.subsystem_nqn == old.subsystem_nqn, way.port == old.port);
+            return std::pair(way.subsystem_nqn == old.subsystem_nqn,
+                             !contains_endpoint(present, way));
         });
         if (same != wanted.end() && same->subsystem_nqn == old.subsystem_nqn &&
             !contains_endpoint(wanted, old)) {
@@ -105,6 +106,9 @@ std::string to_string(const Connection& connection) {
     v1::Portal portal;
     portal.set_address(connection.address);
     portal.set_port(connection.port);
+    if (connection.volume.empty()) {
+        return fmt::format("{}, {}", to_string(portal), connection.subsystem_nqn);
+    }
     return fmt::format("{}, controller {} of volume {}", to_string(portal), connection.controller,
                        connection.volume);
 }
@@ -120,7 +124,9 @@ Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
     if (auto attached = check_attached(*host, names); !attached) {
         return pass(attached.error());
     }
-    const std::vector<std::string> attached(host->volumes().begin(), host->volumes().end());
+    std::vector<std::string> attached;
+    std::ranges::set_difference(host->volumes(), host->detaching_volumes(),
+                                std::back_inserter(attached));
     return connections_to(volumes, names.empty() ? attached : names);
 }
 

@@ -20,7 +20,9 @@ inline constexpr auto kHostSecretFile = "/etc/nvme/dnvme.secret";
 /// The same for its TLS key.
 inline constexpr auto kHostTlsKeyFile = "/etc/nvme/dnvme.psk";
 
-/// An NVMe/TCP connection from a host to a controller of a volume.
+inline constexpr auto kDiscoveryNqn = "nqn.2014-08.org.nvmexpress.discovery";
+
+/// An NVMe/TCP connection from a host to a controller of a volume, or to a discovery controller.
 struct Connection {
     std::string volume;
     std::uint32_t controller = 0;
@@ -31,13 +33,20 @@ struct Connection {
     bool live = true;        ///< false while an existing connection is reconnecting
     std::string device{};    ///< of an existing connection, such as "nvme3"
     std::string host_nqn{};  ///< of an existing connection
+    std::string model{};     ///< of an existing connection: the model number of the controller
 };
 
 /// A connection and the result of an operation on it, such as "connected" or "not connected".
 struct ConnectionState {
     Connection connection;
     std::string state;
+    bool is_change = false;
 };
+
+/// The name in /dev/disk/by-id of the volume with this uuid.
+inline std::string device_name(const std::string& uuid) {
+    return "nvme-uuid." + uuid;
+}
 
 /// Whether both lead to the same controller over the same portal.
 bool same_endpoint(const Connection& a, const Connection& b);
@@ -48,12 +57,12 @@ bool contains_endpoint(const std::vector<Connection>& connections, const Connect
 std::vector<Connection> obsolete_connections(const std::vector<Connection>& present,
                                              const std::vector<Connection>& wanted);
 
-/// "192.0.2.1:4420, controller 0 of volume v1".
+/// "192.0.2.1:4420, controller 0 of volume v1". Names the subsystem if the volume is unknown.
 std::string to_string(const Connection& connection);
 
 /// Returns a connection for every portal of every controller of the volumes in @p names. An empty
-/// list selects all volumes attached to the host. Errors: not_found (no host has the NQN),
-/// precondition (a volume is not attached to the host).
+/// list selects all volumes attached to the host, except those that are being detached. Errors:
+/// not_found (no host has the NQN), precondition (a volume is not attached to the host).
 Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
                                                const v1::HostList& hosts,
                                                const v1::VolumeList& volumes,

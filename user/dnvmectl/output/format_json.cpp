@@ -143,6 +143,7 @@ class JsonFormatter final : public Formatter {
                {"connect", std::move(connections)}});
     }
 
+    void set_up(const v1::HostView& view) override { show(view); }
     void detached(const v1::VolumeView& volume, const std::string& /*host*/) override {
         print(to_json(volume));
     }

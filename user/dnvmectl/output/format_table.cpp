@@ -638,6 +638,7 @@ class TableFormatter final : public Formatter {
         table.row({"name", node.name()})
             .row({"uuid", node.uuid()})
             .row({"portals", portal_list(node.portals())})
+            .row({"port count", std::to_string(node.port_count())})
             .row({"labels", label_list(node)})
             .row({"state", word(view.registration()) + since_words(view.since_unix_s())});
         add_problem(table, node.name(), node_problem(view));
@@ -687,6 +688,12 @@ class TableFormatter final : public Formatter {
             .row({"subsystem", view.subsystem_nqn()})
             .row({"portals", portal_list(view.portals())})
             .row({"hosts", joined(volume.hosts())});
+        if (!volume.hosts().empty()) {
+            table.row({"device", "/dev/disk/by-id/" + device_name(volume.uuid())});
+        }
+        if (!volume.detaching_hosts().empty()) {
+            table.row({"detaching", joined(volume.detaching_hosts())});
+        }
         if (!volume.labels().empty()) {
             table.row({"labels", label_list(volume)});
         }
@@ -740,7 +747,11 @@ class TableFormatter final : public Formatter {
             .row({"uuid", view.host().uuid()})
             .row({"nqn", view.host().nqn()})
             .row({"authentication", authentication_of(view.host())})
+            .row({"discovery", portal_list(view.discovery())})
             .row({"volumes", joined(view.volumes())});
+        if (!view.detaching_volumes().empty()) {
+            table.row({"detaching", joined(view.detaching_volumes())});
+        }
         print(table);
     }
 
@@ -914,6 +925,11 @@ class TableFormatter final : public Formatter {
                 out_ << connect_command(portal, controller.subsystem_nqn(), host, tls) << '\n';
             }
         }
+    }
+
+    void set_up(const v1::HostView& view) override {
+        say("this machine is host {0}; 'dnvmectl volume attach VOLUME {0}' gives it a volume",
+            view.host().name());
     }
 
     void detached(const v1::VolumeView& volume, const std::string& host) override {

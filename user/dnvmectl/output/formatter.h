@@ -85,6 +85,8 @@ class Formatter {
     virtual void changed(const v1::HeadView& view, const std::string& what) = 0;
     /// The members of disk @p old will be rebuilt on the disk in @p view.
     virtual void replaced(const v1::DiskView& view, const std::string& old) = 0;
+    /// This machine was set up as a host.
+    virtual void set_up(const v1::HostView& view) = 0;
     virtual void deleted(const std::string& noun, const std::string& name) = 0;
     virtual void attached(const Attachment& attachment) = 0;
     virtual void detached(const v1::VolumeView& volume, const std::string& host) = 0;

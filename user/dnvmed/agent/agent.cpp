@@ -15,6 +15,8 @@
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/names.h"
+#include "model/owner_change.h"
+#include "model/topology.h"
 #include "plan/policy/preallocation.h"
 #include "plan/policy/snapshots.h"
 #include "plan/state/portals.h"
@@ -136,6 +138,23 @@ Status Outcome::of(const std::vector<std::string>& owners) const {
         }
     }
     return {};
+}
+
+/// Keeps what the agent knows better about its own node than the published status does.
+Observation with_records(Observation seen, store::Loaded records) {
+    model::Cluster& cluster = records.cluster;
+    cluster.key_ring = seen.cluster.key_ring;
+    const auto keep = [&](auto& to, auto& from) {
+        to.erase(seen.node);
+        to.insert(from.extract(seen.node));
+    };
+    keep(cluster.node_keys, seen.cluster.node_keys);
+    keep(cluster.busy_port_offsets, seen.cluster.busy_port_offsets);
+    keep(cluster.isolated, seen.cluster.isolated);
+    seen.cluster = std::move(cluster);
+    seen.statuses = std::move(records.statuses);
+    seen.revision = records.revision;
+    return seen;
 }
 
 Status Agent::run_steps(std::initializer_list<Step> steps, Round& round) {
@@ -315,9 +334,12 @@ Status Agent::load(Round& round) {
     const std::int64_t written = own_writes_.empty() ? 0 : *own_writes_.rbegin();
     const store::Loaded* recent = round.recent.records;
     const std::int64_t known = std::max(records_.revision, written);
+    // With the scope of the dry run, is_rehearsed() can compare the records.
+    const store::Scope& scope =
+        round.recent.simulated_run && dry_run_ ? dry_run_->records.scope : scope_;
     auto loaded = recent != nullptr && recent->revision >= known
                       ? Result<store::Loaded>(*recent)
-                      : store::load(store_, round.recent.follows ? known : store::kNewest);
+                      : store::load(store_, scope, round.recent.follows ? known : store::kNewest);
     if (!loaded) {
         return pass(loaded.error());
     }
@@ -336,6 +358,7 @@ void Agent::keep(Round& round) {
     round.outcome.relevance =
         daemon::relevance_of(settings_.node, records_, round.records, own_writes_);
     resumptions_.keep(round.cluster);
+    update_scope(round);
     // The plan does not know which devices the new connections got, so probe them. Other
     // connections keep their old state, so that changes to them are still detected.
     const auto now = round.connecting.empty()
@@ -355,6 +378,20 @@ void Agent::keep(Round& round) {
     seen_at_ = clock_();
     records_ = std::move(round.records);
     std::erase_if(own_writes_, [&](auto revision) { return revision <= records_.revision; });
+}
+
+/// The devices of a volume that has left are removed in a better order while its record is known.
+void Agent::update_scope(const Round& round) {
+    if (round.outcome.failed.empty() && !round.outcome.goes_on) {
+        scope_.names.clear();
+    }
+    const model::Topology topology(round.cluster);
+    for (const auto& [name, volume] : model::base_volumes(round.cluster)) {
+        if (topology.takes_part(volume, settings_.node) ||
+            model::must_release(volume, settings_.node)) {
+            scope_.names.insert(volume.uuid());
+        }
+    }
 }
 
 bool Agent::knows(std::int64_t revision) const {

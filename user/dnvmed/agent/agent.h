@@ -79,7 +79,7 @@ struct Outcome {
 
 /// Information that the caller already has, so that a run does not read it again.
 struct Recent {
-    const store::Loaded* records = nullptr;  ///< records that were just read
+    const store::Loaded* records = nullptr;  ///< just read, with at least Agent::scope()
     std::optional<std::int64_t> written{};   ///< revision of the triggering request
     bool simulated_run = false;  ///< simulate() just ran; the machine is unchanged since
     bool follows = false;        ///< a run just ended; what it read and wrote is recent enough
@@ -101,7 +101,8 @@ struct DryRun {
 /// v1::PoolUsage.snapshots by the uuid of the leg set.
 using SnapshotUsage = std::map<std::string, std::vector<v1::PoolUsage::Thin>>;
 
-/// A snapshot of the store and the local kernel, from which the views are built. A value type.
+/// A snapshot of the store and the local kernel, from which the views are built. The agent includes
+/// the volumes of Agent::scope(). A value type.
 struct Observation {
     std::string node;  ///< the node whose kernel was probed
     model::Cluster cluster;
@@ -123,6 +124,9 @@ struct Observation {
     plan::SecretProgress secrets = plan::SecretProgress::none;
     std::string key_failure{};  ///< see Agent::use_keys()
 };
+
+/// Returns @p seen with the volumes and statuses of @p records, for a view of volumes on any node.
+Observation with_records(Observation seen, store::Loaded records);
 
 /// Reconciles the kernel state of this node with the store. State thread only.
 class Agent {
@@ -208,6 +212,9 @@ class Agent {
     }
     /// Notes that the status built from @p seen is being published.
     void note_reported(const Observation& seen) { members_.note_reported(seen.spared); }
+    /// The volumes that concern this node: those in which it takes part, and those that it has left
+    /// since the last complete run.
+    [[nodiscard]] const store::Scope& scope() const { return scope_; }
     /// The records that the last run read.
     [[nodiscard]] const store::Loaded& records() const { return records_; }
     /// The kernel state at the end of the last run.
@@ -253,6 +260,7 @@ class Agent {
     void note_failed_snapshots(Round& round);
     void end_stale_pauses();
     void keep(Round& round);
+    void update_scope(const Round& round);
     Result<Observation> observe_round(Round& round);
     Result<Observation> show(Round& round);
 
@@ -274,6 +282,7 @@ class Agent {
     std::shared_ptr<const keys::KeyRing> key_ring_;
     std::string key_failure_;
     Outcome last_;
+    store::Scope scope_{.nodes = {settings_.node}};
     bool was_member_ = false;                        ///< see identity_mismatch()
     bool has_modules_ = false;                       ///< load_modules() has succeeded
     store::Loaded records_;                          ///< from the last completed run

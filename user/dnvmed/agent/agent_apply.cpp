@@ -444,7 +444,8 @@ std::size_t Agent::write(Round& round, const FailureScopes& owners, std::size_t 
         }
     }
     const Recorded recorded =
-        run_store_actions(store_, std::exchange(round.has_written, true) ? nullptr : &round.records,
+        run_store_actions(store_, round.records.scope,
+                          std::exchange(round.has_written, true) ? nullptr : &round.records,
                           std::span(round.plan).subspan(first, end - first), failover_clock_);
     own_writes_.insert(recorded.revision);
     for (std::size_t i = first; i < first + recorded.count; ++i) {

@@ -245,16 +245,19 @@ void Scrubber::start_if_due(Task& task, TimePoint now, std::int64_t now_unix_ms)
 
 /// The compare-and-swap rejects the results of a former owner, and of a cancelled pass.
 bool Scrubber::edit_record(Task& task, const std::function<void(v1::Scrub&)>& edit) {
-    const Status saved = store::load(store_).and_then([&](const store::Loaded& loaded) -> Status {
-        const v1::Volume* found = model::find_uuid(loaded.cluster.volumes, task.volume.uuid());
-        if (found == nullptr || !has_same_scrub_basis(*found, task.volume)) {
-            task.is_obsolete = true;
-            return fail(Code::conflict, "the volume has changed");
-        }
-        v1::Volume volume = *found;
-        edit(*volume.mutable_scrub());
-        return store::Change(loaded).put(volume).commit(store_);
-    });
+    const Status saved =
+        store::load(store_, {.names = {task.volume.uuid()}})
+            .and_then([&](const store::Loaded& loaded) -> Status {
+                const v1::Volume* found =
+                    model::find_uuid(loaded.cluster.volumes, task.volume.uuid());
+                if (found == nullptr || !has_same_scrub_basis(*found, task.volume)) {
+                    task.is_obsolete = true;
+                    return fail(Code::conflict, "the volume has changed");
+                }
+                v1::Volume volume = *found;
+                edit(*volume.mutable_scrub());
+                return store::Change(loaded).put(volume).commit(store_);
+            });
     if (!saved) {
         spdlog::info("volume {}: scrub progress was not saved: {}", task.volume.name(),
                      saved.error().message());

@@ -14,6 +14,7 @@
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/pool_layout.h"
+#include "model/ports.h"
 #include "model/snapshots.h"
 #include "model/tie_breaker.h"
 #include "plan/policy/members.h"
@@ -316,11 +317,13 @@ Status commit_flatten(Draft& draft, const v1::Volume& any_part) {
     }
     model::Cluster after = draft.cluster();
     for (const v1::Volume& part : parts) {
-        const auto flattened = model::on_own_legs(after, part);
-        if (!flattened) {
-            return pass(flattened.error());
-        }
-        after.volumes.at(part.name()) = *flattened;
+        after.volumes.at(part.name()) = model::on_own_legs(after, part);
+    }
+    for (const v1::Volume& part : parts) {
+        after.volumes.erase(model::destination_of(draft.cluster(), part)->name());
+    }
+    if (const auto assigned = model::assign_ports(draft.cluster(), after); !assigned) {
+        return pass(assigned.error());
     }
     for (const v1::Volume& part : parts) {
         draft.erase(*model::destination_of(draft.cluster(), part));
@@ -438,8 +441,9 @@ Result<Recorded> run_upon(const store::Loaded& loaded, store::Store& store,
 
 /// Like run_upon(), with records of at least @p revision.
 Result<Recorded> run_once(store::Store& store, std::span<const plan::Action> actions,
-                          const FailoverClock& clock, std::int64_t revision = store::kNewest) {
-    const auto loaded = store::load(store, revision);
+                          const FailoverClock& clock, const store::Scope& scope,
+                          std::int64_t revision = store::kNewest) {
+    const auto loaded = store::load(store, scope, revision);
     return loaded ? run_upon(*loaded, store, actions, clock) : pass(loaded.error());
 }
 
@@ -451,20 +455,21 @@ bool is_store_action(const plan::Action& action) {
 
 /// Retries after a conflict, because another node may have made the same change concurrently. If
 /// conflicts persist, the first action is written alone.
-Recorded run_store_actions(store::Store& store, const store::Loaded* known,
-                           std::span<const plan::Action> actions, const FailoverClock& clock) {
+Recorded run_store_actions(store::Store& store, const store::Scope& scope,
+                           const store::Loaded* known, std::span<const plan::Action> actions,
+                           const FailoverClock& clock) {
     // The known records may be outdated, so trust the result only if a write confirmed them.
     if (known != nullptr) {
         auto recorded = run_upon(*known, store, actions, clock);
         if (!recorded && recorded.error().code() == Code::conflict) {
-            recorded = run_once(store, actions, clock, known->revision + 1);
+            recorded = run_once(store, actions, clock, scope, known->revision + 1);
         }
         if (recorded && recorded->revision != 0) {
             return *recorded;
         }
     }
     for (int tries = 1;; ++tries) {
-        auto recorded = run_once(store, actions, clock);
+        auto recorded = run_once(store, actions, clock, scope);
         if (recorded) {
             return *std::move(recorded);
         }

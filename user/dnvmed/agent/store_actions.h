@@ -30,7 +30,8 @@ struct Recorded {
 ///
 /// @p known is the records from which the actions were planned, or null if they are known to be
 /// outdated. @p actions must not be empty.
-Recorded run_store_actions(store::Store& store, const store::Loaded* known,
-                           std::span<const plan::Action> actions, const FailoverClock& clock = {});
+Recorded run_store_actions(store::Store& store, const store::Scope& scope,
+                           const store::Loaded* known, std::span<const plan::Action> actions,
+                           const FailoverClock& clock = {});
 
 }  // namespace dnvme::daemon

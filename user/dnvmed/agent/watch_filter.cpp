@@ -137,6 +137,28 @@ Relevance relevance_of(const std::string& node, const store::Loaded& before,
     return greatest;
 }
 
+bool may_concern(const std::string& node, const store::Loaded& before, const store::Loaded& now) {
+    const auto written = store::written_between(before, now);
+    const auto is_for_all = [&](const std::string& key) {
+        if (key.starts_with(store::kHostPrefix)) {
+            const auto host = now.cluster.hosts.find(key.substr(key.rfind('/') + 1));
+            return host == now.cluster.hosts.end() || host->second.deleting();
+        }
+        return !key.starts_with(store::kVolumePrefix) && !key.starts_with(store::kLegSetPrefix) &&
+               !key.starts_with(store::kSnapshotPrefix);
+    };
+    const auto takes_part = [&](const model::Cluster& cluster) {
+        const model::Topology topology(cluster);
+        return std::ranges::any_of(cluster.volumes, [&](const auto& entry) {
+            return topology.takes_part(entry.second, node) ||
+                   topology.is_served_by(entry.second, node) ||
+                   model::must_release(entry.second, node);
+        });
+    };
+    return !written.empty() && (std::ranges::any_of(written, is_for_all) ||
+                                takes_part(before.cluster) || takes_part(now.cluster));
+}
+
 bool is_in_owner_change(const std::string& node, const model::Cluster& cluster,
                         std::int64_t now_unix_ms) {
     return std::ranges::any_of(cluster.volumes, [&](const auto& entry) {

@@ -24,6 +24,10 @@ enum class Relevance {
 Relevance relevance_of(const std::string& node, const store::Loaded& before,
                        const store::Loaded& now, const std::set<std::int64_t>& own = {});
 
+/// Whether relevance_of() could be more than `none` for an update of the catalog. @p before and @p
+/// now have only the changed records and those that are related to them.
+bool may_concern(const std::string& node, const store::Loaded& before, const store::Loaded& now);
+
 /// Whether @p node takes part in a switchover that was decided within the last few seconds, so that
 /// hosts are waiting. Other work should be deferred, because it loads this node, the store and all
 /// watchers. A wrong clock only makes the switchover slower.

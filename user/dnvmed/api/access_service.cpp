@@ -60,7 +60,7 @@ grpc::Status AccessService::AdmitNode(Context* context, const v1::Peer* peer,
         return to_grpc(token.error());
     }
     // The joining daemon tries another node if this one answers UNAVAILABLE.
-    return answer(daemon_.records().and_then([&](const store::Loaded& loaded) {
+    return answer(daemon_.records({}).and_then([&](const store::Loaded& loaded) {
         return admit_node(membership_, loaded.statuses, token->credential().name(), *peer);
     }),
                   *admission);
@@ -69,7 +69,7 @@ grpc::Status AccessService::AdmitNode(Context* context, const v1::Peer* peer,
 grpc::Status AccessService::CreateCredential(Context* /*context*/,
                                              const v1::CreateCredentialRequest* request,
                                              v1::IssuedCredential* issued) {
-    return answer(daemon_.records()
+    return answer(daemon_.records({})
                       .and_then([&](const store::Loaded& loaded) {
                           return create_credential(membership_, loaded.cluster, *request);
                       })

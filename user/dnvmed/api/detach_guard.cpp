@@ -17,7 +17,9 @@ namespace dnvme::daemon {
 namespace {
 
 /// `nvme disconnect` returns before the target has released the connection.
-constexpr int kDisconnectPolls = 8;
+constexpr std::chrono::seconds kReleaseTimeout{2};
+/// The time that the host service gets to react to the withdrawal of a volume.
+constexpr std::chrono::seconds kDisconnectTimeout{10};
 constexpr std::chrono::milliseconds kDisconnectPollInterval{250};
 
 Result<v1::HostConnections> ask_for_connections(Daemon& daemon, const std::string& node,
@@ -58,36 +60,40 @@ Result<HostPaths> ask_for_paths(Daemon& daemon, const store::Loaded& records,
     return paths;
 }
 
-Status wait_for_disconnect(Daemon& daemon, const store::Loaded& records, const v1::Volume& volume,
-                           const v1::Host& host, const std::function<bool()>& client_waits) {
-    for (int poll = 1;; ++poll) {
-        const auto paths = ask_for_paths(daemon, records, volume, client_waits);
-        if (!paths) {
-            return pass(paths.error());
-        }
-        const auto nodes = paths->connected_nodes(volume, host);
-        if (nodes.empty()) {
-            return {};
-        }
-        if (poll == kDisconnectPolls) {
-            return fail(Code::precondition,
-                        fmt::format("host '{}' is still connected to volume '{}' on node {}: "
-                                    "unmount and disconnect the volume on the host, or use --force "
-                                    "to fail its I/O",
-                                    host.name(), volume.name(), fmt::join(nodes, ", ")));
+/// Returns the nodes to which the host is still connected after @p timeout.
+Result<std::set<std::string>> wait_for_disconnect(Daemon& daemon, const store::Loaded& records,
+                                                  const v1::Volume& volume, const v1::Host& host,
+                                                  std::chrono::seconds timeout,
+                                                  const std::function<bool()>& client_waits) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    for (;;) {
+        auto nodes =
+            ask_for_paths(daemon, records, volume, client_waits).map([&](const HostPaths& paths) {
+                return paths.connected_nodes(volume, host);
+            });
+        if (!nodes || nodes->empty() || std::chrono::steady_clock::now() >= deadline ||
+            !client_waits()) {
+            return nodes;
         }
         std::this_thread::sleep_for(kDisconnectPollInterval);
     }
 }
 
+Status withdraw(Daemon& daemon, const v1::AttachRequest& request) {
+    return daemon.carry_out(
+        {.plan = [request](const Context& context) { return withdraw_volume(context, request); },
+         .scope = {.names = {request.volume()}}},
+        false, [](const Burst& /*burst*/) { return true; });
+}
+
 }  // namespace
 
-Status check_host_disconnected(Daemon& daemon, const v1::AttachRequest& request,
-                               const std::function<bool()>& client_waits) {
+Status disconnect_host(Daemon& daemon, const v1::AttachRequest& request,
+                       const std::function<bool()>& client_waits) {
     if (request.force()) {
         return {};
     }
-    const auto records = daemon.records();
+    const auto records = daemon.records({.names = {request.volume()}});
     if (!records) {
         return pass(records.error());
     }
@@ -97,7 +103,25 @@ Status check_host_disconnected(Daemon& daemon, const v1::AttachRequest& request,
     if (!volume || !host || std::ranges::count(volume->hosts(), host->name()) == 0) {
         return {};
     }
-    return wait_for_disconnect(daemon, *records, *volume, *host, client_waits);
+    const auto wait = [&](std::chrono::seconds timeout) {
+        return wait_for_disconnect(daemon, *records, *volume, *host, timeout, client_waits);
+    };
+    auto nodes = wait(request.dry_run() ? kReleaseTimeout : std::chrono::seconds(0));
+    if (nodes && !nodes->empty() && !request.dry_run()) {
+        nodes = withdraw(daemon, named).and_then([&] { return wait(kDisconnectTimeout); });
+    }
+    if (!nodes || nodes->empty()) {
+        return nodes.map([](const auto& /*none*/) {});
+    }
+    return fail(
+        Code::precondition,
+        fmt::format("host '{}' is still connected to volume '{}' on node {}: unmount the volume on "
+                    "the host, disconnect it unless the host service does so, and repeat this "
+                    "command; or use --force to fail its I/O{}",
+                    host->name(), volume->name(), fmt::join(*nodes, ", "),
+                    request.dry_run() ? ""
+                                      : "; the host gets no new paths to the volume unless you "
+                                        "cancel the detach with 'dnvmectl volume attach'"));
 }
 
 }  // namespace dnvme::daemon

@@ -47,6 +47,11 @@ Result<v1::ListRequest> limit_to_attached(const v1::HostList& own, v1::ListReque
 void hide_other_hosts(const std::string& host, v1::VolumeView& view) {
     view.mutable_volume()->clear_hosts();
     view.mutable_volume()->add_hosts(host);
+    const bool is_detaching = std::ranges::count(view.volume().detaching_hosts(), host) != 0;
+    view.mutable_volume()->clear_detaching_hosts();
+    if (is_detaching) {
+        view.mutable_volume()->add_detaching_hosts(host);
+    }
     view.mutable_volume()->clear_source();
     view.clear_shares_pools_with();
     for (v1::VolumeView& leg : *view.mutable_legs()) {

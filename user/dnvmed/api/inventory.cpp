@@ -69,16 +69,29 @@ bool is_internal_volume(const v1::Volume& volume) {
            model::is_transfer_name(volume.name());
 }
 
+bool is_internal_record(const v1::VolumeRecord& record) {
+    return record.read_only() || !record.copy_of().empty() ||
+           model::is_transfer_name(record.name()) ||
+           std::ranges::none_of(record.devices(), [](const auto& device) {
+               return device.role() == v1::VolumeRecord::Device::MAIN;
+           });
+}
+
+store::Scope scope_of_names(const v1::ListRequest& request) {
+    return {.is_everything = request.names().empty(),
+            .names = {request.names().begin(), request.names().end()}};
+}
+
 bool is_internal_host(const v1::Host& host) {
     return model::is_transfer_name(host.name());
 }
 
-void add_parts(const Observation& seen, const v1::Volume& volume, v1::VolumeList& list) {
+void add_parts(const IndexedObservation& index, const v1::Volume& volume, v1::VolumeList& list) {
     const std::string prefix = volume.name() + "/";
-    const auto& all = seen.cluster.volumes;
+    const auto& all = index.seen().cluster.volumes;
     for (auto part = all.lower_bound(prefix); part != all.end() && part->first.starts_with(prefix);
          ++part) {
-        *list.add_volumes() = view_volume(seen, part->second);
+        *list.add_volumes() = view_volume(index, part->second);
     }
 }
 
@@ -95,18 +108,58 @@ bool is_job_hidden(const Observation& seen, v1::Job::Kind kind, const std::strin
 
 }  // namespace
 
+/// One object more than the page takes shows whether there is a next page.
+Result<store::Scope> scope_of_volumes(const store::Catalog& catalog,
+                                      const v1::ListRequest& request) {
+    if (!request.names().empty() || request.page_size() == 0) {
+        return scope_of_names(request);
+    }
+    return Page::open("volume", request.page_size(), request.page_token())
+        .map([&](const Page& page) {
+            const auto is_listed = [&](const v1::VolumeRecord& record) {
+                return has_labels(record, request) && !is_internal_record(record);
+            };
+            const auto names =
+                catalog.volume_names(page.after(), std::size_t{request.page_size()} + 1, is_listed);
+            return store::Scope{.names = {names.begin(), names.end()}};
+        });
+}
+
+Result<store::Scope> scope_of_snapshots(const store::Catalog& catalog,
+                                        const v1::ListRequest& request) {
+    if (!request.names().empty() || request.page_size() == 0) {
+        return scope_of_names(request);
+    }
+    return Page::open("snapshot", request.page_size(), request.page_token())
+        .map([&](const Page& page) {
+            const auto uuids = catalog.snapshot_uuids(
+                std::strtoll(page.after().c_str(), nullptr, 10),
+                std::size_t{request.page_size()} + 1,
+                [&](const v1::Snapshot& snapshot) { return has_labels(snapshot, request); });
+            return store::Scope{.names = {uuids.begin(), uuids.end()}};
+        });
+}
+
+store::Scope scope_of_job(const std::string& id) {
+    const std::string kind = absl::AsciiStrToLower(id.substr(0, id.find(':')));
+    return {.is_everything = kind == "maintenance" || kind == "drain" || kind == "rebalance",
+            .names = {id.substr(id.find(':') + 1)}};
+}
+
 Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& request) {
+    const IndexedObservation index(seen);
     v1::NodeList list;
     auto listed = for_each(seen.cluster.nodes, "node", request, list, [&](const v1::Node& node) {
-        *list.add_nodes() = view_node(seen, node);
+        *list.add_nodes() = view_node(index, node);
     });
     return listed.map([&] { return list; });
 }
 
 Result<v1::DiskList> list_disks(const Observation& seen, const v1::ListRequest& request) {
+    const IndexedObservation index(seen);
     v1::DiskList list;
     auto listed = for_each(seen.cluster.disks, "disk", request, list, [&](const v1::Disk& disk) {
-        *list.add_disks() = view_disk(seen, disk);
+        *list.add_disks() = view_disk(index, disk);
     });
     return listed.map([&] { return list; });
 }
@@ -119,13 +172,14 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
                         fmt::format("'{0}' is a snapshot: use 'dnvmectl snapshot show {0}'", name));
         }
     }
+    const IndexedObservation index(seen);
     v1::VolumeList list;
     auto listed = for_each(
         seen.cluster.volumes, "volume", request, list,
         [&](const v1::Volume& volume) {
-            *list.add_volumes() = view_volume(seen, volume);
+            *list.add_volumes() = view_volume(index, volume);
             if (request.with_parts()) {
-                add_parts(seen, volume, list);
+                add_parts(index, volume, list);
             }
         },
         is_internal_volume);
@@ -159,6 +213,7 @@ Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListR
                             "' does not exist");
         }
     }
+    const IndexedObservation index(seen);
     v1::SnapshotList list;
     for (const v1::Snapshot* snapshot : all) {
         const bool is_selected =
@@ -167,7 +222,7 @@ Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListR
             });
         if (is_selected &&
             page->takes(fmt::format("{:020} {}", snapshot->created_unix_ms(), snapshot->name()))) {
-            *list.add_snapshots() = view_snapshot(seen, *snapshot);
+            *list.add_snapshots() = view_snapshot(index, *snapshot);
         }
     }
     list.set_next_page_token(page->next_token());

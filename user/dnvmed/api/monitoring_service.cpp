@@ -43,7 +43,7 @@ v1::NodeIo ask_for_io(Daemon& daemon, const std::string& node) {
 v1::IoStats read_all_io(Daemon& daemon) {
     std::map<std::string, v1::NodeIo> nodes;
     std::map<std::string, std::future<v1::NodeIo>> asked;
-    const auto records = daemon.records();
+    const auto records = daemon.records({});
     const auto last_seen = daemon.observations().latest().seen;
     if (records || last_seen) {
         for (const auto& [name, node] : (records ? records->cluster : last_seen->cluster).nodes) {
@@ -78,17 +78,18 @@ void add_membership_problems(Membership& membership, const std::string& node,
     std::ranges::stable_sort(*status.mutable_problems(), std::greater(), &v1::Problem::severity);
 }
 
-NodeReadings MonitoringService::read_node(const Daemon::Inspection& inspection) {
-    return {.is_store_reachable = inspection.store.reachable(),
+NodeReadings MonitoringService::read_node(const v1::StoreView& store) {
+    return {.is_store_reachable = store.reachable(),
             .observed_unix_ms = daemon_.observations().latest().published_unix_ms,
-            .io = daemon_.read_io()};
+            .io = daemon_.read_io(),
+            .discovery_connections = daemon_.discovery_connections()};
 }
 
-ClusterReadings MonitoringService::read_cluster(const Daemon::Inspection& inspection) {
+ClusterReadings MonitoringService::read_cluster(Daemon::Inspection& inspection) {
     ClusterReadings readings{.status = daemon_.status(inspection)};
     add_membership_problems(membership_, daemon_.node(), readings.status);
     if (inspection.store.reachable()) {
-        const Observation& seen = *inspection.seen;
+        const Observation& seen = inspection.seen;
         readings.disks = list_disks(seen, {}).value_or(v1::DiskList());
         readings.volumes = list_volumes(seen, {}).value_or(v1::VolumeList());
         readings.snapshots = list_snapshots(seen, {}).value_or(v1::SnapshotList());
@@ -98,26 +99,23 @@ ClusterReadings MonitoringService::read_cluster(const Daemon::Inspection& inspec
 }
 
 MetricFamilies MonitoringService::scrape() {
-    const Daemon::Inspection last = daemon_.last_inspection();
-    const auto has_other_leader = [&] {
-        const std::string& leader = last.seen->statuses.leader;
-        return last.store.reachable() && !leader.empty() && leader != daemon_.node();
-    };
-    if (!last.seen || has_other_leader()) {
-        return make_metrics(read_node(last), std::nullopt);
-    }
-    return make_metrics(read_node(last), read_cluster(last));
+    const v1::StoreView store = daemon_.store_view();
+    const auto seen = daemon_.observations().latest().seen;
+    const bool has_other_leader = seen && store.reachable() && !seen->statuses.leader.empty() &&
+                                  seen->statuses.leader != daemon_.node();
+    auto last = has_other_leader ? std::nullopt : daemon_.last_inspection();
+    return make_metrics(read_node(store), last ? std::optional(read_cluster(*last)) : std::nullopt);
 }
 
 grpc::Status MonitoringService::GetMetrics(grpc::ServerContext* /*context*/,
                                            const v1::GetMetricsRequest* /*request*/,
                                            v1::Metrics* metrics) {
-    const auto inspection = daemon_.inspect();
+    auto inspection = daemon_.inspect();
     if (!inspection) {
         return to_grpc(inspection.error());
     }
     metrics->set_text(
-        metrics_text(make_metrics(read_node(*inspection), read_cluster(*inspection))));
+        metrics_text(make_metrics(read_node(inspection->store), read_cluster(*inspection))));
     return grpc::Status::OK;
 }
 

@@ -32,8 +32,8 @@ class MonitoringService final : public v1::Monitoring::Service {
                             v1::IoStats* stats) override;
 
   private:
-    NodeReadings read_node(const Daemon::Inspection& inspection);
-    ClusterReadings read_cluster(const Daemon::Inspection& inspection);
+    NodeReadings read_node(const v1::StoreView& store);
+    ClusterReadings read_cluster(Daemon::Inspection& inspection);
 
     Daemon& daemon_;
     Membership& membership_;

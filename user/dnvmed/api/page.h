@@ -16,6 +16,8 @@ class Page {
     /// @p noun names the list. @p size 0 selects all objects. Errors: invalid (a foreign token).
     static Result<Page> open(const std::string& noun, std::uint32_t size, const std::string& token);
 
+    /// The sort key after which the page begins. Empty for the first page.
+    [[nodiscard]] std::string after() const { return last_.value_or(""); }
     /// Whether the object with the sort key @p key is on the page. Keys must ascend.
     bool takes(const std::string& key);
     /// Empty unless takes() has refused an object because the page was full.

@@ -26,7 +26,7 @@ constexpr std::chrono::minutes kOwnerTimeout{2};
 /// Code::conflict means that the query can be repeated.
 Result<v1::PoolAnswer> query_once(Daemon& daemon, const grpc::ServerContext& context,
                                   const v1::PoolQuery& query) {
-    const auto records = daemon.records();
+    const auto records = daemon.records({.names = {query.leg_set()}});
     if (!records) {
         return pass(for_client(records.error()));
     }
@@ -53,7 +53,7 @@ Result<v1::PoolAnswer> query_once(Daemon& daemon, const grpc::ServerContext& con
 
 /// Returns the records if the volume with this name exists, and has valid records.
 Result<model::Cluster> records_with(Daemon& daemon, const std::string& name) {
-    return daemon.records()
+    return daemon.records({.names = {name}})
         .map_error(for_client)
         .and_then([&](const store::Loaded& records) -> Result<model::Cluster> {
             if (records.cluster.snapshots.contains(name)) {
@@ -179,7 +179,8 @@ Status check_pools(Daemon& daemon, const grpc::ServerContext& context,
     };
     if (request.repair()) {
         const Status recorded = daemon.carry_out(
-            [request](const Context& current) { return repair_pools(current, request); },
+            {.plan = [request](const Context& current) { return repair_pools(current, request); },
+             .scope = {.names = {request.name()}}},
             request.dry_run(), listener);
         return !recorded || request.dry_run()
                    ? recorded

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "access/authorizer.h"
+#include "access/roles.h"
 #include "api/detach_guard.h"
 #include "api/host_scope.h"
 #include "api/inventory.h"
@@ -30,7 +31,8 @@ namespace dnvme::daemon {
 
 namespace {
 
-constexpr int kMaxThreads = 64;
+/// Each call in progress has a thread.
+constexpr int kMaxThreads = 512;
 constexpr int kHandshakeTimeoutMs = 20000;
 /// Each client that follows events occupies a thread. The rest remain for other requests.
 constexpr int kMaxFollowers = 16;
@@ -55,6 +57,10 @@ struct Follower {
 
 constexpr mode_t kSocketMode = 0660;
 
+store::Scope all_volumes() {
+    return {.is_everything = true};
+}
+
 /// Returns false if the client has stopped reading.
 bool write(grpc::ServerWriter<v1::Event>& events, const Burst& burst) {
     return std::ranges::all_of(burst, [&](const v1::Event& event) { return events.Write(event); });
@@ -68,12 +74,14 @@ grpc::Status refuse_unless_repeated(Daemon& daemon, const char* method, const Re
     if (request.dry_run() || request.request_id().empty()) {
         return to_grpc(for_client(refusal));
     }
-    const Status done = daemon.carry_out(
-        [method, request, refusal](const Context& context) {
-            return plan_request(context, method, request, request.request_id(),
-                                [&](const auto& /*resolved*/) { return pass(refusal); });
-        },
-        false, [&](const Burst& burst) { return write(events, burst); });
+    const Status done =
+        daemon.carry_out(client_request(
+                             method,
+                             [refusal](const Context& /*context*/, const Request& /*resolved*/) {
+                                 return Result<Intent>(pass(refusal));
+                             },
+                             request),
+                         false, [&](const Burst& burst) { return write(events, burst); });
     return done ? grpc::Status::OK : to_grpc(done.error());
 }
 
@@ -107,9 +115,11 @@ std::string api_listen_address(const v1::Peer& self) {
 }  // namespace
 
 template <class List>
-grpc::Status Service::list(Lister<List> lister, const v1::ListRequest& request, List& list) {
-    return answer(
-        daemon_.observe().and_then([&](const auto& seen) { return lister(*seen, request); }), list);
+grpc::Status Service::list(Lister<List> lister, const Daemon::Selector& select,
+                           const v1::ListRequest& request, List& list) {
+    return answer(daemon_.observe(select, !request.page_token().empty())
+                      .and_then([&](const Observation& seen) { return lister(seen, request); }),
+                  list);
 }
 
 template <class Request>
@@ -127,19 +137,23 @@ grpc::Status Service::change_there(const v1::RelayedRequest& request, Context& c
         [&](const Burst& burst) { return write(events, burst); });
 }
 
-grpc::Status Service::GetInfo(Context* /*context*/, const v1::GetInfoRequest* /*request*/,
+grpc::Status Service::GetInfo(Context* context, const v1::GetInfoRequest* /*request*/,
                               v1::Info* info) {
-    return answer(daemon_.info(), *info);
+    grpc::Status status = answer(daemon_.info(), *info);
+    if (const auto caller = caller_of(membership_, *context)) {
+        info->set_role(role_name(caller->credential().role()));
+    }
+    return status;
 }
 
 grpc::Status Service::ListNodes(Context* /*context*/, const v1::ListRequest* request,
                                 v1::NodeList* nodes) {
-    return list(list_nodes, *request, *nodes);
+    return list(list_nodes, all_volumes, *request, *nodes);
 }
 
 grpc::Status Service::ListDisks(Context* /*context*/, const v1::ListRequest* request,
                                 v1::DiskList* disks) {
-    return list(list_disks, *request, *disks);
+    return list(list_disks, all_volumes, *request, *disks);
 }
 
 grpc::Status Service::ListVolumes(Context* context, const v1::ListRequest* request,
@@ -149,20 +163,26 @@ grpc::Status Service::ListVolumes(Context* context, const v1::ListRequest* reque
         return to_grpc(caller.error());
     }
     if (caller->credential().role() != v1::ACCESS_ROLE_HOST) {
-        return list(list_volumes, *request, *volumes);
+        return list(
+            list_volumes, [&] { return scope_of_volumes(daemon_.catalog(), *request); }, *request,
+            *volumes);
     }
     const auto limited = hosts_for(*caller, {}).and_then([&](const v1::HostList& own) {
-        return daemon_.records().map_error(for_client).and_then([&](const store::Loaded& loaded) {
-            // The error quotes the original request, to hide the names of other volumes.
-            auto named =
-                limit_to_attached(own, with_names(loaded.cluster, "ListVolumes", *request));
-            return named ? named : limit_to_attached(own, *request);
-        });
+        return daemon_.records(scope_of_request("ListVolumes", *request))
+            .map_error(for_client)
+            .and_then([&](const store::Loaded& loaded) {
+                // The error quotes the original request, to hide the names of other volumes.
+                auto named =
+                    limit_to_attached(own, with_names(loaded.cluster, "ListVolumes", *request));
+                return named ? named : limit_to_attached(own, *request);
+            });
     });
     if (!limited || limited->names().empty()) {
         return limited ? grpc::Status::OK : to_grpc(limited.error());
     }
-    grpc::Status status = list(list_volumes, *limited, *volumes);
+    grpc::Status status = list(
+        list_volumes, [&] { return scope_of_volumes(daemon_.catalog(), *limited); }, *limited,
+        *volumes);
     for (v1::VolumeView& view : *volumes->mutable_volumes()) {
         hide_other_hosts(caller->credential().subject(), view);
     }
@@ -171,16 +191,26 @@ grpc::Status Service::ListVolumes(Context* context, const v1::ListRequest* reque
 
 Result<v1::HostList> Service::hosts_for(const v1::CredentialRecord& caller,
                                         const v1::ListRequest& request) {
-    const auto loaded = daemon_.records().map_error(for_client);
-    if (!loaded) {
-        return pass(loaded.error());
-    }
-    if (caller.credential().role() != v1::ACCESS_ROLE_HOST) {
-        return list_hosts(loaded->cluster, request);
-    }
-    return list_hosts(loaded->cluster, {}).and_then([&](const v1::HostList& all) {
-        return limit_to_host(caller, request, all);
-    });
+    const auto select = [&](const store::Loaded& loaded) {
+        if (caller.credential().role() != v1::ACCESS_ROLE_HOST) {
+            return list_hosts(loaded.cluster, request);
+        }
+        return list_hosts(loaded.cluster, {}).and_then([&](const v1::HostList& all) {
+            return limit_to_host(caller, request, all);
+        });
+    };
+    // The first selection finds the hosts, and the second one also their volumes.
+    return daemon_.records({})
+        .and_then(select)
+        .and_then([&](const v1::HostList& found) {
+            store::Scope scope;
+            for (const v1::HostView& view : found.hosts()) {
+                scope.hosts.insert(view.host().name());
+            }
+            return daemon_.catalog().load(scope);
+        })
+        .and_then(select)
+        .map_error(for_client);
 }
 
 grpc::Status Service::ListHosts(Context* context, const v1::ListRequest* request,
@@ -204,7 +234,7 @@ grpc::Status Service::SetNode(Context* context, const v1::SetNodeRequest* reques
 
 grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* request,
                                  Events* events) {
-    const Status spare = daemon_.records().and_then([&](const store::Loaded& loaded) {
+    const Status spare = daemon_.records({}).and_then([&](const store::Loaded& loaded) {
         return check_quorum_without(membership_.view(), loaded.statuses, request->name(),
                                     NodeRemoval::deleted);
     });
@@ -216,7 +246,7 @@ grpc::Status Service::DeleteNode(Context* /*context*/, const v1::DeleteRequest* 
         return deleted;
     }
     // After the repeat of a request, the name may belong to a node that has joined since.
-    const auto now = daemon_.records();
+    const auto now = daemon_.records({});
     if (!now || (!request->dry_run() && now->cluster.nodes.contains(request->name()))) {
         return now ? deleted : to_grpc(for_client(now.error()));
     }
@@ -274,7 +304,9 @@ grpc::Status Service::CreateSnapshot(Context* /*context*/, const v1::CreateSnaps
 
 grpc::Status Service::ListSnapshots(Context* /*context*/, const v1::ListRequest* request,
                                     v1::SnapshotList* snapshots) {
-    return list(list_snapshots, *request, *snapshots);
+    return list(
+        list_snapshots, [&] { return scope_of_snapshots(daemon_.catalog(), *request); }, *request,
+        *snapshots);
 }
 
 grpc::Status Service::DeleteSnapshot(Context* /*context*/, const v1::DeleteRequest* request,
@@ -299,7 +331,7 @@ grpc::Status Service::GetHostSecret(Context* context, const v1::GetHostSecretReq
     const auto visible = caller_of(membership_, *context).and_then([&](const auto& caller) {
         return hosts_for(caller, only);
     });
-    auto loaded = visible ? daemon_.records().map_error(for_client) : pass(visible.error());
+    auto loaded = visible ? daemon_.records({}).map_error(for_client) : pass(visible.error());
     const auto ring = loaded ? daemon_.key_ring() : pass(loaded.error());
     if (!ring) {
         return to_grpc(ring.error());
@@ -343,7 +375,7 @@ grpc::Status Service::AttachVolume(Context* /*context*/, const v1::AttachRequest
 grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* request,
                                    Events* events) {
     const Status unused =
-        check_host_disconnected(daemon_, *request, [&] { return !context->IsCancelled(); });
+        disconnect_host(daemon_, *request, [&] { return !context->IsCancelled(); });
     if (!unused) {
         return refuse_unless_repeated(daemon_, "DetachVolume", *request, unused.error(), *events);
     }
@@ -377,7 +409,7 @@ grpc::Status Service::RepairVolume(Context* /*context*/, const v1::RepairVolumeR
 
 grpc::Status Service::CheckPools(Context* context, const v1::CheckPoolsRequest* request,
                                  Events* events) {
-    const auto loaded = daemon_.records();
+    const auto loaded = daemon_.records({.names = {request->name()}});
     if (!loaded) {
         return to_grpc(for_client(loaded.error()));
     }
@@ -414,9 +446,10 @@ grpc::Status Service::SetMaintenance(Context* /*context*/, const v1::SetMaintena
 
 grpc::Status Service::ListJobs(Context* /*context*/, const v1::ListJobsRequest* request,
                                v1::JobList* jobs) {
-    return answer(
-        daemon_.observe().and_then([&](const auto& seen) { return list_jobs(*seen, *request); }),
-        *jobs);
+    return answer(daemon_.observe(all_volumes).and_then([&](const auto& seen) {
+        return list_jobs(seen, *request);
+    }),
+                  *jobs);
 }
 
 grpc::Status Service::WaitJob(Context* context, const v1::WaitJobRequest* request,
@@ -430,8 +463,8 @@ grpc::Status Service::WaitJob(Context* context, const v1::WaitJobRequest* reques
     const auto deadline =
         std::chrono::steady_clock::now() + std::chrono::seconds(request->timeout_s());
     while (true) {
-        auto left = daemon_.observe().and_then(
-            [&](const auto& seen) { return find_jobs(*seen, request->id()); });
+        auto left = daemon_.observe([&] { return scope_of_job(request->id()); })
+                        .and_then([&](const auto& seen) { return find_jobs(seen, request->id()); });
         // Without a free thread, the call degrades to one poll.
         if (!left || left->jobs().empty() || context->IsCancelled() ||
             follower.number > kMaxJobWaiters || std::chrono::steady_clock::now() >= deadline) {
@@ -443,7 +476,8 @@ grpc::Status Service::WaitJob(Context* context, const v1::WaitJobRequest* reques
 
 grpc::Status Service::ListHeads(Context* /*context*/, const v1::ListRequest* request,
                                 v1::HeadList* heads) {
-    return list(list_heads, *request, *heads);
+    return list(
+        list_heads, [] { return store::Scope(); }, *request, *heads);
 }
 
 grpc::Status Service::CreateHead(Context* context, const v1::CreateHeadRequest* request,
@@ -487,7 +521,7 @@ grpc::Status Service::ActivatePath(Context* context, const v1::PathRequest* requ
 
 grpc::Status Service::GetStatus(Context* /*context*/, const v1::GetStatusRequest* /*request*/,
                                 v1::ClusterStatus* status) {
-    const auto inspection = daemon_.inspect();
+    auto inspection = daemon_.inspect();
     if (!inspection) {
         return to_grpc(inspection.error());
     }

@@ -151,7 +151,8 @@ class Service final : public v1::Dnvme::Service {
     using Verb = Result<Intent> (*)(const daemon::Context&, const Request&);
 
     template <class List>
-    grpc::Status list(Lister<List> lister, const v1::ListRequest& request, List& list);
+    grpc::Status list(Lister<List> lister, const Daemon::Selector& select,
+                      const v1::ListRequest& request, List& list);
     template <class Request>
     grpc::Status change(const char* method, Verb<Request> verb, const Request& request,
                         Events& events);

@@ -41,9 +41,11 @@ class TransferCall {
     Status commit();
 
   private:
+    using Plan = decltype(Planner::plan);
+
     [[nodiscard]] const std::string& name() const { return transfer_.host.name(); }
     /// Forwards warnings, and keeps the resulting object in last_.
-    Status step(Planner planner);
+    Status step(Plan plan);
     Status send(const v1::TransferEvent& event);
     Status send_opened(std::uint64_t mapped_bytes);
     Status end();
@@ -58,6 +60,7 @@ class TransferCall {
     Transfer transfer_;
     v1::Event last_;
     v1::TransferEvent result_;
+    store::Scope scope_{.hosts = {name()}, .names = {name()}};
 };
 
 grpc::Status TransferCall::run(const std::function<Status()>& body) {
@@ -79,7 +82,7 @@ grpc::Status TransferCall::run(const std::function<Status()>& body) {
 
 Status TransferCall::end() {
     for (;;) {
-        const auto records = daemon_.records();
+        const auto records = daemon_.records(scope_);
         if (!records) {
             return pass(records.error());
         }
@@ -94,20 +97,21 @@ Status TransferCall::end() {
     }
 }
 
-Status TransferCall::step(Planner planner) {
-    return daemon_.carry_out(std::move(planner), false, [this](const Burst& burst) {
-        for (const v1::Event& event : burst) {
-            for (const std::string& warning : event.plan().warnings()) {
-                v1::TransferEvent forwarded;
-                forwarded.set_warning(warning);
-                send_(forwarded);
-            }
-            if (!event.has_plan() && !event.has_step()) {
-                last_ = event;
-            }
-        }
-        return true;
-    });
+Status TransferCall::step(Plan plan) {
+    return daemon_.carry_out({.plan = std::move(plan), .scope = scope_}, false,
+                             [this](const Burst& burst) {
+                                 for (const v1::Event& event : burst) {
+                                     for (const std::string& warning : event.plan().warnings()) {
+                                         v1::TransferEvent forwarded;
+                                         forwarded.set_warning(warning);
+                                         send_(forwarded);
+                                     }
+                                     if (!event.has_plan() && !event.has_step()) {
+                                         last_ = event;
+                                     }
+                                 }
+                                 return true;
+                             });
 }
 
 Status TransferCall::send(const v1::TransferEvent& event) {
@@ -125,7 +129,7 @@ Status TransferCall::send_opened(std::uint64_t mapped_bytes) {
 }
 
 Result<std::vector<v1::Volume>> TransferCall::pooled_parts() {
-    return daemon_.records().and_then([&](const store::Loaded& records) {
+    return daemon_.records(scope_).and_then([&](const store::Loaded& records) {
         return find(records.cluster.volumes, "volume", name()).map([&](const v1::Volume& volume) {
             std::vector<v1::Volume> parts;
             for (const v1::Volume* part : model::pooled_parts(records.cluster, volume)) {
@@ -184,6 +188,7 @@ Result<std::vector<thin::Ranges>> TransferCall::ranges_by_leg() {
 }
 
 Status TransferCall::open_export(const v1::ExportRequest& request) {
+    scope_.names.insert(request.snapshot());
     const auto legs = step([&](const Context& context) {
                           return begin_export(context, request, transfer_);
                       }).and_then([&] { return ranges_by_leg(); });
@@ -191,7 +196,7 @@ Status TransferCall::open_export(const v1::ExportRequest& request) {
         return pass(legs.error());
     }
     // A tool may treat a device that was deleted as an empty one.
-    const auto records = daemon_.records();
+    const auto records = daemon_.records(scope_);
     if (!records) {
         return pass(records.error());
     }
@@ -228,10 +233,11 @@ Status TransferCall::open_export(const v1::ExportRequest& request) {
 }
 
 Status TransferCall::open_import(const v1::ImportRequest::Begin& request) {
+    scope_.names.insert(request.volume());
     transfer_.header = request.header();
     transfer_.encrypt = request.encrypt();
     return check_header(transfer_.header)
-        .and_then([&] { return daemon_.records(); })
+        .and_then([&] { return daemon_.records(scope_); })
         .and_then([&](const store::Loaded& records) {
             return records.cluster.volumes.contains(request.volume())
                        ? Status()
@@ -244,13 +250,16 @@ Status TransferCall::open_import(const v1::ImportRequest::Begin& request) {
                 return begin_import(context, request.volume(), transfer_);
             });
         })
-        .and_then([&] { return send_opened(0); });
+        .and_then([&] {
+            scope_.names.insert(transfer_.volume_uuid);
+            return send_opened(0);
+        });
 }
 
 /// A snapshot must not be larger than its volume.
 Status TransferCall::grow_target() {
     const std::uint64_t size_bytes = last_.volume().volume().size_bytes();
-    return daemon_.records().and_then([&](const store::Loaded& records) {
+    return daemon_.records(scope_).and_then([&](const store::Loaded& records) {
         const v1::Volume* volume = model::find_uuid(records.cluster.volumes, transfer_.volume_uuid);
         if (volume == nullptr || volume->size_bytes() >= size_bytes) {
             return Status();

@@ -63,10 +63,11 @@ Result<T> ObservedStore::noted(Result<T> answer) {
     return answer;
 }
 
-Result<store::Snapshot> ObservedStore::list_at_least(const std::string& prefix,
-                                                     std::int64_t revision) {
+template <class Read>
+auto ObservedStore::read_at_least(std::int64_t revision, const Read& read)
+    -> decltype(read(revision)) {
     const std::int64_t before = listed_;
-    auto snapshot = noted(ForwardingStore::list_at_least(prefix, std::max(revision, before)));
+    auto snapshot = noted(read(std::max(revision, before)));
     if (snapshot && snapshot->revision < before) {
         const Error why(Code::precondition,
                         fmt::format("the store was at revision {} and is now at {}: it was "
@@ -79,6 +80,17 @@ Result<store::Snapshot> ObservedStore::list_at_least(const std::string& prefix,
         listed_ = snapshot->revision;
     }
     return snapshot;
+}
+
+Result<store::Snapshot> ObservedStore::list_at_least(const std::string& prefix,
+                                                     std::int64_t revision) {
+    return read_at_least(
+        revision, [&](std::int64_t at) { return ForwardingStore::list_at_least(prefix, at); });
+}
+
+Result<store::Delta> ObservedStore::changes_after(std::uint64_t position, std::int64_t revision) {
+    return read_at_least(
+        revision, [&](std::int64_t at) { return ForwardingStore::changes_after(position, at); });
 }
 
 Result<std::int64_t> ObservedStore::transact(const std::vector<store::Compare>& compares,
@@ -112,6 +124,13 @@ Result<store::Snapshot> ImpatientStore::list_at_least(const std::string& prefix,
         return tl::unexpected(health_.error());
     }
     return in_words(ForwardingStore::list_at_least(prefix, revision));
+}
+
+Result<store::Delta> ImpatientStore::changes_after(std::uint64_t position, std::int64_t revision) {
+    if (health_.outage()) {
+        return tl::unexpected(health_.error());
+    }
+    return in_words(ForwardingStore::changes_after(position, revision));
 }
 
 Result<std::int64_t> ImpatientStore::transact(const std::vector<store::Compare>& compares,

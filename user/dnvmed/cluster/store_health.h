@@ -52,6 +52,7 @@ class ObservedStore : public store::ForwardingStore {
 
     Result<store::Snapshot> list_at_least(const std::string& prefix,
                                           std::int64_t revision) override;
+    Result<store::Delta> changes_after(std::uint64_t position, std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
     Result<store::LeaseId> grant(std::chrono::seconds ttl) override;
@@ -61,6 +62,8 @@ class ObservedStore : public store::ForwardingStore {
   private:
     template <class T>
     Result<T> noted(Result<T> answer);
+    template <class Read>
+    auto read_at_least(std::int64_t revision, const Read& read) -> decltype(read(revision));
 
     StoreHealth& health_;
     const std::function<void(const Error&)> replaced_;
@@ -75,6 +78,7 @@ class ImpatientStore : public store::ForwardingStore {
 
     Result<store::Snapshot> list_at_least(const std::string& prefix,
                                           std::int64_t revision) override;
+    Result<store::Delta> changes_after(std::uint64_t position, std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<store::Compare>& compares,
                                   const std::vector<store::Write>& writes) override;
 

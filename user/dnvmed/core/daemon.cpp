@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <random>
+#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -21,6 +22,7 @@
 #include "model/flatten.h"
 #include "model/multi_active.h"
 #include "model/names.h"
+#include "model/ports.h"
 #include "model/topology.h"
 #include "operations/request_ids.h"
 #include "operations/snapshot/flatten.h"
@@ -59,6 +61,11 @@ std::string key_file(const StoreConfig& store, bool simulated) {
 
 /// The time allowed for other nodes to do their part of a request.
 constexpr std::chrono::seconds kTimeout{60};
+/// How long a request is planned again while other changes overtake it, and the limits of the
+/// pauses between the attempts.
+constexpr std::chrono::minutes kContentionTimeout{5};
+constexpr std::chrono::milliseconds kFirstContentionPause{100};
+constexpr std::chrono::milliseconds kLongestContentionPause{3200};
 /// The delay before changed statuses are read, if no request waits for them.
 constexpr std::chrono::milliseconds kPollOtherNodes{2000};
 /// The poll interval for the connections of an offline node.
@@ -125,7 +132,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       health_(
           store_words(config.store), [this] { thread_.post([this] { store_recovered(); }); },
           config.store.outage_cause),
-      observed_(*store_, health_,
+      indexed_(*store_),
+      observed_(indexed_, health_,
                 [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }),
       impatient_(observed_, health_),
       keys_(config.node, key_file(config.store, simulated)),
@@ -156,6 +164,13 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       next_sweep_(thread),
       next_flatten_(thread),
       observations_(thread, observation_source()),
+      discovery_(
+          [this](const std::set<std::string>& nqns) {
+              return catalog().load({.hosts = nqns}).map([&](const store::Loaded& records) {
+                  return discovery::list_paths(records, nqns);
+              });
+          },
+          {}),
       registration_(observed_, std::move(identity), std::chrono::seconds(config.lease_s),
                     registration_listener()),
       coordinator_(observed_, registration_, config.node, config.automatic,
@@ -166,6 +181,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       watch_(observed_, watch_listener()),
       relay_(observed_, registration_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
+    indexed_.catalog()->listen([this](const auto& update) { note_update(update); });
     agent_.use_keys(keys_.ring(), keys_.failure());
     agent_.on_outcome([this](const Outcome& outcome) { after_run(outcome); });
     agent_.measure_snapshots_with(
@@ -194,7 +210,7 @@ void Daemon::start() {
         spdlog::warn("the configured node name '{}' is ignored: this is node '{}', see {}",
                      config_.ignored_name, node(), config_.name_file);
     }
-    note_events(store::kNewest);
+    note_records(store::kNewest);
     if (auto started = simulated_ ? Status() : devices_.start(); !started) {
         spdlog::error("{}", started.error().message());
     }
@@ -230,7 +246,7 @@ void Daemon::stop() {
 
 void Daemon::take_up_work() {
     in_place_ = true;
-    note_events(0);  // the store may have been unreachable at start-up
+    note_records(0);  // the store may have been unreachable at start-up
     const Outcome outcome = agent_.reconcile();
     spdlog::info("node {} is running, {} action(s) were needed", config_.node, outcome.done);
 }
@@ -243,12 +259,19 @@ void Daemon::refuse(const Error& why) {
 }
 
 void Daemon::records_changed(std::int64_t revision) {
-    const store::Loaded* records = note_events(revision);
+    const auto reached = indexed_.catalog()->update(impatient_, revision);
+    if (reached && waiting_.follows_records()) {
+        waiting_.poll(revision);
+    }
+    if (reached && noted_ && revision != store::kNewest && last_own_change_ < revision) {
+        if (in_place_) {
+            agent_.pass_over(*reached);
+        }
+        return;
+    }
+    const store::Loaded* records = reached ? note_records(*reached) : nullptr;
     update_scrubs();
     update_inspections();
-    if (records != nullptr && waiting_.follows_records()) {
-        waiting_.poll(records);
-    }
     if (!in_place_ || agent_.knows(revision)) {
         return;
     }
@@ -263,30 +286,63 @@ void Daemon::records_changed(std::int64_t revision) {
     awaited_ = std::max(awaited_, relevance);
 }
 
-/// Logs the events up to at least @p revision. Returns the records at that point, or null if they
-/// could not be read. The content of the store at start-up produces no events.
-const store::Loaded* Daemon::note_events(std::int64_t revision) {
+/// Runs in the thread that updates the catalog. The content of the store at start-up produces no
+/// events.
+void Daemon::note_update(const store::Catalog::Update& update) {
+    const store::Loaded& now = update.after;
+    if (update.is_first) {
+        // A restore or a migration writes the cluster record again, in a store with other
+        // revisions.
+        events_.begin(fmt::format("{}-{}-{}", now.cluster.self.uuid(), config_.store.kind,
+                                  now.revisions.at(store::kClusterKey)),
+                      now.revision);
+    } else {
+        events_.add(cluster_events(update.before, now, unix_now()), now.revision);
+    }
+    if (update.is_first || may_concern(node(), update.before, now)) {
+        last_own_change_ = now.revision;
+    }
+    discovery_.refresh(discovery::affected_hosts(update.before, now));
+}
+
+/// A port that is busy is tried again with each report.
+void Daemon::serve_discovery() {
+    if (!noted_ || !config_.discovery.value_or(!simulated_)) {
+        return;
+    }
+    std::set<std::string> addresses;
+    if (const auto self = noted_->cluster.nodes.find(node()); self != noted_->cluster.nodes.end()) {
+        for (const v1::Portal& portal : self->second.portals()) {
+            addresses.insert(portal.address());
+        }
+    }
+    discovery_.listen_on(addresses, model::kDiscoveryPort);
+}
+
+void Daemon::add_own_problems(const Observation& seen, v1::NodeStatus& status) const {
+    add_local_problems(config_, seen, status);
+    if (const Status listening = discovery_.listening(); !listening) {
+        *status.add_problems() = health::problem(
+            health::kDiscoveryDown, node(),
+            listening.error().message() + ": hosts must use other nodes for discovery");
+    }
+}
+
+/// Returns the records of this node at @p revision or later, or null if they cannot be read.
+const store::Loaded* Daemon::note_records(std::int64_t revision) {
     if (noted_ && noted_->revision >= revision) {
         return &*noted_;
     }
-    auto loaded = store::load(impatient_, revision);
+    auto loaded = store::load(impatient_, agent_.scope(), revision);
     if (!loaded) {
         return nullptr;
-    }
-    if (noted_) {
-        events_.add(cluster_events(*noted_, *loaded, unix_now()), loaded->revision);
-    } else {
-        // A restore or a migration writes the cluster record again, in a store with other
-        // revisions.
-        events_.begin(fmt::format("{}-{}-{}", loaded->cluster.self.uuid(), config_.store.kind,
-                                  loaded->revisions.at(store::kClusterKey)),
-                      loaded->revision);
     }
     if (const auto self = loaded->cluster.nodes.find(node()); self != loaded->cluster.nodes.end()) {
         stalls_.watch(model::node_nqn(self->second.uuid()));
     }
     noted_ = std::move(*loaded);
     update_keys(*noted_);
+    serve_discovery();
     return &*noted_;
 }
 
@@ -308,8 +364,8 @@ void Daemon::statuses_changed(std::int64_t revision, bool of_absent) {
 /// Each remaining node reports whether an offline node is still connected to it.
 void Daemon::poll_statuses() {
     next_statuses_.clear();
-    const store::Loaded* records = note_events(statuses_);
-    waiting_.poll(records);
+    const store::Loaded* records = note_records(statuses_);
+    waiting_.poll(statuses_);
     if (!in_place_ || records == nullptr) {
         return;
     }
@@ -334,7 +390,7 @@ void Daemon::poll_statuses() {
 }
 
 void Daemon::store_recovered() {
-    const store::Loaded* records = note_events(store::kNewest);
+    const store::Loaded* records = note_records(store::kNewest);
     if (in_place_) {
         agent_.reconcile({}, {.records = records});
     }
@@ -427,14 +483,15 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
         sink->finish(fail(Code::unavailable, why_not_in_place()));
         return;
     }
-    const auto plan_and_cancel = [&](const Context& context) {
-        auto intent = planner(context);
+    Planner with_cancel = planner;
+    with_cancel.plan = [&](const Context& context) {
+        auto intent = planner.plan(context);
         if (intent && !dry_run && (inspector_.is_busy() || checker_.is_busy())) {
-            cancel_inspections(context.cluster, intent->edits);
+            cancel_inspections(intent->edits);
         }
         return intent;
     };
-    auto begun = operations_.begin(plan_and_cancel, dry_run, *sink);
+    auto begun = operations_.begin(with_cancel, dry_run, *sink);
     if (!begun) {
         sink->finish(pass(begun.error()));
     } else if (!*begun) {
@@ -444,18 +501,28 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
     }
 }
 
-Status Daemon::carry_out(Planner planner, bool dry_run, const Listener& listener) {
-    const auto queue = std::make_shared<EventQueue>();
-    auto sink = std::make_shared<QueueSink>(queue);
-    thread_.post([this, planner = std::move(planner), dry_run, sink = std::move(sink)] {
-        operate(planner, dry_run, sink);
-    });
-    while (const auto burst = queue->take()) {
-        if (!listener(*burst)) {
-            return fail(Code::unavailable, "the client has disconnected");
+/// A request that other changes keep overtaking pauses for a random time, outside the state thread.
+Status Daemon::carry_out(const Planner& planner, bool dry_run, const Listener& listener) {
+    const auto deadline = std::chrono::steady_clock::now() + kContentionTimeout;
+    std::minstd_rand random(std::random_device{}());
+    for (auto limit = kFirstContentionPause;;
+         limit = std::min(2 * limit, kLongestContentionPause)) {
+        const auto queue = std::make_shared<EventQueue>();
+        auto sink = std::make_shared<QueueSink>(queue);
+        thread_.post(
+            [this, planner, dry_run, sink = std::move(sink)] { operate(planner, dry_run, sink); });
+        while (const auto burst = queue->take()) {
+            if (!listener(*burst)) {
+                return fail(Code::unavailable, "the client has disconnected");
+            }
         }
+        Status result = queue->result();
+        if (result || !is_overtaken(result.error()) ||
+            std::chrono::steady_clock::now() > deadline) {
+            return result;
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(random() % limit.count()));
     }
-    return queue->result();
 }
 
 Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener) {
@@ -615,9 +682,10 @@ void Daemon::retry_flattens() {
         const model::Cluster cluster = agent_.records().cluster;
         for (const auto& [name, part] : cluster.volumes) {
             if (is_waiting(cluster, part) && noted_ && is_due(noted_->cluster, part.uuid())) {
-                operate(
-                    [uuid = part.uuid()](const Context& now) { return retry_flatten(now, uuid); },
-                    false, std::make_shared<QueueSink>(std::make_shared<EventQueue>()));
+                operate({.plan = [uuid = part.uuid()](
+                                     const Context& now) { return retry_flatten(now, uuid); },
+                         .scope = {.names = {part.uuid()}, .places = true}},
+                        false, std::make_shared<QueueSink>(std::make_shared<EventQueue>()));
             }
         }
         thread_.post([this] { retry_flattens(); });
@@ -640,7 +708,12 @@ void Daemon::run_repairs_in(std::chrono::milliseconds delay) {
 }
 
 /// The dry run of a request refuses to remove a device that a tool holds open.
-void Daemon::cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits) {
+void Daemon::cancel_inspections(const std::vector<Edit>& edits) {
+    auto own = indexed_.catalog()->load(agent_.scope());
+    if (!own) {
+        return;
+    }
+    model::Cluster& cluster = own->cluster;
     for (const Edit& edit : edits) {
         apply(cluster, edit);
     }
@@ -688,7 +761,8 @@ void Daemon::publish(v1::NodeStatus status, bool is_awaited) {
 
 void Daemon::report(const Observation& seen) {
     v1::NodeStatus status = make_status(seen, reported_, unix_now());
-    add_local_problems(config_, seen, status);
+    serve_discovery();
+    add_own_problems(seen, status);
     *status.mutable_keys() = keys_.report(seen);
     heartbeats_.report(seen.cluster, seen.statuses, seen.kernel.peers, status);
     poll_failed_ = false;

@@ -15,6 +15,7 @@
 #include "cluster/relay.h"
 #include "cluster/store_health.h"
 #include "cluster/store_watch.h"
+#include "discovery/server.h"
 #include "ha/activations.h"
 #include "inspector/pool_checker.h"
 #include "inspector/pool_inspector.h"
@@ -34,6 +35,7 @@
 #include "runtime/state_thread.h"
 #include "status/event_log.h"
 #include "status/observations.h"
+#include "store/catalog.h"
 #include "sys/transport/peers.h"
 
 namespace dnvme::daemon {
@@ -57,25 +59,36 @@ class Daemon {
     Agent& agent() { return agent_; }
     [[nodiscard]] const std::string& node() const { return config_.node; }
     /// Reads the current records from the store. Any thread.
-    Result<store::Loaded> records() { return store::load(impatient_); }
+    Result<store::Loaded> records(const store::Scope& scope) {
+        return store::load(impatient_, scope);
+    }
+    /// The records as they were last read. Any thread.
+    const store::Catalog& catalog() { return *indexed_.catalog(); }
     /// Any thread except the state thread.
     Result<v1::Info> info();
-    /// The present state, with all changes that were acknowledged before the call. Any thread
-    /// except the state thread.
-    Result<Observations::Shared> observe();
+    /// Chooses the volumes for a query. catalog() is up to date when it runs.
+    using Selector = std::function<Result<store::Scope>()>;
+    /// The present state of the selected volumes, with all changes that were acknowledged before
+    /// the call. With @p may_reuse, the kernel is not probed if it was probed a moment ago and no
+    /// record of this node has changed since. Any thread except the state thread.
+    Result<Observation> observe(const Selector& select, bool may_reuse = false);
 
     struct Inspection {
-        Observations::Shared seen;  ///< has the last known records if the store is unreachable
+        Observation seen;  ///< has the last known records if the store is unreachable
         v1::StoreView store;
     };
-    /// Like observe(), but also works while the store is unreachable.
+    /// Like observe() for all volumes, but also works while the store is unreachable.
     Result<Inspection> inspect();
-    /// Does not wait. Inspection::seen is null while the daemon starts. Any thread.
-    Inspection last_inspection();
+    /// Like inspect(), but does not wait. Returns nullopt while the daemon starts. Any thread.
+    std::optional<Inspection> last_inspection();
+    /// Any thread.
+    v1::StoreView store_view();
     /// Runs the health checks. Any thread.
-    v1::ClusterStatus status(const Inspection& inspection);
+    v1::ClusterStatus status(Inspection& inspection);
     /// The present I/O counters of this node. Does not use the state thread. Any thread.
     v1::NodeIo read_io();
+    /// The number of open discovery connections. Any thread.
+    [[nodiscard]] std::size_t discovery_connections() const { return discovery_.connections(); }
     /// Any thread.
     [[nodiscard]] const Observations& observations() const { return observations_; }
     /// The hosts that are currently connected to this node. Any thread except the state thread.
@@ -84,7 +97,7 @@ class Daemon {
     void operate(const Planner& planner, bool dry_run, const std::shared_ptr<QueueSink>& sink);
     /// Like operate(), but blocks until the request ends. Any thread except the state thread. The
     /// operation continues after @p listener returns false, so @p planner must own its data.
-    Status carry_out(Planner planner, bool dry_run, const Listener& listener);
+    Status carry_out(const Planner& planner, bool dry_run, const Listener& listener);
     /// carry_out() for attach_volume(). Another node reports a newly busy TCP port only when the
     /// attach fails there, so the request is retried once in that case.
     Status attach(const v1::AttachRequest& request, const Listener& listener);
@@ -118,7 +131,10 @@ class Daemon {
     void poll_statuses();
     void store_recovered();
     void devices_changed();
-    const store::Loaded* note_events(std::int64_t revision);
+    void note_update(const store::Catalog::Update& update);
+    const store::Loaded* note_records(std::int64_t revision);
+    void serve_discovery();
+    void add_own_problems(const Observation& seen, v1::NodeStatus& status) const;
     void dm_changed();
     Status watch_hangups();
     void connections_ended();
@@ -145,7 +161,7 @@ class Daemon {
     void update_inspections();
     void run_inspections_in(std::chrono::milliseconds delay);
     void run_repairs_in(std::chrono::milliseconds delay);
-    void cancel_inspections(model::Cluster cluster, const std::vector<Edit>& edits);
+    void cancel_inspections(const std::vector<Edit>& edits);
     Result<v1::PoolAnswer> measure_pools(const std::string& leg_set);
     [[nodiscard]] std::vector<std::string> abandoned_transfers() const;
     void sweep_transfers();
@@ -161,6 +177,7 @@ class Daemon {
     std::unique_ptr<store::Store> store_;
     std::unique_ptr<sys::Kernel> kernel_;
     StoreHealth health_;
+    store::CatalogStore indexed_;
     ObservedStore observed_;
     ImpatientStore impatient_;  ///< used by the state thread
     KeyKeeper keys_;
@@ -188,7 +205,10 @@ class Daemon {
     Activations activations_;
     DeviceWatch devices_;
     EventLog events_;
-    std::optional<store::Loaded> noted_;  ///< records up to which events were logged
+    /// The records of Agent::scope(). They are not read again for changes that concern other nodes.
+    std::optional<store::Loaded> noted_;
+    /// No record that concerns this node has changed after this revision.
+    std::atomic<std::int64_t> last_own_change_ = 0;
     DmWatch dm_;
     std::optional<sys::Hangups> hangups_;
     FdWatch hangup_watch_;
@@ -213,6 +233,7 @@ class Daemon {
     bool hosts_wait_ = false;
     std::optional<Error> refusal_;
     // Declared last, so that their threads end first.
+    discovery::Server discovery_;
     Registration registration_;
     Coordinator coordinator_;
     StoreWatch watch_;

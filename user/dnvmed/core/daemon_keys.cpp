@@ -73,7 +73,7 @@ Result<std::string> Daemon::wait_until_key_is_adopted() {
     const auto deadline = std::chrono::steady_clock::now() + kKeyTimeout;
     while (true) {
         const auto ring = key_ring();
-        const auto loaded = ring ? records() : pass(ring.error());
+        const auto loaded = ring ? records({}) : pass(ring.error());
         if (auto online = loaded.and_then(check_all_online); !online) {
             return pass(online.error());
         }
@@ -96,7 +96,7 @@ Result<std::string> Daemon::wait_until_key_is_adopted() {
 Status Daemon::rewrap_all() {
     Status done;
     while (done) {
-        done = carry_out(rewrap_secrets, false, [](const Burst& /*burst*/) { return true; });
+        done = carry_out({rewrap_secrets}, false, [](const Burst& /*burst*/) { return true; });
     }
     return done.error().code() == Code::exists ? Status() : done;
 }

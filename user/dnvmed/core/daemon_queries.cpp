@@ -1,22 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 // The queries. They read the store and build their answers in the calling thread.
+#include "base/unix_time.h"
 #include "base/version.h"
 #include "core/daemon.h"
 #include "health/health_checks.h"
+#include "model/multi_active.h"
+#include "model/redundancy.h"
+#include "model/topology.h"
 #include "monitoring/volume_io.h"
 #include "status/cluster_status.h"
 
 namespace dnvme::daemon {
 
+namespace {
+
+/// How long the later pages of a list may use the probe of an earlier page.
+constexpr std::int64_t kReuseProbeMs = 2000;
+
+/// A volume that was created here after the probe would seem to be down.
+Observation with_newer_records(const Observation& seen, store::Loaded records) {
+    const model::Topology topology(records.cluster);
+    std::set<std::string> probed;
+    for (const auto& [name, volume] : seen.cluster.volumes) {
+        probed.insert(volume.uuid());
+    }
+    std::erase_if(records.cluster.volumes, [&](const auto& entry) {
+        const v1::Volume& volume = entry.second;
+        return !probed.contains(volume.uuid()) && !model::is_part(volume) &&
+               !model::is_multi_active(volume) && topology.node_of(volume) == seen.node;
+    });
+    return with_records(seen, std::move(records));
+}
+
+}  // namespace
+
 Observations::Source Daemon::observation_source() {
-    const auto observe = [this](const store::Loaded* records) {
-        if (records == nullptr) {
-            return agent_.observe_with(noted_.value_or(store::Loaded()));
+    const auto observe = [this](std::int64_t revision) {
+        // The catalog already has that revision, so the store is not needed.
+        auto known = indexed_.catalog()->load(agent_.scope());
+        if (revision == 0 || !known || health_.outage()) {
+            return agent_.observe_with(known ? std::move(*known)
+                                             : noted_.value_or(store::Loaded()));
         }
-        const store::Loaded& newest =
-            noted_ && noted_->revision > records->revision ? *noted_ : *records;
-        return health_.outage() ? agent_.observe_with(newest)
-                                : agent_.observe({.records = &newest, .follows = true});
+        return agent_.observe({.records = &*known, .follows = true});
     };
     return {.observe = observe, .is_changing_owner = [this] { return hosts_wait_; }};
 }
@@ -28,7 +54,7 @@ Result<v1::Info> Daemon::info() {
             return pass(started.error());
         }
     }
-    const auto loaded = records();
+    const auto loaded = records({});
     if (!loaded) {
         return pass(for_client(loaded.error()));
     }
@@ -41,40 +67,61 @@ Result<v1::Info> Daemon::info() {
 }
 
 Result<Daemon::Inspection> Daemon::inspect() {
-    const auto loaded = records().map(
-        [](store::Loaded read) { return std::make_shared<const store::Loaded>(std::move(read)); });
-    auto seen = observations_.refresh(loaded.value_or(nullptr));
+    const auto revision = indexed_.catalog()->update(impatient_, store::kNewest);
+    const auto seen = observations_.refresh(revision.value_or(0));
     if (!seen) {
         return pass(seen.error());
     }
-    Inspection inspection{.seen = std::move(*seen),
-                          .store = view_store(config_.store, health_.outage())};
-    if (!loaded && inspection.store.reachable()) {
+    auto all = catalog().load({.is_everything = true});
+    Inspection inspection{.seen = all ? with_newer_records(**seen, std::move(*all)) : **seen,
+                          .store = store_view()};
+    if (!revision && inspection.store.reachable()) {
         inspection.store.set_reachable(false);
-        inspection.store.set_problem(loaded.error().message());
+        inspection.store.set_problem(revision.error().message());
     }
     return inspection;
 }
 
-Result<Observations::Shared> Daemon::observe() {
-    auto loaded = records();
-    if (!loaded) {
-        return pass(for_client(loaded.error()));
-    }
-    return observations_.refresh(std::make_shared<const store::Loaded>(std::move(*loaded)))
+Result<Observation> Daemon::observe(const Selector& select, bool may_reuse) {
+    const auto probe = [&](std::int64_t revision) -> Result<Observations::Shared> {
+        const Observations::Latest latest = observations_.latest();
+        if (may_reuse && latest.seen && latest.seen->revision >= last_own_change_ &&
+            std::abs(unix_now_ms() - latest.published_unix_ms) < kReuseProbeMs) {
+            return latest.seen;
+        }
+        return observations_.refresh(revision);
+    };
+    return indexed_.catalog()
+        ->update(impatient_, store::kNewest)
+        .and_then(probe)
+        .and_then([&](const Observations::Shared& seen) {
+            return select()
+                .and_then([&](const store::Scope& scope) { return catalog().load(scope); })
+                .map(
+                    [&](store::Loaded read) { return with_newer_records(*seen, std::move(read)); });
+        })
         .map_error(for_client);
 }
 
-Daemon::Inspection Daemon::last_inspection() {
-    return {.seen = observations_.latest().seen,
-            .store = view_store(config_.store, health_.outage())};
+std::optional<Daemon::Inspection> Daemon::last_inspection() {
+    const Observations::Shared seen = observations_.latest().seen;
+    if (!seen) {
+        return std::nullopt;
+    }
+    auto all = catalog().load({.is_everything = true});
+    return Inspection{.seen = all ? with_newer_records(*seen, std::move(*all)) : *seen,
+                      .store = store_view()};
 }
 
-v1::ClusterStatus Daemon::status(const Inspection& inspection) {
+v1::StoreView Daemon::store_view() {
+    return view_store(config_.store, health_.outage());
+}
+
+v1::ClusterStatus Daemon::status(Inspection& inspection) {
     v1::ClusterStatus status;
     *status.mutable_store() = inspection.store;
     if (!inspection.store.reachable()) {
-        add_seen(*inspection.seen, false, status);
+        add_seen(inspection.seen, false, status);
         return status;
     }
     const std::string starting = in_place_ ? "" : why_not_in_place();
@@ -82,11 +129,11 @@ v1::ClusterStatus Daemon::status(const Inspection& inspection) {
         *status.add_problems() = health::problem(health::kNodeStarting, node(), starting);
     }
     // The published findings of this node are as old as its last report.
-    Observation current = *inspection.seen;
+    Observation& current = inspection.seen;
     for (auto* group : {&current.statuses.online, &current.statuses.without_modules}) {
         if (const auto own = group->find(node()); own != group->end()) {
             own->second.clear_problems();
-            add_local_problems(config_, current, own->second);
+            add_own_problems(current, own->second);
         }
     }
     add_seen(current, true, status);

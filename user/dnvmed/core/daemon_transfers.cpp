@@ -94,7 +94,7 @@ void Daemon::sweep_transfers() {
         for (const std::string& name : abandoned_transfers()) {
             const auto sink = std::make_shared<QueueSink>(std::make_shared<EventQueue>());
             if (sweeps_.emplace(name, sink).second) {
-                operate([name](const Context& context) { return end_transfer(context, name); },
+                operate({[name](const Context& context) { return end_transfer(context, name); }},
                         false, sink);
             }
         }

@@ -79,7 +79,7 @@ std::string node_for(const store::Loaded& records, const std::string& self,
 
 grpc::Status carry_out_there(Daemon& daemon, const v1::RelayedRequest& request,
                              const std::function<bool()>& waits, const Listener& listener) {
-    const auto records = daemon.records();
+    const auto records = daemon.records({});
     if (!records) {
         return to_grpc(for_client(records.error()));
     }

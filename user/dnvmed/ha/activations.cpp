@@ -206,7 +206,7 @@ Status Activations::poll_records() {
     if (now->revision == records_.revision) {
         return {};
     }
-    auto loaded = store::load(store_);
+    auto loaded = store::load(store_, agent_.scope(), now->revision);
     if (!loaded) {
         return pass(loaded.error());
     }

@@ -39,6 +39,7 @@ inline constexpr Check kNodeAddressMissing{"NODE_ADDRESS_MISSING", kWarning, "no
 inline constexpr Check kNodeIdentityMismatch{"NODE_IDENTITY_MISMATCH", kError, "node"};
 inline constexpr Check kNodeNameIgnored{"NODE_NAME_IGNORED", kWarning, "node"};
 inline constexpr Check kNodePortBusy{"NODE_PORT_BUSY", kWarning, "node"};
+inline constexpr Check kDiscoveryDown{"DISCOVERY_DOWN", kWarning, "node"};
 inline constexpr Check kNodeIsolated{"NODE_ISOLATED", kWarning, "node"};
 inline constexpr Check kNodeUnreachable{"NODE_UNREACHABLE", kWarning, "node"};
 inline constexpr Check kNodeClockSkew{"NODE_CLOCK_SKEW", kWarning, "node"};
@@ -65,6 +66,7 @@ inline constexpr Check kPoolNearlyFull{"POOL_NEARLY_FULL", kWarning, "volume"};
 inline constexpr Check kFailoverBlocked{"FAILOVER_BLOCKED", kWarning, "volume"};
 inline constexpr Check kHostNoActivePath{"HOST_NO_ACTIVE_PATH", kError, "volume"};
 inline constexpr Check kHostNotConnected{"HOST_NOT_CONNECTED", kWarning, "volume"};
+inline constexpr Check kHostDetaching{"HOST_DETACHING", kWarning, "volume"};
 inline constexpr Check kHostPathMissing{"HOST_PATH_MISSING", kWarning, "volume"};
 inline constexpr Check kHostPortalUnused{"HOST_PORTAL_UNUSED", kNotice, "volume"};
 

@@ -88,6 +88,13 @@ HostPaths::Survey HostPaths::survey(const v1::Volume& volume, const v1::Host& ho
 
 std::optional<v1::Problem> HostPaths::problem(const v1::Volume& volume,
                                               const v1::Host& host) const {
+    if (model::is_detaching(volume, host.name())) {
+        return health::problem(health::kHostDetaching, volume.name(),
+                               fmt::format("host {1} is being detached and gets no new paths: run "
+                                           "'dnvmectl volume detach {0} {1}' again, or cancel with "
+                                           "'dnvmectl volume attach {0} {1}'",
+                                           volume.name(), host.name()));
+    }
     const Survey found = survey(volume, host);
     const auto report = [&](const health::Check& check, const std::string& what) {
         return health::problem(check, volume.name(),

@@ -33,6 +33,10 @@ class HostPaths {
                                                         const v1::Host& host) const {
         return survey(volume, host).connected;
     }
+    /// Whether a node that has reported lacks a connection of @p host to @p volume.
+    [[nodiscard]] bool lacks_path(const v1::Volume& volume, const v1::Host& host) const {
+        return !survey(volume, host).with_unused_portal.empty();
+    }
     /// One problem for each attached host that lacks a path. Nodes without a report are ignored.
     [[nodiscard]] health::Problems problems(const v1::Volume& volume) const;
 

@@ -145,27 +145,28 @@ void PoolChecker::start_repair(const model::Cluster& cluster, const v1::Volume& 
 
 /// The compare-and-swap rejects the result of a former owner.
 Status PoolChecker::record(const std::string& leg, const Task& task, const v1::PoolCheck& result) {
-    return store::load(store_).and_then([&](const store::Loaded& loaded) -> Status {
-        const v1::Volume* found = model::find_uuid(loaded.cluster.volumes, task.leg_set);
-        if (found == nullptr || found->epoch() != task.epoch) {
-            return {};
-        }
-        v1::Volume base = *found;
-        const auto repaired = std::ranges::find(*base.mutable_legs(), leg, &v1::Leg::uuid);
-        if (repaired == base.mutable_legs()->end()) {
-            return {};
-        }
-        v1::PoolRepair& repair = *repaired->mutable_repair();
-        if (!repair.active() || repair.requested_unix_ms() != task.repair_id ||
-            repair.result().SerializeAsString() == result.SerializeAsString()) {
-            return {};
-        }
-        spdlog::info("volume {}: repair of the pool of leg {}: {} {}", base.name(), leg,
-                     v1::PoolCheck::Verdict_Name(result.verdict()), result.findings());
-        repair.set_active(result.verdict() == v1::PoolCheck::INCOMPLETE);
-        *repair.mutable_result() = result;
-        return store::Change(loaded).put(base).commit(store_);
-    });
+    return store::load(store_, {.names = {task.leg_set}})
+        .and_then([&](const store::Loaded& loaded) -> Status {
+            const v1::Volume* found = model::find_uuid(loaded.cluster.volumes, task.leg_set);
+            if (found == nullptr || found->epoch() != task.epoch) {
+                return {};
+            }
+            v1::Volume base = *found;
+            const auto repaired = std::ranges::find(*base.mutable_legs(), leg, &v1::Leg::uuid);
+            if (repaired == base.mutable_legs()->end()) {
+                return {};
+            }
+            v1::PoolRepair& repair = *repaired->mutable_repair();
+            if (!repair.active() || repair.requested_unix_ms() != task.repair_id ||
+                repair.result().SerializeAsString() == result.SerializeAsString()) {
+                return {};
+            }
+            spdlog::info("volume {}: repair of the pool of leg {}: {} {}", base.name(), leg,
+                         v1::PoolCheck::Verdict_Name(result.verdict()), result.findings());
+            repair.set_active(result.verdict() == v1::PoolCheck::INCOMPLETE);
+            *repair.mutable_result() = result;
+            return store::Change(loaded).put(base).commit(store_);
+        });
 }
 
 std::optional<std::chrono::milliseconds> PoolChecker::run(const model::Cluster& cluster,

@@ -8,9 +8,9 @@
 #include <spdlog/spdlog.h>
 
 #include "base/unix_time.h"
-#include "model/busy_ports.h"
 #include "model/failover_timers.h"
 #include "model/owner_change.h"
+#include "model/ports.h"
 #include "rebalance/node_rebalance.h"
 #include "store/batches.h"
 #include "store/codec.h"
@@ -21,6 +21,10 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr std::size_t kMostWrites = store::kEtcdLimits.writes;
+/// A survey examines all volumes. In a large cluster, it is followed by a pause of this length for
+/// each volume, so that it takes a bounded share of the leader's time.
+constexpr std::chrono::microseconds kSurveyPause{500};
+constexpr std::size_t kVolumesWithoutPause = 200;
 
 store::Write note(const std::string& node, std::int64_t now_unix_s) {
     v1::OfflineMarker marker;
@@ -68,8 +72,8 @@ std::vector<Step> busy_member_steps(const model::Cluster& recorded) {
         return steps;
     }
     model::Cluster cluster = recorded;
-    for (const v1::Volume& volume :
-         model::move_busy_members(cluster).value_or(std::vector<v1::Volume>())) {
+    for (const v1::Volume& volume : model::assign_ports(recorded, cluster, {.members = true})
+                                        .value_or(std::vector<v1::Volume>())) {
         steps.push_back(
             {.volume = volume,
              .words = {"members of volume " + volume.name() + " move away from busy TCP ports"}});
@@ -86,6 +90,23 @@ std::set<std::string> names_of_nodes(const model::Cluster& cluster) {
 }
 
 }  // namespace
+
+Result<std::vector<v1::Volume>> with_ports(const model::Cluster& recorded,
+                                           const std::vector<Step>& steps) {
+    if (steps.empty()) {
+        return std::vector<v1::Volume>();
+    }
+    model::Cluster cluster = recorded;
+    for (const Step& step : steps) {
+        model::put(cluster, step.volume);
+    }
+    return model::assign_ports(recorded, cluster).map([&](std::vector<v1::Volume> volumes) {
+        for (const Step& step : steps) {
+            volumes.push_back(cluster.volumes.at(step.volume.name()));
+        }
+        return volumes;
+    });
+}
 
 std::vector<store::Write> write_offline_markers(const std::set<std::string>& nodes,
                                                 const store::Statuses& statuses,
@@ -131,7 +152,7 @@ void Coordinator::poll() {
 
 void Coordinator::run() {
     do {
-        is_blind_ = is_blind_ && !store::load(store_);
+        is_blind_ = is_blind_ && !store::load(store_, {});
         const auto lease = registration_.lease();
         if (lease && is_blind_) {
             // The earlier resignation may not have reached the store.
@@ -179,58 +200,81 @@ void Coordinator::campaign(store::LeaseId lease) {
     }
 }
 
-/// Reloads the records only if the store has changed, because loading them is expensive.
+/// The loss of a node is handled in every round, whatever the size of the cluster.
 Status Coordinator::lead(store::Election& election, Clocks& clocks) {
     const auto present = store_.list(store::kClusterKey);
     if (!present) {
         return pass(present.error());
     }
-    const bool has_changed = present->revision != read_;
-    if (has_changed) {
-        auto loaded = store::load(store_, present->revision);
-        if (!loaded) {
-            is_blind_ = !passes(loaded.error());
-            return pass(loaded.error());
-        }
-        records_ = std::move(*loaded);
+    Status done = reload(lost_, {.nodes = lost_.scope.nodes}, present->revision);
+    store::Scope offline;
+    for (const auto& [node, marker] : lost_.statuses.absent) {
+        offline.nodes.insert(node);
     }
-    read_ = 0;
-    if (auto done = judge(election, clocks, has_changed); !done) {
+    done = done.and_then([&] { return reload(lost_, offline, present->revision); }).and_then([&] {
+        return mark_offline_nodes(election, clocks);
+    });
+    if (!done) {
         return done;
     }
-    read_ = present->revision;
-    return {};
-}
-
-Status Coordinator::judge(const store::Election& election, Clocks& clocks, bool has_changed) {
-    const std::int64_t now = unix_now();
-    clocks.poll(records_.statuses, node_, now);
-    const auto nodes = names_of_nodes(records_.cluster);
-    const auto writes = write_offline_markers(nodes, records_.statuses, now);
-    if (!writes.empty()) {
-        const auto written = store_.transact({election.proof()}, writes);
-        if (!written) {
-            return pass(written.error());
-        }
-    }
-    if (auto done = nodes.size() > 1 ? change_volumes(election, has_changed) : Status(); !done) {
-        return done;
-    }
-    // A step that conflicts with a change just made fails, and is found again in the next round.
-    return move_parts(election, auto_rebuild_.steps(records_.cluster, records_.statuses,
-                                                    std::chrono::steady_clock::now()));
-}
-
-/// Makes one kind of change per round, so that the next decision sees its result.
-Status Coordinator::change_volumes(const store::Election& election, bool has_changed) {
-    if (replaces_owners_) {
+    if (replaces_owners_ && lost_.cluster.nodes.size() > 1) {
         auto lost = takeovers(
-            records_.cluster, records_.statuses,
+            lost_.cluster, lost_.statuses,
             offline_.count() == 0 ? std::nullopt : std::optional(unix_now() - offline_.count()));
         if (!lost.empty()) {
             return replace_lost(election, std::move(lost));
         }
     }
+    return std::chrono::steady_clock::now() < next_survey_ ? Status()
+                                                           : survey(election, present->revision);
+}
+
+Status Coordinator::reload(store::Loaded& records, const store::Scope& scope,
+                           std::int64_t revision) {
+    if (records.revision >= revision && records.scope.nodes == scope.nodes) {
+        return {};
+    }
+    records = {};  // two copies of a large cluster would double the memory
+    auto loaded = store::load(store_, scope, revision);
+    if (!loaded) {
+        is_blind_ = !passes(loaded.error());
+        return pass(loaded.error());
+    }
+    records = std::move(*loaded);
+    return {};
+}
+
+Status Coordinator::mark_offline_nodes(const store::Election& election, Clocks& clocks) {
+    const std::int64_t now = unix_now();
+    clocks.poll(lost_.statuses, node_, now);
+    const auto writes = write_offline_markers(names_of_nodes(lost_.cluster), lost_.statuses, now);
+    if (writes.empty()) {
+        return {};
+    }
+    return store_.transact({election.proof()}, writes).map([](std::int64_t /*revision*/) {});
+}
+
+Status Coordinator::survey(const store::Election& election, std::int64_t revision) {
+    const bool has_changed = std::exchange(surveyed_, 0) != revision;
+    Status done = reload(records_, {.is_everything = true}, revision);
+    if (done && records_.cluster.nodes.size() > 1) {
+        done = change_volumes(election, has_changed);
+    }
+    if (done) {
+        // A step that conflicts with a change just made fails, and is found again in the next
+        // round.
+        done = move_parts(election, auto_rebuild_.steps(records_.cluster, records_.statuses,
+                                                        std::chrono::steady_clock::now()));
+    }
+    if (const std::size_t count = records_.cluster.volumes.size(); count > kVolumesWithoutPause) {
+        next_survey_ = std::chrono::steady_clock::now() + count * kSurveyPause;
+    }
+    surveyed_ = done ? revision : 0;
+    return done;
+}
+
+/// Makes one kind of change per round, so that the next decision sees its result.
+Status Coordinator::change_volumes(const store::Election& election, bool has_changed) {
     if (has_changed) {
         if (auto moved = busy_member_steps(records_.cluster); !moved.empty()) {
             return move_parts(election, std::move(moved));
@@ -261,11 +305,11 @@ Status Coordinator::replace_lost(const store::Election& election, std::vector<Ta
     std::vector<v1::Volume> volumes;
     volumes.reserve(found.size());
     for (Takeover& takeover : found) {
-        const auto& marker = records_.statuses.absent.at(takeover.lost);
+        const auto& marker = lost_.statuses.absent.at(takeover.lost);
         model::record_decision(takeover.volume, unix_now_ms(), marker.since_unix_s() * 1000);
         volumes.push_back(takeover.volume);
     }
-    if (auto recorded = record(election, volumes); !recorded) {
+    if (auto recorded = record(election, lost_, volumes); !recorded) {
         return recorded;
     }
     for (const Takeover& takeover : found) {
@@ -282,12 +326,12 @@ Status Coordinator::replace_lost(const store::Election& election, std::vector<Ta
 
 Status Coordinator::move_parts(const store::Election& election, std::vector<Step> steps) {
     cut_to_fit(steps);
-    std::vector<v1::Volume> volumes;
-    volumes.reserve(steps.size());
-    for (const Step& step : steps) {
-        volumes.push_back(step.volume);
+    const auto volumes = with_ports(records_.cluster, steps);
+    if (!volumes) {
+        spdlog::error("cannot move members or controllers: {}", volumes.error().message());
+        return pass(volumes.error());
     }
-    if (auto recorded = record(election, volumes); !recorded) {
+    if (auto recorded = record(election, records_, *volumes); !recorded) {
         return recorded;
     }
     for (const Step& step : steps) {
@@ -315,7 +359,7 @@ Status Coordinator::move_volumes(const store::Election& election) {
     auto found = choice_.moves(records_.cluster, records_.statuses,
                                std::chrono::steady_clock::now(), unix_now_ms());
     cut_to_fit(found);
-    if (auto recorded = record(election, found); !recorded) {
+    if (auto recorded = record(election, records_, found); !recorded) {
         return recorded;
     }
     for (const v1::Volume& volume : found) {
@@ -347,7 +391,7 @@ Status Coordinator::reinstate_frontends(const store::Election& election) {
     auto found = frontends_.reinstated(records_.cluster, records_.statuses,
                                        std::chrono::steady_clock::now());
     cut_to_fit(found);
-    if (auto recorded = record(election, found); !recorded) {
+    if (auto recorded = record(election, records_, found); !recorded) {
         return recorded;
     }
     for (const v1::Volume& volume : found) {
@@ -359,12 +403,12 @@ Status Coordinator::reinstate_frontends(const store::Election& election) {
 }
 
 /// Writes all volumes atomically, and only while this daemon is the leader.
-Status Coordinator::record(const store::Election& election,
+Status Coordinator::record(const store::Election& election, const store::Loaded& records,
                            const std::vector<v1::Volume>& volumes) {
     if (volumes.empty()) {
         return {};
     }
-    store::Change change = as_leader(records_, election);
+    store::Change change = as_leader(records, election);
     for (const v1::Volume& volume : volumes) {
         change.put(volume);
     }

@@ -24,6 +24,11 @@
 
 namespace dnvme::daemon {
 
+/// Returns the volumes of @p steps with their TCP ports, and the other volumes that need new ports.
+/// Errors: those of model::assign_ports(). Pure.
+Result<std::vector<v1::Volume>> with_ports(const model::Cluster& recorded,
+                                           const std::vector<Step>& steps);
+
 /// The writes that give each node without a status an offline marker, and remove all other markers.
 /// @p nodes has the names of all nodes with a record. Pure.
 std::vector<store::Write> write_offline_markers(const std::set<std::string>& nodes,
@@ -65,7 +70,9 @@ class Coordinator {
     void run();
     void campaign(store::LeaseId lease);
     Status lead(store::Election& election, Clocks& clocks);
-    Status judge(const store::Election& election, Clocks& clocks, bool has_changed);
+    Status reload(store::Loaded& records, const store::Scope& scope, std::int64_t revision);
+    Status mark_offline_nodes(const store::Election& election, Clocks& clocks);
+    Status survey(const store::Election& election, std::int64_t revision);
     Status change_volumes(const store::Election& election, bool has_changed);
     Status replace_lost(const store::Election& election, std::vector<Takeover> found);
     Status move_parts(const store::Election& election, std::vector<Step> steps);
@@ -73,7 +80,8 @@ class Coordinator {
     Status move_volumes(const store::Election& election);
     Status erase_frontends(const store::Election& election, std::vector<v1::Volume> frontends);
     Status reinstate_frontends(const store::Election& election);
-    Status record(const store::Election& election, const std::vector<v1::Volume>& volumes);
+    Status record(const store::Election& election, const store::Loaded& records,
+                  const std::vector<v1::Volume>& volumes);
     bool wait(std::chrono::milliseconds at_most);
 
     store::Store& store_;
@@ -85,8 +93,10 @@ class Coordinator {
     /// format is too new or the local disk is full. Another daemon must lead. Used only by thread_.
     bool is_blind_ = false;
     // Used only by thread_, while this daemon is the leader.
-    std::int64_t read_ = 0;  ///< store revision at which records_ was read
-    store::Loaded records_;
+    store::Loaded lost_;         ///< the volumes of the offline nodes
+    store::Loaded records_;      ///< all volumes, as of the last survey
+    std::int64_t surveyed_ = 0;  ///< revision of the last survey that succeeded
+    std::chrono::steady_clock::time_point next_survey_;
     OwnerChoice choice_;
     AutoRebuild auto_rebuild_;
     FrontendChoice frontends_;

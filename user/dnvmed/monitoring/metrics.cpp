@@ -25,6 +25,8 @@ struct Metric {
 
 constexpr Metric kBuildInfo{"build_info", "Version of dnvmed, in the version label; always 1."};
 constexpr Metric kStoreReachable{"store_reachable", "Whether this node can reach the store."};
+constexpr Metric kDiscoveryConnections{"discovery_connections",
+                                       "Open connections to the discovery controller."};
 constexpr Metric kObserved{"observation_timestamp_seconds",
                            "Time at which this daemon last examined its node."};
 constexpr Metric kRequests{"volume_io_requests_total", "Requests of hosts to a controller."};
@@ -159,6 +161,7 @@ void add_node(const NodeReadings& node, Samples& out) {
     const Labels labels{{"node", node.io.node()}};
     out.add(kBuildInfo, with(labels, "version", std::string(version())), 1);
     out.add(kStoreReachable, labels, node.is_store_reachable);
+    out.add(kDiscoveryConnections, labels, static_cast<double>(node.discovery_connections));
     out.add(kObserved, labels, seconds_of(node.observed_unix_ms));
     for (const v1::VolumeIo& volume : node.io.volumes()) {
         const Labels of_volume = with(labels, "volume", volume.name());

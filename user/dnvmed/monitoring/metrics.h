@@ -20,6 +20,7 @@ struct NodeReadings {
     bool is_store_reachable = false;
     std::int64_t observed_unix_ms = 0;  ///< 0: not yet
     v1::NodeIo io;
+    std::size_t discovery_connections = 0;
 };
 
 struct ClusterReadings {

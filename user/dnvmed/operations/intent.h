@@ -157,6 +157,8 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
 Result<Intent> create_volume(const Context& context, const v1::CreateVolumeRequest& request);
 Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& request);
 Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& request);
+/// The first step of a detach from a connected host: removes the volume from its discovery log.
+Result<Intent> withdraw_volume(const Context& context, const v1::AttachRequest& request);
 Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& request);
 Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeRequest& request);
 Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& request);

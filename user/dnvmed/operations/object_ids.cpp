@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include <google/protobuf/reflection.h>
+
 #include "model/find_uuid.h"
 
 namespace dnvme::daemon {
@@ -37,7 +39,38 @@ const std::string* name_for_field(const model::Cluster& cluster, std::string_vie
     return snapshot != nullptr ? snapshot : name_of_id(cluster.volumes, id);
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): requests are nested
+void add_strings(const google::protobuf::Message& message, std::set<std::string>& strings) {
+    using google::protobuf::FieldDescriptor;
+    const google::protobuf::Reflection& access = *message.GetReflection();
+    std::vector<const FieldDescriptor*> fields;
+    access.ListFields(message, &fields);
+    for (const FieldDescriptor* field : fields) {
+        if (field->type() == FieldDescriptor::TYPE_MESSAGE && !field->is_repeated()) {
+            add_strings(access.GetMessage(message, field), strings);
+        } else if (field->type() == FieldDescriptor::TYPE_STRING && !field->is_repeated()) {
+            strings.insert(access.GetString(message, field));
+        } else if (field->type() == FieldDescriptor::TYPE_STRING) {
+            for (const std::string& value :
+                 access.GetRepeatedFieldRef<std::string>(message, field)) {
+                strings.insert(value);
+            }
+        }
+    }
+}
+
 }  // namespace
+
+store::Scope scope_of_request(std::string_view method, const google::protobuf::Message& request) {
+    const std::string_view noun = noun_of_method(method);
+    if ((noun == "Node" || noun == "Disk") && method != "CreateDisk") {
+        return {.is_everything = true};
+    }
+    store::Scope scope{.places = method == "CreateVolume" || method == "SetVolume" ||
+                                 method == "FlattenVolume"};
+    add_strings(request, noun == "Host" ? scope.hosts : scope.names);
+    return scope;
+}
 
 std::string_view noun_of_method(std::string_view method) {
     if (method == "SetMaintenance") {

@@ -7,6 +7,7 @@
 #include <google/protobuf/message.h>
 
 #include "model/cluster.h"
+#include "store/records.h"
 
 /// Requests may refer to a volume, a snapshot or a host by its uuid instead of its name. Pure.
 namespace dnvme::daemon {
@@ -25,5 +26,9 @@ Request with_names(const model::Cluster& cluster, std::string_view method, Reque
     resolve_ids(cluster, method, request);
     return request;
 }
+
+/// The volumes that a request may concern: all for nodes and disks, and otherwise those that any of
+/// its strings names.
+store::Scope scope_of_request(std::string_view method, const google::protobuf::Message& request);
 
 }  // namespace dnvme::daemon

@@ -341,6 +341,19 @@ Result<Intent> plan_request(const Context& context, const std::string& method,
     });
 }
 
+/// plan_request() reports an error of the store.
+std::set<std::string> recorded_object(store::Store& store, const std::string& id) {
+    if (id.empty() || !check_request_id(id)) {
+        return {};
+    }
+    const auto known = store.list(kRequestIdPrefix + id + "/");
+    v1::RequestNote note;
+    if (!known || known->entries.empty() || !note.ParseFromString(known->entries.front().value)) {
+        return {};
+    }
+    return {note.object()};
+}
+
 Result<bool> forget_expired_requests(store::Store& store, std::int64_t now_unix_s) {
     const auto all = store.list(kRequestIdPrefix);
     if (!all) {

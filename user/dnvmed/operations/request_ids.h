@@ -22,17 +22,23 @@ Result<Intent> plan_request(
     const std::string& id,
     const std::function<Result<Intent>(const google::protobuf::Message& resolved)>& planner);
 
-/// Binds plan_request() to a function from intent.h. @p method is the name of the RPC.
-template <class Request>
-Planner client_request(std::string method, Result<Intent> (*verb)(const Context&, const Request&),
-                       Request request) {
-    return [method = std::move(method), verb,
-            request = std::move(request)](const Context& context) {
-        return plan_request(context, method, request, request.dry_run() ? "" : request.request_id(),
+/// Returns the uuid of the object of the request that was recorded under @p id, if there is one.
+std::set<std::string> recorded_object(store::Store& store, const std::string& id);
+
+/// Binds plan_request() to @p verb, such as a function from intent.h. @p method is the name of the
+/// RPC.
+template <class Request, class Verb>
+Planner client_request(const std::string& method, Verb verb, const Request& request) {
+    const std::string id = request.dry_run() ? "" : request.request_id();
+    const auto plan = [method, verb, request, id](const Context& context) {
+        return plan_request(context, method, request, id,
                             [&](const google::protobuf::Message& resolved) {
                                 return verb(context, static_cast<const Request&>(resolved));
                             });
     };
+    return {.plan = plan,
+            .scope = scope_of_request(method, request),
+            .find_names = [id](store::Store& store) { return recorded_object(store, id); }};
 }
 
 /// Deletes some notes of expired request ids. Returns whether more are left. Errors: of Store.

@@ -2,6 +2,7 @@
 #include "operations/runner.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <iterator>
 #include <span>
 #include <utility>
@@ -11,7 +12,9 @@
 #include <spdlog/spdlog.h>
 
 #include "base/unix_time.h"
+#include "model/find_uuid.h"
 #include "model/multi_active.h"
+#include "model/ports.h"
 #include "operations/remote_nodes.h"
 #include "operations/request_ids.h"
 #include "operations/tls.h"
@@ -22,8 +25,11 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// The limit of attempts to plan a request. Each conflict means that another write succeeded.
-constexpr int kMostAttempts = 20;
+/// The limits of consecutive attempts. Each conflict means that another write succeeded.
+constexpr int kMostAttempts = 3;
+constexpr int kMostUndoAttempts = 20;
+
+constexpr const char* kResultUnreadable = "the change was applied, but its result cannot be read";
 
 store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
     for (const Edit& edit : edits) {
@@ -33,11 +39,59 @@ store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
     return records;
 }
 
+/// Adds the TCP ports to the volumes in @p edits, and an edit for each other volume that needs one.
+Status assign_ports(const model::Cluster& recorded, std::vector<Edit>& edits) {
+    const auto is_volume = [](const Edit& edit) {
+        return std::holds_alternative<v1::Volume>(edit);
+    };
+    if (std::ranges::none_of(edits, is_volume)) {
+        return {};
+    }
+    model::Cluster cluster = recorded;
+    for (const Edit& edit : edits) {
+        apply(cluster, edit);
+    }
+    auto changed = model::assign_ports(recorded, cluster);
+    if (!changed || changed->empty()) {
+        return changed.map([](const auto& /*volumes*/) {});
+    }
+    for (Edit& edit : edits) {
+        auto* volume = std::get_if<v1::Volume>(&edit);
+        if (const auto now =
+                volume == nullptr ? nullptr : model::find_uuid(cluster.volumes, volume->uuid())) {
+            *volume = *now;
+            std::erase_if(*changed, [&](const auto& other) { return other.uuid() == now->uuid(); });
+        }
+    }
+    edits.insert(edits.end(), changed->begin(), changed->end());
+    return {};
+}
+
+store::Scope scope_of(const std::vector<Edit>& edits) {
+    store::Scope scope;
+    for (const Edit& edit : edits) {
+        std::visit(
+            [&]<class Record>(const Record& record) {
+                if constexpr (requires { record.uuid(); }) {
+                    scope.names.insert(record.uuid());
+                } else {
+                    scope.names.insert(record.record.uuid());
+                }
+            },
+            edit);
+    }
+    return scope;
+}
+
 /// Returns the revision of the store. The condition of @p note makes the transaction conflict with
 /// a concurrent repeat of the request.
 Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
-                            std::span<const Edit> edits, const std::optional<store::Step>& note) {
+                            std::span<const Edit> edits, const std::optional<store::Step>& note,
+                            std::optional<std::int64_t> all_locked_since = std::nullopt) {
     store::Change change(loaded);
+    if (all_locked_since) {
+        change.lock_all(*all_locked_since);
+    }
     if (note) {
         change.put_note(note->write);
         change.require({.key = note->write.key, .mod_revision = note->mod_revision});
@@ -53,20 +107,20 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
 
 /// Pieces that were written before an error stay. After a conflict, the caller plans the rest
 /// again.
-Result<std::int64_t> commit_in_pieces(store::Store& store, store::Loaded loaded,
+Result<std::int64_t> commit_in_pieces(store::Store& store, const store::Loaded& loaded,
                                       std::span<const Edit> volumes,
                                       const std::optional<store::Step>& note) {
-    while (true) {
+    for (std::int64_t since = loaded.revision;;) {
         const std::size_t count = store::count_fitting(
             volumes,
             [](const Edit& edit) -> const v1::Volume& { return std::get<v1::Volume>(edit); });
         auto written = commit(store, loaded, volumes.first(count),
-                              count == volumes.size() ? note : std::nullopt);
+                              count == volumes.size() ? note : std::nullopt, since);
         volumes = volumes.subspan(count);
         if (!written || volumes.empty()) {
             return written;
         }
-        loaded.allocation_revision = *written;
+        since = *written;
     }
 }
 
@@ -152,6 +206,10 @@ void report_steps(const Pending& pending, EventSink& events) {
 
 }  // namespace
 
+bool is_overtaken(const Error& error) {
+    return error.code() == Code::conflict && error.sys_errno() == ESTALE;
+}
+
 /// Plans the request again if a concurrent write causes a conflict.
 Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dry_run,
                                                  EventSink& events) {
@@ -165,7 +223,7 @@ Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dr
             return std::nullopt;
         }
         if (prepared->intent.resumes) {
-            return resume(std::move(prepared->intent));
+            return resume(std::move(prepared->intent), std::move(prepared->scope));
         }
         if (prepared->intent.request_note) {
             forget_old_requests();
@@ -174,18 +232,23 @@ Result<std::optional<Pending>> Operations::begin(const Planner& planner, bool dr
         if (written) {
             return carry_out(std::move(*prepared), *written, events);
         }
-        if (written.error().code() != Code::conflict || tries == kMostAttempts) {
+        if (written.error().code() != Code::conflict) {
             return pass(written.error(), prepared->intent.what);
+        }
+        if (tries == kMostAttempts) {
+            return pass(Error(Code::conflict, written.error().message(), ESTALE),
+                        prepared->intent.what);
         }
     }
 }
 
-Result<std::optional<Pending>> Operations::resume(Intent intent) {
+Result<std::optional<Pending>> Operations::resume(Intent intent, store::Scope scope) {
     if (auto reconciled = agent_.reconcile().of(intent.owners); !reconciled) {
-        return pass(undo(intent, {}, reconciled.error()), intent.what);
+        return pass(undo(intent, scope, {}, reconciled.error()), intent.what);
     }
     const Intent::Recorded recorded = intent.resumes.value_or(Intent::Recorded());
     return Pending{.intent = std::move(intent),
+                   .scope = std::move(scope),
                    .nodes = recorded.nodes,
                    .revision = recorded.revision,
                    .steps = 0,
@@ -211,7 +274,11 @@ void Operations::forget_old_requests() {
 }
 
 Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
-    auto loaded = store::load(store_);
+    store::Scope scope = planner.scope;
+    if (planner.find_names) {
+        scope.names.merge(planner.find_names(store_));
+    }
+    auto loaded = store::load(store_, scope);
     if (!loaded) {
         return pass(loaded.error());
     }
@@ -220,23 +287,32 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
     if (exports) {
         agent_.note_busy_ports(loaded->cluster, *exports);
     }
-    auto intent = planner({.cluster = loaded->cluster,
-                           .disks = kernel_.disks(),
-                           .heads = kernel_.heads(),
-                           .node = node_,
-                           .statuses = loaded->statuses,
-                           .exports = exports ? &*exports : nullptr,
-                           .store = &store_});
+    auto intent = planner.plan({.cluster = loaded->cluster,
+                                .disks = kernel_.disks(),
+                                .heads = kernel_.heads(),
+                                .node = node_,
+                                .statuses = loaded->statuses,
+                                .exports = exports ? &*exports : nullptr,
+                                .store = &store_});
     if (!intent) {
         return pass(intent.error());
     }
     if (intent->resumes) {
-        return Prepared{.loaded = {}, .intent = std::move(*intent), .others = {}, .sentences = {}};
+        return Prepared{.loaded = {},
+                        .intent = std::move(*intent),
+                        .scope = std::move(scope),
+                        .others = {},
+                        .sentences = {}};
     }
+    if (auto assigned = assign_ports(loaded->cluster, intent->edits); !assigned) {
+        return pass(assigned.error(), intent->what);
+    }
+    scope.add(scope_of(intent->edits));
     auto others = others_of(loaded->cluster, intent->edits, loaded->statuses, node_);
     std::erase_if(others, [&](const auto& node) { return intent->without.contains(node); });
     Prepared prepared{.loaded = std::move(*loaded),
                       .intent = std::move(*intent),
+                      .scope = std::move(scope),
                       .others = std::move(others),
                       .sentences = {}};
     if (auto simulated_run = simulate(prepared); !simulated_run) {
@@ -258,7 +334,11 @@ Status Operations::simulate(Prepared& prepared) {
     if (auto able = check_tls_nodes(loaded.cluster, intent.edits); !able) {
         return able;
     }
-    auto simulated = agent_.simulate(edited(loaded, intent.edits));
+    store::Scope scope = agent_.scope();
+    scope.add(scope_of(intent.edits));
+    auto simulated = store::load(store_, scope, loaded.revision).and_then([&](store::Loaded own) {
+        return agent_.simulate(edited(std::move(own), intent.edits));
+    });
     if (!simulated) {
         return pass(simulated.error());
     }
@@ -288,15 +368,23 @@ Result<std::optional<Pending>> Operations::carry_out(Prepared prepared, std::int
                                                      EventSink& events) {
     Intent& intent = prepared.intent;
     if (auto reconciled = reconcile(intent, revision, events); !reconciled) {
-        return pass(undo(intent, prepared.others, reconciled.error()), intent.what);
+        return pass(undo(intent, prepared.scope, prepared.others, reconciled.error()), intent.what);
     }
     if (!prepared.others.empty() || intent.is_awaited || intent.is_recorded) {
         return Pending{.intent = std::move(intent),
+                       .scope = std::move(prepared.scope),
                        .nodes = std::move(prepared.others),
                        .revision = revision,
                        .steps = prepared.sentences.size()};
     }
-    if (auto finished = finish(intent, events); !finished) {
+    if (!intent.finish) {
+        return std::nullopt;
+    }
+    const auto finished =
+        store::load(store_, prepared.scope)
+            .map_error([](Error error) { return std::move(error).in(kResultUnreadable); })
+            .and_then([&](const auto& now) { return finish(intent, now, events); });
+    if (!finished) {
         return pass(finished.error(), intent.what);
     }
     return std::nullopt;
@@ -314,10 +402,11 @@ std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& e
     }
     std::optional<store::Loaded> read;
     if (recent == nullptr || is_outdated) {
-        auto loaded = store::load(store_);
+        auto loaded = store::load(store_, pending.scope);
         if (!loaded) {
             return late ? std::optional<Status>(
-                              pass(undo(intent, pending.nodes, loaded.error()), intent.what))
+                              pass(undo(intent, pending.scope, pending.nodes, loaded.error()),
+                                   intent.what))
                         : std::nullopt;
         }
         recent = &read.emplace(std::move(*loaded));
@@ -340,12 +429,12 @@ std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& e
         return std::nullopt;
     }
     if (!*heard) {
-        return pass(undo(intent, pending.nodes, heard->error()), intent.what);
+        return pass(undo(intent, pending.scope, pending.nodes, heard->error()), intent.what);
     }
     if (!std::exchange(pending.heard, true)) {
         report_steps(pending, events);
     }
-    auto finished = finish(intent, events, {.records = recent});
+    auto finished = finish(intent, *recent, events);
     if (!finished) {
         return late ? std::optional<Status>(pass(finished.error(), intent.what)) : std::nullopt;
     }
@@ -396,11 +485,12 @@ Status Operations::reconcile(const Intent& intent, std::int64_t revision, EventS
     return outcome.of(intent.owners);
 }
 
-Error Operations::undo(const Intent& intent, const std::set<std::string>& others, Error error) {
+Error Operations::undo(const Intent& intent, const store::Scope& scope,
+                       const std::set<std::string>& others, Error error) {
     if (!intent.undo) {
         return {error.code(), error.message() + " (dnvmed keeps retrying)", error.sys_errno()};
     }
-    if (auto written = take_back(intent); !written) {
+    if (auto written = take_back(intent, scope); !written) {
         return {
             error.code(),
             fmt::format("{}; the change was not rolled back: {} (dnvmed keeps trying to apply it)",
@@ -422,34 +512,40 @@ Error Operations::undo(const Intent& intent, const std::set<std::string>& others
 }
 
 /// Reverts the records. Retries after conflicts, because agents write the same records.
-Status Operations::take_back(const Intent& intent) {
+Status Operations::take_back(const Intent& intent, const store::Scope& scope) {
     for (int tries = 1;; ++tries) {
-        const auto written = store::load(store_).and_then([&](const store::Loaded& loaded) {
-            return intent.undo(loaded.cluster).and_then([&](const std::vector<Edit>& edits) {
-                return deletion_of_note(store_, intent).and_then([&](const auto& deletion) {
-                    return commit(store_, loaded, edits, deletion);
-                });
+        const auto written = store::load(store_, scope).and_then([&](const store::Loaded& loaded) {
+            return intent.undo(loaded.cluster).and_then([&](std::vector<Edit> edits) {
+                return assign_ports(loaded.cluster, edits)
+                    .and_then([&] { return deletion_of_note(store_, intent); })
+                    .and_then([&](const auto& deletion) {
+                        return commit(store_, loaded, edits, deletion);
+                    });
             });
         });
         if (written) {
             return {};
         }
-        if (written.error().code() != Code::conflict || tries == kMostAttempts) {
+        if (written.error().code() != Code::conflict || tries == kMostUndoAttempts) {
             return pass(written.error());
         }
     }
 }
 
-Result<std::optional<Observation>> Operations::finish(const Intent& intent, EventSink& events,
-                                                      const Recent& recent) {
+Result<std::optional<Observation>> Operations::finish(const Intent& intent,
+                                                      const store::Loaded& records,
+                                                      EventSink& events) {
     if (!intent.finish) {
         return std::nullopt;
     }
-    auto seen = agent_.observe_outcome(recent);
+    auto seen =
+        store::load(store_, agent_.scope(), records.revision).and_then([&](const auto& own) {
+            return agent_.observe_outcome({.records = &own});
+        });
     if (!seen) {
-        return pass(seen.error(), "the change was applied, but its result cannot be read");
+        return pass(seen.error(), kResultUnreadable);
     }
-    const auto last = intent.finish(*seen);
+    const auto last = intent.finish(with_records(*seen, records));
     if (!last) {
         return pass(last.error());
     }

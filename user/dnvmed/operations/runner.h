@@ -14,12 +14,23 @@
 
 namespace dnvme::daemon {
 
-/// Builds the intent of a request: a function from intent.h with its request bound.
-using Planner = std::function<Result<Intent>(const Context&)>;
+/// A request that is ready to be planned.
+struct Planner {
+    /// Builds the intent: a function from intent.h with its request bound.
+    std::function<Result<Intent>(const Context&)> plan;
+    /// The volumes that `plan` and the functions of its intent examine.
+    store::Scope scope{.is_everything = true};
+    /// Returns further uuids for the scope, which are found in the store. May be empty.
+    std::function<std::set<std::string>(store::Store&)> find_names{};
+};
+
+/// Whether Operations::begin() has failed only because other changes were recorded first.
+bool is_overtaken(const Error& error);
 
 /// A request whose records are written, and which waits for other nodes or for the leader.
 struct Pending {
     Intent intent;
+    store::Scope scope;  ///< of the request and its edits
     std::set<std::string> nodes;
     std::int64_t revision = 0;          ///< store revision that contains the records
     std::size_t steps = 0;              ///< number of steps in the plan
@@ -39,16 +50,23 @@ class Operations {
     /// Otherwise pass the result to poll() until that returns a status.
     Result<std::optional<Pending>> begin(const Planner& planner, bool dry_run, EventSink& events);
     /// Returns the result of a pending request, or nullopt if it is still in progress. With @p late
-    /// the request has timed out, and a result is always returned. @p recent has the records as
-    /// read after the last relevant change; if it is null, they are read from the store.
+    /// the request has timed out, and a result is always returned. @p recent has the records of
+    /// Pending::scope as read after the last relevant change; if it is null, they are read from the
+    /// store.
     std::optional<Status> poll(Pending& pending, bool late, EventSink& events,
                                const store::Loaded* recent = nullptr);
+
+    /// Reads the records for poll(). @p revision is as for store::load().
+    Result<store::Loaded> load(const store::Scope& scope, std::int64_t revision) {
+        return store::load(store_, scope, revision);
+    }
 
   private:
     /// A request that is planned but not yet recorded.
     struct Prepared {
         store::Loaded loaded;
         Intent intent;
+        store::Scope scope;            ///< see Pending::scope
         std::set<std::string> others;  ///< other nodes that take part
         std::vector<std::string> sentences;
     };
@@ -60,14 +78,15 @@ class Operations {
     Status run_pre_commit_steps(const Intent& intent, std::size_t total, EventSink& events);
     Result<std::int64_t> write(const Intent& intent, const store::Loaded& loaded);
     Status reconcile(const Intent& intent, std::int64_t revision, EventSink& events);
-    Error undo(const Intent& intent, const std::set<std::string>& others, Error error);
-    Status take_back(const Intent& intent);
-    Result<std::optional<Pending>> resume(Intent intent);
+    Error undo(const Intent& intent, const store::Scope& scope, const std::set<std::string>& others,
+               Error error);
+    Status take_back(const Intent& intent, const store::Scope& scope);
+    Result<std::optional<Pending>> resume(Intent intent, store::Scope scope);
     void forget_request(const Intent& intent);
     void forget_old_requests();
-    /// Runs Intent::finish, if it is set, and returns the observation that it used.
-    Result<std::optional<Observation>> finish(const Intent& intent, EventSink& events,
-                                              const Recent& recent = {});
+    /// Runs Intent::finish on @p records, if it is set, and returns the observation of this node.
+    Result<std::optional<Observation>> finish(const Intent& intent, const store::Loaded& records,
+                                              EventSink& events);
 
     store::Store& store_;
     sys::Kernel& kernel_;

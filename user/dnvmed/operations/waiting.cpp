@@ -20,8 +20,16 @@ void Waiting::add(Pending pending, std::shared_ptr<QueueSink> sink) {
     poll();
 }
 
-void Waiting::poll(const store::Loaded* recent) {
-    requests_.remove_if([&](Request& request) { return finish(request, recent); });
+void Waiting::poll(std::int64_t revision) {
+    if (!requests_.empty()) {
+        store::Scope scope;
+        for (const Request& request : requests_) {
+            scope.add(request.pending.scope);
+        }
+        const auto recent = operations_.load(scope, revision);
+        requests_.remove_if(
+            [&](Request& request) { return finish(request, recent ? &*recent : nullptr); });
+    }
     if (requests_.empty()) {
         alarm_.clear();
     } else if (auto set = alarm_.set(kPollAgain, [this] { poll(); }); !set) {

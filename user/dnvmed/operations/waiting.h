@@ -28,9 +28,8 @@ class Waiting {
           alarm_(thread) {}
 
     void add(Pending pending, std::shared_ptr<QueueSink> sink);
-    /// Call this when a node status has changed. If @p recent is null, the records are read from
-    /// the store.
-    void poll(const store::Loaded* recent = nullptr);
+    /// Call this when a node status has changed at @p revision.
+    void poll(std::int64_t revision = store::kNewest);
     /// Ends all waiting requests with an error. Their changes stay recorded.
     void give_up();
     [[nodiscard]] bool is_empty() const { return requests_.empty(); }

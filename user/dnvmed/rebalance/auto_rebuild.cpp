@@ -98,9 +98,7 @@ Result<Step> replace_lost_member(const model::Cluster& cluster, v1::Volume volum
                     volume.name(), topology.where(*placed));
     const std::string first_node = topology.node_of(volume, 0);
     plan::replace_member(volume, number, std::move(*placed));
-    if (auto settled = model::settle(cluster, volume, first_node); !settled) {
-        return pass(settled.error());
-    }
+    model::settle(cluster, volume, first_node);
     return Step{.volume = std::move(volume), .words = {message}, .rebuilds = true};
 }
 

@@ -193,14 +193,16 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     model::note_unreleased(volume);
     const std::string& to = nodes.front();
     std::string preferred_owner = topology_.node_of(volume, 0);
+    const std::uint32_t id_range = model::take_id_range(volume);
     if (number == 0) {
         preferred_owner = to;
+        volume.set_id_range(id_range);
     } else {
-        volume.mutable_standbys(static_cast<int>(number) - 1)->set_node(to);
+        v1::Controller& standby = *volume.mutable_standbys(static_cast<int>(number) - 1);
+        standby.set_node(to);
+        standby.set_id_range(id_range);
     }
-    if (auto settled = model::settle(cluster_, volume, preferred_owner); !settled) {
-        return pass(settled.error());
-    }
+    model::settle(cluster_, volume, preferred_owner);
     const std::string words =
         fmt::format("controller {} of volume {} moves to node {}: hosts must connect to it there",
                     number, volume.name(), to);
@@ -300,9 +302,7 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
     }
     plan::replace_member(volume, number, *placed);
     // Apply the move at once, so that the placement of the next member accounts for it.
-    if (auto settled = model::settle(cluster_, volume, topology_.node_of(volume, 0)); !settled) {
-        return pass(settled.error(), name);
-    }
+    model::settle(cluster_, volume, topology_.node_of(volume, 0));
     return fmt::format("{} of volume {} moves to disk {} of node {}", name, volume.name(),
                        topology_.disk_names(*placed), disk.node());
 }

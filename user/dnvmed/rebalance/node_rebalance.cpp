@@ -30,7 +30,8 @@ Status carry_out(const model::Cluster& cluster, const plan::MemberMove& move, St
     member = plan::new_member(cluster.disks.at(move.to), move.offset_bytes, member.size_bytes(),
                               unix_now());
     step.words.push_back(describe(cluster, move));
-    return model::settle(cluster, step.volume, node);
+    model::settle(cluster, step.volume, node);
+    return {};
 }
 
 /// Applies each move to @p cluster at once, so that the next one sees its ports as taken.

@@ -135,6 +135,7 @@ const std::vector<Key>& keys() {
         {"store", "password_file", text(&StoreConfig::password_file)},
         {"export", "first_port_id", number(&Config::first_port_id, 1, kMaxFirstPortId)},
         {"export", "io_queues", number(&Config::io_queues, 1, kMaxIoQueues)},
+        {"export", "discovery", yes_or_no(&Config::discovery)},
         {"gate", "drain_ms", number(&Config::drain_ms, 1, kMaxDrainMs)},
         {"gate", "confirm_reads", yes_or_no(&Config::confirm_reads)},
         {"member", "timeout_s", number(&Config::timeout_s, 0, kMaxMemberTimeout)},

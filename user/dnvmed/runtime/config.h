@@ -53,8 +53,10 @@ struct Config {
     std::uint32_t liveness_probe_ms = 500;  ///< timeout of LivenessProbe; 0: disabled
     std::optional<bool> confirm_reads{};    ///< default: Identity::can_be_paused
     bool authenticate_nodes = true;         ///< see plan::Settings::authenticates_nodes
+    std::optional<bool> discovery{};        ///< default: true, unless the node is simulated
     std::string log_level = "info";
     std::string metrics_listen{};  ///< ADDRESS:PORT; empty: no Prometheus endpoint
+    std::string sim_network{};     ///< not a setting; see the option --sim-network
     // These two are not settings. See runtime/node_name.h.
     std::string name_file{};
     std::string ignored_name{};  ///< a configured name that differs from the one in name_file

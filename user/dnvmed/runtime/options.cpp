@@ -43,6 +43,11 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
                  "With --sim, use the store in the configuration file; for tests")
         ->needs("--sim", "--config")
         ->excludes("--store");
+    app.add_option("--sim-network", options.sim_network,
+                   "With --sim, reach the members of other simulated nodes through this directory")
+        ->type_name("DIR")
+        ->check(CLI::ExistingDirectory.description(""))
+        ->needs("--sim");
     app.add_flag("--check-config", options.check_config, "Check the configuration and exit");
     app.add_flag("--halt", options.halt,
                  "Stop all I/O until the next reboot, and exit; used at system shutdown")
@@ -70,6 +75,7 @@ Result<Config> effective_config(const Options& options) {
     if (options.store) {
         config->store = {.kind = "sqlite", .path = *options.store};
     }
+    config->sim_network = options.sim_network;
     overlay(options.socket, config->socket);
     overlay(options.node, config->node);
     overlay(options.log_level, config->log_level);

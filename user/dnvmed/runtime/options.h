@@ -15,6 +15,7 @@ struct Options {
     std::optional<std::string> store;
     std::optional<std::string> node;
     std::optional<std::string> log_level;
+    std::string sim_network;
     bool simulate = false;
     bool simulate_on_configured_store = false;
     bool check_config = false;

@@ -43,8 +43,12 @@ v1::NodeView unknown_node(const v1::Node& node) {
 /// Runs the health checks and adds their findings to a status.
 class StatusBuilder {
   public:
-    StatusBuilder(const Observation& seen, v1::ClusterStatus& status)
-        : seen_(seen), topology_(seen.cluster), paths_(seen), status_(status) {}
+    StatusBuilder(const IndexedObservation& index, v1::ClusterStatus& status)
+        : index_(index),
+          seen_(index.seen()),
+          topology_(index.topology()),
+          paths_(seen_),
+          status_(status) {}
 
     void check_store();
     void check_node(const v1::NodeView& view);
@@ -64,8 +68,9 @@ class StatusBuilder {
         status_.mutable_problems()->Add(problems.begin(), problems.end());
     }
 
+    const IndexedObservation& index_;
     const Observation& seen_;
-    const model::Topology topology_;
+    const model::Topology& topology_;
     const HostPaths paths_;
     v1::ClusterStatus& status_;
 };
@@ -94,7 +99,7 @@ void StatusBuilder::check_store() {
 
 void StatusBuilder::check_node(const v1::NodeView& view) {
     const v1::NodeInfo& node = view.node();
-    add_all(node_problems(seen_, node.name()));
+    add_all(node_problems(index_, node.name()));
     for (const auto* group : {&seen_.statuses.online, &seen_.statuses.without_modules}) {
         if (group->contains(node.name())) {
             add_all(group->at(node.name()).problems());
@@ -111,7 +116,7 @@ void StatusBuilder::check_node(const v1::NodeView& view) {
 }
 
 void StatusBuilder::check_disk(const v1::Disk& disk) {
-    if (const v1::DiskView view = view_disk(seen_, disk); view.health() == v1::HEALTH_DOWN) {
+    if (const v1::DiskView view = view_disk(index_, disk); view.health() == v1::HEALTH_DOWN) {
         const v1::FoundDisk* reported = find_disk(seen_.statuses, &disk);
         add(health::kDiskDown, disk.name(), view.problem(),
             reported == nullptr ? 0 : reported->since_unix_s());
@@ -151,7 +156,7 @@ void StatusBuilder::check_protection(const v1::Volume& volume) {
     }
     add_all(paths_.problems(volume));
     check_failover(volume);
-    const auto legs = model::legs_of(seen_.cluster, volume);
+    const auto legs = index_.legs_of(volume);
     for (const v1::Volume* leg : legs) {
         check_failover(*leg);
     }
@@ -170,9 +175,9 @@ void StatusBuilder::check_protection(const v1::Volume& volume) {
     }
 }
 
-void add_volume_views(const Observation& seen, bool current, StatusBuilder& report,
+void add_volume_views(const IndexedObservation& index, bool current, StatusBuilder& report,
                       v1::ClusterStatus& status) {
-    const model::Topology topology(seen.cluster);
+    const Observation& seen = index.seen();
     for (const auto& [name, volume] : seen.cluster.volumes) {
         if (model::is_part(volume) || !volume.copy_of().empty()) {
             continue;
@@ -180,10 +185,10 @@ void add_volume_views(const Observation& seen, bool current, StatusBuilder& repo
         const bool is_internal =
             volume.retained() || volume.read_only() || model::is_transfer_name(name);
         status.set_volume_count(status.volume_count() + (is_internal ? 0 : 1));
-        if (!current && !topology.takes_part(volume, seen.node)) {
+        if (!current && !index.topology().takes_part(volume, seen.node)) {
             continue;
         }
-        v1::VolumeView view = view_volume(seen, volume);
+        v1::VolumeView view = view_volume(index, volume);
         report.check_volume(view);
         if (current) {
             report.check_protection(volume);
@@ -274,11 +279,12 @@ v1::StoreView view_store(const StoreConfig& config,
 void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) {
     status.set_cluster_uuid(seen.cluster.self.uuid());
     status.set_leader(current ? seen.statuses.leader : "");
-    StatusBuilder report(seen, status);
+    const IndexedObservation index(seen);
+    StatusBuilder report(index, status);
     report.check_store();
     for (const auto& [name, node] : seen.cluster.nodes) {
         if (current || name == seen.node) {
-            report.check_node(*status.add_nodes() = view_node(seen, node));
+            report.check_node(*status.add_nodes() = view_node(index, node));
         } else {
             *status.add_nodes() = unknown_node(node);
         }
@@ -294,9 +300,9 @@ void add_seen(const Observation& seen, bool current, v1::ClusterStatus& status) 
             report.check_disk(disk);
         }
     }
-    add_volume_views(seen, current, report, status);
+    add_volume_views(index, current, report, status);
     if (current) {
-        const health::Problems found = space_problems(seen);
+        const health::Problems found = space_problems(index);
         status.mutable_problems()->Add(found.begin(), found.end());
     }
     std::ranges::stable_sort(*status.mutable_problems(), std::greater(), &v1::Problem::severity);

@@ -13,8 +13,9 @@
 namespace dnvme::daemon {
 namespace {
 
-std::uint64_t copied_of(const Observation& seen, const v1::Volume& part) {
-    const std::string owner = model::Topology(seen.cluster).node_of(part);
+std::uint64_t copied_of(const IndexedObservation& index, const v1::Volume& part) {
+    const Observation& seen = index.seen();
+    const std::string owner = index.topology().node_of(part);
     if (!part.flatten().has_attempt() || owner == seen.node) {
         return plan::flattened_bytes(seen.kernel, part).value_or(0);
     }
@@ -22,13 +23,14 @@ std::uint64_t copied_of(const Observation& seen, const v1::Volume& part) {
     return reported == nullptr ? 0 : reported->flattened_bytes();
 }
 
-std::string problem_of(const Observation& seen, const v1::Volume& part) {
+std::string problem_of(const IndexedObservation& index, const v1::Volume& part) {
+    const Observation& seen = index.seen();
     const v1::Volume* destination = model::destination_of(seen.cluster, part);
     if (destination == nullptr) {
         return fmt::format("attempt {} has failed, and dnvmed will try again: {}",
                            part.flatten().failures(), part.flatten().failure());
     }
-    const VolumeState state = volume_state(seen, *destination);
+    const VolumeState state = volume_state(index, *destination);
     if (!state.problem.empty()) {
         return "the new legs: " + state.problem;
     }
@@ -37,17 +39,19 @@ std::string problem_of(const Observation& seen, const v1::Volume& part) {
 
 }  // namespace
 
-std::optional<FlattenProgress> flatten_progress(const Observation& seen, const v1::Volume& volume) {
+std::optional<FlattenProgress> flatten_progress(const IndexedObservation& index,
+                                                const v1::Volume& volume) {
+    const Observation& seen = index.seen();
     std::optional<FlattenProgress> progress;
     for (const v1::Volume* part : model::pooled_parts(seen.cluster, volume)) {
         if (!part->has_flatten()) {
             continue;
         }
         FlattenProgress& sum = progress ? *progress : progress.emplace();
-        sum.copied_bytes += copied_of(seen, *part);
+        sum.copied_bytes += copied_of(index, *part);
         sum.since_unix_s = part->flatten().since_unix_s();
         if (sum.problem.empty()) {
-            sum.problem = problem_of(seen, *part);
+            sum.problem = problem_of(index, *part);
         }
     }
     return progress;

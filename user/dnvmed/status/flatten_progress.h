@@ -6,6 +6,7 @@
 #include <string>
 
 #include "agent/agent.h"
+#include "status/indexed_observation.h"
 
 namespace dnvme::daemon {
 
@@ -17,6 +18,7 @@ struct FlattenProgress {
 };
 
 /// Returns nullopt unless @p volume is being flattened. Pure.
-std::optional<FlattenProgress> flatten_progress(const Observation& seen, const v1::Volume& volume);
+std::optional<FlattenProgress> flatten_progress(const IndexedObservation& index,
+                                                const v1::Volume& volume);
 
 }  // namespace dnvme::daemon

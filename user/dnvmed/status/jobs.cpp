@@ -45,7 +45,8 @@ void set_share_done(v1::Job& job, std::size_t all, std::size_t left) {
 
 class JobFinder {
   public:
-    explicit JobFinder(const Observation& seen) : seen_(seen), topology_(seen.cluster) {}
+    explicit JobFinder(const Observation& seen)
+        : seen_(seen), index_(seen), topology_(index_.topology()) {}
 
     v1::JobList find() {
         for (const auto& [name, node] : seen_.cluster.nodes) {
@@ -95,7 +96,8 @@ class JobFinder {
     void add_flatten(const v1::Volume& volume);
 
     const Observation& seen_;
-    const model::Topology topology_;
+    const IndexedObservation index_;
+    const model::Topology& topology_;
     v1::JobList jobs_;
     std::string object_;  ///< uuid of the object whose jobs are being added
 };
@@ -146,7 +148,7 @@ void JobFinder::add_rebalance(const v1::Node& node) {
 }
 
 void JobFinder::add(const v1::Volume& volume) {
-    const VolumeState state = volume_state(seen_, volume);
+    const VolumeState state = volume_state(index_, volume);
     const std::string owner = topology_.node_of(volume);
     if (volume.deleting() || volume.retires()) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
@@ -195,7 +197,7 @@ void JobFinder::add_preallocation(const v1::Volume& volume, const VolumeState& s
 }
 
 void JobFinder::add_flatten(const v1::Volume& volume) {
-    const auto progress = model::is_part(volume) ? std::nullopt : flatten_progress(seen_, volume);
+    const auto progress = model::is_part(volume) ? std::nullopt : flatten_progress(index_, volume);
     if (!progress) {
         return;
     }

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "status/object_info.h"
 
+#include <fmt/format.h>
+
+#include "model/ports.h"
+
 namespace dnvme::daemon {
 
 namespace {
@@ -70,6 +74,7 @@ v1::NodeInfo info_of(const v1::Node& node) {
         *info.mutable_evacuation() = node.evacuation();
     }
     info.set_rebalance_since_unix_s(node.rebalance_since_unix_s());
+    info.set_port_count(model::port_count(node));
     return info;
 }
 
@@ -94,6 +99,7 @@ v1::VolumeInfo info_of(const v1::Volume& volume) {
     info.set_redundancy(volume.redundancy());
     info.set_epoch(volume.epoch());
     *info.mutable_hosts() = volume.hosts();
+    *info.mutable_detaching_hosts() = volume.detaching_hosts();
     info.set_deleting(volume.deleting());
     *info.mutable_standbys() = volume.standbys();
     info.set_owner(volume.owner());
@@ -151,6 +157,11 @@ v1::HostInfo info_of(const v1::Host& host) {
     info.set_deleting(host.deleting());
     info.set_authenticates(host.has_secret());
     info.set_cluster_key_id(host.secret().key_id());
+    if (host.has_secret()) {
+        // The record has only the ciphertext.
+        info.set_secret_id(
+            fmt::format("{:016x}", std::hash<std::string>()(host.secret().SerializeAsString())));
+    }
     return info;
 }
 

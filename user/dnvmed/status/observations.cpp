@@ -24,9 +24,7 @@ Observations::Latest Observations::latest() const {
     return latest_;
 }
 
-Result<Observations::Shared> Observations::refresh(
-    const std::shared_ptr<const store::Loaded>& records) {
-    const std::int64_t revision = records ? records->revision : 0;
+Result<Observations::Shared> Observations::refresh(std::int64_t revision) {
     const Clock::time_point asked = Clock::now();
     Result<Shared> result = stopping();
     MutexLock lock(mutex_);
@@ -40,9 +38,7 @@ Result<Observations::Shared> Observations::refresh(
             result = pass(failure_->error);
             break;
         }
-        if (records && (!offered_ || offered_->revision < revision)) {
-            offered_ = records;
-        }
+        wanted_revision_ = std::max(wanted_revision_, revision);
         if (!requested_at_) {
             requested_at_ = Clock::now();
             thread_.post([this] { schedule(paused_until_); });
@@ -51,7 +47,7 @@ Result<Observations::Shared> Observations::refresh(
     }
     if (--waiting_ == 0) {
         requested_at_.reset();
-        offered_.reset();
+        wanted_revision_ = 0;
     }
     return result;
 }
@@ -103,15 +99,15 @@ void Observations::schedule(Clock::time_point at) {
 }
 
 void Observations::probe() {
-    std::shared_ptr<const store::Loaded> records;
+    std::int64_t revision = 0;
     Clock::time_point began;
     {
         MutexLock lock(mutex_);
-        records.swap(offered_);
+        revision = std::exchange(wanted_revision_, 0);
         requested_at_.reset();
         began = Clock::now();
     }
-    auto seen = source_.observe(records.get());
+    auto seen = source_.observe(revision);
     const Clock::time_point ended = Clock::now();
     paused_until_ = ended + std::min<Clock::duration>(ended - began, kLongestProbePause);
     if (seen) {

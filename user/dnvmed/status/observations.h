@@ -25,8 +25,8 @@ class Observations {
 
     /// Both functions run on the state thread.
     struct Source {
-        /// The records are the newest that a query has read, or null if none could read them.
-        std::function<Result<Observation>(const store::Loaded*)> observe;
+        /// Gets the newest revision that a query has read, or 0 if none could read the store.
+        std::function<Result<Observation>(std::int64_t revision)> observe;
         /// Whether hosts are waiting for the next step of an owner change on this node.
         std::function<bool()> is_changing_owner;
     };
@@ -41,10 +41,10 @@ class Observations {
 
     /// Never waits for the state thread, and gives it no work. Any thread.
     [[nodiscard]] Latest latest() const;
-    /// Waits for an observation that began after this call and is at least as new as @p records,
-    /// which may be null. Errors: those of Source::observe, and stopping(). Any thread except the
+    /// Waits for an observation that began after this call and is at least as new as @p revision,
+    /// which may be 0. Errors: those of Source::observe, and stopping(). Any thread except the
     /// state thread.
-    Result<Shared> refresh(const std::shared_ptr<const store::Loaded>& records);
+    Result<Shared> refresh(std::int64_t revision);
     /// The number of threads in refresh(). Any thread.
     [[nodiscard]] std::size_t waiting() const;
 
@@ -79,7 +79,7 @@ class Observations {
     std::optional<Failure> failure_ DNVME_GUARDED_BY(mutex_);
     /// Set from the request for a probe until that probe begins.
     std::optional<Clock::time_point> requested_at_ DNVME_GUARDED_BY(mutex_);
-    std::shared_ptr<const store::Loaded> offered_ DNVME_GUARDED_BY(mutex_);
+    std::int64_t wanted_revision_ DNVME_GUARDED_BY(mutex_) = 0;
     std::size_t waiting_ DNVME_GUARDED_BY(mutex_) = 0;
     bool is_closed_ DNVME_GUARDED_BY(mutex_) = false;
 };

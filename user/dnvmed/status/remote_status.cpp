@@ -113,12 +113,11 @@ std::string failure_words(const model::Cluster& cluster, const v1::NodeStatus& s
 }
 
 /// Names the nodes that cannot reach the disks of @p node, although it is online.
-std::string reach_words(const Observation& seen, const std::string& node) {
-    const model::Topology topology(seen.cluster);
+std::string reach_words(const IndexedObservation& index, const std::string& node) {
     std::set<std::string> observers;
-    for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (misses_node(topology, seen.statuses, volume, node)) {
-            observers.insert(topology.node_of(volume));
+    for (const v1::Volume* volume : index.volumes_of(node)) {
+        if (misses_node(index.topology(), index.seen().statuses, *volume, node)) {
+            observers.insert(index.topology().node_of(*volume));
         }
     }
     return observers.empty() ? std::string()
@@ -303,13 +302,14 @@ VolumeState with_failures(const Observation& seen, const model::Topology& topolo
 
 /// Advice for a volume that has all its data, but stays down until an administrator accepts a risk.
 /// Empty otherwise.
-std::string way_out(const Observation& seen, const v1::Volume& volume) {
+std::string way_out(const IndexedObservation& index, const v1::Volume& volume) {
+    const Observation& seen = index.seen();
     std::set<std::string> disks = seen.disks.uuids();
     disks.merge(remote_disks(seen.statuses, seen.node));
     if (volume.deleting() || model::is_multi_active(volume) || !has_all_data_on(volume, disks)) {
         return "";
     }
-    const std::string owner = model::Topology(seen.cluster).node_of(volume);
+    const std::string owner = index.topology().node_of(volume);
     const bool has_owner = owner == seen.node || seen.statuses.online.contains(owner);
     if (!has_owner && (!model::has_lease(volume) || model::lacks_lease(volume))) {
         return model::how_to_rescue(volume);
@@ -324,28 +324,30 @@ std::string way_out(const Observation& seen, const v1::Volume& volume) {
     return "";
 }
 
-VolumeState frontend_state(const Observation& seen, const v1::Volume& volume) {
-    const model::Topology topology(seen.cluster);
+VolumeState frontend_state(const IndexedObservation& index, const v1::Volume& volume) {
+    const Observation& seen = index.seen();
+    const model::Topology& topology = index.topology();
     VolumeState state = topology.is_served_by(volume, seen.node)
                             ? state_here(seen, volume)
                             : with_record(volume, state_on(seen, topology.node_of(volume), volume));
     state = with_disks(seen, topology, volume, std::move(state));
     state = with_failures(seen, topology, volume, std::move(state));
-    if (const std::string how = is_served(state) ? "" : way_out(seen, volume); !how.empty()) {
+    if (const std::string how = is_served(state) ? "" : way_out(index, volume); !how.empty()) {
         state.problem += "; " + how;
     }
     return state;
 }
 
 /// An active-active volume is served as long as one of its controllers serves it.
-VolumeState frontends_state(const Observation& seen, const v1::Volume& volume) {
-    VolumeState best = frontend_state(seen, volume);
+VolumeState frontends_state(const IndexedObservation& index, const v1::Volume& volume) {
+    const Observation& seen = index.seen();
+    VolumeState best = frontend_state(index, volume);
     if (!model::is_active_active(volume) || !volume.frontend_of().empty()) {
         return best;
     }
     std::optional<VolumeState> worst;
     for (const v1::Volume* frontend : model::frontends_of(seen.cluster, volume)) {
-        VolumeState state = frontend_state(seen, *frontend);
+        VolumeState state = frontend_state(index, *frontend);
         if (state.health != v1::HEALTH_OK && !worst) {
             worst = state;
             worst->problem =
@@ -365,9 +367,10 @@ VolumeState frontends_state(const Observation& seen, const v1::Volume& volume) {
 
 /// A problem of a leg is a problem of the volume, even if the volume's owner has not noticed it
 /// yet.
-VolumeState with_legs(const Observation& seen, const v1::Volume& volume, VolumeState state) {
-    for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
-        const VolumeState below = volume_state(seen, *leg);
+VolumeState with_legs(const IndexedObservation& index, const v1::Volume& volume,
+                      VolumeState state) {
+    for (const v1::Volume* leg : index.legs_of(volume)) {
+        const VolumeState below = volume_state(index, *leg);
         worsen(state, below.health, fmt::format("leg {}: {}", leg->name(), below.problem),
                below.since_unix_s);
     }
@@ -376,8 +379,8 @@ VolumeState with_legs(const Observation& seen, const v1::Volume& volume, VolumeS
 
 }  // namespace
 
-VolumeState volume_state(const Observation& seen, const v1::Volume& volume) {
-    return with_legs(seen, volume, frontends_state(seen, volume));
+VolumeState volume_state(const IndexedObservation& index, const v1::Volume& volume) {
+    return with_legs(index, volume, frontends_state(index, volume));
 }
 
 std::string missing_words(const Observation& seen, const v1::Disk& disk) {
@@ -404,7 +407,8 @@ void view_remote_disk(const Observation& seen, const v1::Disk& disk, v1::DiskVie
     view.set_health(is_sound(*found) ? v1::HEALTH_OK : v1::HEALTH_DOWN);
 }
 
-health::Problems node_problems(const Observation& seen, const std::string& node) {
+health::Problems node_problems(const IndexedObservation& index, const std::string& node) {
+    const Observation& seen = index.seen();
     health::Problems found;
     const auto add = [&](const health::Check& check, const std::string& message) {
         if (!message.empty()) {
@@ -415,7 +419,7 @@ health::Problems node_problems(const Observation& seen, const std::string& node)
         add(health::kNodeDuplicateId, copy_words(seen.statuses, *status));
         add(health::kNodeAddressMissing, address_words(*status));
         add(health::kNodeIsolated, isolation_words(*status));
-        add(health::kNodeUnreachable, reach_words(seen, node));
+        add(health::kNodeUnreachable, reach_words(index, node));
         add(health::kNodeClockSkew, clock_words(seen.statuses, node));
         if (!has_identity_mismatch(*status)) {
             add(failure_check(*status), failure_words(seen.cluster, *status));
@@ -432,13 +436,15 @@ health::Problems node_problems(const Observation& seen, const std::string& node)
     return found;
 }
 
-void view_registration(const Observation& seen, const std::string& node, v1::NodeView& view) {
+void view_registration(const IndexedObservation& index, const std::string& node,
+                       v1::NodeView& view) {
+    const Observation& seen = index.seen();
     const v1::NodeStatus* status = find_status(seen, node);
     const bool online =
         status != nullptr || (node == seen.node && !seen.statuses.without_modules.contains(node));
     view.set_registration(online ? v1::REGISTRATION_ONLINE : v1::REGISTRATION_OFFLINE);
     std::vector<std::string> messages;
-    for (const v1::Problem& problem : node_problems(seen, node)) {
+    for (const v1::Problem& problem : node_problems(index, node)) {
         messages.push_back(problem.message());
     }
     if (status != nullptr) {

@@ -27,7 +27,8 @@ constexpr std::uint64_t kFreeShare = 5;
 /// Answers from the local kernel where it can, and otherwise from the statuses.
 class Accounts {
   public:
-    explicit Accounts(const Observation& seen) : seen_(seen), topology_(seen.cluster) {}
+    Accounts(const Observation& seen, const model::Topology& topology)
+        : seen_(seen), topology_(topology) {}
 
     /// @p part has pools of its own.
     [[nodiscard]] std::optional<v1::PoolUsage> pools(const v1::Volume& part) const {
@@ -49,15 +50,13 @@ class Accounts {
                                                              : std::nullopt;
     }
 
-    [[nodiscard]] const model::Topology& topology() const { return topology_; }
-
   private:
     [[nodiscard]] const v1::VolumeStatus* reported(const v1::Volume& volume) const {
         return find_volume(seen_.statuses, topology_.node_of(volume), volume.uuid());
     }
 
     const Observation& seen_;
-    const model::Topology topology_;
+    const model::Topology& topology_;
 };
 
 /// A sum that is unknown if one of its terms is.
@@ -193,8 +192,9 @@ const v1::PoolUsage* reported_usage(const model::Cluster& cluster, const store::
     return status != nullptr && status->has_pools() ? &status->pools() : nullptr;
 }
 
-void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView& view) {
-    const Accounts accounts(seen);
+void add_space(const IndexedObservation& index, const v1::Volume& volume, v1::VolumeView& view) {
+    const Observation& seen = index.seen();
+    const Accounts accounts(seen, index.topology());
     std::optional<std::uint64_t> mapped = 0;
     std::optional<std::uint64_t> used = 0;
     v1::Space& space = *view.mutable_pool_space();
@@ -205,10 +205,9 @@ void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView
         for (const v1::Leg& leg : part->legs()) {
             space.set_allocated_bytes(space.allocated_bytes() + leg.pool_data_bytes());
         }
-        for (const v1::Volume* one :
-             part->last_thin_id() == 0
-                 ? std::vector{part}
-                 : model::volumes_on(seen.cluster, model::leg_set_of(*part))) {
+        for (const v1::Volume* one : part->last_thin_id() == 0
+                                         ? std::vector{part}
+                                         : index.volumes_on(model::leg_set_of(*part))) {
             if (one->read_only() || model::is_retained(seen.cluster, *one)) {
                 continue;
             }
@@ -218,8 +217,7 @@ void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView
     }
     others.erase(model::name_of_whole(volume));
     view.mutable_shares_pools_with()->Assign(others.begin(), others.end());
-    view.set_snapshot_count(
-        static_cast<std::uint32_t>(model::snapshots_of(seen.cluster, volume).size()));
+    view.set_snapshot_count(index.snapshot_count(volume));
     if (mapped) {
         view.set_used_bytes(*mapped);
     }
@@ -228,11 +226,16 @@ void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView
     }
 }
 
-v1::Space disk_space(const Observation& seen, const v1::Disk& disk) {
-    const Accounts accounts(seen);
+v1::Space disk_space(const IndexedObservation& index, const v1::Disk& disk) {
+    const Observation& seen = index.seen();
+    const Accounts accounts(seen, index.topology());
     v1::Space space;
     std::optional<std::uint64_t> used = 0;
-    for (const auto& [name, volume] : model::base_volumes(seen.cluster)) {
+    for (const v1::Volume* one : index.volumes_of(disk.node())) {
+        const v1::Volume& volume = *one;
+        if (!model::is_base(volume)) {
+            continue;
+        }
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (!model::is_on(member, disk.uuid())) {
@@ -253,7 +256,8 @@ v1::Space disk_space(const Observation& seen, const v1::Disk& disk) {
     return space;
 }
 
-v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snapshot) {
+v1::SnapshotView view_snapshot(const IndexedObservation& index, const v1::Snapshot& snapshot) {
+    const Observation& seen = index.seen();
     v1::SnapshotView view;
     *view.mutable_snapshot() = info_of(snapshot);
     view.set_ready(model::is_ready(seen.cluster, snapshot));
@@ -264,7 +268,7 @@ v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snap
         attached != seen.cluster.volumes.end()) {
         *view.mutable_hosts() = attached->second.hosts();
     }
-    const Accounts accounts(seen);
+    const Accounts accounts(seen, index.topology());
     std::uint64_t used = 0;
     std::uint64_t exclusive = 0;
     for (const v1::Snapshot::Part& part : snapshot.parts()) {
@@ -284,8 +288,9 @@ v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snap
     return view;
 }
 
-health::Problems space_problems(const Observation& seen) {
-    const Accounts accounts(seen);
+health::Problems space_problems(const IndexedObservation& index) {
+    const Observation& seen = index.seen();
+    const Accounts accounts(seen, index.topology());
     health::Problems problems;
     plan::Allocator allocator(seen.cluster);
     Promises promises;

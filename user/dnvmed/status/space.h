@@ -6,6 +6,7 @@
 #include "agent/agent.h"
 #include "dnvme/v1/api.pb.h"
 #include "health/health_checks.h"
+#include "status/indexed_observation.h"
 
 /// Space accounting, and the views of snapshots. Pure.
 namespace dnvme::daemon {
@@ -16,14 +17,14 @@ const v1::PoolUsage* reported_usage(const model::Cluster& cluster, const store::
                                     const v1::Volume& volume);
 
 /// Fills the fields of @p view that describe space, snapshots and shared pools.
-void add_space(const Observation& seen, const v1::Volume& volume, v1::VolumeView& view);
+void add_space(const IndexedObservation& index, const v1::Volume& volume, v1::VolumeView& view);
 
 /// The space of the members on @p disk.
-v1::Space disk_space(const Observation& seen, const v1::Disk& disk);
+v1::Space disk_space(const IndexedObservation& index, const v1::Disk& disk);
 
-v1::SnapshotView view_snapshot(const Observation& seen, const v1::Snapshot& snapshot);
+v1::SnapshotView view_snapshot(const IndexedObservation& index, const v1::Snapshot& snapshot);
 
 /// The findings about pools that are full or soon will be.
-health::Problems space_problems(const Observation& seen);
+health::Problems space_problems(const IndexedObservation& index);
 
 }  // namespace dnvme::daemon

@@ -11,6 +11,7 @@
 #include "model/layout.h"
 #include "model/multi_active.h"
 #include "model/names.h"
+#include "model/ports.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
 #include "status/flatten_progress.h"
@@ -40,9 +41,10 @@ const v1::Node* find_node(const model::Cluster& cluster, const std::string& name
     return node == cluster.nodes.end() ? nullptr : &node->second;
 }
 
-void add_controllers(const model::Cluster& cluster, const v1::Volume& volume,
+void add_controllers(const IndexedObservation& index, const v1::Volume& volume,
                      v1::VolumeView& view) {
-    const model::Topology topology(cluster);
+    const model::Cluster& cluster = index.seen().cluster;
+    const model::Topology& topology = index.topology();
     for (const v1::Volume* frontend : model::frontends_of(cluster, volume)) {
         std::uint32_t number = 0;
         for (const auto& controller : model::controllers_of(*frontend)) {
@@ -56,6 +58,30 @@ void add_controllers(const model::Cluster& cluster, const v1::Volume& volume,
             add_portals(find_node(cluster, node), controller, added);
             ++number;
         }
+    }
+}
+
+/// Chooses the nodes by rendezvous hashing, and drained nodes last. Their portals are used in turn,
+/// so that discovery survives the loss of a network.
+void add_discovery(const model::Cluster& cluster, v1::HostView& view) {
+    constexpr std::size_t kDiscoveryNodes = 3;
+    std::map<std::tuple<bool, std::size_t, std::string>, const v1::Node*> ranked;
+    for (const auto& [name, node] : cluster.nodes) {
+        if (!node.portals().empty()) {
+            ranked[{node.evacuation().kind() == v1::Evacuation::DRAIN,
+                    std::hash<std::string>()(view.host().uuid() + node.uuid()), name}] = &node;
+        }
+    }
+    std::map<std::string, const v1::Node*> chosen;
+    for (const auto& [rank, node] : ranked) {
+        if (chosen.size() < kDiscoveryNodes) {
+            chosen[node->name()] = node;
+        }
+    }
+    for (const auto& [name, node] : chosen) {
+        v1::Portal portal = node->portals(view.discovery_size() % node->portals_size());
+        portal.set_port(model::kDiscoveryPort);
+        *view.add_discovery() = portal;
     }
 }
 
@@ -154,23 +180,20 @@ v1::HeadView view_head(const Observation& seen, const v1::Head& head) {
     return view;
 }
 
-v1::NodeView view_node(const Observation& seen, const v1::Node& node) {
+v1::NodeView view_node(const IndexedObservation& index, const v1::Node& node) {
     v1::NodeView view;
     *view.mutable_node() = info_of(node);
-    view_registration(seen, node.name(), view);
-    const model::Topology topology(seen.cluster);
-    view.set_volume_count(static_cast<std::uint32_t>(
-        std::ranges::count_if(seen.cluster.volumes, [&](const auto& volume) {
-            return topology.nodes_of(volume.second).contains(node.name());
-        })));
+    view_registration(index, node.name(), view);
+    view.set_volume_count(static_cast<std::uint32_t>(index.volumes_of(node.name()).size()));
     return view;
 }
 
-v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
+v1::DiskView view_disk(const IndexedObservation& index, const v1::Disk& disk) {
+    const Observation& seen = index.seen();
     v1::DiskView view;
     *view.mutable_disk() = info_of(disk);
     view.set_free_bytes(plan::free_bytes(seen.cluster, disk));
-    *view.mutable_space() = disk_space(seen, disk);
+    *view.mutable_space() = disk_space(index, disk);
     if (disk.node() != seen.node) {
         view_remote_disk(seen, disk, view);
         return view;
@@ -187,10 +210,11 @@ v1::DiskView view_disk(const Observation& seen, const v1::Disk& disk) {
     return view;
 }
 
-v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
+v1::VolumeView view_volume(const IndexedObservation& index, const v1::Volume& volume) {
+    const Observation& seen = index.seen();
     v1::VolumeView view;
     *view.mutable_volume() = info_of(volume);
-    const VolumeState state = volume_state(seen, volume);
+    const VolumeState state = volume_state(index, volume);
     view.set_health(state.health);
     view.set_problem(state.problem);
     view.set_since_unix_s(state.since_unix_s);
@@ -201,9 +225,9 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
     if (auto summary = view_scrub(seen.cluster, volume)) {
         *view.mutable_scrub() = std::move(*summary);
     }
-    add_controllers(seen.cluster, volume, view);
-    add_space(seen, volume, view);
-    if (auto progress = flatten_progress(seen, volume)) {
+    add_controllers(index, volume, view);
+    add_space(index, volume, view);
+    if (auto progress = flatten_progress(index, volume)) {
         view.set_flattened_bytes(progress->copied_bytes);
         view.set_flatten_problem(std::move(progress->problem));
     }
@@ -214,8 +238,8 @@ v1::VolumeView view_volume(const Observation& seen, const v1::Volume& volume) {
             view.mutable_portals()->MergeFrom(controller.portals());
         }
     }
-    for (const v1::Volume* leg : model::legs_of(seen.cluster, volume)) {
-        *view.add_legs() = view_volume(seen, *leg);
+    for (const v1::Volume* leg : index.legs_of(volume)) {
+        *view.add_legs() = view_volume(index, *leg);
     }
     if (state.preallocation_left_bytes) {
         view.set_preallocation_left_bytes(*state.preallocation_left_bytes);
@@ -233,7 +257,11 @@ v1::HostView view_host(const model::Cluster& cluster, const v1::Host& host) {
     *view.mutable_host() = info_of(host);
     for (const auto& volume : volumes_of(cluster, host.name())) {
         view.add_volumes(volume);
+        if (model::is_detaching(cluster.volumes.at(volume), host.name())) {
+            view.add_detaching_volumes(volume);
+        }
     }
+    add_discovery(cluster, view);
     return view;
 }
 

@@ -27,7 +27,7 @@ Result<v1::ClientContext> read_context(const std::string& path) {
     return context;
 }
 
-Status write_context(const std::string& path, const v1::ClientContext& context) {
+Status write_context(const std::string& path, const v1::ClientContext& context, IfThere if_there) {
     google::protobuf::util::JsonPrintOptions options;
     options.add_whitespace = true;
     options.preserve_proto_field_names = true;
@@ -35,7 +35,7 @@ Status write_context(const std::string& path, const v1::ClientContext& context) 
     if (!google::protobuf::util::MessageToJsonString(context, &text, options).ok()) {
         return fail(Code::internal, fmt::format("cannot encode the context for {}", path));
     }
-    return write_whole(path, text, IfThere::refuse);
+    return write_whole(path, text, if_there);
 }
 
 }  // namespace dnvme::api

@@ -45,7 +45,7 @@ Result<keys::Secret> host_secret(const Cluster& cluster, const v1::Host& host) {
 }
 
 std::set<std::string> wrapping_key_ids(const Cluster& cluster) {
-    std::set<std::string> ids;
+    std::set<std::string> ids = cluster.omitted->key_ids;
     for (const auto& [name, host] : cluster.hosts) {
         if (host.has_secret())
             ids.insert(host.secret().key_id());

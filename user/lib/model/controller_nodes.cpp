@@ -77,6 +77,10 @@ Ranking::Ranking(const Cluster& cluster, const v1::Volume& volume)
         for (const v1::LogicalDisk& member : leg.members())
             nodes_[topology_.node_of(member)].members++;
     }
+    for (const auto& [name, use] : cluster.omitted->nodes) {
+        nodes_[name].all.owners = use.owners;
+        nodes_[name].all.controllers = use.controllers;
+    }
     const std::string& key = volume.placement().anti_affinity();
     for (const auto& [name, other] : base_volumes(cluster)) {
         if (!other.deleting())

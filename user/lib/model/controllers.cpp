@@ -11,12 +11,9 @@
 namespace dnvme::model {
 namespace {
 
-/// For controller 0 and each of its standbys.
-constexpr std::uint32_t kIdsEach = 13000;
-static_assert((kMaxStandbys + 1) * kIdsEach <= ControllerIds().last);
-/// For each frontend of an active-active volume.
-constexpr std::uint32_t kIdsOfFrontend = 4000;
-static_assert(kMaxActives * kIdsOfFrontend <= ControllerIds().last);
+constexpr std::uint32_t kIdRanges = 32;
+constexpr std::uint32_t kIdsInRange = ControllerIds().last / kIdRanges;
+static_assert(kMaxActives < kIdRanges && kMaxStandbys + 1 < kIdRanges);
 
 constexpr std::int64_t kMinuteMs = 60'000;
 constexpr std::int64_t kDayMs = 24 * 60 * kMinuteMs;
@@ -32,6 +29,7 @@ v1::Controller first_controller(const v1::Volume& volume) {
     v1::Controller first;
     first.set_uuid(volume.uuid());
     first.set_port_offset(volume.port_offset());
+    first.set_id_range(volume.id_range());
     return first;
 }
 
@@ -102,13 +100,22 @@ void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms) {
 }
 
 ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number) {
-    const bool joint = is_active_active(volume);
-    if (!joint && volume.standbys().empty())
+    if (!is_active_active(volume) && volume.standbys().empty())
         return {};
-    const std::uint32_t index = joint ? volume.frontend_number() : number;
-    const std::uint32_t each = joint ? kIdsOfFrontend : kIdsEach;
-    return {.first = static_cast<std::uint16_t>(index * each + 1),
-            .last = static_cast<std::uint16_t>((index + 1) * each)};
+    const std::uint32_t range = controllers_of(volume).at(number).id_range() % kIdRanges;
+    return {.first = static_cast<std::uint16_t>(range * kIdsInRange + 1),
+            .last = static_cast<std::uint16_t>((range + 1) * kIdsInRange)};
+}
+
+std::uint32_t take_id_range(v1::Volume& volume, std::set<std::uint32_t> in_use) {
+    for (const v1::Controller& controller : controllers_of(volume))
+        in_use.insert(controller.id_range());
+    for (std::uint32_t tries = 0; tries < kIdRanges; tries++) {
+        volume.set_last_id_range((volume.last_id_range() + 1) % kIdRanges);
+        if (!in_use.contains(volume.last_id_range()))
+            break;
+    }
+    return volume.last_id_range();
 }
 
 }  // namespace dnvme::model

@@ -97,7 +97,7 @@ std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part) {
 }
 
 /// A previous owner may still have a frontend of the part, so it stays unreleased.
-Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part) {
+v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     const v1::Volume& destination = *destination_of(cluster, part);
     v1::Volume volume = part;
     note_unreleased(volume);
@@ -125,7 +125,8 @@ Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     volume.mutable_placement()->set_preferred_site(part.placement().preferred_site());
     volume.mutable_placement()->set_needs_tls(part.placement().needs_tls());
     volume.set_boot(destination.boot());
-    return settle(cluster, volume, Topology(cluster).node_of(part, 0)).map([&] { return volume; });
+    settle(cluster, volume, Topology(cluster).node_of(part, 0));
+    return volume;
 }
 
 void end_destinations(Cluster& cluster) {

@@ -53,9 +53,8 @@ std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part);
 
 /// Returns @p part as the base volume of the legs of its destination. It keeps its controllers and
 /// its epoch, so hosts notice nothing. The caller erases the destination and applies
-/// without_clone() in the same transaction. Precondition: why_not_switchable() is empty. Errors: as
-/// settle().
-Result<v1::Volume> on_own_legs(const Cluster& cluster, const v1::Volume& part);
+/// without_clone() in the same transaction. Precondition: why_not_switchable() is empty.
+v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part);
 
 /// Marks the destinations of ended attempts for deletion.
 void end_destinations(Cluster& cluster);

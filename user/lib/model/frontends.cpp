@@ -27,6 +27,7 @@ v1::Volume make_frontend(const v1::Volume& first, std::uint32_t number,
     frontend.set_name(frontend_name(first.name(), number));
     frontend.set_frontend_of(first.uuid());
     frontend.set_frontend_number(number);
+    frontend.set_id_range(number);
     stand_on(frontend, legs);
     return frontend;
 }

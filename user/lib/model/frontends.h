@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -33,6 +34,11 @@ bool is_growing(const Cluster& cluster, const v1::Volume& volume);
 /// Returns frontend 0, whose record holds the user's settings, such as the attached hosts. Returns
 /// @p volume if that record does not exist.
 const v1::Volume& first_frontend(const Cluster& cluster, const v1::Volume& volume);
+
+/// Whether the host with this name is in v1::Volume::detaching_hosts.
+inline bool is_detaching(const v1::Volume& volume, const std::string& host) {
+    return std::ranges::count(volume.detaching_hosts(), host) != 0;
+}
 
 /// Returns the NQNs of the hosts that may connect. Hosts that are being deleted are excluded.
 std::set<std::string> attached_hosts(const Cluster& cluster, const v1::Volume& volume);

@@ -84,11 +84,4 @@ std::uint64_t mapping_bytes(std::uint64_t blocks);
 /// Returns the size of a metadata area for @p blocks mappings, beside @p held_bytes of metadata.
 std::uint64_t pool_metadata_for(std::uint64_t blocks, std::uint64_t held_bytes = 0);
 
-/// Returns the port offsets of the volume's controllers and exported members.
-std::set<std::uint32_t> port_offsets_of(const v1::Volume& volume);
-/// Returns the lowest port_offset that is not busy on any node and is not used by a controller or
-/// member, including those of volumes being deleted. Errors: no_space (all offsets are in use, or
-/// the TCP port on some portal would exceed 65535).
-Result<std::uint32_t> free_port_offset(const Cluster& cluster);
-
 }  // namespace dnvme::model

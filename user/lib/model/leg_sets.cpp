@@ -36,6 +36,8 @@ void copy_leg_set_fields(const From& from, To& to) {
     to.set_boot(from.boot());
     to.set_fenced(from.fenced());
     to.set_retires(from.retires());
+    to.set_id_range(from.id_range());
+    to.set_last_id_range(from.last_id_range());
     if (from.has_placement())
         *to.mutable_placement() = from.placement();
     if (from.has_snapshot_failure())
@@ -57,7 +59,6 @@ void copy_device_fields(const From& from, To& to) {
     to.set_thin_id(from.thin_id());
     to.set_size_bytes(from.size_bytes());
     *to.mutable_earlier_sizes() = from.earlier_sizes();
-    to.set_port_offset(from.port_offset());
     to.set_deleting(from.deleting());
     if (from.has_pending_thin())
         *to.mutable_pending_thin() = from.pending_thin();
@@ -73,6 +74,7 @@ void copy_settings(const From& from, To& to) {
     to.set_name(from.name());
     *to.mutable_labels() = from.labels();
     *to.mutable_hosts() = from.hosts();
+    *to.mutable_detaching_hosts() = from.detaching_hosts();
     to.set_mode(from.mode());
     to.set_retained(from.retained());
     to.set_source(from.source());
@@ -148,6 +150,14 @@ v1::LegSet split_leg_set(const v1::Volume& volume) {
     return leg_set;
 }
 
+v1::LegSet::Ports split_ports(const v1::Volume& volume) {
+    v1::LegSet::Ports ports;
+    ports.set_first(volume.port_offset());
+    for (const v1::Controller& standby : volume.standbys())
+        (*ports.mutable_standbys())[own_uuid(volume, standby.uuid())] = standby.port_offset();
+    return ports;
+}
+
 void add_device(v1::VolumeRecord& record, const v1::Volume& volume) {
     record.set_uuid(record_uuid(volume));
     record.set_read_only(volume.read_only());
@@ -155,11 +165,6 @@ void add_device(v1::VolumeRecord& record, const v1::Volume& volume) {
     copy_device_fields(volume, device);
     device.set_leg_set(leg_set_of(volume));
     device.set_preallocate(std::ranges::any_of(volume.legs(), &v1::Leg::preallocate));
-    for (const v1::Controller& standby : volume.standbys()) {
-        if (standby.port_offset() != volume.port_offset())
-            (*device.mutable_standby_port_offsets())[own_uuid(volume, standby.uuid())] =
-                standby.port_offset();
-    }
     if (!is_part(volume)) {
         copy_settings(volume, record);
         return;
@@ -198,10 +203,13 @@ v1::Volume join(const v1::VolumeRecord& record, const Device& device, const v1::
         leg.set_size_bytes(device.size_bytes() / static_cast<std::uint64_t>(volume.legs_size()));
         leg.set_preallocate(device.preallocate());
     }
+    const auto found = leg_set.ports().find(device.uuid());
+    const v1::LegSet::Ports& ports =
+        found == leg_set.ports().end() ? v1::LegSet::Ports::default_instance() : found->second;
+    volume.set_port_offset(ports.first());
     for (v1::Controller& standby : *volume.mutable_standbys()) {
-        const auto port = device.standby_port_offsets().find(standby.uuid());
-        standby.set_port_offset(port == device.standby_port_offsets().end() ? device.port_offset()
-                                                                            : port->second);
+        const auto port = ports.standbys().find(standby.uuid());
+        standby.set_port_offset(port == ports.standbys().end() ? 0 : port->second);
         standby.set_uuid(own_uuid(volume, standby.uuid()));
     }
     return volume;
@@ -211,12 +219,13 @@ void put(Cluster& cluster, const v1::Volume& volume) {
     const v1::Volume& stored = cluster.volumes[volume.name()] = volume;
     if (stored.last_thin_id() == 0)
         return;  // the leg set has never had another volume
-    const v1::LegSet leg_set = split_leg_set(stored);
+    v1::LegSet leg_set = split_leg_set(stored);
     for (auto& [name, other] : cluster.volumes) {
         if (&other == &stored || leg_set_of(other) != leg_set.uuid())
             continue;
         v1::VolumeRecord record;
         add_device(record, other);
+        (*leg_set.mutable_ports())[other.uuid()] = split_ports(other);
         other = join(record, record.devices(0), leg_set);
     }
 }

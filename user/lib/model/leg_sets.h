@@ -46,13 +46,15 @@ std::string own_uuid(const v1::Volume& volume, const std::string& uuid);
 /// Returns the uuid of the v1::VolumeRecord that stores @p volume.
 const std::string& record_uuid(const v1::Volume& volume);
 
-/// Extracts the leg set.
+/// Extracts the leg set, without v1::LegSet::ports.
 v1::LegSet split_leg_set(const v1::Volume& volume);
+/// Extracts the volume's entry in v1::LegSet::ports.
+v1::LegSet::Ports split_ports(const v1::Volume& volume);
 
 /// Adds @p volume to @p record as one device. The main device also provides the user's settings.
 void add_device(v1::VolumeRecord& record, const v1::Volume& volume);
 
-/// The inverse of the two functions above. @p device belongs to @p record.
+/// The inverse of the three functions above. @p device belongs to @p record.
 v1::Volume join(const v1::VolumeRecord& record, const v1::VolumeRecord::Device& device,
                 const v1::LegSet& leg_set);
 

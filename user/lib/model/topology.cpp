@@ -231,50 +231,31 @@ std::set<std::string> evacuating_nodes(const Cluster& cluster, v1::Evacuation::K
     return nodes;
 }
 
-Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& node,
-                       std::uint32_t standbys, const std::vector<std::string>& others) {
-    const auto port = free_port_offset(cluster);
-    if (!port)
-        return pass(port.error());
-    volume.set_port_offset(*port);
-    return add_standbys(std::move(cluster), volume, node, standbys, others);
-}
-
-Status add_standbys(Cluster cluster, v1::Volume& volume, const std::string& node,
-                    std::uint32_t standbys, const std::vector<std::string>& others) {
+void add_standbys(const Cluster& cluster, v1::Volume& volume, const std::string& node,
+                  std::uint32_t standbys, const std::vector<std::string>& others) {
     for (std::uint32_t i = 0; i < standbys; i++) {
-        cluster.volumes[volume.name()] = volume;
-        const auto next = free_port_offset(cluster);
-        if (!next)
-            return pass(next.error());
+        const std::uint32_t id_range = take_id_range(volume);
         v1::Controller& standby = *volume.add_standbys();
         standby.set_uuid(make_uuid());
-        standby.set_port_offset(*next);
+        standby.set_id_range(id_range);
         standby.set_node(others.empty() ? "" : others.at(i));
     }
-    return settle(std::move(cluster), volume, node);
+    settle(cluster, volume, node);
 }
 
-Status settle(Cluster cluster, v1::Volume& volume, const std::string& node) {
+void settle(const Cluster& cluster, v1::Volume& volume, const std::string& node) {
     const Topology topology(cluster);
-    // Only a record that has to say it does: older daemons can read the others.
     volume.set_node(node);
-    // Legs that are volumes may go elsewhere.
+    // Legs that are volumes may change their nodes.
     if (!spans_nodes(topology, volume) && !is_multi_active(volume))
         volume.clear_node();
     for (v1::Leg& leg : *volume.mutable_legs()) {
         for (v1::LogicalDisk& member : *leg.mutable_members()) {
-            const bool may_move = is_multi_active(volume);
-            if ((!topology.is_shared(volume, member) && !may_move) || member.has_port_offset())
-                continue;
-            cluster.volumes[volume.name()] = volume;
-            const auto offset = free_port_offset(cluster);
-            if (!offset)
-                return pass(offset.error());
-            member.set_port_offset(*offset);
+            if (!member.has_port_offset() &&
+                (topology.is_shared(volume, member) || is_multi_active(volume)))
+                member.set_port_offset(0);
         }
     }
-    return {};
 }
 
 }  // namespace dnvme::model

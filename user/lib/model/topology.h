@@ -115,17 +115,12 @@ class Topology {
 /// Returns the names of the nodes that have an evacuation of this kind.
 std::set<std::string> evacuating_nodes(const Cluster& cluster, v1::Evacuation::Kind kind);
 
-/// Adds controllers to a volume whose legs are placed: controller 0 on @p node, and standbys as in
-/// add_standbys(). Errors: as settle().
-Status add_controllers(Cluster cluster, v1::Volume& volume, const std::string& node,
-                       std::uint32_t standbys, const std::vector<std::string>& others);
-/// Adds @p standbys standbys, each with its own TCP port. They are placed on @p others or, if that
-/// is empty, on @p node, the node of controller 0. Errors: as settle().
-Status add_standbys(Cluster cluster, v1::Volume& volume, const std::string& node,
-                    std::uint32_t standbys, const std::vector<std::string>& others);
-/// Places controller 0 on @p node, for a volume that has its legs and standbys. Assigns TCP ports
-/// to the members that a controller accesses, or may later access, over the network. Errors: as
-/// free_port_offset().
-Status settle(Cluster cluster, v1::Volume& volume, const std::string& node);
+/// Places controller 0 of a volume whose legs are placed on @p node, and adds @p standbys standbys.
+/// They are placed on @p others or, if that is empty, on @p node.
+void add_standbys(const Cluster& cluster, v1::Volume& volume, const std::string& node,
+                  std::uint32_t standbys, const std::vector<std::string>& others);
+/// Places controller 0 on @p node, for a volume that has its legs and standbys. Marks the members
+/// that a controller accesses, or may later access, over the network as needing a TCP port.
+void settle(const Cluster& cluster, v1::Volume& volume, const std::string& node);
 
 }  // namespace dnvme::model

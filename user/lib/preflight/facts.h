@@ -30,7 +30,7 @@ std::vector<Need> needs_of(Role role);
 inline constexpr std::array kHookedFunctions{
     "nvmet_report_invalid_opcode", "nvmet_tcp_install_queue",      "nvmet_execute_admin_connect",
     "nvmet_copy_to_sgl",           "nvmet_subsys_attr_model_show", "nvmet_subsys_release",
-    "nvmet_execute_async_event"};
+    "nvmet_execute_async_event",   "nvmet_tcp_release_queue_work", "nvmet_port_release"};
 
 struct Module {
     std::optional<sys::ModuleFile> file{};  ///< for the running kernel

@@ -47,6 +47,13 @@ using Names = std::map<std::string, std::string>;
 std::vector<placement::Slice> slices_on(const model::Cluster& cluster, const Names& names) {
     const auto is_named = [&](const std::string& uuid) { return names.contains(uuid); };
     std::vector<placement::Slice> slices;
+    for (const auto& [uuid, name] : names) {
+        const auto omitted = cluster.omitted->extents.find(uuid);
+        if (omitted == cluster.omitted->extents.end())
+            continue;
+        for (const auto& [begin, end] : omitted->second)
+            slices.push_back({.disk = name, .extent = {begin, end}, .anti_affinity = ""});
+    }
     for (const auto& [name, volume] : model::base_volumes(cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {

@@ -55,6 +55,12 @@ plan::KernelState Simulator::state() const {
 Result<plan::KernelState> Simulator::probe(const std::vector<BlockDevice>& /*labelled*/) {
     if (probe_errno_ != 0)
         return refused(probe_errno_, "list dm devices");
+    if (remotes_.has_network()) {
+        finish_rebuilds();
+        history_.clear();
+        for (const auto& [nqn, connection] : kernel_.connections)
+            remotes_.look_up(connection);
+    }
     return state();
 }
 
@@ -113,6 +119,9 @@ Status Simulator::run(const plan::Action& action) {
     const std::string description = plan::describe(action);
     if (Status fault = injected_fault(description); !fault)
         return fault;
+    if (const auto* connect = std::get_if<plan::Connect>(&action);
+        connect != nullptr && remotes_.has_network())
+        remotes_.look_up(connect->connection);
     const SimView view{kernel_, foreign_opens_, disks_, thins_, heads_, remotes_};
     if (Status allowed = check_action(view, action); !allowed)
         return pass(allowed.error(), description);
@@ -165,6 +174,14 @@ void Simulator::apply(const plan::Action& action) {
         end_copies(DNVME_COPY_SYNCED);
     if (const auto* connect = std::get_if<plan::Connect>(&action))
         remotes_.find_device(connect->connection.nqn);
+    std::visit(
+        [this](const auto& step) {
+            if constexpr (requires { step.nqn; }) {
+                if (remotes_.has_network() && kernel_.subsystems.contains(step.nqn))
+                    remotes_.publish(step.nqn);
+            }
+        },
+        action);
 }
 
 /// A gate's letter comes with its table; an array that is loaded anew forgets whom it has failed.
@@ -263,8 +280,13 @@ void Simulator::err_member(const std::string& member_uuid) {
     }
 }
 
-std::unique_ptr<Kernel> make_simulator() {
-    return std::make_unique<Simulator>();
+std::unique_ptr<Kernel> make_simulator(const std::string& network) {
+    auto simulator = std::make_unique<Simulator>();
+    if (!network.empty()) {
+        simulator->remotes().join_network(network);
+        simulator->have_peers({});  // a node whose daemon has ended is silent
+    }
+    return simulator;
 }
 
 }  // namespace dnvme::sys

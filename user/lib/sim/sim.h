@@ -190,6 +190,8 @@ class Simulator final : public Kernel {
 /// - /dev/sim4k: 4096-byte sectors
 /// - /dev/simused: mounted
 /// - /dev/simext4: has an ext4 signature
-std::unique_ptr<Kernel> make_simulator();
+///
+/// Unless @p network is empty, see SimRemotes::join_network().
+std::unique_ptr<Kernel> make_simulator(const std::string& network = "");
 
 }  // namespace dnvme::sys

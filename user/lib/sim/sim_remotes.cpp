@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sim/sim_remotes.h"
 
+#include <algorithm>
+#include <csignal>
+#include <fstream>
+#include <iterator>
+
+#include <unistd.h>
+
 #include "model/names.h"
 #include "plan/state/references.h"
 
@@ -39,6 +46,40 @@ void SimRemotes::find_device(const std::string& nqn) {
     connection.size_bytes = offered_.at(nqn);
     connection.device =
         connection.size_bytes == 0 ? "" : "/dev/simld-" + model::uuid_in_nqn(nqn).value_or("");
+}
+
+/// The file has the process id, the size and the admitted hosts.
+void SimRemotes::publish(const std::string& nqn) const {
+    const std::filesystem::path file = network_ / model::uuid_in_nqn(nqn).value_or("none");
+    const std::filesystem::path draft = network_ / std::to_string(getpid());
+    std::error_code error;
+    if (std::ranges::none_of(kernel_.ports, [&](const auto& port) {
+            return port.second.subsystems.contains(nqn);
+        })) {
+        std::filesystem::remove(file, error);
+        return;
+    }
+    const plan::NvmetSubsystem& subsystem = kernel_.subsystems.at(nqn);
+    std::ofstream out(draft);
+    out << getpid() << ' '
+        << (subsystem.namespaces.empty() ? 0 : subsystem.namespaces.begin()->second.size_bytes);
+    for (const std::string& host : subsystem.allowed_hosts)
+        out << ' ' << host;
+    out.close();
+    std::filesystem::rename(draft, file, error);
+}
+
+void SimRemotes::look_up(const plan::Connection& connection) {
+    const std::string uuid = model::uuid_in_nqn(connection.nqn).value_or("none");
+    std::ifstream in(network_ / uuid);
+    pid_t process = 0;
+    std::uint64_t size_bytes = 0;
+    const std::istream_iterator<std::string> end;
+    if (in >> process >> size_bytes && kill(process, 0) == 0 &&
+        std::find(std::istream_iterator<std::string>(in), end, connection.host_nqn) != end)
+        offer(uuid, size_bytes);
+    else
+        withdraw(uuid);
 }
 
 }  // namespace dnvme::sys

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <string>
 
@@ -28,7 +29,17 @@ class SimRemotes {
     /// Simulates the namespace scan after a Connect.
     void find_device(const std::string& nqn);
 
+    /// Exchanges exports with other processes from now on, through one file for each in @p
+    /// directory. An export ends with its process.
+    void join_network(std::filesystem::path directory) { network_ = std::move(directory); }
+    [[nodiscard]] bool has_network() const { return !network_.empty(); }
+    /// Shows the present state of a subsystem of this machine to the others.
+    void publish(const std::string& nqn) const;
+    /// Calls offer() or withdraw() according to what another machine has published.
+    void look_up(const plan::Connection& connection);
+
   private:
+    std::filesystem::path network_;
     plan::KernelState& kernel_;
     std::map<std::string, std::uint64_t> offered_;  ///< NQN -> bytes
 };

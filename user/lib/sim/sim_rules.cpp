@@ -181,6 +181,8 @@ Status Rules::thin_exists(const plan::DmTarget& target) const {
     const auto id = words.size() == 2 ? to_number<std::uint32_t>(words[1]) : std::nullopt;
     if (!id)
         return refused(EINVAL, "thin: Invalid argument count");
+    if (view_.remotes.has_network())
+        return {};  // another process may have created it
     for (const std::string& uuid : uuids_in(words[0], "dm")) {
         const auto thins = view_.thins.find(pool_metadata(kernel_, uuid));
         if (thins != view_.thins.end() && thins->second.contains(*id))

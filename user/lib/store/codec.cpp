@@ -70,11 +70,11 @@ std::string key_of(const v1::Snapshot& snapshot) {
 }
 
 std::string key_of(const v1::Host& host) {
-    return fmt::format("{}hosts/{}", kRoot, host.name());
+    return kHostPrefix + host.name();
 }
 
 std::string key_of(const v1::Head& head) {
-    return fmt::format("{}heads/{}", kRoot, head.name());
+    return kHeadPrefix + head.name();
 }
 
 std::string encode(const v1::Cluster& cluster) {

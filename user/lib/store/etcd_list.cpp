@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "store/codec.h"
 #include "store/etcd_client.h"
 #include "store/etcd_messages.h"
 
@@ -13,152 +14,153 @@ namespace dnvme::store {
 
 namespace {
 
-/// etcd notifies watchers of a transaction at about the same time as it responds to it.
-constexpr std::chrono::milliseconds kUntilHeard{20};
-
-std::vector<Entry> entries_in(const etcdserverpb::RangeResponse& response) {
-    std::vector<Entry> entries;
-    std::ranges::transform(response.kvs(), std::back_inserter(entries), to_entry);
-    return entries;
-}
-
-/// Of entries with the same key the one in @p changed. Both are sorted by key.
-std::vector<Entry> merge(const std::vector<Entry>& changed, const std::vector<Entry>& known) {
-    std::vector<Entry> merged;
-    std::ranges::set_union(changed, known, std::back_inserter(merged), {}, &Entry::key,
-                           &Entry::key);
-    return merged;
-}
+/// etcd notifies watchers of a transaction at about the same time as it responds to it. The wait is
+/// long nevertheless, because scans would add to the load that makes a watch late.
+constexpr std::chrono::milliseconds kDeliveryTimeout{500};
+constexpr std::chrono::milliseconds kSharedDeliveryTimeout{20};
 
 }  // namespace
 
-Result<Snapshot> EtcdList::read(std::int64_t revision) {
-    Result<Shared> now = revision == kNewest ? nullptr : heard(revision);
-    if (!*now) {
-        now = ask();
+Result<Delta> EtcdList::changes_after(std::uint64_t position, std::int64_t revision) {
+    if (auto updated = update(revision); !updated) {
+        return pass(updated.error(), "read the store");
     }
-    if (!now) {
-        return pass(now.error(), "read the store");
-    }
-    Snapshot snapshot{.revision = (*now)->revision, .entries = {}};
-    std::ranges::copy_if((*now)->entries, std::back_inserter(snapshot.entries),
-                         [](const Entry& entry) { return !is_own_key(entry.key); });
-    return snapshot;
-}
-
-Result<EtcdList::Shared> EtcdList::ask() {
-    const Shared before = recall();
-    auto now = before ? read_changes(*before) : Result<Shared>(nullptr);
-    if (now && !*now) {
-        now = read_all();
-    }
-    if (now) {
-        keep(*now);
-    }
-    return now;
-}
-
-Result<EtcdList::Shared> EtcdList::read_all() {
-    const std::uint64_t losses = etcd_.losses();
-    etcdserverpb::RangeRequest request;
-    set_prefix(prefix_, request);
-    etcdserverpb::RangeResponse response;
-    if (auto read = etcd_.range(request, response); !read) {
-        return pass(read.error());
-    }
-    return std::make_shared<const Known>(Known{.revision = response.header().revision(),
-                                               .entries = entries_in(response),
-                                               .losses = losses,
-                                               .raft_term = response.header().raft_term()});
-}
-
-/// etcd counts all entries, also those that it does not send: where something was deleted, more are
-/// known than there are.
-Result<EtcdList::Shared> EtcdList::read_changes(const Known& known) {
-    etcdserverpb::RangeRequest request;
-    set_prefix(prefix_, request);
-    request.set_min_mod_revision(known.revision + 1);
-    etcdserverpb::RangeResponse response;
-    if (auto read = etcd_.range(request, response); !read) {
-        return pass(read.error());
-    }
-    const bool is_same = etcd_.losses() == known.losses &&
-                         response.header().raft_term() == known.raft_term &&
-                         response.header().revision() >= known.revision;
-    if (!is_same) {
-        return nullptr;
-    }
-    std::vector<Entry> entries = merge(entries_in(response), known.entries);
-    if (static_cast<std::int64_t>(entries.size()) != response.count()) {
-        return nullptr;
-    }
-    return std::make_shared<const Known>(Known{.revision = response.header().revision(),
-                                               .entries = std::move(entries),
-                                               .losses = known.losses,
-                                               .raft_term = known.raft_term});
-}
-
-void EtcdList::hear(std::int64_t after, const etcdserverpb::WatchResponse& response) {
     MutexLock lock(mutex_);
-    is_watched_ = known_ && known_->raft_term == response.header().raft_term() && after <= heard_;
-    if (!is_watched_) {
-        return;
-    }
-    for (const auto& event : response.events()) {
-        if (event.kv().mod_revision() > heard_) {
-            changed_[event.kv().key()] = event.type() == etcdserverpb::Event::PUT
-                                             ? std::optional(to_entry(event.kv()))
-                                             : std::nullopt;
-        }
-    }
-    heard_ = std::max(heard_, response.events().rbegin()->kv().mod_revision());
-    has_heard_.notify_all();
+    Delta delta = mirror_.changes_after(position);
+    std::erase_if(delta.entries, [](const auto& entry) { return is_own_key(entry.first); });
+    return delta;
 }
 
-EtcdList::Shared EtcdList::heard(std::int64_t revision) {
+Status EtcdList::update(std::int64_t revision) {
+    const auto wanted = revision == kNewest ? read_revision() : revision;
+    if (!wanted || (*wanted != kNewest && wait_for_watch(*wanted))) {
+        return wanted.map([](std::int64_t /*revision*/) {});
+    }
+    return read_changes().and_then(
+        [this](bool is_done) { return is_done ? Status() : read_all(); });
+}
+
+Result<std::int64_t> EtcdList::read_revision() {
+    Connection known;
+    std::int64_t known_revision = 0;
     {
         MutexLock lock(mutex_);
-        const auto end = std::chrono::steady_clock::now() + kUntilHeard;
-        while (is_watched_ && heard_ < revision && std::chrono::steady_clock::now() < end) {
-            has_heard_.wait_until(mutex_, end);
+        if (!is_watched_ || is_shared_) {
+            return kNewest;
         }
-        if (!is_watched_) {
-            return nullptr;
-        }
+        known = connection_;
+        known_revision = mirror_.revision();
     }
-    const Shared known = recall();
-    return known->revision >= revision && known->losses == etcd_.losses() ? known : nullptr;
+    etcdserverpb::RangeRequest request;
+    request.set_key(kClusterKey);
+    request.set_keys_only(true);
+    etcdserverpb::RangeResponse response;
+    return etcd_.range(request, response).map([&] {
+        const auto& header = response.header();
+        const bool is_same = known == Connection{etcd_.losses(), header.raft_term()} &&
+                             header.revision() >= known_revision;
+        return is_same ? header.revision() : kNewest;
+    });
 }
 
-EtcdList::Shared EtcdList::recall() {
+bool EtcdList::wait_for_watch(std::int64_t revision) {
     MutexLock lock(mutex_);
-    if (changed_.empty()) {
-        return known_;
-    }
-    Known known = *known_;
-    std::vector<Entry> written;
-    for (const auto& [key, entry] : changed_) {
-        if (entry) {
-            written.push_back(*entry);
+    const auto end =
+        std::chrono::steady_clock::now() + (is_shared_ ? kSharedDeliveryTimeout : kDeliveryTimeout);
+    while (is_watched_ && connection_.losses == etcd_.losses()) {
+        if (mirror_.revision() >= revision) {
+            return true;
         }
+        if (std::chrono::steady_clock::now() >= end) {
+            is_watched_ = false;
+            break;
+        }
+        applied_.wait_until(mutex_, end);
     }
-    const auto changed = std::exchange(changed_, {});
-    std::erase_if(known.entries, [&](const Entry& entry) { return changed.contains(entry.key); });
-    known.entries = merge(written, known.entries);
-    known.revision = heard_;
-    known_ = std::make_shared<const Known>(std::move(known));
-    return known_;
+    return false;
 }
 
-/// Keeps the newest listing from any caller.
-void EtcdList::keep(const Shared& known) {
-    MutexLock lock(mutex_);
-    if (!known_ || known_->losses != known->losses || known_->raft_term != known->raft_term ||
-        heard_ < known->revision) {
-        known_ = known;
-        changed_.clear();
-        heard_ = known->revision;
+/// etcd counts all keys, also those that it does not send. After a deletion, the mirror has more.
+Result<bool> EtcdList::read_changes() {
+    Connection known;
+    std::int64_t known_revision = 0;
+    {
+        MutexLock lock(mutex_);
+        known = connection_;
+        known_revision = mirror_.revision();
     }
+    if (known.raft_term == 0) {
+        return false;
+    }
+    etcdserverpb::RangeRequest request;
+    set_prefix(kRoot, request);
+    request.set_min_mod_revision(known_revision + 1);
+    etcdserverpb::RangeResponse response;
+    if (auto read = etcd_.range(request, response); !read) {
+        return pass(read.error());
+    }
+    const auto& header = response.header();
+    MutexLock lock(mutex_);
+    if (known != Connection{etcd_.losses(), header.raft_term()} || known != connection_ ||
+        header.revision() < known_revision) {
+        return false;
+    }
+    if (header.revision() <= mirror_.revision()) {
+        return true;
+    }
+    auto count = static_cast<std::int64_t>(mirror_.size());
+    for (const auto& kv : response.kvs()) {
+        count += mirror_.contains(kv.key()) ? 0 : 1;
+    }
+    if (count != response.count()) {
+        return false;
+    }
+    is_shared_ = response.kvs().empty() || is_shared_;
+    for (const auto& kv : response.kvs()) {
+        mirror_.put(to_entry(kv));
+    }
+    mirror_.set_revision(header.revision());
+    return true;
+}
+
+/// Of concurrent listings, the newest one is kept.
+Status EtcdList::read_all() {
+    const std::uint64_t losses = etcd_.losses();
+    etcdserverpb::RangeRequest request;
+    set_prefix(kRoot, request);
+    etcdserverpb::RangeResponse response;
+    if (auto read = etcd_.range(request, response); !read) {
+        return read;
+    }
+    Snapshot snapshot{.revision = response.header().revision(), .entries = {}};
+    std::ranges::transform(response.kvs(), std::back_inserter(snapshot.entries), to_entry);
+    const Connection connection{losses, response.header().raft_term()};
+    MutexLock lock(mutex_);
+    const bool is_newer = connection == connection_ ? snapshot.revision > mirror_.revision()
+                                                    : losses >= connection_.losses;
+    if (is_newer) {
+        connection_ = connection;
+        mirror_.replace(std::move(snapshot));
+    }
+    return {};
+}
+
+void EtcdList::apply_events(std::int64_t after, const etcdserverpb::WatchResponse& response) {
+    MutexLock lock(mutex_);
+    const std::int64_t known = mirror_.revision();
+    is_watched_ = connection_.raft_term == response.header().raft_term() && after <= known;
+    for (const auto& event : response.events()) {
+        if (!is_watched_ || event.kv().mod_revision() <= known) {
+            continue;
+        }
+        if (event.type() == etcdserverpb::Event::PUT) {
+            mirror_.put(to_entry(event.kv()));
+        } else {
+            mirror_.erase(event.kv().key());
+        }
+        mirror_.set_revision(event.kv().mod_revision());
+    }
+    applied_.notify_all();
 }
 
 }  // namespace dnvme::store

@@ -2,15 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <memory>
-#include <optional>
-#include <string>
-#include <vector>
 
 #include "base/mutex.h"
 #include "base/result.h"
-#include "store/store.h"
+#include "store/mirror.h"
 
 namespace etcdserverpb {
 class WatchResponse;
@@ -20,50 +15,46 @@ namespace dnvme::store {
 
 class EtcdClient;
 
-/// A cache for repeated listings of one prefix. etcd sends only the entries that changed since the
-/// last listing, and is not queried for changes that a watch has delivered. The cache is trusted
-/// while no connection has been lost, which a watch on the store would notice. Thread-safe.
+/// Keeps a Mirror of the keys under kRoot up to date. While a watch delivers the changes, a read
+/// costs at most one query for the current revision. Otherwise etcd has to scan all keys. The
+/// mirror is trusted while no connection has been lost. Thread-safe.
 class EtcdList {
   public:
-    EtcdList(EtcdClient& etcd, std::string prefix) : etcd_(etcd), prefix_(std::move(prefix)) {}
+    explicit EtcdList(EtcdClient& etcd) : etcd_(etcd) {}
 
-    /// See Store::list_at_least().
-    Result<Snapshot> read(std::int64_t revision);
+    /// See Store::changes_after().
+    Result<Delta> changes_after(std::uint64_t position, std::int64_t revision);
     /// Applies the watch events (at least one) that follow revision @p after. They are ignored if
-    /// there is a gap between them and the cached revision.
-    void hear(std::int64_t after, const etcdserverpb::WatchResponse& response);
+    /// there is a gap between them and the mirror.
+    void apply_events(std::int64_t after, const etcdserverpb::WatchResponse& response);
 
   private:
-    /// The entries at one revision, including the store's internal keys.
-    struct Known {
-        std::int64_t revision = 0;
-        std::vector<Entry> entries;   ///< sorted by key
-        std::uint64_t losses = 0;     ///< EtcdClient::losses() before the query
-        std::uint64_t raft_term = 0;  ///< term of etcd's leader
-    };
-    using Shared = std::shared_ptr<const Known>;
+    /// Identifies an uninterrupted connection to one store.
+    struct Connection {
+        std::uint64_t losses = 0;     ///< EtcdClient::losses() before a query
+        std::uint64_t raft_term = 0;  ///< term of etcd's leader; 0: the mirror is empty
 
-    Result<Shared> ask();
-    Result<Shared> read_all();
-    /// Reads only the changes. Returns null if a full listing is needed, because a key was deleted
-    /// or this may be a different store.
-    Result<Shared> read_changes(const Known& known);
-    /// Returns the state that watches have delivered. Null if no watch has reached @p revision or
-    /// is about to.
-    Shared heard(std::int64_t revision);
-    Shared recall();
-    void keep(const Shared& known);
+        bool operator==(const Connection&) const = default;
+    };
+
+    Status update(std::int64_t revision);
+    /// Returns kNewest if the mirror may belong to another store.
+    Result<std::int64_t> read_revision();
+    /// Returns whether a watch has brought the mirror to @p revision.
+    bool wait_for_watch(std::int64_t revision);
+    /// Reads only the changes. Returns false if read_all() is needed, because a key was deleted or
+    /// this may be a different store.
+    Result<bool> read_changes();
+    Status read_all();
 
     EtcdClient& etcd_;
-    const std::string prefix_;
     Mutex mutex_;
-    Shared known_ DNVME_GUARDED_BY(mutex_);  ///< null: nothing is cached
-    /// Changes from watches since `known_`; nullopt means deleted. Many can accumulate between
-    /// reads.
-    std::map<std::string, std::optional<Entry>> changed_ DNVME_GUARDED_BY(mutex_);
-    std::int64_t heard_ DNVME_GUARDED_BY(mutex_) = 0;   ///< revision of known_ plus changed_
+    Mirror mirror_ DNVME_GUARDED_BY(mutex_);
+    Connection connection_ DNVME_GUARDED_BY(mutex_);
     bool is_watched_ DNVME_GUARDED_BY(mutex_) = false;  ///< the last events could be applied
-    CondVar has_heard_;
+    /// Other software writes to this etcd, so the watch does not see every revision.
+    bool is_shared_ DNVME_GUARDED_BY(mutex_) = false;
+    CondVar applied_;
 };
 
 }  // namespace dnvme::store

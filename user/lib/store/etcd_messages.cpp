@@ -88,6 +88,13 @@ void add_compare(const Compare& compare, etcdserverpb::TxnRequest& request) {
     auto* read = request.add_failure()->mutable_request_range();
     read->set_key(compare.key);
     read->set_keys_only(true);
+    if (compare.is_upper_bound) {
+        added->set_result(etcdserverpb::Compare::LESS);
+        added->set_mod_revision(compare.mod_revision + 1);
+        added->set_range_end(range_end(compare.key));
+        read->set_range_end(added->range_end());
+        read->set_min_mod_revision(added->mod_revision());
+    }
 }
 
 etcdserverpb::TxnRequest to_txn(const std::vector<Compare>& compares,
@@ -106,7 +113,9 @@ tl::unexpected<Error> conflict_of(const etcdserverpb::TxnRequest& request,
                                   const etcdserverpb::TxnResponse& response) {
     for (int i = 0; i < request.compare_size(); ++i) {
         const auto& compare = request.compare(i);
-        if (revision_of(response.responses(i).response_range()) != compare.mod_revision()) {
+        const auto& found = response.responses(i).response_range();
+        if (compare.range_end().empty() ? revision_of(found) != compare.mod_revision()
+                                        : !found.kvs().empty()) {
             return changed_meanwhile(compare.key());
         }
     }

@@ -19,9 +19,12 @@ namespace {
 class EtcdStore : public Store {
   public:
     explicit EtcdStore(std::unique_ptr<EtcdClient> etcd)
-        : etcd_(std::move(etcd)), chain_(*etcd_, etcd_->options().client), all_(*etcd_, kRoot) {}
+        : etcd_(std::move(etcd)), chain_(*etcd_, etcd_->options().client), all_(*etcd_) {}
 
     Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override;
+    Result<Delta> changes_after(std::uint64_t position, std::int64_t revision) override {
+        return all_.changes_after(position, revision);
+    }
     Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                   const std::vector<Write>& writes) override;
     std::unique_ptr<Watch> watch(const std::string& prefix, std::int64_t from_revision) override;
@@ -40,7 +43,7 @@ class EtcdStore : public Store {
 
 Result<Snapshot> EtcdStore::list_at_least(const std::string& prefix, std::int64_t revision) {
     if (prefix == kRoot) {
-        return all_.read(revision);
+        return all_.changes_after(0, revision).map(snapshot_of);
     }
     etcdserverpb::RangeRequest request;
     set_prefix(prefix, request);

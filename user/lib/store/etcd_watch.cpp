@@ -73,7 +73,7 @@ Status EtcdWatch::take(const etcdserverpb::WatchResponse& response, Changes& cha
         return {};  // its revision says nothing: what happened before may still come
     }
     if (list_ != nullptr && !response.events().empty()) {
-        list_->hear(delivered_, response);
+        list_->apply_events(delivered_, response);
     }
     // A response with events may be the first of several on the way to the revision in its header.
     delivered_ = std::max(delivered_, response.events().empty()

@@ -18,6 +18,10 @@ class ForwardingStore : public Store {
     Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override {
         return below_.list_at_least(prefix, revision);
     }
+    Result<Delta> changes_after(std::uint64_t position, std::int64_t revision) override {
+        return below_.changes_after(position, revision);
+    }
+    Catalog* catalog() override { return below_.catalog(); }
     Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                   const std::vector<Write>& writes) override {
         return below_.transact(compares, writes);

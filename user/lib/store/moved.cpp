@@ -14,8 +14,7 @@ namespace dnvme::store {
 
 namespace {
 
-Status check_here(const Snapshot& snapshot) {
-    const Entry* moved = find_entry(snapshot, kMovedKey);
+Status check_here(const Entry* moved) {
     if (moved == nullptr) {
         return {};
     }
@@ -48,11 +47,22 @@ class MovableStore : public ForwardingStore {
     Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override {
         auto snapshot = store_->list_at_least(prefix, revision);
         if (snapshot && prefix == kRoot) {
-            if (auto here = check_here(*snapshot); !here) {
+            if (auto here = check_here(find_entry(*snapshot, kMovedKey)); !here) {
                 return pass(here.error());
             }
         }
         return snapshot;
+    }
+
+    /// A reader that gets an error keeps its position, so it gets the error again.
+    Result<Delta> changes_after(std::uint64_t position, std::int64_t revision) override {
+        auto delta = store_->changes_after(position, revision);
+        if (delta && delta->entries.contains(kMovedKey)) {
+            if (auto here = check_here(delta->entries.at(kMovedKey).get()); !here) {
+                return pass(here.error());
+            }
+        }
+        return delta;
     }
 
     /// Compared in the transaction itself: what was begun before the move is not done after it.

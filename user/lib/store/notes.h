@@ -18,9 +18,12 @@ namespace dnvme::store {
 inline constexpr const char* kRevisionBaseKey = "/dnvme/.revision_base";
 /// The store to which the records were migrated. If it is set, this store accepts no more writes.
 inline constexpr const char* kMovedKey = "/dnvme/.moved";
-/// Serializes allocations. It is written by every change that gives a volume disk space, a TCP port
-/// or a host, or that removes a disk, node or host. Of two concurrent changes, only one can commit.
+/// Written by every change that takes a lock. Its revision shows when a record was last added.
 inline constexpr const char* kAllocationKey = "/dnvme/.places";
+/// The keys by which concurrent allocations conflict. See Change.
+inline constexpr const char* kLockPrefix = "/dnvme/.locks/";
+/// Conflicts with every other lock.
+inline constexpr const char* kGlobalLockKey = "/dnvme/.locks/all";
 /// Set while an incomplete copy of the records is arriving. The value names the source cluster.
 inline constexpr const char* kIncomingKey = "/dnvme/.incoming";
 
@@ -36,6 +39,7 @@ std::int64_t revision_in(const Snapshot& snapshot, const std::string& key);
 /// The value of kRevisionBaseKey in a listing of all records.
 class RevisionBase {
   public:
+    RevisionBase() = default;
     explicit RevisionBase(const Snapshot& snapshot);
 
     [[nodiscard]] std::int64_t base() const { return base_; }

@@ -8,15 +8,18 @@
 #include <type_traits>
 #include <utility>
 
+#include <fmt/format.h>
 #include <google/protobuf/util/message_differencer.h>
+#include <zlib.h>
 
-#include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
+#include "model/ports.h"
 #include "model/slices.h"
 #include "model/snapshots.h"
+#include "store/batches.h"
 #include "store/codec.h"
 #include "store/notes.h"
 
@@ -24,46 +27,41 @@ namespace dnvme::store {
 
 namespace {
 
-/// A daemon may have taken its place before there is a cluster. A note says that there was one.
-bool has_records(const Snapshot& snapshot) {
-    return std::ranges::any_of(snapshot.entries, [](const Entry& entry) {
-        return is_record(entry.key) || is_note(entry.key);
-    });
+/// Names share this many locks, so that the number of keys is bounded.
+constexpr std::uint32_t kNameLocks = 256;
+
+/// The final slash keeps one key from being the prefix of another.
+std::string node_lock(const std::string& node) {
+    return fmt::format("{}node/{}/", kLockPrefix, node);
 }
 
-/// Two daemons may meet here with etcd: the one that loses reads what the other wrote.
-Status create_cluster(Store& store) {
-    v1::Cluster cluster;
-    cluster.set_uuid(make_uuid());
-    const auto written = store.transact({{.key = kClusterKey, .mod_revision = 0}},
-                                        {{.key = kClusterKey, .value = encode(cluster)}});
-    if (!written && written.error().code() != Code::conflict) {
-        return pass(written.error(), "create the cluster record");
-    }
-    return {};
+std::string name_lock(const std::string& name) {
+    const uLong hash = crc32_z(0, reinterpret_cast<const Bytef*>(name.data()), name.size());
+    return fmt::format("{}name/{}/", kLockPrefix, hash % kNameLocks);
 }
 
-/// Uuid of a disk, offset and size; "port" and its offset; "host" and its name.
-using Claim = std::tuple<std::string, std::uint64_t, std::uint64_t, std::string>;
+/// The key of a lock, and a resource that it protects.
+using Claim = std::pair<std::string, std::string>;
 
-/// What no other volume may have, and the hosts that must not go.
-std::set<Claim> claims_of(const v1::Volume& volume) {
-    std::set<Claim> claims;
-    for (const v1::Controller& controller : model::controllers_of(volume)) {
-        claims.emplace("port", controller.port_offset(), 0, "");
+/// The resources that no other volume may have, and the hosts that must not be deleted. Records are
+/// keyed by uuid, so only the lock keeps their names unique.
+std::set<Claim> claims_of(const model::Topology& topology, const v1::Volume& volume) {
+    std::set<Claim> claims{{name_lock(model::name_of_whole(volume)), volume.name()}};
+    for (const auto& [node, offset] : model::ports_of(topology, volume)) {
+        claims.emplace(node_lock(node), std::to_string(offset));
     }
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
-            if (member.has_port_offset()) {
-                claims.emplace("port", member.port_offset(), 0, "");
-            }
             for (const model::DiskSlice& slice : model::slices_of(member)) {
-                claims.emplace(slice.disk_uuid, slice.offset, slice.size, "");
+                if (const v1::Disk* disk = topology.disk(slice.disk_uuid)) {
+                    claims.emplace(node_lock(disk->node()),
+                                   fmt::format("{} {} {}", disk->uuid(), slice.offset, slice.size));
+                }
             }
         }
     }
     for (const std::string& host : volume.hosts()) {
-        claims.emplace("host", 0, 0, host);
+        claims.emplace(name_lock(host), "host " + host);
     }
     return claims;
 }
@@ -94,60 +92,16 @@ void add_reported(model::Cluster& cluster, const std::string& node, const v1::No
     }
 }
 
-/// A new name counts, too: records are keyed by uuid, so nothing else keeps names unique.
-bool takes_more(const model::Cluster& cluster, const v1::Volume& volume) {
-    const auto before = cluster.volumes.find(volume.name());
-    return before == cluster.volumes.end() ||
-           !std::ranges::includes(claims_of(before->second), claims_of(volume));
+/// Only a damaged store has a name twice. No record may get lost even then.
+template <class Record>
+void insert_by_name(std::map<std::string, Record>& records, std::type_identity_t<Record>&& record) {
+    auto [entry, is_new] = records.try_emplace(record.name());
+    if (!is_new) {
+        record.set_name(record.name() + "~" + record.uuid());
+        entry = records.try_emplace(record.name()).first;
+    }
+    entry->second = std::move(record);
 }
-
-/// Collects the records that depend on each other, and joins them when all are known.
-class Joiner {
-  public:
-    void take(v1::Record& record) {
-        if (record.has_volume()) {
-            volumes_.push_back(std::move(*record.mutable_volume()));
-        } else if (record.has_leg_set()) {
-            const std::string uuid = record.leg_set().uuid();
-            leg_sets_[uuid] = std::move(*record.mutable_leg_set());
-        } else if (record.has_snapshot()) {
-            snapshots_.emplace_back(record.release_snapshot());
-        }
-    }
-
-    /// A volume without its leg set has no legs. It is invalid, so its devices are left alone.
-    void join_into(model::Cluster& cluster) {
-        std::map<std::string, std::string> names;
-        for (const v1::VolumeRecord& record : volumes_) {
-            names[record.uuid()] = record.name();
-            for (const v1::VolumeRecord::Device& device : record.devices()) {
-                insert(cluster.volumes, model::join(record, device, leg_sets_[device.leg_set()]));
-            }
-        }
-        for (const auto& snapshot : snapshots_) {
-            snapshot->set_name(
-                model::snapshot_name(names[snapshot->volume_uuid()], snapshot->name()));
-            insert(cluster.snapshots, std::move(*snapshot));
-        }
-    }
-
-  private:
-    /// Only a damaged store has a name twice. No record may get lost even then.
-    template <class Record>
-    static void insert(std::map<std::string, Record>& records,
-                       std::type_identity_t<Record>&& record) {
-        auto [entry, is_new] = records.try_emplace(record.name());
-        if (!is_new) {
-            record.set_name(record.name() + "~" + record.uuid());
-            entry = records.try_emplace(record.name()).first;
-        }
-        entry->second = std::move(record);
-    }
-
-    std::vector<v1::VolumeRecord> volumes_;
-    std::map<std::string, v1::LegSet> leg_sets_;
-    std::vector<std::unique_ptr<v1::Snapshot>> snapshots_;
-};
 
 v1::VolumeRecord record_of(const std::map<std::string, const v1::Volume*>& devices) {
     v1::VolumeRecord record;
@@ -205,62 +159,80 @@ void put(model::Cluster& cluster, v1::Record record) {
     }
 }
 
-Result<Loaded> decode_all(const Snapshot& snapshot) {
-    Loaded loaded;
-    loaded.revision = snapshot.revision;
-    Joiner joiner;
-    for (const Entry& entry : snapshot.entries) {
-        if (entry.key == kAllocationKey) {
-            loaded.allocation_revision = entry.mod_revision;
-        }
-        if (is_note(entry.key)) {
-            continue;
-        }
-        if (!is_record(entry.key)) {
-            take(entry, loaded.statuses);
-            continue;
-        }
-        auto record = decode(entry);
-        if (!record) {
-            return pass(record.error());
-        }
-        joiner.take(*record);
-        put(loaded.cluster, std::move(*record));
-        loaded.revisions.emplace_hint(loaded.revisions.end(), entry.key, entry.mod_revision);
-    }
-    joiner.join_into(loaded.cluster);
-    for (const auto& [node, status] : loaded.statuses.online) {
-        add_reported(loaded.cluster, node, status);
-    }
-    // A node that has not reported its disks may have lost any of them.
-    for (const auto& [name, disk] : loaded.cluster.disks) {
-        const auto status = loaded.statuses.online.find(disk.node());
-        if (status == loaded.statuses.online.end() || status->second.disks().empty()) {
-            loaded.cluster.unusable_disks.insert(disk.uuid());
-        }
-    }
-    model::end_parts(loaded.cluster);
-    return loaded;
+void Scope::add(const Scope& other) {
+    is_everything |= other.is_everything;
+    places |= other.places;
+    nodes.insert(other.nodes.begin(), other.nodes.end());
+    hosts.insert(other.hosts.begin(), other.hosts.end());
+    names.insert(other.names.begin(), other.names.end());
 }
 
-Result<Loaded> load(Store& store, std::int64_t revision) {
-    auto snapshot = store.list_at_least(kRoot, revision);
-    if (snapshot && !has_records(*snapshot)) {
-        if (auto created = create_cluster(store); !created) {
-            return pass(created.error());
+Status Decoder::add(const Entry& entry) {
+    if (is_note(entry.key)) {
+        return {};
+    }
+    if (!is_record(entry.key)) {
+        take(entry, loaded_.statuses);
+        return {};
+    }
+    auto record = decode(entry);
+    if (!record) {
+        return pass(record.error());
+    }
+    if (record->has_volume()) {
+        volumes_.emplace_back(record->release_volume());
+    } else if (record->has_leg_set()) {
+        const std::string uuid = record->leg_set().uuid();
+        leg_sets_[uuid] = std::move(*record->mutable_leg_set());
+    } else if (record->has_snapshot()) {
+        snapshots_.emplace_back(record->release_snapshot());
+    } else {
+        put(loaded_.cluster, std::move(*record));
+    }
+    loaded_.revisions.emplace_hint(loaded_.revisions.end(), entry.key, entry.mod_revision);
+    return {};
+}
+
+/// A volume without its leg set has no legs. It is invalid, so its devices are left alone.
+void Decoder::join() {
+    std::map<std::string, std::string> names;
+    for (const auto& record : volumes_) {
+        names[record->uuid()] = record->name();
+        for (const v1::VolumeRecord::Device& device : record->devices()) {
+            insert_by_name(loaded_.cluster.volumes,
+                           model::join(*record, device, leg_sets_[device.leg_set()]));
         }
-        snapshot = store.list(kRoot);
     }
-    if (!snapshot) {
-        return pass(snapshot.error());
+    for (const auto& snapshot : snapshots_) {
+        snapshot->set_name(model::snapshot_name(names[snapshot->volume_uuid()], snapshot->name()));
+        insert_by_name(loaded_.cluster.snapshots, std::move(*snapshot));
     }
-    auto loaded = decode_all(*snapshot);
-    if (loaded && !loaded->revisions.contains(kClusterKey)) {
-        return fail(Code::precondition,
-                    "store key '/dnvme/cluster' is missing although other keys exist: repeat the "
-                    "interrupted restore or move, or restore the last backup");
+}
+
+Loaded Decoder::finish() && {
+    join();
+    for (const auto& [node, status] : loaded_.statuses.online) {
+        add_reported(loaded_.cluster, node, status);
     }
-    return loaded;
+    // A node that has not reported its disks may have lost any of them.
+    for (const auto& [name, disk] : loaded_.cluster.disks) {
+        const auto status = loaded_.statuses.online.find(disk.node());
+        if (status == loaded_.statuses.online.end() || status->second.disks().empty()) {
+            loaded_.cluster.unusable_disks.insert(disk.uuid());
+        }
+    }
+    model::end_parts(loaded_.cluster);
+    return std::move(loaded_);
+}
+
+Result<Loaded> decode_all(const Snapshot& snapshot) {
+    Decoder decoder(snapshot.revision);
+    for (const Entry& entry : snapshot.entries) {
+        if (auto added = decoder.add(entry); !added) {
+            return pass(added.error());
+        }
+    }
+    return std::move(decoder).finish();
 }
 
 std::set<std::string> written_between(const Loaded& before, const Loaded& now) {
@@ -280,19 +252,19 @@ Change& Change::put(const v1::Node& node) {
 }
 
 Change& Change::put(const v1::Disk& disk) {
-    changes_allocation_ = changes_allocation_ || !loaded_.cluster.disks.contains(disk.name());
+    if (!loaded_.cluster.disks.contains(disk.name())) {
+        locks_.insert(node_lock(disk.node()));
+    }
     write(key_of(disk), encode(disk));
     return *this;
 }
 
 Change& Change::put(const v1::Volume& volume) {
-    changes_allocation_ = changes_allocation_ || takes_more(loaded_.cluster, volume);
     volumes_[volume.uuid()] = volume;
     volume_records_.insert(model::record_uuid(volume));
-    const std::string key = key_of(volume);
-    const auto earlier = std::ranges::find(writes_, key, &Write::key);
-    if (earlier == writes_.end() || !earlier->value || changes_leg_set(loaded_.cluster, volume)) {
-        write(key, encode(model::split_leg_set(volume)));
+    const std::string& uuid = model::leg_set_of(volume);
+    if (!leg_sets_.contains(uuid) || changes_leg_set(loaded_.cluster, volume)) {
+        leg_sets_[uuid] = model::split_leg_set(volume);
     }
     return *this;
 }
@@ -306,6 +278,7 @@ Change& Change::erase(const v1::Volume& volume) {
     volumes_[volume.uuid()] = std::nullopt;
     volume_records_.insert(model::record_uuid(volume));
     if (model::is_base(volume)) {
+        leg_sets_.erase(volume.uuid());
         write(key_of(volume), std::nullopt);
     }
     return *this;
@@ -341,7 +314,9 @@ void Change::write_volume_records() {
 }
 
 Change& Change::put(const v1::Host& host) {
-    changes_allocation_ = changes_allocation_ || host.deleting();
+    if (host.deleting()) {
+        locks_.insert(name_lock(host.name()));
+    }
     write(key_of(host), encode(host));
     return *this;
 }
@@ -352,8 +327,9 @@ Change& Change::put(const v1::Head& head) {
 }
 
 Change& Change::erase(const std::string& key) {
-    changes_allocation_ =
-        changes_allocation_ || key.starts_with(kDiskPrefix) || key.starts_with(kNodePrefix);
+    if (key.starts_with(kDiskPrefix) || key.starts_with(kNodePrefix)) {
+        lock_all(loaded_.revision);
+    }
     write(key, std::nullopt);
     return *this;
 }
@@ -363,14 +339,90 @@ Change& Change::require(Compare condition) {
     return *this;
 }
 
+Change& Change::lock_all(std::int64_t revision) {
+    all_locked_since_ = revision;
+    return *this;
+}
+
+/// Adds the ports of all volumes on each leg set.
+void Change::write_leg_sets() {
+    const auto add_ports = [this](const v1::Volume& volume) {
+        if (const auto own = leg_sets_.find(model::leg_set_of(volume)); own != leg_sets_.end()) {
+            (*own->second.mutable_ports())[volume.uuid()] = model::split_ports(volume);
+        }
+    };
+    for (const auto& [name, volume] : loaded_.cluster.volumes) {
+        if (!volumes_.contains(volume.uuid())) {
+            add_ports(volume);
+        }
+    }
+    for (const auto& [uuid, volume] : volumes_) {
+        if (volume) {
+            add_ports(*volume);
+        }
+    }
+    for (const auto& [uuid, leg_set] : leg_sets_) {
+        write(kLegSetPrefix + uuid, encode(leg_set));
+    }
+}
+
+/// The port of a member that is a leg depends on the nodes of that leg, which may be changing, too.
+/// Changes of such volumes are rare enough to take all locks.
+void Change::lock_new_resources() {
+    const model::Topology topology(loaded_.cluster);
+    for (const auto& [uuid, volume] : volumes_) {
+        if (!volume) {
+            continue;
+        }
+        const auto old = loaded_.cluster.volumes.find(volume->name());
+        const bool is_new = old == loaded_.cluster.volumes.end();
+        const auto before = is_new ? std::set<Claim>() : claims_of(topology, old->second);
+        for (const Claim& claim : claims_of(topology, *volume)) {
+            if (!before.contains(claim)) {
+                locks_.insert(claim.first);
+            }
+        }
+        if (!volume->leg_of().empty() && !all_locked_since_ &&
+            (is_new ||
+             topology.controller_nodes(*volume) != topology.controller_nodes(old->second))) {
+            lock_all(loaded_.revision);
+        }
+    }
+}
+
+void Change::write_locks() {
+    if (!all_locked_since_ && locks_.empty()) {
+        return;
+    }
+    if (!all_locked_since_ && writes_.size() + locks_.size() > kEtcdLimits.writes) {
+        lock_all(loaded_.revision);
+    }
+    const auto require_unchanged = [this](const std::string& key) {
+        compares_.push_back({.key = key,
+                             .mod_revision = all_locked_since_.value_or(loaded_.revision),
+                             .is_upper_bound = true});
+    };
+    if (all_locked_since_) {
+        locks_ = {kGlobalLockKey};
+        require_unchanged(kAllocationKey);
+    } else {
+        require_unchanged(kGlobalLockKey);
+        std::ranges::for_each(locks_, require_unchanged);
+    }
+    locks_.insert(kAllocationKey);
+    for (const std::string& key : std::exchange(locks_, {})) {
+        writes_.push_back({.key = key, .value = ""});
+    }
+    all_locked_since_.reset();
+}
+
 Status Change::commit(Store& store) {
     if (!volumes_.empty()) {
+        write_leg_sets();
         write_volume_records();
+        lock_new_resources();
     }
-    if (std::exchange(changes_allocation_, false)) {
-        compares_.push_back({.key = kAllocationKey, .mod_revision = loaded_.allocation_revision});
-        writes_.push_back({.key = kAllocationKey, .value = ""});
-    }
+    write_locks();
     const auto revision = store.transact(compares_, writes_);
     if (!revision) {
         return pass(revision.error());

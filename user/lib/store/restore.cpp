@@ -120,7 +120,9 @@ v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
     if (!volume.node().empty()) {
         model::record_boot(volume, kUnknownBoot);
     }
-    return model::split_leg_set(volume);
+    v1::LegSet safe = model::split_leg_set(volume);
+    *safe.mutable_ports() = leg_set.ports();
+    return safe;
 }
 
 std::vector<Entry> safe_records(const Known& known, const Backup& backup) {
@@ -320,9 +322,12 @@ Result<Restoration> merge(const Known& known, const Contents& contents) {
     }
     if (restoration.added != 0) {
         // Ensures that its resources have not been allocated in the meantime.
+        const auto lock_step = [&](const char* key) {
+            return Step{.write = {.key = key, .value = ""},
+                        .mod_revision = revision_in(known.now, key)};
+        };
         restoration.steps.insert(restoration.steps.begin(),
-                                 {.write = {.key = kAllocationKey, .value = ""},
-                                  .mod_revision = loaded->allocation_revision});
+                                 {lock_step(kAllocationKey), lock_step(kGlobalLockKey)});
     }
     return restoration;
 }

@@ -8,6 +8,7 @@
 #include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/leg_sets.h"
+#include "model/ports.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
 
@@ -78,10 +79,10 @@ bool share_space(const v1::Volume& a, const v1::Volume& b) {
     return shared;
 }
 
-bool share_ports(const v1::Volume& a, const v1::Volume& b) {
-    const auto theirs = model::port_offsets_of(b);
-    return std::ranges::any_of(model::port_offsets_of(a),
-                               [&](std::uint32_t mine) { return theirs.contains(mine); });
+bool share_ports(const model::Topology& topology, const v1::Volume& a, const v1::Volume& b) {
+    const auto theirs = model::ports_of(topology, b);
+    return std::ranges::any_of(model::ports_of(topology, a),
+                               [&](const model::NodePort& mine) { return theirs.contains(mine); });
 }
 
 /// Legs that are volumes have records of their own.
@@ -116,6 +117,7 @@ Status check_volume(const model::Cluster& cluster, const v1::Volume& volume) {
     if (auto hosts = check_hosts(cluster, volume); !hosts) {
         return hosts;
     }
+    const model::Topology topology(cluster);
     for (const auto& [name, other] : cluster.volumes) {
         if (model::leg_set_of(other) == model::leg_set_of(volume)) {
             continue;
@@ -123,7 +125,7 @@ Status check_volume(const model::Cluster& cluster, const v1::Volume& volume) {
         if (share_space(volume, other)) {
             return in_the_way(fmt::format("volume '{}' now uses its space on a disk", name));
         }
-        if (share_ports(volume, other)) {
+        if (share_ports(topology, volume, other)) {
             return in_the_way(
                 fmt::format("volume '{}' now uses its TCP port: delete that volume first", name));
         }

@@ -15,78 +15,78 @@ namespace {
 
 constexpr const char* kAdvice = "restore a newer backup; if there is none, see the admin guide";
 
-/// Of what both have.
+/// Compares only the keys that both maps have.
 template <class Numbers>
 Status check_no_lower(const Numbers& seen, const Numbers& now, const char* has) {
-    for (const auto& [name, number] : seen) {
-        const auto found = now.find(name);
-        if (found != now.end() && found->second < number) {
+    for (const auto& [name, number] : now) {
+        const auto found = seen.find(name);
+        if (found != seen.end() && number < found->second) {
             return fail(Code::precondition,
                         fmt::format("{} {} {} in the store, but this node has seen {}: the store "
                                     "was restored from an older backup: {}",
-                                    name, has, found->second, number, kAdvice));
+                                    name, has, number, found->second, kAdvice));
         }
     }
     return {};
 }
 
+template <class Numbers>
+void patch_numbers(Numbers& numbers, const Numbers& patch) {
+    for (const auto& [name, number] : patch) {
+        if (number == 0) {
+            numbers.erase(name);
+        } else {
+            numbers[name] = number;
+        }
+    }
+}
+
 }  // namespace
 
-Testimony::Reported Testimony::reported_by(const Entry& entry, std::int64_t written) {
-    Reported reported{
-        .mod_revision = entry.mod_revision, .written = written, .cluster_uuid = "", .epochs = {}};
-    const auto record = decode(entry);
-    if (record && record->has_cluster()) {
-        reported.cluster_uuid = record->cluster().uuid();
-    } else if (record && record->has_leg_set()) {
-        reported.epochs[record->leg_set().uuid()] = record->leg_set().epoch();
-        for (const auto& leg : record->leg_set().legs()) {
-            reported.epochs[leg.uuid()] = leg.epoch();
-        }
-    }
-    return reported;
+/// Every transaction that writes a snapshot also writes one of its leg sets, and every one that
+/// takes a lock writes kAllocationKey.
+bool is_guarded(const std::string& key) {
+    return is_record(key) && !key.starts_with(kSnapshotPrefix) && !key.starts_with(kLockPrefix);
 }
 
-bool Testimony::hear(const Snapshot& snapshot) {
+std::map<std::string, std::uint64_t> epochs_in(const Entry& entry) {
+    std::map<std::string, std::uint64_t> epochs;
+    if (const auto record = entry.key.starts_with(kLegSetPrefix) ? decode(entry) : v1::Record();
+        record && record->has_leg_set()) {
+        epochs[record->leg_set().uuid()] = record->leg_set().epoch();
+        for (const auto& leg : record->leg_set().legs()) {
+            epochs[leg.uuid()] = leg.epoch();
+        }
+    }
+    return epochs;
+}
+
+void apply_patch(RollbackGuard& guard, const RollbackGuard& patch) {
+    guard.revision = patch.revision;
+    guard.forgotten_epoch = patch.forgotten_epoch;
+    patch_numbers(guard.epochs, patch.epochs);
+    patch_numbers(guard.written, patch.written);
+}
+
+/// Unreadable records are left to load(), which reports them.
+RollbackGuard rollback_guard_of(const Snapshot& snapshot) {
     const RevisionBase base(snapshot);
-    guard_.revision = base.base() + snapshot.revision;
-    std::map<std::string, Reported> before = std::move(reported_);
-    reported_.clear();
-    bool has_changed = false;
+    RollbackGuard guard{.cluster_uuid = "", .revision = total_revision(snapshot), .epochs = {}};
     for (const Entry& entry : snapshot.entries) {
-        // Every transaction that writes a snapshot also writes one of its leg sets.
-        if (entry.key.starts_with(kSnapshotPrefix) || !is_record(entry.key)) {
+        if (!is_guarded(entry.key)) {
             continue;
         }
-        auto known = before.extract(entry.key);
-        if (known && known.mapped().mod_revision == entry.mod_revision &&
-            known.mapped().written == base.written(entry)) {
-            reported_.insert(reported_.end(), std::move(known));
-        } else {
-            reported_[entry.key] = reported_by(entry, base.written(entry));
-            has_changed = true;
+        guard.written.emplace_hint(guard.written.end(), entry.key, base.written(entry));
+        guard.epochs.merge(epochs_in(entry));
+        if (entry.key == kClusterKey) {
+            guard.cluster_uuid = decode(entry).value_or(v1::Record()).cluster().uuid();
         }
     }
-    if (!has_changed && before.empty()) {
-        return false;
-    }
-    guard_.cluster_uuid.clear();
-    guard_.epochs.clear();
-    guard_.written.clear();
-    for (const auto& [key, reported] : reported_) {
-        guard_.cluster_uuid += reported.cluster_uuid;
-        guard_.epochs.insert(reported.epochs.begin(), reported.epochs.end());
-        guard_.written.emplace_hint(guard_.written.end(), key, reported.written);
-    }
     // This key reveals missing records. Migrations and restores do not copy it.
-    guard_.written.try_emplace(kAllocationKey, base.base());
-    return true;
-}
-
-RollbackGuard rollback_guard_of(const Snapshot& snapshot) {
-    Testimony testimony;
-    testimony.hear(snapshot);
-    return testimony.guard();
+    if (!guard.written.empty()) {
+        guard.written.try_emplace(kAllocationKey, base.base());
+    }
+    return guard;
 }
 
 Status check_rollback_guard(const RollbackGuard& seen, const RollbackGuard& now) {

@@ -24,28 +24,13 @@ struct RollbackGuard {
     bool operator==(const RollbackGuard&) const = default;
 };
 
-/// Computes the RollbackGuard incrementally from successive listings of all records. It decodes
-/// only changed records, and leaves the reporting of unreadable ones to load().
-class Testimony {
-  public:
-    /// Processes a listing. Returns whether any record has changed since the previous one.
-    bool hear(const Snapshot& snapshot);
-    /// The guard for the last listing.
-    [[nodiscard]] const RollbackGuard& guard() const { return guard_; }
+/// Whether RollbackGuard::written has this key.
+bool is_guarded(const std::string& key);
+/// The epochs in @p entry, by uuid. Empty unless it is a readable leg set.
+std::map<std::string, std::uint64_t> epochs_in(const Entry& entry);
 
-  private:
-    /// The contribution of one record.
-    struct Reported {
-        std::int64_t mod_revision = 0;
-        std::int64_t written = 0;
-        std::string cluster_uuid;
-        std::map<std::string, std::uint64_t> epochs;
-    };
-    static Reported reported_by(const Entry& entry, std::int64_t written);
-
-    std::map<std::string, Reported> reported_;  ///< by key
-    RollbackGuard guard_;
-};
+/// Updates @p guard with @p patch, whose maps have only the changes. There, 0 removes a key.
+void apply_patch(RollbackGuard& guard, const RollbackGuard& patch);
 
 /// Computes the guard for one listing.
 RollbackGuard rollback_guard_of(const Snapshot& snapshot);

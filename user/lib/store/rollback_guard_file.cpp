@@ -25,7 +25,7 @@ std::string to_text(const RollbackGuard& guard) {
                          {"epochs", guard.epochs},
                          {"written", guard.written},
                          {"forgotten_epoch", guard.forgotten_epoch}};
-    return object.dump(2) + "\n";
+    return object.dump() + "\n";
 }
 
 std::optional<RollbackGuard> from_text(std::string_view text) try {
@@ -53,7 +53,11 @@ std::optional<RollbackGuard> last_whole(std::string_view file) {
         if (!next) {
             return last;
         }
-        last = std::move(next);
+        if (last) {
+            apply_patch(*last, *next);
+        } else {
+            last = std::move(next);
+        }
         file.remove_prefix(std::min(file.size(), padded_size(text.size())));
     }
 }
@@ -76,26 +80,23 @@ Result<RollbackGuard> RollbackGuardFile::read() const {
     return *guard;
 }
 
-bool RollbackGuardFile::append(const std::string& blocks) const {
-    if (used_ + blocks.size() > kBytes) {
-        return false;
-    }
+bool RollbackGuardFile::append(const RollbackGuard& patch) {
+    std::string blocks = to_text(patch);
+    blocks.resize(padded_size(blocks.size()));
     const Fd file(::open(path_.c_str(), O_WRONLY | O_DSYNC | O_CLOEXEC));
-    return file.valid() && ::pwrite(file.get(), blocks.data(), blocks.size(),
-                                    static_cast<off_t>(used_)) == std::ssize(blocks);
+    const bool is_written = used_ + blocks.size() <= size_ && file.valid() &&
+                            ::pwrite(file.get(), blocks.data(), blocks.size(),
+                                     static_cast<off_t>(used_)) == std::ssize(blocks);
+    used_ = is_written ? used_ + blocks.size() : size_;
+    return is_written;
 }
 
 Status RollbackGuardFile::write(const RollbackGuard& guard) {
     std::string blocks = to_text(guard);
-    const std::size_t size = padded_size(blocks.size());
-    blocks.resize(size);
-    if (append(blocks)) {
-        used_ += size;
-        return {};
-    }
-    blocks.resize(std::max(size, kBytes));
+    used_ = padded_size(blocks.size());
+    blocks.resize(std::max(2 * used_, kBytes));
     Status written = write_whole(path_, blocks, IfThere::replace);
-    used_ = written ? size : kBytes;
+    size_ = written ? blocks.size() : 0;
     return written;
 }
 

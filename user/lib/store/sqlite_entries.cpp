@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/sqlite_entries.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <SQLiteCpp/Statement.h>
@@ -14,48 +15,41 @@ std::int64_t SqliteEntries::revision() {
     return database_.execAndGet("SELECT revision FROM store").getInt64();
 }
 
-Snapshot SqliteEntries::read(const std::string& prefix) {
+const Mirror& SqliteEntries::mirror() {
     // One read transaction, so that the entries and the revision belong together.
     SQLite::Transaction transaction(database_);
     Snapshot snapshot{.revision = revision(), .entries = {}};
-    if (cached_revision_ != snapshot.revision) {
-        fill_cache(snapshot.revision);
+    if (is_mirrored_ && mirror_.revision() == snapshot.revision) {
+        return mirror_;
     }
-    for (auto entry = cache_.lower_bound(prefix);
-         entry != cache_.end() && entry->first.starts_with(prefix); ++entry) {
-        snapshot.entries.push_back(entry->second);
-    }
-    return snapshot;
-}
-
-void SqliteEntries::fill_cache(std::int64_t revision) {
-    cached_revision_.reset();
-    cache_.clear();
     SQLite::Statement select(database_,
                              "SELECT entries.key, value, mod_revision, ifnull(lease, 0) "
                              "FROM entries LEFT JOIN leased ON leased.key = entries.key");
     while (select.executeStep()) {
-        const std::string key = select.getColumn(0).getString();
-        cache_[key] = {.key = key,
-                       .value = select.getColumn(1).getString(),
-                       .mod_revision = select.getColumn(2).getInt64(),
-                       .lease = select.getColumn(3).getInt64()};
+        snapshot.entries.push_back({.key = select.getColumn(0).getString(),
+                                    .value = select.getColumn(1).getString(),
+                                    .mod_revision = select.getColumn(2).getInt64(),
+                                    .lease = select.getColumn(3).getInt64()});
     }
-    cached_revision_ = revision;
+    std::ranges::sort(snapshot.entries, {}, &Entry::key);
+    mirror_.replace(std::move(snapshot));
+    is_mirrored_ = true;
+    return mirror_;
 }
 
-void SqliteEntries::update_cache(const std::vector<Write>& writes, std::int64_t revision) {
+void SqliteEntries::update_mirror(const std::vector<Write>& writes, std::int64_t revision) {
     for (const Write& write : writes) {
         if (write.value) {
-            cache_[write.key] = {.key = write.key,
-                                 .value = *write.value,
-                                 .mod_revision = revision,
-                                 .lease = write.lease};
+            mirror_.put({.key = write.key,
+                         .value = *write.value,
+                         .mod_revision = revision,
+                         .lease = write.lease});
         } else {
-            cache_.erase(write.key);
+            mirror_.erase(write.key);
         }
     }
-    cached_revision_ = revision;
+    mirror_.set_revision(revision);
+    is_mirrored_ = true;
 }
 
 Result<SqliteEntries::Written> SqliteEntries::write(const std::vector<Compare>& compares,
@@ -78,11 +72,12 @@ Result<SqliteEntries::Written> SqliteEntries::write(const std::vector<Compare>& 
     SQLite::Statement raise(database_, "UPDATE store SET revision = ?1");
     raise.bind(1, written.revision);
     raise.exec();
-    // A commit that fails leaves the cache invalid.
-    const bool was_cached = std::exchange(cached_revision_, std::nullopt) == written.revision - 1;
+    // A commit that fails leaves the mirror invalid.
+    const bool was_mirrored =
+        std::exchange(is_mirrored_, false) && mirror_.revision() == written.revision - 1;
     transaction.commit();
-    if (was_cached) {
-        update_cache(writes, written.revision);
+    if (was_mirrored) {
+        update_mirror(writes, written.revision);
     }
     return written;
 }
@@ -98,9 +93,24 @@ std::vector<Write> SqliteEntries::end_of(std::optional<LeaseId> lease) {
     return writes;
 }
 
+std::int64_t SqliteEntries::newest_under(const std::string& prefix) {
+    SQLite::Statement select(
+        database_, "SELECT ifnull(max(mod_revision), 0) FROM entries WHERE key >= ?1 AND key < ?2");
+    select.bind(1, prefix);
+    select.bind(2, prefix + '\xff');
+    select.executeStep();
+    return select.getColumn(0).getInt64();
+}
+
 Status SqliteEntries::check(const std::vector<Compare>& compares) {
     SQLite::Statement select(database_, "SELECT mod_revision FROM entries WHERE key = ?1");
     for (const Compare& compare : compares) {
+        if (compare.is_upper_bound) {
+            if (newest_under(compare.key) > compare.mod_revision) {
+                return changed_meanwhile(compare.key);
+            }
+            continue;
+        }
         select.reset();
         select.bind(1, compare.key);
         const std::int64_t found = select.executeStep() ? select.getColumn(0).getInt64() : 0;

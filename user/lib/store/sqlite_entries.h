@@ -9,6 +9,7 @@
 
 #include <SQLiteCpp/Database.h>
 
+#include "store/mirror.h"
 #include "store/store.h"
 
 namespace dnvme::store {
@@ -25,24 +26,24 @@ class SqliteEntries {
     };
 
     std::int64_t revision();
-    Snapshot read(const std::string& prefix);
+    /// All entries. A query would cost several times as much as a copy from there.
+    const Mirror& mirror();
     /// Errors: conflict.
     Result<Written> write(const std::vector<Compare>& compares, const std::vector<Write>& writes);
     /// Returns the writes that delete the keys of @p lease, or of all leases if it is nullopt.
     std::vector<Write> end_of(std::optional<LeaseId> lease);
 
   private:
-    void fill_cache(std::int64_t revision);
-    void update_cache(const std::vector<Write>& writes, std::int64_t revision);
+    void update_mirror(const std::vector<Write>& writes, std::int64_t revision);
+    std::int64_t newest_under(const std::string& prefix);
     Status check(const std::vector<Compare>& compares);
     std::optional<Event> apply(const Write& write, std::int64_t revision);
     bool put(const Write& write, std::int64_t revision);
     bool erase(const std::string& key);
 
     SQLite::Database database_;
-    /// All entries at cached_revision_, by key. A query costs several times as much as a copy.
-    std::map<std::string, Entry> cache_;
-    std::optional<std::int64_t> cached_revision_;
+    Mirror mirror_;
+    bool is_mirrored_ = false;
 };
 
 }  // namespace dnvme::store

@@ -58,7 +58,17 @@ Result<Snapshot> SqliteStore::list_at_least(const std::string& prefix, std::int6
     MutexLock lock(mutex_);
     try {
         end_leases();
-        return entries_.read(prefix);
+        return entries_.mirror().list(prefix);
+    } catch (const SQLite::Exception& exception) {
+        return pass(sqlite_error(exception), "read the store");
+    }
+}
+
+Result<Delta> SqliteStore::changes_after(std::uint64_t position, std::int64_t /*revision*/) {
+    MutexLock lock(mutex_);
+    try {
+        end_leases();
+        return entries_.mirror().changes_after(position);
     } catch (const SQLite::Exception& exception) {
         return pass(sqlite_error(exception), "read the store");
     }

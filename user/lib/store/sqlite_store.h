@@ -30,6 +30,7 @@ class SqliteStore : public Store {
     explicit SqliteStore(SqliteEntries entries);
 
     Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) override;
+    Result<Delta> changes_after(std::uint64_t position, std::int64_t revision) override;
     Result<std::int64_t> transact(const std::vector<Compare>& compares,
                                   const std::vector<Write>& writes) override;
     std::unique_ptr<Watch> watch(const std::string& prefix, std::int64_t from_revision) override;

@@ -16,15 +16,6 @@ std::string name_in(const std::string& key, const std::string& prefix) {
     return key.substr(prefix.size());
 }
 
-v1::NodeStatus parse_status(const Entry& entry, const std::string& node) {
-    v1::NodeStatus status;
-    if (!status.ParseFromString(entry.value) || status.schema_version() > kStatusVersion) {
-        status.Clear();
-    }
-    status.set_node(node);
-    return status;
-}
-
 }  // namespace
 
 bool is_record(const std::string& key) {
@@ -41,14 +32,26 @@ std::string offline_marker_key(const std::string& node) {
     return kOfflineMarkerPrefix + node;
 }
 
+v1::NodeStatus parse_status(const Entry& entry) {
+    v1::NodeStatus status;
+    if (!status.ParseFromString(entry.value) || status.schema_version() > kStatusVersion) {
+        status.Clear();
+    }
+    status.set_node(name_in(entry.key, kStatusPrefix));
+    return status;
+}
+
+void take(v1::NodeStatus status, Statuses& statuses) {
+    auto& group = status.module_error().empty() ? statuses.online : statuses.without_modules;
+    const std::string node = status.node();
+    group[node] = std::move(status);
+}
+
 void take(const Entry& entry, Statuses& statuses) {
     if (entry.key == kLeaderKey) {
         statuses.leader = entry.value;
     } else if (is_below(entry.key, kStatusPrefix)) {
-        const std::string node = name_in(entry.key, kStatusPrefix);
-        v1::NodeStatus status = parse_status(entry, node);
-        auto& group = status.module_error().empty() ? statuses.online : statuses.without_modules;
-        group[node] = std::move(status);
+        take(parse_status(entry), statuses);
     } else if (is_below(entry.key, kOfflineMarkerPrefix)) {
         const std::string node = name_in(entry.key, kOfflineMarkerPrefix);
         statuses.absent[node].ParseFromString(entry.value);

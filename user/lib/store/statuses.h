@@ -36,7 +36,11 @@ bool is_record(const std::string& key);
 std::string status_key(const std::string& node);
 std::string offline_marker_key(const std::string& node);
 
-/// Adds a non-record entry to @p statuses. An unreadable status only marks its node as online.
+/// An unreadable status has only the name of its node, which marks that node as online.
+v1::NodeStatus parse_status(const Entry& entry);
+
+/// Adds a status or a non-record entry to @p statuses.
+void take(v1::NodeStatus status, Statuses& statuses);
 void take(const Entry& entry, Statuses& statuses);
 
 }  // namespace dnvme::store

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,6 +34,9 @@ struct Entry {
 struct Compare {
     std::string key;
     std::int64_t mod_revision = 0;
+    /// The condition is instead that no existing key with the prefix `key` was written after that
+    /// revision.
+    bool is_upper_bound = false;
 };
 
 /// One write of a transaction. A write without a value deletes the key. Each write replaces the
@@ -46,6 +50,16 @@ struct Write {
 struct Snapshot {
     std::int64_t revision = 0;
     std::vector<Entry> entries;  ///< sorted by key
+};
+
+using SharedEntry = std::shared_ptr<const Entry>;
+
+/// The difference between two states of the keys under "/dnvme/".
+struct Delta {
+    std::int64_t revision = 0;
+    std::uint64_t position = 0;  ///< identifies the later state within one Store; increases
+    bool is_complete = false;    ///< `entries` has all keys, so every other key was deleted
+    std::map<std::string, SharedEntry> entries{};  ///< by key; null: deleted
 };
 
 /// A write to a key, or its deletion if there is no value.
@@ -75,6 +89,8 @@ class Watch {
     virtual Result<Changes> next(std::chrono::milliseconds timeout) = 0;
 };
 
+class Catalog;
+
 /// Thread-safe. Every method may fail with unavailable, which means that the store is unreachable
 /// and nothing was changed. The call can be retried.
 class Store {
@@ -87,6 +103,12 @@ class Store {
     /// result need not be the newest; it may come from changes that a watch of this object has
     /// delivered.
     virtual Result<Snapshot> list_at_least(const std::string& prefix, std::int64_t revision) = 0;
+    /// Returns the changes since the Delta::position of an earlier call, or all entries if @p
+    /// position is 0. The cost depends on the number of changes. @p revision is as for
+    /// list_at_least().
+    virtual Result<Delta> changes_after(std::uint64_t position, std::int64_t revision) = 0;
+    /// The index that load() keeps between calls, or null. See store/catalog.h.
+    virtual Catalog* catalog() { return nullptr; }
     /// Applies all writes atomically and durably, and returns the new revision. The revision may
     /// stay the same if the writes have no effect. Errors:
     /// - conflict: a comparison failed. Read again and retry.

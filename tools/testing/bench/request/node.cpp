@@ -83,7 +83,7 @@ void Node::run(Result<daemon::Intent> (*verb)(const daemon::Context&, const Requ
                const Request& request) {
     Deaf nobody;
     auto pending = demand(operations_.begin(
-        [&](const daemon::Context& context) { return verb(context, request); }, false, nobody));
+        {[&](const daemon::Context& context) { return verb(context, request); }}, false, nobody));
     if (pending) {
         demand(operations_.poll(*pending, true, nobody).value());
     }

@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import os
 import time
 from typing import Callable
 
-WAIT_LIMIT = 600.0
+# In seconds. A lower limit makes a failing test end sooner.
+WAIT_LIMIT = float(os.environ.get("DNVME_TEST_WAIT_LIMIT", "600"))
 PAUSE = 0.1
 
 

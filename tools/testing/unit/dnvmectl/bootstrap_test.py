@@ -27,7 +27,7 @@ THREE_VOTERS = {"n1": "voter", "n2": "voter", "n3": "voter"}
 def records(node: Node) -> list[Any]:
     status = node.json("status")
     return [status["cluster_uuid"], status["store"]["kind"], node.names("node"),
-            node.json("host list")]
+            [view["host"] for view in node.json("host list")["hosts"]]]
 
 
 def etcd_record(node: Node) -> bytes:

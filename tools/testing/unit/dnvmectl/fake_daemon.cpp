@@ -93,9 +93,13 @@ grpc::Status FakeDaemon::GetHostSecret(grpc::ServerContext* context,
 
 grpc::Status FakeDaemon::ListVolumes(grpc::ServerContext* context, const v1::ListRequest* request,
                                      v1::VolumeList* answer) {
-    const bool is_snapshot =
-        request->names_size() == 1 && request->names(0) == snapshot.volume().name();
-    *answer->add_volumes() = is_snapshot ? snapshot : volume;
+    const bool has_snapshot = std::ranges::count(request->names(), snapshot.volume().name()) != 0;
+    if (!has_snapshot || request->names_size() > 1) {
+        *answer->add_volumes() = volume;
+    }
+    if (has_snapshot) {
+        *answer->add_volumes() = snapshot;
+    }
     return finish(context);
 }
 

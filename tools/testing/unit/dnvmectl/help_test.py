@@ -36,6 +36,8 @@ class Help(unittest.TestCase):
             command = re.sub(r"\$\(.*\)", "value", example[example.index("dnvmectl"):])
             words = shlex.split(re.split(r" [|>]", command)[0])
             self.assertNotIn("--load", words, "the example would load modules on this machine")
+            if words[1:3] in (["host", "setup"], ["host", "service"]):
+                continue  # they would change this machine
             done = subprocess.run([PROGRAM, "--socket", "/nonexistent", *words[1:]],
                                   stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                   check=False, cwd=directory)

@@ -94,6 +94,9 @@ class Node(Client):
         self.programs = programs
         self.directory = directory / self.name
         self.directory.mkdir()
+        self.network = directory / "network"
+        self.network.mkdir(exist_ok=True)
+        self.log_level = "debug"
         self.state = self.directory / "cluster"
         self.address = address
         self.port = port
@@ -108,7 +111,7 @@ class Node(Client):
         # setpriv ends the daemon even if the test is killed.
         command: list[str | Path] = [
             "setpriv", "--pdeathsig", "KILL", self.programs / "dnvmed", "--sim", "--socket", path,
-            "--node", self.name, "--log-level", "debug"]
+            "--node", self.name, "--log-level", self.log_level, "--sim-network", self.network]
         if self.config.exists():
             command += ["--config", self.config, "--sim-configured-store"]
         else:
@@ -190,14 +193,16 @@ class SimClusterCase(unittest.TestCase):
                 return port
 
     @classmethod
-    def start_node(cls, external_etcd: str = "", metrics_port: int = 0) -> Node:
+    def start_node(cls, external_etcd: str = "", metrics_port: int = 0, config: str = "",
+                   log_level: str = "debug") -> Node:
         node = Node(cls.programs, cls.directory, len(cls.nodes) + 1, cls.address, cls.free_port())
         if external_etcd:
             node.config.write_text(f'[store]\nkind = "etcd"\nendpoints = ["{external_etcd}"]\n'
                                    f'path = "{node.directory}/store.db"\n')
-        elif metrics_port:
-            node.config.write_text(f'[store]\npath = "{node.directory}/store.db"\n'
-                                   f'[metrics]\nlisten = "{ADDRESS}:{metrics_port}"\n')
+        elif metrics_port or config:
+            config += f'[metrics]\nlisten = "{ADDRESS}:{metrics_port}"\n' if metrics_port else ""
+            node.config.write_text(f'[store]\npath = "{node.directory}/store.db"\n{config}')
+        node.log_level = log_level
         cls.nodes.append(node)
         cls.addClassCleanup(node.close)
         node.start()

@@ -14,7 +14,9 @@ v1::Volume volume_with(int standbys) {
     volume.set_port_offset(7);
     volume.set_epoch(1);
     for (int i = 1; i <= standbys; i++) {
+        const std::uint32_t id_range = take_id_range(volume);
         v1::Controller& standby = *volume.add_standbys();
+        standby.set_id_range(id_range);
         standby.set_uuid("s" + std::to_string(i));
         standby.set_port_offset(static_cast<std::uint32_t>(10 + i));
     }
@@ -78,12 +80,22 @@ TEST(Controllers, ShareNoIdentifiers) {
     EXPECT_LE(free - 1, ControllerIds{}.last);
 }
 
+TEST(Controllers, AMovedOneGetsIdentifiersThatWereNotUsedRecently) {
+    v1::Volume volume = volume_with(1);
+    std::set<std::uint16_t> used{controller_ids(volume, 0).first, controller_ids(volume, 1).first};
+    for (int move = 0; move < 30; move++) {
+        volume.mutable_standbys(0)->set_id_range(take_id_range(volume));
+        EXPECT_TRUE(used.insert(controller_ids(volume, 1).first).second) << move;
+    }
+    EXPECT_EQ(take_id_range(volume), 1U) << "range 0 is still in use";
+}
+
 TEST(Controllers, SixteenFrontendsShareNoIdentifiers) {
     v1::Volume frontend = volume_with(0);
     frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
     std::uint32_t free = 1;
     for (std::uint32_t number = 0; number < 16; number++) {
-        frontend.set_frontend_number(number);
+        frontend.set_id_range(number);
         const ControllerIds ids = controller_ids(frontend, 0);
         EXPECT_GE(ids.first, free);
         EXPECT_GT(ids.last, ids.first);

@@ -70,7 +70,9 @@ v1::Volume full_clone() {
 v1::Volume round_trip(const v1::Volume& volume) {
     v1::VolumeRecord record;
     add_device(record, volume);
-    return join(record, record.devices(0), split_leg_set(volume));
+    v1::LegSet leg_set = split_leg_set(volume);
+    (*leg_set.mutable_ports())[volume.uuid()] = split_ports(volume);
+    return join(record, record.devices(0), leg_set);
 }
 
 /// Fails for a new field of v1::Volume that is not stored.

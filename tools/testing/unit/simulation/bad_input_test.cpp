@@ -21,6 +21,7 @@
 #include "ha/owner_choice.h"
 #include "model/leg_sets.h"
 #include "model/topology.h"
+#include "planner_for.h"
 #include "rebalance/node_rebalance.h"
 #include "requests.h"
 #include "spoil.h"
@@ -122,7 +123,7 @@ class BadInput : public testing::TestWithParam<Design> {
     }
     template <class Request>
     Status ask(Verb<Request> verb, const Request& request) {
-        return ask([&](const daemon::Context& context) { return verb(context, request); });
+        return ask(daemon::planner_for(verb, request));
     }
     template <class Request>
     void have(Verb<Request> verb, const std::string& request) {
@@ -214,10 +215,10 @@ class BadInput : public testing::TestWithParam<Design> {
     }
     template <class Request>
     void simulate(Verb<Request> verb, const std::string& text) {
-        (void)asked().ask([&](const daemon::Context& context) -> Result<daemon::Intent> {
+        (void)asked().ask({[&](const daemon::Context& context) -> Result<daemon::Intent> {
             (void)verb(context, parsed<Request>(text));
             return fail(Code::precondition, "enough");
-        });
+        }});
     }
     template <class Record>
     void spoil_record(const Record& record) {

@@ -135,9 +135,11 @@ daemon::Outcome Node::reconcile() {
         if (is_free() && part.has_flatten() && part.flatten().failed_unix_s() == 0 &&
             model::is_attempt_due(known, part, unix_now()) &&
             model::Topology(known).node_of(part) == name) {
-            (void)ask([uuid = part.uuid()](const daemon::Context& context) {
-                return daemon::retry_flatten(context, uuid);
-            });
+            (void)ask({.plan =
+                           [uuid = part.uuid()](const daemon::Context& context) {
+                               return daemon::retry_flatten(context, uuid);
+                           },
+                       .scope = {.names = {part.uuid()}, .places = true}});
         }
     }
     return outcome;
@@ -147,8 +149,9 @@ Status Node::ask(const daemon::Planner& planner) {
     Status begun;
     work([&] {
         DiscardingSink sink;
-        const auto noted = [&](const daemon::Context& context) {
-            auto intent = planner(context);
+        daemon::Planner noted = planner;
+        noted.plan = [&](const daemon::Context& context) {
+            auto intent = planner.plan(context);
             if (intent)
                 network_.thin_ledger.expect(context.cluster, intent->edits);
             return intent;
@@ -260,10 +263,10 @@ bool Cluster::lead() {
         return true;
     }
     if (volumes.empty()) {
-        for (const daemon::Step& step : daemon::next_steps(loaded.cluster, loaded.statuses)) {
+        const std::vector<daemon::Step> steps = daemon::next_steps(loaded.cluster, loaded.statuses);
+        for (const daemon::Step& step : steps)
             spdlog::info("* leader: {}", fmt::join(step.words, "; "));
-            volumes.push_back(step.volume);
-        }
+        volumes = daemon::with_ports(loaded.cluster, steps).value();
     }
     if (volumes.empty())
         volumes = frontends_.reinstated(loaded.cluster, loaded.statuses, now_);

@@ -8,6 +8,7 @@
 
 #include "chance.h"
 #include "model/find_uuid.h"
+#include "planner_for.h"
 
 namespace dnvme::lives {
 namespace {
@@ -22,7 +23,7 @@ Planner bind(const char* words,
              Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
              const Request& request) {
     spdlog::info("* {} {}", words, request.ShortDebugString());
-    return [verb, request](const daemon::Context& context) { return verb(context, request); };
+    return daemon::planner_for(verb, request);
 }
 
 v1::AttachRequest attachment(const std::string& volume) {
@@ -120,19 +121,25 @@ Planner create_volume(const std::string& name) {
         request.set_mode(v1::MODE_ACTIVE_ACTIVE);
     const Planner plain = bind("create", daemon::create_volume, request);
     request.set_encrypt(true);
-    return [plain, request](const daemon::Context& context) {
-        return context.cluster.key_ring ? daemon::create_volume(context, request) : plain(context);
-    };
+    return {.plan =
+                [plain, request](const daemon::Context& context) {
+                    return context.cluster.key_ring ? daemon::create_volume(context, request)
+                                                    : plain.plan(context);
+                },
+            .scope = plain.scope};
 }
 
 Planner attach(const std::string& volume) {
-    return [volume](const daemon::Context& context) {
-        v1::AttachRequest request = attachment(volume);
-        const auto record = context.cluster.volumes.find(volume);
-        if (record != context.cluster.volumes.end() && model::is_active_active(record->second))
-            request.set_retries(v1::RETRIES_ASK);
-        return bind("attach", daemon::attach_volume, request)(context);
-    };
+    return {.plan =
+                [volume](const daemon::Context& context) {
+                    v1::AttachRequest request = attachment(volume);
+                    const auto record = context.cluster.volumes.find(volume);
+                    if (record != context.cluster.volumes.end() &&
+                        model::is_active_active(record->second))
+                        request.set_retries(v1::RETRIES_ASK);
+                    return bind("attach", daemon::attach_volume, request).plan(context);
+                },
+            .scope = {.names = {volume}}};
 }
 
 Planner delete_volume(const std::string& volume) {

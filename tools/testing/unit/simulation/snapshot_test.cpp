@@ -18,6 +18,7 @@
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "planner_for.h"
 #include "requests.h"
 #include "status/view.h"
 
@@ -46,7 +47,7 @@ daemon::Planner from_text(Result<daemon::Intent> (*verb)(const daemon::Context&,
                           const std::string& text) {
     Request request;
     EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &request)) << text;
-    return [verb, request](const daemon::Context& context) { return verb(context, request); };
+    return daemon::planner_for(verb, request);
 }
 
 /// Volume v1 is attached and has data. With DNVME_TEST_LOG set, the daemons log.

@@ -201,7 +201,8 @@ class RollbackGuardFileTest : public testing::Test {
 /// Some of them end just where a block does, and the file runs full several times.
 TEST_F(RollbackGuardFileTest, LastOneCounts) {
     for (unsigned less = 0; less < 128; ++less) {
-        ASSERT_TRUE(file_.write(at(less, RollbackGuardFile::kBlockBytes - less)));
+        const RollbackGuard guard = at(less, RollbackGuardFile::kBlockBytes - less);
+        ASSERT_TRUE(file_.append(guard) || file_.write(guard));
         ASSERT_EQ(revision(), less);
         ASSERT_EQ(std::filesystem::file_size(path_), RollbackGuardFile::kBytes);
     }
@@ -217,7 +218,7 @@ TEST_F(RollbackGuardFileTest, TakesOneThatIsLargerThanItself) {
 TEST_F(RollbackGuardFileTest, WriteThatWasTornLeavesTheOneBefore) {
     constexpr std::size_t kSector = 512;
     ASSERT_TRUE(file_.write(at(1)));
-    ASSERT_TRUE(file_.write(at(2, RollbackGuardFile::kBlockBytes)));
+    ASSERT_TRUE(file_.append(at(2, RollbackGuardFile::kBlockBytes)));
     const std::string whole = read_whole(path_).value();
     for (std::size_t lost = RollbackGuardFile::kBlockBytes; lost <= whole.rfind('}');
          lost += kSector) {
@@ -231,6 +232,7 @@ TEST_F(RollbackGuardFileTest, WriteThatWasTornLeavesTheOneBefore) {
 TEST_F(RollbackGuardFileTest, IsMadeAnewIfSomebodyHasRemovedIt) {
     ASSERT_TRUE(file_.write(at(1)));
     std::filesystem::remove(path_);
+    ASSERT_FALSE(file_.append(at(2)));
     ASSERT_TRUE(file_.write(at(2)));
     EXPECT_EQ(revision(), 2);
 }

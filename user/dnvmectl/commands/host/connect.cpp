@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
-#include "dnvmectl/commands/host/host_connect.h"
+#include "dnvmectl/host/host_connect.h"
 
 namespace dnvme::ctl {
 

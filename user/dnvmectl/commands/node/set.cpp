@@ -14,6 +14,7 @@ struct NodeSetOptions {
     std::vector<v1::Portal> portals;
     std::vector<v1::Portal> add_portals;
     std::vector<v1::Portal> remove_portals;
+    std::optional<std::uint32_t> port_count;
     bool move_busy_ports = false;
     bool force = false;
     bool dry_run = false;
@@ -28,6 +29,9 @@ v1::SetNodeRequest node_set_request(const NodeSetOptions& given) {
     request.mutable_add_portals()->Assign(given.add_portals.begin(), given.add_portals.end());
     for (const v1::Portal& portal : given.remove_portals) {
         request.add_remove_portals(portal.address());
+    }
+    if (given.port_count) {
+        request.set_port_count(*given.port_count);
     }
     request.set_move_busy_ports(given.move_busy_ports);
     request.set_force(given.force);
@@ -64,6 +68,7 @@ its only path to the node.
 
 Examples:
   dnvmectl node set n1 --label rack=3
+  dnvmectl node set n1 --port-count 2000
   dnvmectl node set n1 --add-portal 2001:db8::10
   dnvmectl node set n1 --remove-portal 192.0.2.10)";
 
@@ -71,7 +76,7 @@ Examples:
 
 void add_node_set(CLI::App& node, CommandLine& line) {
     const auto given = std::make_shared<NodeSetOptions>();
-    CLI::App* verb = add_verb(node, line, "set", "Change labels, portals or busy TCP ports",
+    CLI::App* verb = add_verb(node, line, "set", "Change labels, portals or TCP ports",
                               [given](Session& session) { return set_node(session, *given); });
     verb->footer(kNodeSetHelp);
     add_name(*verb, given->name, "Name of the node");
@@ -84,10 +89,13 @@ void add_node_set(CLI::App& node, CommandLine& line) {
     CLI::Option* remove =
         add_portals(*verb, "--remove-portal", given->remove_portals, "Remove a portal; repeatable")
             ->type_name("ADDR");
+    CLI::Option* count = add_number(
+        *verb, "--port-count", [given](std::uint32_t number) { given->port_count = number; },
+        "Size of the node's TCP port range, 1-16384 (default: 1000)");
     CLI::Option* move = verb->add_flag("--move-busy-ports", given->move_busy_ports,
                                        "Move controllers off TCP ports that other software uses");
     verb->add_flag("--force", given->force, "Skip the checks of addresses and connected hosts");
-    require_any(*verb, {label, unlabel, replace, add, remove, move});
+    require_any(*verb, {label, unlabel, replace, add, remove, count, move});
     add_dry_run(*verb, given->dry_run);
 }
 

@@ -9,7 +9,7 @@
 #include "dnvme/v1/transfer.grpc.pb.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
-#include "dnvmectl/commands/host/initiator.h"
+#include "dnvmectl/host/initiator.h"
 #include "dnvmectl/output/text.h"
 #include "stream/files.h"
 

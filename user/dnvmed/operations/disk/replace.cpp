@@ -62,9 +62,7 @@ class Replacement {
                 scrub::start_pass(*volume.mutable_scrub(), unix_now_ms());
                 notes.push_back(fmt::format("a scrub then verifies volume {}", name));
             }
-            if (auto settled = model::settle(edited_, volume, node); !settled) {
-                return pass(settled.error(), fmt::format("volume '{}'", name));
-            }
+            model::settle(edited_, volume, node);
             edited_.volumes[name] = volume;
             volumes.push_back(std::move(volume));
         }

@@ -40,13 +40,11 @@ Status check_bare(const Context& context, const std::string& name) {
                                 "machine: see 'dnvmectl status'",
                                 name));
     }
-    for (const v1::Failure& failure : status->second.failures()) {
-        if (const v1::Volume* volume = model::find_uuid(context.cluster.volumes, failure.owner())) {
-            return fail(Code::precondition,
-                        fmt::format("node '{}' still has devices of volume '{}': fix this error, "
-                                    "or reboot the node: {}",
-                                    name, volume->name(), failure.message()));
-        }
+    if (const auto& failures = status->second.failures(); !failures.empty()) {
+        return fail(Code::precondition,
+                    fmt::format("node '{}' still has devices of earlier volumes: fix this error, "
+                                "or reboot the node: {}",
+                                name, failures[0].message()));
     }
     return {};
 }

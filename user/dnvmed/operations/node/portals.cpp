@@ -10,6 +10,7 @@
 #include "model/frontends.h"
 #include "model/layout.h"
 #include "model/portal_list.h"
+#include "model/ports.h"
 #include "model/topology.h"
 #include "plan/state/portals.h"
 
@@ -104,10 +105,8 @@ std::multimap<std::string, std::uint32_t> PortalChange::attached_controllers() c
 }
 
 Status PortalChange::check_port_range() const {
-    std::uint32_t highest = 0;
-    for (const auto& [name, volume] : context_.cluster.volumes) {
-        highest = std::max(highest, *model::port_offsets_of(volume).rbegin());
-    }
+    const std::uint32_t highest =
+        std::max(model::ports_needed(context_.cluster, after_.name()), 1U) - 1;
     for (const v1::Portal& portal : after_.portals()) {
         if (!has_portal(before_, portal) && highest > model::kMaxTcpPort - portal.port()) {
             return fail(Code::invalid,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
-#include "model/busy_ports.h"
 #include "model/frontends.h"
+#include "model/names.h"
+#include "model/ports.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
 #include "operations/node/portals.h"
@@ -19,7 +20,8 @@ Status move_busy_ports(const Context& context, const std::string& node, Intent& 
             attached.insert(name);
         }
     }
-    const auto moved = model::move_busy_controllers(cluster, attached, node);
+    const auto moved =
+        model::assign_ports(context.cluster, cluster, {.controllers = attached, .only_on = node});
     if (!moved) {
         return pass(moved.error());
     }
@@ -37,8 +39,29 @@ Status move_busy_ports(const Context& context, const std::string& node, Intent& 
     return {};
 }
 
+Status set_port_count(const model::Cluster& cluster, std::uint32_t count, v1::Node& node) {
+    if (count == 0 || count > model::kMaxPortOffset + 1) {
+        return fail(Code::invalid,
+                    fmt::format("a range of {} ports is not possible: expected 1 to {}", count,
+                                model::kMaxPortOffset + 1));
+    }
+    if (const std::uint32_t needed = model::ports_needed(cluster, node.name()); count < needed) {
+        return fail(Code::precondition,
+                    fmt::format("the volumes on node '{}' use ports beyond that range: give at "
+                                "least {}, or drain the node first",
+                                node.name(), needed));
+    }
+    node.set_port_count(count);
+    return {};
+}
+
 Status change_node(const Context& context, const v1::SetNodeRequest& request, v1::Node& node,
                    Intent& intent) {
+    if (request.has_port_count()) {
+        if (auto set = set_port_count(context.cluster, request.port_count(), node); !set) {
+            return set;
+        }
+    }
     if (changes_portals(request)) {
         // The busy ports of the new portals are not known yet.
         return request.move_busy_ports()
@@ -48,7 +71,7 @@ Status change_node(const Context& context, const v1::SetNodeRequest& request, v1
     if (request.move_busy_ports()) {
         return move_busy_ports(context, node.name(), intent);
     }
-    if (request.labels().empty() && request.remove().empty()) {
+    if (request.labels().empty() && request.remove().empty() && !request.has_port_count()) {
         return fail(Code::invalid, "nothing to change: specify labels or portals");
     }
     return {};

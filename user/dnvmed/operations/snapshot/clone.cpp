@@ -53,13 +53,11 @@ class Cloner {
 
 /// @p clone has the fields that it does not share with its source.
 Status Cloner::add_on_leg_set(v1::Volume clone, const v1::Snapshot::Part& origin) {
-    const auto port = model::free_port_offset(cluster_);
     const v1::Volume* base = model::find_uuid(cluster_.volumes, origin.leg_set());
-    if (!port || base == nullptr) {
-        return port ? fail(Code::internal, "the pools of its source are gone") : pass(port.error());
+    if (base == nullptr) {
+        return fail(Code::internal, "the pools of its source are gone");
     }
     clone.set_leg_set(origin.leg_set());
-    clone.set_port_offset(*port);
     v1::VolumeRecord record;
     model::add_device(record, clone);
     clone = model::join(record, record.devices(0), model::split_leg_set(*base));
@@ -73,15 +71,6 @@ Status Cloner::add_on_leg_set(v1::Volume clone, const v1::Snapshot::Part& origin
     } else {
         clone.set_thin_id(origin.thin_id());
         clone.mutable_pending_thin()->set_awaits_snapshot(true);
-    }
-    // Controllers on different nodes share one port offset.
-    for (v1::Controller& standby : *clone.mutable_standbys()) {
-        cluster_.volumes[clone.name()] = clone;
-        const auto offset = standby.node().empty() ? model::free_port_offset(cluster_) : port;
-        if (!offset) {
-            return pass(offset.error());
-        }
-        standby.set_port_offset(*offset);
     }
     model::put(cluster_, clone);
     names_.push_back(clone.name());
@@ -128,12 +117,8 @@ Status Cloner::add_frontends(const v1::Volume& main, std::vector<v1::Volume> leg
     for (std::uint32_t number = 0; number < (are_all_active ? nodes.size() : 1); ++number) {
         v1::Volume frontend = number == 0 ? first : model::make_frontend(first, number, legs);
         frontend.set_read_only(main.read_only());
-        if (auto added =
-                model::add_controllers(cluster_, frontend, nodes[number],
-                                       static_cast<std::uint32_t>(standbys.size()), standbys);
-            !added) {
-            return added;
-        }
+        model::add_standbys(cluster_, frontend, nodes[number],
+                            static_cast<std::uint32_t>(standbys.size()), standbys);
         cluster_.volumes[frontend.name()] = frontend;
         names.push_back(frontend.name());
     }

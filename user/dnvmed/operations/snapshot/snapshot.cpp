@@ -245,6 +245,7 @@ Result<Intent> retain_volume(const Context& context, const v1::Volume& volume) {
     v1::Volume& emptied = cluster.volumes.at(volume.name());
     emptied.set_retained(true);
     emptied.clear_hosts();
+    emptied.clear_detaching_hosts();
     emptied.clear_labels();
     Intent intent;
     intent.what = fmt::format("delete volume '{}'", volume.name());

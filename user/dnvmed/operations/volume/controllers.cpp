@@ -46,7 +46,7 @@ Status check(const v1::Volume& volume, std::uint32_t count) {
 /// result of the previous ones.
 class Frontends {
   public:
-    Frontends(const Context& context, const v1::Volume& first, Intent& intent)
+    Frontends(const Context& context, v1::Volume& first, Intent& intent)
         : context_(context), first_(first), intent_(intent) {}
 
     Status change_to(std::uint32_t count) {
@@ -66,6 +66,7 @@ class Frontends {
     }
     [[nodiscard]] Status check_none_grows() const;
     Status add();
+    std::uint32_t take_id_range();
     Status retire();
     void record(const v1::Volume& frontend, std::string words) {
         intent_.notes.push_back(std::move(words));
@@ -74,7 +75,7 @@ class Frontends {
     }
 
     const Context& context_;
-    const v1::Volume& first_;
+    v1::Volume& first_;
     Intent& intent_;
     model::Cluster cluster_ = context_.cluster;
 };
@@ -86,6 +87,18 @@ Status Frontends::check_none_grows() const {
         }
     }
     return {};
+}
+
+/// The first frontend keeps the count for all.
+std::uint32_t Frontends::take_id_range() {
+    std::set<std::uint32_t> in_use;
+    for (const v1::Volume* frontend : model::frontends_of(cluster_, first_)) {
+        in_use.insert(frontend->id_range());
+    }
+    if (first_.last_id_range() == 0) {
+        first_.set_last_id_range(*in_use.rbegin());
+    }
+    return model::take_id_range(first_, in_use);
 }
 
 Status Frontends::add() {
@@ -104,14 +117,14 @@ Status Frontends::add() {
     if (frontend.frontend_number() >= model::kMaxActives) {
         return fail(Code::conflict, "a controller is still being removed: see 'dnvmectl job list'");
     }
-    return check_free_part(cluster_, frontend.name())
-        .and_then([&] { return model::add_controllers(cluster_, frontend, nodes.front(), 0, {}); })
-        .map([&] {
-            added.push_back(frontend.uuid());
-            record(frontend,
-                   fmt::format("controller {} is added on node {}: hosts must connect to it there",
-                               frontend.frontend_number(), nodes.front()));
-        });
+    return check_free_part(cluster_, frontend.name()).map([&] {
+        model::settle(cluster_, frontend, nodes.front());
+        frontend.set_id_range(take_id_range());
+        added.push_back(frontend.uuid());
+        record(frontend,
+               fmt::format("controller {} is added on node {}: hosts must connect to it there",
+                           frontend.frontend_number(), nodes.front()));
+    });
 }
 
 /// Retires an offline frontend, else a fenced one, else the last one. The first frontend is kept,

@@ -269,11 +269,7 @@ Result<v1::Volume> finish_one(const Context& context, const NewStandbys& standby
     if (!nodes) {
         return pass(nodes.error());
     }
-    if (auto added = model::add_controllers(context.cluster, volume, preferred_owner,
-                                            standbys.count, *nodes);
-        !added) {
-        return pass(added.error());
-    }
+    model::add_standbys(context.cluster, volume, preferred_owner, standbys.count, *nodes);
     return volume;
 }
 

@@ -100,10 +100,7 @@ std::vector<std::string> Spread::behind(std::size_t owner, std::uint32_t count) 
 
 Status Spread::settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t standbys) {
     const std::vector<std::string> others = behind(owner, standbys);
-    if (auto added = model::add_controllers(cluster_, volume, nodes_[owner], standbys, others);
-        !added) {
-        return added;
-    }
+    model::add_standbys(cluster_, volume, nodes_[owner], standbys, others);
     cluster_.volumes[volume.name()] = volume;
     return {};
 }

@@ -74,7 +74,8 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
                     "its standbys are all on node '{}': remove them first with --standbys 0",
                     preferred_owner));
         }
-        return model::add_standbys(context.cluster, volume, preferred_owner, wanted.count, {});
+        model::add_standbys(context.cluster, volume, preferred_owner, wanted.count, {});
+        return {};
     }
     const auto nodes = nodes_of_standbys(context, volume, preferred_owner, wanted);
     if (!nodes) {
@@ -89,7 +90,8 @@ Status add(const Context& context, v1::Volume& volume, const NewStandbys& wanted
         }
         model::gain_lease(volume, unix_now_ms());
     }
-    return model::add_standbys(context.cluster, volume, preferred_owner, wanted.count, *nodes);
+    model::add_standbys(context.cluster, volume, preferred_owner, wanted.count, *nodes);
+    return {};
 }
 
 Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count) {
@@ -115,7 +117,8 @@ Status keep_only(const Context& context, v1::Volume& volume, std::uint32_t count
     const std::string preferred_owner = model::Topology(context.cluster).node_of(volume, 0);
     auto& standbys = *volume.mutable_standbys();
     standbys.erase(standbys.begin() + count, standbys.end());
-    return model::settle(context.cluster, volume, preferred_owner);
+    model::settle(context.cluster, volume, preferred_owner);
+    return {};
 }
 
 std::vector<std::string> differences(const model::Topology& topology, const v1::Volume& before,

@@ -7,12 +7,12 @@
 #include "agent/failure_scopes.h"
 #include "ha/failover.h"
 #include "health/node_status.h"
-#include "model/busy_ports.h"
 #include "model/controllers.h"
 #include "model/flatten.h"
 #include "model/frontends.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
+#include "model/ports.h"
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -110,7 +110,13 @@ void add_host(v1::Volume& volume, const std::string& host) {
     std::ranges::sort(*volume.mutable_hosts());
 }
 
+void cancel_detach(v1::Volume& volume, const std::string& host) {
+    auto& hosts = *volume.mutable_detaching_hosts();
+    hosts.erase(std::remove(hosts.begin(), hosts.end(), host), hosts.end());
+}
+
 void remove_host(v1::Volume& volume, const std::string& host) {
+    cancel_detach(volume, host);
     auto& hosts = *volume.mutable_hosts();
     hosts.erase(std::remove(hosts.begin(), hosts.end(), host), hosts.end());
 }
@@ -196,7 +202,8 @@ Status avoid_busy_ports(const Context& context, bool is_first_host, Intent& inte
     if (!is_first_host) {
         return {};
     }
-    if (auto moved = model::move_busy_controllers(cluster, frontends); !moved) {
+    if (auto moved = model::assign_ports(context.cluster, cluster, {.controllers = frontends});
+        !moved) {
         return pass(moved.error());
     }
     for (Edit& edit : intent.edits) {
@@ -248,6 +255,16 @@ Result<Attachment> find_both(const model::Cluster& cluster, const v1::AttachRequ
         return pass(host.error());
     }
     return Attachment{.volume = *volume, .host = *host};
+}
+
+/// Records a change of v1::Volume::detaching_hosts, which changes nothing in any kernel.
+Intent change_discovery(const Context& context, const v1::Volume& volume, std::string what) {
+    Intent intent;
+    intent.what = std::move(what);
+    intent.edits = {volume};
+    intent.without = offline_nodes(context);
+    intent.finish = show(volume);
+    return intent;
 }
 
 /// A host must not see the contents from before a revert.
@@ -413,6 +430,12 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
     if (auto stays = check_not_deleting("volume", volume); !stays) {
         return pass(stays.error());
     }
+    if (model::is_detaching(volume, host.name())) {
+        cancel_detach(volume, host.name());
+        return change_discovery(context, volume,
+                                fmt::format("cancel the detach of volume '{}' from host '{}'",
+                                            volume.name(), host.name()));
+    }
     if (auto ready = check_attachable(context, volume); !ready) {
         return pass(ready.error());
     }
@@ -448,6 +471,21 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
     };
     intent.finish = show(volume);
     return intent;
+}
+
+Result<Intent> withdraw_volume(const Context& context, const v1::AttachRequest& request) {
+    auto found = find_both(context.cluster, request);
+    if (!found) {
+        return pass(found.error());
+    }
+    auto& [volume, host] = *found;
+    if (is_attached(volume, host.name()) && !model::is_detaching(volume, host.name())) {
+        volume.add_detaching_hosts(host.name());
+        std::ranges::sort(*volume.mutable_detaching_hosts());
+    }
+    return change_discovery(
+        context, volume,
+        fmt::format("withdraw volume '{}' from host '{}'", volume.name(), host.name()));
 }
 
 Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& request) {

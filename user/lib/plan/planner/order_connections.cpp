@@ -10,6 +10,10 @@
 namespace dnvme::plan {
 namespace {
 
+/// Many connections to one node are parallel enough with few queues each.
+constexpr int kWideConnections = 64;
+constexpr std::uint16_t kNarrowQueues = 2;
+
 /// Of its members, leg by leg, and of its controllers.
 std::vector<std::string> nqns_of(const v1::Volume& volume) {
     std::vector<std::string> nqns;
@@ -84,6 +88,18 @@ void Orderer::preconnect(const std::string& nqn, const std::set<std::uint16_t>& 
     }
 }
 
+/// Limits the queues between two nodes. See Documentation/internals/exports.md.
+Connection Orderer::new_connection(const std::string& nqn) {
+    if (connections_to_.empty()) {
+        for (const auto& [other, connection] : actual_.connections)
+            connections_to_[connection.address]++;
+    }
+    Connection connection = diff_.wanted.connections.at(nqn);
+    if (++connections_to_[connection.address] > kWideConnections)
+        connection.io_queues = kNarrowQueues;
+    return connection;
+}
+
 /// Late: a node that does not answer takes its time, and may itself wait for an export of this one.
 /// Only new volumes stand on them in this plan; for the others the run after it finds them.
 void Orderer::connect() {
@@ -92,7 +108,7 @@ void Orderer::connect() {
     const std::set<std::string> later = nqns_of_connecting();
     for (const std::string& nqn : diff_.connect) {
         if (!later.contains(nqn))
-            add(Connect{.connection = diff_.wanted.connections.at(nqn),
+            add(Connect{.connection = new_connection(nqn),
                         .is_preconnect = desired_.preconnects.contains(nqn)});
     }
     for (const auto& [name, volume] : cluster_.volumes) {
@@ -107,8 +123,7 @@ void Orderer::connect_and_build(const v1::Volume& volume) {
     const std::vector<std::string> nqns = nqns_of(volume);
     for (const std::string& nqn : nqns) {
         if (diff_.connect.contains(nqn))
-            add(Connect{.connection = diff_.wanted.connections.at(nqn),
-                        .new_volume = volume.uuid()});
+            add(Connect{.connection = new_connection(nqn), .new_volume = volume.uuid()});
     }
     build(volume);
     for (const auto& [nqn, nsid] : diff_.create_namespaces) {

@@ -110,6 +110,7 @@ class Orderer {
     void delete_thins();
     void forget();
 
+    Connection new_connection(const std::string& nqn);
     void connect_and_build(const v1::Volume& volume);
     void create_subsystem(const std::string& nqn);
     void create_namespace(const std::string& nqn, std::uint32_t nsid);
@@ -142,6 +143,7 @@ class Orderer {
     const Desired& desired_;
     const KernelState& actual_;
     const MemberDecisions& decisions_;
+    std::map<std::string, int> connections_to_;  ///< existing and planned, by address
     Diff diff_;  ///< without the entries that preconnect() has handled
     std::map<std::string, std::set<std::string>> holders_;  ///< of devices still to remove
     /// Dm uuid of a frontend -> the port to open when the frontend has its legs.

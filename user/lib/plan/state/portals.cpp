@@ -10,6 +10,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "model/names.h"
+#include "model/ports.h"
 
 namespace dnvme::plan {
 namespace {
@@ -130,7 +131,7 @@ std::set<std::uint32_t> busy_port_offsets(const v1::Node& node, std::uint16_t fi
     for (const v1::Portal& portal : node.portals()) {
         // A value below the start of the range wraps around, and so is beyond its end.
         const auto check = [&](std::uint32_t offset) {
-            if (offset <= model::kMaxPortOffset &&
+            if (offset < model::port_count(node) &&
                 !why_busy(port_at(portal, number, first_id, offset), actual).empty())
                 busy.insert(offset);
         };

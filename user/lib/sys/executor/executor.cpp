@@ -25,7 +25,6 @@ namespace {
 
 constexpr const char* kNvmetRoot = "/sys/kernel/config/nvmet";
 constexpr const char* kPortsNote = "/run/dnvme/ports";
-constexpr const char* kHeadRoot = "/sys/kernel/config/nvme_mpath_ext";
 
 /// To the only leg of a gate.
 std::string message_leg(const char* verb) {

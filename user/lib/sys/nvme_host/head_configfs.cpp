@@ -113,7 +113,7 @@ Status check_leads_to(const Path& block, const std::string& identity) {
 Result<std::vector<std::string>> HeadConfigfs::ours() const {
     auto heads = ConfigFs::list(root_);
     if (heads)
-        std::erase_if(*heads, [](const auto& name) { return !model::is_head_dir(name); });
+        std::erase_if(*heads, [this](const auto& name) { return !is_ours_(name); });
     return heads;
 }
 
@@ -236,6 +236,25 @@ Status HeadConfigfs::make(const Path& dir, const std::map<std::string, std::stri
         }
     }
     return {};
+}
+
+Status HeadConfigfs::execute(const plan::Action& action) {
+    std::optional<Status> result;
+    const auto call = [&]<class A>(Status (HeadConfigfs::*method)(const A&)) {
+        if (const A* own = std::get_if<A>(&action))
+            result = (this->*method)(*own);
+    };
+    call(&HeadConfigfs::create);
+    call(&HeadConfigfs::set);
+    call(&HeadConfigfs::enable);
+    call(&HeadConfigfs::disable);
+    call(&HeadConfigfs::remove);
+    call(&HeadConfigfs::create_path);
+    call(&HeadConfigfs::set_priority);
+    call(&HeadConfigfs::enable_path);
+    call(&HeadConfigfs::disable_path);
+    call(&HeadConfigfs::remove_path);
+    return result.value_or(fail(Code::invalid, "the action is not about a head"));
 }
 
 Status HeadConfigfs::create(const plan::CreateHead& a) {

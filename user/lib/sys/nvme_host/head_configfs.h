@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "model/names.h"
 #include "plan/actions/action.h"
 #include "plan/state/kernel_state.h"
 #include "sys/backend/backend.h"
@@ -13,15 +14,18 @@
 
 namespace dnvme::sys {
 
+inline constexpr const char* kHeadRoot = "/sys/kernel/config/nvme_mpath_ext";
+
 /// The only interface to nvme-mpath-ext: its configfs directory, and the sysfs attributes of its
-/// disks and of NVMe namespaces. dnvme manages the heads whose directory name passes
-/// model::is_head_dir(). Errors include the kernel's log messages. A failed operation undoes its
-/// partial changes.
+/// disks and of NVMe namespaces. Errors include the kernel's log messages. A failed operation
+/// undoes its partial changes.
 class HeadConfigfs final : public Heads {
   public:
-    /// @p root is /sys/kernel/config/nvme_mpath_ext and @p sys is /sys, except in tests.
-    HeadConfigfs(ConfigFs& fs, Path root, Path sys)
-        : fs_(fs), root_(std::move(root)), sys_(std::move(sys)) {}
+    /// @p root is kHeadRoot and @p sys is /sys, except in tests. Only the heads whose directory
+    /// name passes @p is_ours are reported.
+    HeadConfigfs(ConfigFs& fs, Path root, Path sys,
+                 bool (*is_ours)(std::string_view) = model::is_head_dir)
+        : fs_(fs), root_(std::move(root)), sys_(std::move(sys)), is_ours_(is_ours) {}
 
     std::vector<std::string> find(const std::vector<v1::Path>& paths) override;
     Result<std::map<std::string, HeadStatus>> status() override;
@@ -34,6 +38,8 @@ class HeadConfigfs final : public Heads {
     /// Whether native NVMe multipath is off. If it is on, a head cannot access individual
     /// controllers.
     [[nodiscard]] bool shows_controllers() const;
+    /// Calls the method below that takes @p action. Errors: invalid (it is not about a head).
+    Status execute(const plan::Action& action);
     Status create(const plan::CreateHead& a);
     Status set(const plan::SetHead& a);
     Status enable(const plan::EnableHead& a);
@@ -61,6 +67,7 @@ class HeadConfigfs final : public Heads {
     ConfigFs& fs_;
     Path root_;
     Path sys_;
+    bool (*is_ours_)(std::string_view);
 };
 
 }  // namespace dnvme::sys

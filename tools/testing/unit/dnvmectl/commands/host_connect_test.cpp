@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A host connects once to each attached volume, and one failure does not block other connections.
-#include "dnvmectl/commands/host/host_connect.h"
+#include "dnvmectl/host/host_connect.h"
 
 #include <cerrno>
 #include <fstream>
@@ -43,6 +43,7 @@ class FakeInitiator : public Initiator {
         secrets[connection.address] = secret.reveal();
         return {};
     }
+    bool is_in_use(const std::string& /*subsystem_nqn*/) override { return false; }
     Result<keys::Secret> secret_of(const Connection& existing) override {
         return keys::Secret(secrets[existing.address]);
     }

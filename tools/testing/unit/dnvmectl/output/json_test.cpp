@@ -17,9 +17,9 @@ TEST(Json, SizesAreExactNumbers) {
 }
 
 TEST(Json, EveryFieldIsThereInTheOrderOfTheProto) {
-    EXPECT_EQ(
-        to_json(v1::HostInfo()).dump(),
-        R"({"uuid":"","name":"","nqn":"","deleting":false,"authenticates":false,"cluster_key_id":""})");
+    EXPECT_EQ(to_json(v1::HostInfo()).dump(),
+              R"({"uuid":"","name":"","nqn":"","deleting":false,"authenticates":false,)"
+              R"("cluster_key_id":"","secret_id":""})");
 }
 
 TEST(Json, MessagesThatAreNotSetAreLeftOut) {

@@ -16,9 +16,9 @@ TEST_F(StoreActionsTest, OwnerBeforeDoesNotRecordLegsAsFormatted) {
     const v1::Volume volume = cluster().volumes.at("v1");
     const std::vector<plan::Action> late{
         plan::MarkFormatted{.volume_uuid = volume.uuid(), .volume = "v1", .epoch = volume.epoch()}};
-    EXPECT_FALSE(run_store_actions(*store_, nullptr, late).error);
+    EXPECT_FALSE(run_store_actions(*store_, {.is_everything = true}, nullptr, late).error);
     ASSERT_DONE(activate("v1", 1));
-    EXPECT_TRUE(run_store_actions(*store_, nullptr, late).error);
+    EXPECT_TRUE(run_store_actions(*store_, {.is_everything = true}, nullptr, late).error);
 }
 
 }  // namespace

@@ -15,6 +15,10 @@
 namespace dnvme::daemon {
 namespace {
 
+Result<store::Scope> everything() {
+    return store::Scope{.is_everything = true};
+}
+
 /// Runs a hook after each probe.
 class HookedProbes : public test::ForwardingKernel {
   public:
@@ -56,7 +60,7 @@ class QueriesTest : public testing::Test {
         service_ = std::make_unique<Service>(*daemon_, *archive_, *membership_, *thread_);
         thread_->post([this] { daemon_->start(); });
         loop_ = std::thread([this] { EXPECT_TRUE(thread_->run()); });
-        EXPECT_TRUE(daemon_->observe());
+        EXPECT_TRUE(daemon_->observe(everything));
     }
 
     ~QueriesTest() override {
@@ -171,7 +175,8 @@ TEST_F(QueriesTest, ListHasWritesThatTheDaemonHasNotNoticed) {
 
 TEST_F(QueriesTest, ProbeThatBeganEarlierDoesNotAnswerAQuery) {
     blocks_in_probe_ = true;
-    auto first = std::async(std::launch::async, [this] { return daemon_->observe().has_value(); });
+    auto first =
+        std::async(std::launch::async, [this] { return daemon_->observe(everything).has_value(); });
     ASSERT_TRUE(
         eventually([this] { return is_blocked_ && daemon_->observations().waiting() == 1; }));
     start_query();

@@ -413,7 +413,7 @@ TEST_F(OfflineTest, OwnerThatIsGoneIsDrainedAndForgotten) {
     start("n1");
     ASSERT_TRUE(eventually([&] { return loaded().statuses.online["n1"].failures_size() != 0; }));
     EXPECT_REFUSED(node("n3").create_node("n1"), Code::precondition,
-                   "still has devices of volume 'v1'");
+                   "still has devices of earlier volumes");
     node("n1").hurt([](sys::Simulator& sim) { sim.fail_matching("", 0); });
     EXPECT_TRUE(eventually([&] { return node("n1").kernel().dm.empty(); }));
 }

@@ -43,7 +43,10 @@ TEST_F(OwnerOfAVolume, IsNotJudgedByRecordsFromBeforeTheRequest) {
     const store::Loaded before = store::load(*store_).value();
     ASSERT_FALSE(before.statuses.online.contains("n2")) << "it has come just before the request";
     ASSERT_DONE(activate("v1", 1));
-    Pending pending{.intent = {}, .nodes = {"n2"}, .revision = fingerprint().revision};
+    Pending pending{.intent = {},
+                    .scope = {.is_everything = true},
+                    .nodes = {"n2"},
+                    .revision = fingerprint().revision};
     pending.intent.check_stands = check_keeps_owner(volume());
     EXPECT_FALSE(operations_->poll(pending, false, last_, &before).has_value());
     ASSERT_DONE(activate("v1", 0));

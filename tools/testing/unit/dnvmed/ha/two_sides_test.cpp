@@ -309,7 +309,8 @@ struct RaceOfSidesTest : TwoSidesTest {
         record.to = LogicalDisk::STALE;
         record.rival = races ? node : "";
         const auto error =
-            run_store_actions(*records, &known, std::vector<plan::Action>{record}).error;
+            run_store_actions(*records, known.scope, &known, std::vector<plan::Action>{record})
+                .error;
         EXPECT_TRUE(!error || error->code() == Code::conflict) << error->message();
         return !error;
     }

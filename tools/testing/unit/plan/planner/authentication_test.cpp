@@ -23,7 +23,7 @@ class Authentication : public testing::Test {
   protected:
     Authentication() {
         v1::Volume& volume = add_volume(world_.store, "v0", 1, v1::REDUNDANCY_RAID1);
-        EXPECT_TRUE(model::settle(world_.store, volume, "n1"));
+        place(world_.store, volume, "n1");
         attach(volume, "h0");
         member_nqn_ = model::logical_disk_nqn(volume.legs(0).members(1).uuid());
         volume_nqn_ = model::subsystem_nqn(volume.uuid());

@@ -175,7 +175,7 @@ TEST(WhileAMoveEnds, TheDaemonDies) {
     const MemberNumber only{.leg = 0, .member = 0};
     replace_member(world.volume(), only,
                    place_member(world.store, world.volume(), only, {}, 0).value());
-    ASSERT_TRUE(model::settle(world.store, world.volume(), "n1"));
+    place(world.store, world.volume(), "n1");
     world.settle();
     world.member(model::kSuccessor).set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();

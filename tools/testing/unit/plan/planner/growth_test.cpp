@@ -222,7 +222,7 @@ TEST(Growth, PlansThatShrinkAreRefused) {
 struct Remote : World {
     Remote() : World(nodes_with_disks(2)) {
         v1::Volume& added = add_volume(store, "v0", 1, v1::REDUNDANCY_RAID1);
-        EXPECT_TRUE(model::settle(store, added, "n1"));
+        place(store, added, "n1");
         attach(added, "h0");
         settle();
         uuid = store.volumes.at("v0").uuid();
@@ -285,7 +285,7 @@ struct OnThreeNodes : World {
         v1::Volume& added = add_volume(store, "v0", 1, v1::REDUNDANCY_RAID1);
         for (const char* node : {"n2", "n3"})
             add_standby(added, node);
-        EXPECT_TRUE(model::settle(store, added, "n1"));
+        place(store, added, "n1");
         attach(added, "h0");
         settle();
         model::begin_growth(volume());

@@ -25,7 +25,7 @@ using testing::Pair;
 struct Mirror : World {
     explicit Mirror(int nodes = 2) : World(nodes_with_disks(nodes)) {
         v1::Volume& added = add_volume(store, "v0", 1, v1::REDUNDANCY_RAID1);
-        EXPECT_TRUE(model::settle(store, added, "n1"));
+        place(store, added, "n1");
         attach(added, "h0");
     }
     v1::Volume& volume() { return store.volumes.at("v0"); }
@@ -74,6 +74,20 @@ TEST(Nodes, AVolumeWaitsUntilAllItsMembersAreConnected) {
                                 "000000000000"));
 }
 
+TEST(Nodes, OnlyTheFirstConnectionsToANodeHaveMoreThanTwoQueues) {
+    World world(nodes_with_disks(2));
+    for (int i = 0; i < 70; i++) {
+        place(world.store, add_volume(world.store, fmt::format("v{}", i), 1, v1::REDUNDANCY_RAID1),
+              "n1");
+    }
+    std::map<bool, int> by_narrow;
+    for (const Action& action : world.plan("n1")) {
+        if (const auto* connect = std::get_if<Connect>(&action))
+            by_narrow[connect->connection.io_queues == 2]++;
+    }
+    EXPECT_THAT(by_narrow, ElementsAre(Pair(false, 64), Pair(true, 6)));
+}
+
 /// Of the steps of this kind, in a plan.
 template <class Step>
 std::vector<std::size_t> places_of(const std::vector<Action>& plan) {
@@ -88,7 +102,7 @@ std::vector<std::size_t> places_of(const std::vector<Action>& plan) {
 TEST(Nodes, EachLegOfANewVolumeWaitsForItsOwnConnectionOnly) {
     World world(nodes_with_disks(2));
     v1::Volume& volume = add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID1);
-    ASSERT_TRUE(model::settle(world.store, volume, "n1"));
+    place(world.store, volume, "n1");
     world.run("n2");
     const std::vector<Action> plan = world.plan("n1");
     const auto wipes = places_of<WipeRemote>(plan);
@@ -107,7 +121,7 @@ TEST(Nodes, TwoNodesWithNewVolumesExportBeforeTheyConnect) {
     World world(nodes_with_disks(2));
     for (const std::string node : {"n1", "n2"}) {
         v1::Volume& volume = add_volume(world.store, "of-" + node, 1, v1::REDUNDANCY_RAID1);
-        ASSERT_TRUE(model::settle(world.store, volume, node));
+        place(world.store, volume, node);
     }
     const std::vector<Action> plan = world.plan("n1");
     EXPECT_LT(places_of<LinkSubsystem>(plan).at(0), places_of<Connect>(plan).at(0));
@@ -139,7 +153,7 @@ TEST(Nodes, AVolumeMayHaveAllItsMembersElsewhere) {
     for (const auto redundancy : {v1::REDUNDANCY_NONE, v1::REDUNDANCY_RAID1}) {
         World world(nodes_with_disks(3));
         v1::Volume& volume = add_volume(world.store, "v0", 1, redundancy);
-        ASSERT_TRUE(model::settle(world.store, volume, "n3"));
+        place(world.store, volume, "n3");
         world.settle();
         const KernelState& kernel = world.kernels.at("n3");
         EXPECT_EQ(kernel.connections.size(),
@@ -199,7 +213,7 @@ TEST(Nodes, AnExportStaysUntilTheVolumesNodeHasLetGo) {
 TEST(Nodes, AMissingDiskHoldsUpNoOtherExport) {
     World world(nodes_with_disks(2));
     v1::Volume& volume = add_volume(world.store, "v0", 2, v1::REDUNDANCY_RAID1);
-    ASSERT_TRUE(model::settle(world.store, volume, "n1"));
+    place(world.store, volume, "n1");
     const Desired desired =
         build_desired(world.store, {world.store.disks.at("d3").uuid()}, {.node = "n2"});
     EXPECT_THAT(desired.down, ElementsAre(Pair(volume.uuid(), "waits for disk d1 on node n2")));
@@ -261,14 +275,14 @@ model::Cluster random_nodes(Random& random) {
         v1::Volume& volume =
             add_volume(cluster, fmt::format("v{}", i), static_cast<int>(1 + random() % 3),
                        one_in(random, 2) ? v1::REDUNDANCY_NONE : v1::REDUNDANCY_RAID1);
-        // Away from those that settle() gives to members.
+        // Away from those that place() gives to members.
         volume.set_port_offset(static_cast<std::uint32_t>(100 + i));
         if (one_in(random, 3))
             add_standby(volume);
         if (one_in(random, 2))
             attach(volume, "h0");
         const std::string node = one_in(random, 2) ? "" : fmt::format("n{}", 1 + random() % 2);
-        EXPECT_TRUE(model::settle(cluster, volume, node));
+        place(cluster, volume, node);
     }
     return cluster;
 }

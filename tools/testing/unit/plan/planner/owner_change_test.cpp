@@ -94,10 +94,10 @@ TEST(MultiNode, TheOwnerChangesStepByStep) {
 struct TakingTwo : MultiNode {
     TakingTwo() {
         v1::Volume& other = add_volume(store, "v1", 1, v1::REDUNDANCY_RAID1);
-        other.set_port_offset(model::free_port_offset(store).value());
+        other.set_port_offset(free_offset(store));
         for (const char* node : {"n2", "n4"})
             add_standby(other, node);
-        EXPECT_TRUE(model::settle(store, other, "n1"));
+        place(store, other, "n1");
         attach(other, "h0");
         settle();
         for (auto& [name, volume] : store.volumes)

@@ -25,7 +25,7 @@ struct Spread : World {
                     const std::string& owner = "n1")
         : World(nodes_with_disks(nodes)) {
         v1::Volume& added = add_volume(store, "v0", 1, redundancy);
-        EXPECT_TRUE(model::settle(store, added, owner));
+        place(store, added, owner);
         attach(added, "h0");
         settle();
         EXPECT_TRUE(serves(owner));

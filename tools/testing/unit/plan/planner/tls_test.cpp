@@ -25,7 +25,7 @@ class TlsPlan : public testing::Test {
   protected:
     TlsPlan() {
         v1::Volume& made = add_volume(world_.store, "v0", 1, v1::REDUNDANCY_RAID1);
-        EXPECT_TRUE(model::settle(world_.store, made, "n1"));
+        place(world_.store, made, "n1");
         made.set_tls_hosts(true);
         made.mutable_legs(0)->set_tls(true);
         attach(made, "h0");

@@ -29,7 +29,7 @@ struct Parity : World {
         v1::Volume& added = add_volume(store, "v0", 1, redundancy);
         if (nodes > 1)
             add_standby(added, "n2");
-        EXPECT_TRUE(model::settle(store, added, "n1"));
+        place(store, added, "n1");
         settle();
     }
     v1::Volume& volume() { return store.volumes.at("v0"); }

@@ -63,8 +63,10 @@ v1::Volume& VmNode::add_volume(std::uint32_t legs, v1::Redundancy redundancy) {
     const auto layout = model::layout_volume(legs * kLegBytes, legs, model::kDefaultChunk, shape);
     const auto placed = plan::place_legs(
         cluster_, {.legs = legs, .shape = shape, .layout = layout->leg, .rules = {}, .pins = {}});
-    const auto offset = model::free_port_offset(cluster_);
-    const std::string name = fmt::format("v{}", *offset);
+    std::uint32_t offset = 0;
+    while (cluster_.volumes.contains(fmt::format("v{}", offset)))
+        offset++;
+    const std::string name = fmt::format("v{}", offset);
     v1::Volume& volume = cluster_.volumes[name];
     volume.set_uuid(make_uuid());
     volume.set_name(name);
@@ -73,7 +75,7 @@ v1::Volume& VmNode::add_volume(std::uint32_t legs, v1::Redundancy redundancy) {
     volume.set_redundancy(redundancy);
     volume.set_members(model::recorded_members(shape));
     volume.set_epoch(1);
-    volume.set_port_offset(*offset);
+    volume.set_port_offset(offset);
     volume.add_hosts("h0");
     for (const v1::Leg& leg : placed->legs)
         *volume.add_legs() = leg;

@@ -159,7 +159,7 @@ TEST_F(EncryptionTest, UnencryptedVolumeIsNeverTakenForAnEncryptedOne) {
     const auto import = [&](const Context& context) {
         return begin_import(context, "v1", transfer);
     };
-    EXPECT_REFUSED(operations_->begin(import, false, last_).map([](const auto& /*pending*/) {}),
+    EXPECT_REFUSED(operations_->begin({import}, false, last_).map([](const auto& /*pending*/) {}),
                    Code::precondition, "is not encrypted");
 }
 

@@ -114,7 +114,7 @@ TEST_F(TlsTest, SnapshotsAreAttachedAndExportedWithTls) {
     v1::ExportRequest request;
     request.set_snapshot("v1@s");
     ASSERT_TRUE(operations_->begin(
-        [&](const Context& context) { return begin_export(context, request, transfer); }, false,
+        {[&](const Context& context) { return begin_export(context, request, transfer); }}, false,
         last_));
     EXPECT_TRUE(sim_.state().ports.begin()->second.tls);
     EXPECT_EQ(sim_.state().host_secrets.at(transfer.host.nqn()), transfer.secret);

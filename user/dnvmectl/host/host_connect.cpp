@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "dnvmectl/commands/host/host_connect.h"
+#include "dnvmectl/host/host_connect.h"
 
 #include <algorithm>
-#include <iterator>
+#include <cerrno>
 #include <set>
 #include <utility>
 
@@ -16,68 +16,48 @@ namespace dnvme::ctl {
 
 namespace {
 
-/// The desired and the existing connections.
-struct ConnectionSets {
-    std::vector<Connection> wanted;
-    std::vector<Connection> present;
-    v1::HostInfo host{};  ///< the record of this machine, if it has one
-};
-
-enum class Aim { connect, disconnect };
-
-/// Returns all volumes and attached snapshots. The daemon lists the latter only by name.
-Result<v1::VolumeList> list_exports(Session& session, const v1::HostList& hosts) {
-    auto volumes = session.client.ask(&Client::Stub::ListVolumes, v1::ListRequest());
-    if (!volumes) {
-        return volumes;
+/// Reads the cluster's view of this machine. The daemon lists attached snapshots only by name. With
+/// @p all_volumes, the volumes that are not attached are listed too.
+Result<ConnectionSets> read_sets(Client& client, Initiator& initiator, bool all_volumes) {
+    const auto nqn = initiator.host_nqn();
+    const auto hosts = nqn.and_then([&](const auto& /*nqn*/) {
+        return ask_all_pages(client, &Client::Stub::ListHosts, v1::ListRequest());
+    });
+    auto present = hosts.and_then([&](const auto& /*hosts*/) { return initiator.connections(); });
+    if (!present) {
+        return pass(present.error());
     }
-    std::set<std::string> snapshots;
-    for (const v1::HostView& host : hosts.hosts()) {
-        std::ranges::copy_if(host.volumes(), std::inserter(snapshots, snapshots.end()),
-                             is_snapshot_name);
-    }
-    for (const std::string& name : snapshots) {
-        auto view = find_view<VolumeNoun>(session.client, name);
-        if (view) {
-            *volumes->add_volumes() = *std::move(view);
-        } else if (view.error().code() != Code::not_found) {  // otherwise just detached
-            return tl::unexpected(view.error());
+    ConnectionSets sets{.wanted = {}, .present = *std::move(present)};
+    sets.host.mutable_host()->set_nqn(*nqn);
+    v1::ListRequest by_name;
+    for (const v1::HostView& view : hosts->hosts()) {
+        const bool is_own = view.host().nqn() == *nqn;
+        if (is_own) {
+            sets.host = view;
+        }
+        for (const std::string& name : view.volumes()) {
+            if ((all_volumes ? is_snapshot_name(name) : is_own) &&
+                std::ranges::count(by_name.names(), name) == 0) {
+                by_name.add_names(name);
+            }
         }
     }
-    return volumes;
+    const auto add = [&](const v1::VolumeList& list) { sets.volumes.MergeFrom(list); };
+    Status listed =
+        all_volumes ? ask_all_pages(client, &Client::Stub::ListVolumes, v1::ListRequest()).map(add)
+                    : Status();
+    if (listed && !by_name.names().empty()) {
+        listed = client.ask(&Client::Stub::ListVolumes, by_name).map(add);
+    }
+    return listed.map([&] { return std::move(sets); });
 }
 
-Result<ConnectionSets> find_paths(Session& session, Initiator& initiator,
-                                  const ConnectArguments& arguments, Aim aim) {
-    const auto nqn = initiator.host_nqn();
-    if (!nqn) {
-        return tl::unexpected(nqn.error());
+v1::HostList registered(const v1::HostView& own) {
+    v1::HostList hosts;
+    if (!own.host().name().empty()) {
+        *hosts.add_hosts() = own;
     }
-    const auto hosts = session.client.ask(&Client::Stub::ListHosts, v1::ListRequest());
-    if (!hosts) {
-        return tl::unexpected(hosts.error());
-    }
-    const auto volumes = list_exports(session, *hosts);
-    if (!volumes) {
-        return tl::unexpected(volumes.error());
-    }
-    auto present = initiator.connections();
-    if (!present) {
-        return tl::unexpected(present.error());
-    }
-    auto wanted = aim == Aim::connect
-                      ? connections_of(*nqn, *hosts, *volumes, arguments.volumes)
-                      : connections_to_end(*nqn, *hosts, *volumes, arguments.volumes, *present);
-    if (!wanted) {
-        return tl::unexpected(wanted.error());
-    }
-    ConnectionSets sets{.wanted = std::move(*wanted), .present = std::move(*present)};
-    for (const v1::HostView& view : hosts->hosts()) {
-        if (view.host().nqn() == *nqn) {
-            sets.host = view.host();
-        }
-    }
-    return sets;
+    return hosts;
 }
 
 Result<keys::Secret> read_secret_file(const std::string& path) {
@@ -98,38 +78,28 @@ Result<keys::Secret> read_secret_file(const std::string& path) {
     return keys::Secret(*std::move(text));
 }
 
-/// Empty if the host does not authenticate. A secret file is then ignored, because a connection
-/// with a secret that the target never asked for cannot reauthenticate safely.
-Result<keys::Secret> find_secret(Session& session, const v1::HostInfo& host,
-                                 const std::string& file) {
-    if (!host.authenticates()) {
-        return keys::Secret();
+Status print_report(Session& session, const ConnectReport& report, bool dry_run) {
+    if (dry_run) {
+        session.formatter.plan(report.plan);
+    } else {
+        session.formatter.connections(report.states);
     }
-    if (!file.empty()) {
-        return read_secret_file(file);
-    }
-    v1::GetHostSecretRequest request;
-    request.set_name(host.name());
-    const auto answer = session.client.ask(&Client::Stub::GetHostSecret, request);
-    if (!answer) {
-        return pass(answer.error(), "cannot fetch the secret of this host (see --secret-file)");
-    }
-    return keys::Secret(answer->dhchap_secret());
+    return report.result;
 }
 
 /// Runs operations on connections and collects the results. A dry run collects a plan instead.
 class Round {
   public:
-    Round(Session& session, bool dry_run) : session_(session), dry_run_(dry_run) {}
+    explicit Round(bool dry_run) : dry_run_(dry_run) {}
 
     /// Like run(), but returns an error instead of recording it.
     template <class Run>
     Status attempt(const char* verb, const char* done, const Connection& connection, Run run) {
         if (dry_run_) {
-            plan_.add_actions(fmt::format("{} {}", verb, to_string(connection)));
+            report_.plan.add_actions(fmt::format("{} {}", verb, to_string(connection)));
             return {};
         }
-        return run().map([&] { record(done, connection); });
+        return run().map([&] { record(done, connection, true); });
     }
     template <class Run>
     void run(const char* verb, const char* done, const Connection& connection, Run run) {
@@ -138,28 +108,19 @@ class Round {
         }
     }
     void fail(const Error& error) {
-        if (first_error_) {
-            first_error_ = pass(error);
+        if (report_.result) {
+            report_.result = pass(error);
         }
     }
-    void record(const char* state, const Connection& connection) {
-        states_.push_back({.connection = connection, .state = state});
+    void record(const char* state, const Connection& connection, bool is_change = false) {
+        report_.states.push_back(
+            {.connection = connection, .state = state, .is_change = is_change});
     }
-    Status finish() {
-        if (dry_run_) {
-            session_.formatter.plan(plan_);
-        } else {
-            session_.formatter.connections(states_);
-        }
-        return first_error_;
-    }
+    ConnectReport finish() { return std::move(report_); }
 
   private:
-    Session& session_;
     const bool dry_run_;
-    v1::Plan plan_;
-    std::vector<ConnectionState> states_;
-    Status first_error_;
+    ConnectReport report_;
 };
 
 bool is_of(const Connection& connection, const Connection& other) {
@@ -261,19 +222,31 @@ class Reconnection {
                 }
             }
         }
-        std::erase_if(existing,
-                      [&](const Connection& other) { return other.host_nqn != sets_.host.nqn(); });
+        std::erase_if(existing, [&](const Connection& other) {
+            return other.host_nqn != sets_.host.host().nqn();
+        });
         std::ranges::stable_sort(existing, std::greater(), &Connection::live);
         return existing;
     }
 
+    /// Each attempt to reach a dead node takes seconds, so it gets only one.
     void connect(const Connection& connection) {
+        if (unreachable_.contains(connection.address)) {
+            return;
+        }
         const Status done = round_.attempt("connect to", "connected", connection,
                                            [&] { return initiator_.connect(connection, secret_); });
+        const int reason = done ? 0 : done.error().sys_errno();
         if (done) {
+            sets_.present.push_back(connection);
+        } else if (reason == EALREADY) {  // nvme-cli has reacted to discovery in the meantime
+            round_.record("already connected", connection);
             sets_.present.push_back(connection);
         } else {
             refused_.emplace_back(connection, done.error());
+        }
+        if (reason == EHOSTUNREACH || reason == ETIMEDOUT) {
+            unreachable_.insert(connection.address);
         }
     }
 
@@ -306,22 +279,38 @@ class Reconnection {
     ConnectionSets sets_;
     const keys::Secret secret_;
     std::vector<Connection> updated_;
+    std::set<std::string> unreachable_;  ///< addresses
     std::vector<std::pair<Connection, Error>> refused_;
 };
 
 }  // namespace
 
-Status connect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
-    auto sets = find_paths(session, initiator, arguments, Aim::connect);
-    if (!sets) {
-        return tl::unexpected(sets.error());
+Result<ConnectionSets> find_connections(Client& client, Initiator& initiator,
+                                        const std::vector<std::string>& volumes) {
+    return read_sets(client, initiator, false).and_then([&](ConnectionSets sets) {
+        return connections_of(sets.host.host().nqn(), registered(sets.host), sets.volumes, volumes)
+            .map([&](std::vector<Connection> wanted) {
+                sets.wanted = std::move(wanted);
+                return std::move(sets);
+            });
+    });
+}
+
+Result<keys::Secret> fetch_secret(Client& client, const v1::HostInfo& host) {
+    if (!host.authenticates()) {
+        return keys::Secret();
     }
-    auto secret = find_secret(session, sets->host, arguments.secret_file);
-    if (!secret) {
-        return tl::unexpected(secret.error());
-    }
-    Round round(session, arguments.dry_run);
-    Reconnection reconnection(initiator, round, *std::move(sets), *std::move(secret));
+    v1::GetHostSecretRequest request;
+    request.set_name(host.name());
+    return client.ask(&Client::Stub::GetHostSecret, request).map([](const v1::HostSecret& answer) {
+        return keys::Secret(answer.dhchap_secret());
+    });
+}
+
+ConnectReport update_connections(Initiator& initiator, ConnectionSets sets, keys::Secret secret,
+                                 const ConnectArguments& arguments) {
+    Round round(arguments.dry_run);
+    Reconnection reconnection(initiator, round, std::move(sets), std::move(secret));
     reconnection.update_secrets(arguments);
     reconnection.run();
     if (!arguments.dry_run) {
@@ -330,12 +319,38 @@ Status connect_host(Session& session, Initiator& initiator, const ConnectArgumen
     return round.finish();
 }
 
-Status disconnect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
-    const auto sets = find_paths(session, initiator, arguments, Aim::disconnect);
+/// A host that does not authenticate ignores a secret file, because a connection with a secret that
+/// the target never asked for cannot reauthenticate safely.
+Status connect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
+    auto sets = find_connections(session.client, initiator, arguments.volumes);
     if (!sets) {
-        return tl::unexpected(sets.error());
+        return pass(sets.error());
     }
-    Round round(session, arguments.dry_run);
+    const v1::HostInfo& host = sets->host.host();
+    const bool reads_file = host.authenticates() && !arguments.secret_file.empty();
+    auto secret =
+        reads_file ? read_secret_file(arguments.secret_file) : fetch_secret(session.client, host);
+    if (!secret) {
+        return reads_file ? pass(secret.error())
+                          : pass(secret.error(),
+                                 "cannot fetch the secret of this host (see --secret-file)");
+    }
+    return print_report(
+        session, update_connections(initiator, *std::move(sets), *std::move(secret), arguments),
+        arguments.dry_run);
+}
+
+Status disconnect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
+    auto sets = read_sets(session.client, initiator, true);
+    auto wanted = sets.and_then([&](const ConnectionSets& found) {
+        return connections_to_end(found.host.host().nqn(), registered(found.host), found.volumes,
+                                  arguments.volumes, found.present);
+    });
+    if (!wanted) {
+        return pass(wanted.error());
+    }
+    sets->wanted = *std::move(wanted);
+    Round round(arguments.dry_run);
     for (const Connection& connection : sets->wanted) {
         if (contains_endpoint(sets->present, connection)) {
             round.run("disconnect from", "disconnected", connection,
@@ -348,7 +363,7 @@ Status disconnect_host(Session& session, Initiator& initiator, const ConnectArgu
         round.run("disconnect from", "disconnected: the controller was moved or removed",
                   connection, [&] { return initiator.disconnect(connection); });
     }
-    return round.finish();
+    return print_report(session, round.finish(), arguments.dry_run);
 }
 
 }  // namespace dnvme::ctl

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "dnvmectl/commands/host/initiator.h"
+#include "dnvmectl/host/initiator.h"
 
 #include <algorithm>
 #include <array>
@@ -11,6 +11,7 @@
 #include <string_view>
 #include <thread>
 
+#include <absl/strings/ascii.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <libnvme.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "dnvmectl/host/device_use.h"
 #include "keys/psk.h"
 #include "sys/tls/psk_keyring.h"
 #include "sys/tls/tlshd.h"
@@ -99,7 +101,9 @@ Connection connection_of(nvme_ctrl_t c) {
             .tls = std::filesystem::exists(sysfs_of(device) / "tls_key", error),
             .live = text_of(nvme_ctrl_get_state(c)) == "live",
             .device = device,
-            .host_nqn = first_line_of(sysfs_of(device) / "hostnqn")};
+            .host_nqn = first_line_of(sysfs_of(device) / "hostnqn"),
+            .model = std::string(
+                absl::StripTrailingAsciiWhitespace(first_line_of(sysfs_of(device) / "model")))};
 }
 
 /// Reads a short answer of the kernel, without its line end. Empty after an error.
@@ -276,7 +280,11 @@ class LibNvme final : public Initiator {
 
     Status connect(const Connection& connection, const keys::Secret& secret) override {
         return create(connection, "", secret, "connect to " + to_string(connection))
-            .map([](const std::string& device) { wait_for_namespace(device); });
+            .map([&](const std::string& device) {
+                if (connection.subsystem_nqn != kDiscoveryNqn) {
+                    wait_for_namespace(device);
+                }
+            });
     }
 
     Result<keys::Secret> secret_of(const Connection& existing) override {
@@ -339,6 +347,10 @@ class LibNvme final : public Initiator {
             }
         }
         return {};
+    }
+
+    bool is_in_use(const std::string& subsystem_nqn) override {
+        return std::ranges::any_of(devices_of(subsystem_nqn), is_device_in_use);
     }
 
     Status disconnect(const Connection& connection) override {

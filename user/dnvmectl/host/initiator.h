@@ -21,9 +21,9 @@ class Initiator {
     /// Returns the live and the reconnecting connections. Their volume and controller fields are
     /// unset.
     virtual Result<std::vector<Connection>> connections() = 0;
-    /// Connects, then waits up to 30 seconds for the namespace to appear. An empty @p secret
-    /// connects without authentication. Errors: precondition (not root, module not loaded, or
-    /// authentication failed), internal (any other kernel error).
+    /// Connects, then waits up to 30 seconds for the namespace of a volume to appear. An empty @p
+    /// secret connects without authentication. Errors: precondition (not root, module not loaded,
+    /// or authentication failed), internal (any other kernel error).
     virtual Status connect(const Connection& connection, const keys::Secret& secret) = 0;
     /// Returns the DH-HMAC-CHAP secret of an existing connection. Empty if it has none.
     virtual Result<keys::Secret> secret_of(const Connection& existing) = 0;
@@ -37,6 +37,8 @@ class Initiator {
     /// Marks the block device of a connected subsystem read-only. Errors: not_found (the device did
     /// not appear), internal (any kernel error).
     virtual Status set_read_only(const std::string& subsystem_nqn) = 0;
+    /// Whether a block device of a connected subsystem is in use; see is_device_in_use().
+    virtual bool is_in_use(const std::string& subsystem_nqn) = 0;
     /// Succeeds if the connection does not exist.
     virtual Status disconnect(const Connection& connection) = 0;
 };

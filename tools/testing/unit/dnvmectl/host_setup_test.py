@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""`host setup --root`, against a simulated node. The guest tests use the files that it writes.
+
+    host_setup_test.py BIN-DIRECTORY
+"""
+
+import json
+import tempfile
+from pathlib import Path
+
+from sim_cluster import Client, SimClusterCase, main, nqn
+
+FOREIGN = "--transport=tcp --traddr=192.0.2.99\n"
+
+
+class HostSetupTest(SimClusterCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.form_cluster(1)
+        for role in ("admin", "operator"):
+            cls.create_credential(role, f"--role {role}")
+
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.nvme = self.root / "etc/nvme"
+        self.nvme.mkdir(parents=True)
+        self.setup = f"host setup --root {self.root}"
+
+    def files(self) -> dict[str, str]:
+        return {str(path.relative_to(self.root)): path.read_text()
+                for path in self.root.rglob("*") if path.is_file()}
+
+    def assert_refused(self, client: Client, options: str, words: str) -> None:
+        before = self.files(), self.nodes[0].names("host"), self.credentials()
+        self.assertIn(words, client.run(f"{self.setup} {options}").stderr)
+        self.assertEqual((self.files(), self.nodes[0].names("host"), self.credentials()), before)
+
+    def test_admin_registers_the_host_and_leaves_only_its_credential(self) -> None:
+        (self.nvme / "discovery.conf").write_text(FOREIGN)
+        self.remote("admin").ctl(f"{self.setup} h1 --authenticate")
+        files, secret = self.files(), self.nodes[0].ctl("host secret h1").strip()
+        self.assertEqual(self.nodes[0].json("host show h1")["host"]["nqn"] + "\n",
+                         files["etc/nvme/hostnqn"])
+        self.assertTrue(files["etc/nvme/discovery.conf"].startswith(FOREIGN))
+        self.assertIn("--traddr=127.0.0.1 --trsvcid=8009 --persistent",
+                      files["etc/nvme/discovery.conf"])
+        self.assertEqual(json.loads(files["etc/nvme/config.json"])[0]["dhchap_key"], secret)
+        for name, text in files.items():
+            if secret in text or "PRIVATE KEY" in text:
+                self.assertEqual((self.root / name).stat().st_mode & 0o077, 0, name)
+        own = Client(self.programs, "--context", self.root / "etc/dnvme/host.json")
+        self.assertEqual(own.json("info")["role"], "host")
+
+        own.ctl(self.setup)
+        self.assertEqual(self.files(), files)
+        self.nodes[0].ctl("host set h1 --rotate-secret")
+        self.remote("admin").ctl(self.setup)
+        self.assertNotIn(secret, "".join(self.files().values()))
+        self.assertEqual([name.startswith("host-h1-") for name in self.credentials()].count(True), 1)
+        self.assert_refused(self.remote("admin"), "h9", "belongs to host 'h1'")
+
+    def test_operator_can_set_up_only_a_host_without_the_service(self) -> None:
+        self.assert_refused(self.remote("operator"), "h2", "--no-service")
+        self.remote("operator").ctl(f"{self.setup} h2 --no-service")
+        self.assertEqual([name for name in self.files() if name.startswith("etc/dnvme")], [])
+
+    def test_dry_run_and_bad_input_change_nothing(self) -> None:
+        plan = self.remote("admin").ctl(f"{self.setup} h3 --heads --dry-run")
+        self.assertIn("register host h3", plan)
+        self.assertEqual(self.files(), {})
+        self.assertNotIn("h3", self.nodes[0].names("host"))
+        self.nodes[0].ctl(f"host create taken --nqn {nqn('taken')}")
+        self.assert_refused(self.remote("admin"), "taken", "already exists")
+        self.assert_refused(self.remote("admin"), "Bad/Name", "name")
+
+    def test_secret_for_other_storage_is_kept(self) -> None:
+        (self.nvme / "hostnqn").write_text(nqn("h4"))
+        (self.nvme / "config.json").write_text(
+            json.dumps([{"hostnqn": nqn("h4"), "dhchap_key": "DHHC-1:00:other:"}]))
+        self.assert_refused(self.remote("admin"), "h4 --authenticate", "has another secret")
+
+
+if __name__ == "__main__":
+    main()

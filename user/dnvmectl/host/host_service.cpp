@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/host/host_service.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <set>
+
+#include <fmt/format.h>
+#include <libudev.h>
+#include <poll.h>
+
+#include "dnvmectl/host/host_heads.h"
+#include "dnvmectl/output/text.h"
+#include "model/names.h"
+
+namespace dnvme::ctl {
+
+namespace {
+
+constexpr std::chrono::milliseconds kShortestInterval{2000};
+constexpr std::chrono::milliseconds kLongestInterval{30000};
+
+/// The events of the kernel that call for a pass.
+class NvmeEvents {
+  public:
+    NvmeEvents()
+        : context_(udev_new(), &udev_unref),
+          monitor_(udev_monitor_new_from_netlink(context_.get(), "kernel"), &udev_monitor_unref) {}
+
+    Status start() {
+        const int error = monitor_ ? -udev_monitor_enable_receiving(monitor_.get()) : errno;
+        return error == 0 ? Status()
+                          : fail_errno(error, "listen to the device events of the kernel");
+    }
+
+    void wait(std::chrono::milliseconds timeout) {
+        const auto deadline = std::chrono::steady_clock::now() + timeout;
+        pollfd readable{.fd = udev_monitor_get_fd(monitor_.get()), .events = POLLIN, .revents = 0};
+        while (timeout.count() > 0 && poll(&readable, 1, static_cast<int>(timeout.count())) > 0 &&
+               !drain()) {
+            timeout = std::chrono::ceil<std::chrono::milliseconds>(
+                deadline - std::chrono::steady_clock::now());
+        }
+    }
+
+  private:
+    /// The events of a failed connect must not count, or it would be repeated without a pause.
+    static bool matters(udev_device* device) {
+        const auto property = [&](const char* name) {
+            const char* value = udev_device_get_property_value(device, name);
+            return std::string_view(value == nullptr ? "" : value);
+        };
+        return !property("NVME_AEN").empty() || property("NVME_EVENT") == "rediscover" ||
+               (property("ACTION") == "add" && property("SUBSYSTEM") == "block" &&
+                property("DEVNAME").starts_with("/dev/nvme"));
+    }
+
+    bool drain() {
+        bool any = false;
+        while (udev_device* device = udev_monitor_receive_device(monitor_.get())) {
+            any = any || matters(device);
+            udev_device_unref(device);
+        }
+        return any;
+    }
+
+    std::unique_ptr<udev, decltype(&udev_unref)> context_;
+    std::unique_ptr<udev_monitor, decltype(&udev_monitor_unref)> monitor_;
+};
+
+void note_error(const Status& status, HostService::Pass& pass) {
+    if (!status) {
+        pass.errors.push_back(status.error().message());
+    }
+}
+
+bool is_own(const Connection& connection, const v1::HostView& host) {
+    return connection.model == model::subsystem_model && connection.host_nqn == host.host().nqn();
+}
+
+bool is_being_detached(const v1::VolumeView& view, const v1::HostView& host) {
+    return std::ranges::count(host.detaching_volumes(), view.volume().name()) != 0;
+}
+
+}  // namespace
+
+/// Fetching the secret is audited, so that is done only when it has changed.
+Status HostService::update_secret(Client& client, const v1::HostInfo& host) {
+    if (host.secret_id() == secret_id_) {
+        return {};
+    }
+    return fetch_secret(client, host).map([&](keys::Secret secret) {
+        secret_ = std::move(secret);
+        secret_id_ = host.secret_id();
+    });
+}
+
+HostService::Pass HostService::run_pass(Client& client) {
+    Pass pass;
+    const auto sets = find_connections(client, initiator_, {});
+    note_error(
+        sets.and_then([&](const auto& found) { return update_secret(client, found.host.host()); }),
+        pass);
+    if (!pass.errors.empty()) {
+        return pass;
+    }
+    note_error(
+        files_.plan_discovery(files_.identity(), sets->host, secret_)
+            .and_then([&](const HostFiles::Changes& changes) { return files_.apply(changes); }),
+        pass);
+
+    // A path of a head cannot be replaced, because it is a block device of its own.
+    const ConnectReport report = update_connections(
+        initiator_, *sets, secret_, {.volumes = {}, .all = true, .reconnect = !uses_heads_});
+    for (const ConnectionState& state : report.states) {
+        if (state.is_change) {
+            pass.changes.push_back(fmt::format("{}: {}", to_string(state.connection), state.state));
+        }
+    }
+    note_error(report.result, pass);
+    if (uses_heads_) {
+        std::vector<const v1::VolumeView*> volumes;
+        for (const v1::VolumeView& view : sets->volumes.volumes()) {
+            if (!is_being_detached(view, sets->host)) {
+                volumes.push_back(&view);
+            }
+        }
+        note_error(update_heads(volumes, pass.changes), pass);
+    }
+    disconnect_unused(*sets, pass);
+    connect_discovery(*sets, pass);
+    return pass;
+}
+
+void HostService::disconnect(const Connection& connection, Pass& pass) {
+    note_error(initiator_.disconnect(connection).map([&] {
+        pass.changes.push_back(to_string(connection) + ": disconnected");
+    }),
+               pass);
+}
+
+/// Also removes what a forced detach has left. A live connection to an unknown subsystem is kept,
+/// because it may lead to another cluster.
+void HostService::disconnect_unused(const ConnectionSets& sets, Pass& pass) {
+    std::map<std::string, const v1::VolumeView*> volumes;
+    for (const v1::VolumeView& view : sets.volumes.volumes()) {
+        for (const v1::ControllerView& controller : view.controllers()) {
+            volumes[controller.subsystem_nqn()] = &view;
+        }
+    }
+    std::map<std::string, std::vector<Connection>> by_subsystem;
+    for (const Connection& connection : sets.present) {
+        if (is_own(connection, sets.host) && connection.subsystem_nqn != kDiscoveryNqn) {
+            by_subsystem[connection.subsystem_nqn].push_back(connection);
+        }
+    }
+    for (const auto& [nqn, connections] : by_subsystem) {
+        const bool is_attached = volumes.contains(nqn);
+        if (is_attached ? !is_being_detached(*volumes.at(nqn), sets.host)
+                        : std::ranges::any_of(connections, &Connection::live)) {
+            continue;
+        }
+        if (initiator_.is_in_use(nqn)) {
+            pass.waits_for_unmount |= is_attached;
+            continue;
+        }
+        for (const Connection& connection : connections) {
+            disconnect(connection, pass);
+        }
+    }
+}
+
+/// nvme-cli tries each discovery controller only once, when the machine boots.
+void HostService::connect_discovery(const ConnectionSets& sets, Pass& pass) {
+    std::vector<Connection> wanted;
+    for (const v1::Portal& portal : sets.host.discovery()) {
+        wanted.push_back({.volume = {},
+                          .address = portal.address(),
+                          .port = portal.port(),
+                          .subsystem_nqn = kDiscoveryNqn});
+        if (!contains_endpoint(sets.present, wanted.back())) {
+            note_error(initiator_.connect(wanted.back(), {}), pass);
+        }
+    }
+    for (const Connection& old : obsolete_connections(sets.present, wanted)) {
+        if (is_own(old, sets.host) && !old.live) {
+            disconnect(old, pass);
+        }
+    }
+}
+
+Status run_host_service(const GlobalOptions& options, const Streams& streams, bool uses_heads) {
+    NvmeEvents events;
+    if (auto started = events.start(); !started) {
+        return started;
+    }
+    const auto initiator = open_initiator();
+    HostService service(*initiator, HostFiles(""), uses_heads);
+    std::vector<std::string> logged_errors;
+    for (auto retry = kShortestInterval;;) {
+        auto client = connect_to_daemon(options);
+        const HostService::Pass pass =
+            client ? service.run_pass(*client)
+                   : HostService::Pass{.errors = {client.error().message()}};
+        for (const std::string& change : pass.changes) {
+            streams.err << printable(change) << std::endl;
+        }
+        for (const std::string& error : pass.errors) {
+            if (std::ranges::count(logged_errors, error) == 0) {
+                streams.err << "error: " << printable(error) << std::endl;
+            }
+        }
+        logged_errors = pass.errors;
+        events.wait(pass.waits_for_unmount ? kShortestInterval
+                    : pass.errors.empty()  ? kLongestInterval
+                                           : retry);
+        retry = pass.errors.empty() ? kShortestInterval : std::min(2 * retry, kLongestInterval);
+    }
+}
+
+}  // namespace dnvme::ctl

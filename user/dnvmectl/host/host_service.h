@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "dnvmectl/host/host_connect.h"
+#include "dnvmectl/host/host_files.h"
+
+namespace dnvme::ctl {
+
+/// Keeps the connections, heads and discovery configuration of this machine in line with the
+/// cluster. It has no state that matters after a restart.
+class HostService {
+  public:
+    /// The result of one pass.
+    struct Pass {
+        std::vector<std::string> changes{};  ///< a sentence each
+        std::vector<std::string> errors{};
+        bool waits_for_unmount = false;  ///< a volume that is being detached is in use
+    };
+
+    HostService(Initiator& initiator, HostFiles files, bool uses_heads)
+        : initiator_(initiator), files_(std::move(files)), uses_heads_(uses_heads) {}
+
+    /// Changes nothing if the API does not answer.
+    Pass run_pass(Client& client);
+
+  private:
+    Status update_secret(Client& client, const v1::HostInfo& host);
+    void connect_discovery(const ConnectionSets& sets, Pass& pass);
+    void disconnect_unused(const ConnectionSets& sets, Pass& pass);
+    void disconnect(const Connection& connection, Pass& pass);
+
+    Initiator& initiator_;
+    const HostFiles files_;
+    const bool uses_heads_;
+    std::string secret_id_;
+    keys::Secret secret_;
+};
+
+/// Runs a pass after each change notice, and at least every 30 seconds. Logs to standard error.
+/// Returns only if it cannot listen to the events of the kernel.
+Status run_host_service(const GlobalOptions& options, const Streams& streams, bool uses_heads);
+
+}  // namespace dnvme::ctl
