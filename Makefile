@@ -149,6 +149,9 @@ bench-volume: modules programs ## count the I/O costs of a whole volume, and pre
 	@set -e; for step in debian13 modules-trixie user-debian13; do tools/testing/steps/$$step; done
 	@tools/testing/bench/bench-volume --kernel $(KERNEL)
 
+bench-scale: programs ## time requests among 100 simulated nodes with 10000 volumes (ARGS=)
+	@tools/testing/bench/bench-scale $(ARGS)
+
 bench-placement: configure-user ## time the placement of a volume among 100000
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_placement_bench
 	@tools/testing/bench/bench-user placement --report
@@ -163,4 +166,4 @@ soak: modules user ## run what takes too long for check-full, and update the tab
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs guest-programs cross-arm64 docs install deb rpm vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs guest-programs cross-arm64 docs install deb rpm vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-scale bench-placement bench-request soak clean
