@@ -193,7 +193,8 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     model::note_unreleased(volume);
     const std::string& to = nodes.front();
     std::string preferred_owner = topology_.node_of(volume, 0);
-    const std::uint32_t id_range = model::take_id_range(volume);
+    const std::uint32_t id_range =
+        model::take_id_range(volume, model::frontends_of(cluster_, volume));
     if (number == 0) {
         preferred_owner = to;
         volume.set_id_range(id_range);

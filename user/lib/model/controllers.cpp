@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 
 #include "model/failover_timers.h"
 #include "model/names.h"
@@ -107,15 +108,22 @@ ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number) {
             .last = static_cast<std::uint16_t>((range + 1) * kIdsInRange)};
 }
 
-std::uint32_t take_id_range(v1::Volume& volume, std::set<std::uint32_t> in_use) {
-    for (const v1::Controller& controller : controllers_of(volume))
-        in_use.insert(controller.id_range());
-    for (std::uint32_t tries = 0; tries < kIdRanges; tries++) {
-        volume.set_last_id_range((volume.last_id_range() + 1) % kIdRanges);
-        if (!in_use.contains(volume.last_id_range()))
-            break;
+std::uint32_t take_id_range(v1::Volume& volume, std::vector<const v1::Volume*> frontends) {
+    frontends.push_back(&volume);
+    std::uint32_t range = 0;
+    std::set<std::uint32_t> in_use;
+    for (const v1::Volume* frontend : frontends) {
+        range = std::max(range, frontend->last_id_range());
+        for (const v1::Controller& controller : controllers_of(*frontend)) {
+            range = std::max(range, controller.id_range());
+            in_use.insert(controller.id_range() % kIdRanges);
+        }
     }
-    return volume.last_id_range();
+    ++range;
+    while (in_use.size() < kIdRanges && in_use.contains(range % kIdRanges))
+        ++range;
+    volume.set_last_id_range(range);
+    return range;
 }
 
 }  // namespace dnvme::model

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -79,7 +78,8 @@ struct ControllerIds {
 /// Returns the ID range of one controller. The ranges within a volume do not overlap.
 ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number);
 /// Returns the v1::Controller::id_range for a new or moved controller. The ranges are used in turn,
-/// except for those of the volume's controllers and those @p in_use.
-std::uint32_t take_id_range(v1::Volume& volume, std::set<std::uint32_t> in_use = {});
+/// except for those of the volume's controllers. An active-active volume shares them with its other
+/// @p frontends.
+std::uint32_t take_id_range(v1::Volume& volume, std::vector<const v1::Volume*> frontends = {});
 
 }  // namespace dnvme::model

@@ -87,7 +87,7 @@ TEST(Controllers, AMovedOneGetsIdentifiersThatWereNotUsedRecently) {
         volume.mutable_standbys(0)->set_id_range(take_id_range(volume));
         EXPECT_TRUE(used.insert(controller_ids(volume, 1).first).second) << move;
     }
-    EXPECT_EQ(take_id_range(volume), 1U) << "range 0 is still in use";
+    EXPECT_EQ(take_id_range(volume), 33U) << "range 0 is still in use";
 }
 
 TEST(Controllers, SixteenFrontendsShareNoIdentifiers) {

@@ -66,7 +66,6 @@ class Frontends {
     }
     [[nodiscard]] Status check_none_grows() const;
     Status add();
-    std::uint32_t take_id_range();
     Status retire();
     void record(const v1::Volume& frontend, std::string words) {
         intent_.notes.push_back(std::move(words));
@@ -89,18 +88,6 @@ Status Frontends::check_none_grows() const {
     return {};
 }
 
-/// The first frontend keeps the count for all.
-std::uint32_t Frontends::take_id_range() {
-    std::set<std::uint32_t> in_use;
-    for (const v1::Volume* frontend : model::frontends_of(cluster_, first_)) {
-        in_use.insert(frontend->id_range());
-    }
-    if (first_.last_id_range() == 0) {
-        first_.set_last_id_range(*in_use.rbegin());
-    }
-    return model::take_id_range(first_, in_use);
-}
-
 Status Frontends::add() {
     if (auto rests = check_none_grows(); !rests) {
         return rests;
@@ -119,7 +106,7 @@ Status Frontends::add() {
     }
     return check_free_part(cluster_, frontend.name()).map([&] {
         model::settle(cluster_, frontend, nodes.front());
-        frontend.set_id_range(take_id_range());
+        frontend.set_id_range(model::take_id_range(first_, model::frontends_of(cluster_, first_)));
         added.push_back(frontend.uuid());
         record(frontend,
                fmt::format("controller {} is added on node {}: hosts must connect to it there",
@@ -161,6 +148,8 @@ Status Frontends::retire() {
         model::record_decision(frontend, unix_now_ms());
     }
     frontend.set_retires(true);
+    // Hosts may keep its controller IDs after its record is erased.
+    first_.set_last_id_range(std::max(first_.last_id_range(), frontend.id_range()));
     record(frontend,
            fmt::format("controller {} on node {} is removed: hosts must disconnect from it{}",
                        frontend.frontend_number(), topology.node_of(frontend),

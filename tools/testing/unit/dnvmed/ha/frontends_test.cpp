@@ -215,6 +215,10 @@ TEST_F(FrontendsTest, OneOfThemIsDrainedAndServesElsewhere) {
         << view_of_joint().problem();
     ASSERT_TRUE(wires_.eventually([&] { return served_by().size() == 2; }));
     EXPECT_TRUE(is_whole_soon()) << view_of_joint().problem();
+    const model::Cluster cluster = loaded().cluster;
+    EXPECT_THAT((std::vector{cluster.volumes.at("joint").id_range(),
+                             cluster.volumes.at("joint/frontend1").id_range()}),
+                testing::AnyOf(testing::ElementsAre(2, 1), testing::ElementsAre(0, 2)));
 }
 
 TEST_F(FrontendsTest, TheyAreRenamedAndGoTogether) {
