@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
@@ -25,6 +26,8 @@ constexpr std::size_t kMostWrites = store::kEtcdLimits.writes;
 /// each volume, so that it takes a bounded share of the leader's time.
 constexpr std::chrono::microseconds kSurveyPause{500};
 constexpr std::size_t kVolumesWithoutPause = 200;
+/// If a batch fails, this many of its steps are tried one by one. Each try examines all volumes.
+constexpr std::size_t kMostSingleSteps = 8;
 
 store::Write note(const std::string& node, std::int64_t now_unix_s) {
     v1::OfflineMarker marker;
@@ -89,23 +92,47 @@ std::set<std::string> names_of_nodes(const model::Cluster& cluster) {
     return names;
 }
 
-}  // namespace
-
-Result<std::vector<v1::Volume>> with_ports(const model::Cluster& recorded,
-                                           const std::vector<Step>& steps) {
-    if (steps.empty()) {
-        return std::vector<v1::Volume>();
-    }
+/// Errors: those of model::assign_ports(), and conflict if several steps exceed one transaction.
+Result<Batch> with_ports(const model::Cluster& recorded, std::vector<Step> steps) {
     model::Cluster cluster = recorded;
+    std::set<std::string> names;
     for (const Step& step : steps) {
         model::put(cluster, step.volume);
+        names.insert(step.volume.name());
     }
-    return model::assign_ports(recorded, cluster).map([&](std::vector<v1::Volume> volumes) {
-        for (const Step& step : steps) {
-            volumes.push_back(cluster.volumes.at(step.volume.name()));
+    auto volumes = model::assign_ports(recorded, cluster);
+    if (!volumes) {
+        return pass(volumes.error());
+    }
+    std::erase_if(*volumes, [&](const auto& volume) { return names.contains(volume.name()); });
+    for (const std::string& name : names) {
+        volumes->push_back(cluster.volumes.at(name));
+    }
+    if (steps.size() > 1 && cut_to_fit(*volumes)) {
+        return fail(Code::conflict, "too many volumes need new ports");
+    }
+    return Batch{.steps = std::move(steps), .volumes = *std::move(volumes)};
+}
+
+}  // namespace
+
+Batch make_batch(const model::Cluster& recorded, std::vector<Step> steps) {
+    cut_to_fit(steps);
+    if (auto all = steps.empty() ? Batch() : with_ports(recorded, steps)) {
+        return *std::move(all);
+    }
+    Batch batch;
+    for (const Step& step : std::span(steps).first(std::min(steps.size(), kMostSingleSteps))) {
+        std::vector<Step> more = batch.steps;
+        more.push_back(step);
+        if (auto larger = with_ports(recorded, std::move(more))) {
+            batch = *std::move(larger);
+        } else if (larger.error().code() != Code::conflict) {
+            spdlog::error("cannot move a part of volume {}: {}", step.volume.name(),
+                          larger.error().message());
         }
-        return volumes;
-    });
+    }
+    return batch;
 }
 
 std::vector<store::Write> write_offline_markers(const std::set<std::string>& nodes,
@@ -263,8 +290,9 @@ Status Coordinator::survey(const store::Election& election, std::int64_t revisio
     if (done) {
         // A step that conflicts with a change just made fails, and is found again in the next
         // round.
-        done = move_parts(election, auto_rebuild_.steps(records_.cluster, records_.statuses,
-                                                        std::chrono::steady_clock::now()));
+        auto steps = auto_rebuild_.steps(records_.cluster, records_.statuses,
+                                         std::chrono::steady_clock::now());
+        done = move_parts(election, make_batch(records_.cluster, std::move(steps)));
     }
     if (const std::size_t count = records_.cluster.volumes.size(); count > kVolumesWithoutPause) {
         next_survey_ = std::chrono::steady_clock::now() + count * kSurveyPause;
@@ -276,19 +304,21 @@ Status Coordinator::survey(const store::Election& election, std::int64_t revisio
 /// Makes one kind of change per round, so that the next decision sees its result.
 Status Coordinator::change_volumes(const store::Election& election, bool has_changed) {
     if (has_changed) {
-        if (auto moved = busy_member_steps(records_.cluster); !moved.empty()) {
-            return move_parts(election, std::move(moved));
+        Batch batch = make_batch(records_.cluster, busy_member_steps(records_.cluster));
+        if (!batch.steps.empty()) {
+            return move_parts(election, batch);
         }
         if (auto retired = retired_frontends(records_.cluster); !retired.empty()) {
             return erase_frontends(election, std::move(retired));
         }
-        auto steps = next_steps(records_.cluster, records_.statuses);
-        if (!steps.empty()) {
-            return move_parts(election, std::move(steps));
+        batch = make_batch(records_.cluster, next_steps(records_.cluster, records_.statuses));
+        if (!batch.steps.empty()) {
+            return move_parts(election, batch);
         }
         auto filling = rebalance_nodes(records_.cluster, records_.statuses);
-        if (!filling.steps.empty()) {
-            return move_parts(election, std::move(filling.steps));
+        batch = make_batch(records_.cluster, std::move(filling.steps));
+        if (!batch.steps.empty()) {
+            return move_parts(election, batch);
         }
         if (!filling.done.empty()) {
             return end_rebalancing(election, filling.done);
@@ -324,17 +354,11 @@ Status Coordinator::replace_lost(const store::Election& election, std::vector<Ta
     return {};
 }
 
-Status Coordinator::move_parts(const store::Election& election, std::vector<Step> steps) {
-    cut_to_fit(steps);
-    const auto volumes = with_ports(records_.cluster, steps);
-    if (!volumes) {
-        spdlog::error("cannot move members or controllers: {}", volumes.error().message());
-        return pass(volumes.error());
-    }
-    if (auto recorded = record(election, records_, *volumes); !recorded) {
+Status Coordinator::move_parts(const store::Election& election, const Batch& batch) {
+    if (auto recorded = record(election, records_, batch.volumes); !recorded) {
         return recorded;
     }
-    for (const Step& step : steps) {
+    for (const Step& step : batch.steps) {
         spdlog::info("{}", fmt::join(step.words, "; "));
     }
     return {};

@@ -24,10 +24,16 @@
 
 namespace dnvme::daemon {
 
-/// Returns the volumes of @p steps with their TCP ports, and the other volumes that need new ports.
-/// Errors: those of model::assign_ports(). Pure.
-Result<std::vector<v1::Volume>> with_ports(const model::Cluster& recorded,
-                                           const std::vector<Step>& steps);
+/// Steps that are recorded in one transaction.
+struct Batch {
+    std::vector<Step> steps;
+    /// The volumes of the steps with their TCP ports, and the other volumes that need new ports.
+    std::vector<v1::Volume> volumes;
+};
+
+/// Returns the leading @p steps that fit into one transaction. Skips and logs a step for which a
+/// node has no free port.
+Batch make_batch(const model::Cluster& recorded, std::vector<Step> steps);
 
 /// The writes that give each node without a status an offline marker, and remove all other markers.
 /// @p nodes has the names of all nodes with a record. Pure.
@@ -75,7 +81,7 @@ class Coordinator {
     Status survey(const store::Election& election, std::int64_t revision);
     Status change_volumes(const store::Election& election, bool has_changed);
     Status replace_lost(const store::Election& election, std::vector<Takeover> found);
-    Status move_parts(const store::Election& election, std::vector<Step> steps);
+    Status move_parts(const store::Election& election, const Batch& batch);
     Status end_rebalancing(const store::Election& election, const std::vector<v1::Node>& nodes);
     Status move_volumes(const store::Election& election);
     Status erase_frontends(const store::Election& election, std::vector<v1::Volume> frontends);

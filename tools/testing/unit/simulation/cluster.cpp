@@ -266,7 +266,7 @@ bool Cluster::lead() {
         const std::vector<daemon::Step> steps = daemon::next_steps(loaded.cluster, loaded.statuses);
         for (const daemon::Step& step : steps)
             spdlog::info("* leader: {}", fmt::join(step.words, "; "));
-        volumes = daemon::with_ports(loaded.cluster, steps).value();
+        volumes = daemon::make_batch(loaded.cluster, steps).volumes;
     }
     if (volumes.empty())
         volumes = frontends_.reinstated(loaded.cluster, loaded.statuses, now_);

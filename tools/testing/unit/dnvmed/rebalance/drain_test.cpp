@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/mirror.h"
+#include "leader/coordinator.h"
 #include "model/controllers.h"
 #include "model/topology.h"
 #include "rebalance/rebuilds.h"
@@ -209,6 +210,25 @@ TEST_F(DrainTest, RebuildsOnANodeThatIsGoneHoldUpNoOthers) {
     lose("n4", {});
     EXPECT_THAT(obstacles(cluster, statuses, "n1"), IsEmpty());
     EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
+}
+
+TEST_F(DrainTest, NodeWithoutFreePortsBlocksOnlyItsOwnSteps) {
+    v1::Volume other = volume();
+    other.set_name("w");
+    other.set_uuid("uuid-w");
+    other.clear_standbys();
+    other.set_port_offset(9);
+    cluster.volumes["w"] = other;
+    v1::Volume moved = volume();
+    moved.mutable_standbys(0)->set_node("n4");
+    const std::vector<Step> steps{{.volume = moved, .words = {}}, {.volume = other, .words = {}}};
+    EXPECT_THAT(make_batch(cluster, steps).steps, SizeIs(2));
+
+    cluster.nodes.at("n4").set_port_count(1);
+    cluster.busy_port_offsets["n4"] = {0};
+    const Batch batch = make_batch(cluster, steps);
+    ASSERT_THAT(batch.steps, SizeIs(1));
+    EXPECT_EQ(batch.steps[0].volume.name(), "w");
 }
 
 /// Several volumes want what is left of a disk.
