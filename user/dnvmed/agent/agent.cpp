@@ -488,8 +488,16 @@ bool Agent::has_drifted(const Observation& seen) const {
 }
 
 Status Agent::check_identity(Round& round) {
-    std::string why =
-        identity_mismatch(round.cluster, settings_.node, round.disks, round.actual, was_member_);
+    const auto mismatch_with = [&](const model::Cluster& cluster) {
+        return identity_mismatch(cluster, settings_.node, round.disks, round.actual, was_member_);
+    };
+    std::string why = mismatch_with(round.cluster);
+    if (!why.empty() && !round.cluster.nodes.contains(settings_.node)) {
+        // The leftovers of a deleted node belong to volumes outside its scope.
+        if (const auto all = store::load(store_, {.is_everything = true}, round.records.revision)) {
+            why = mismatch_with(all->cluster);
+        }
+    }
     round.outcome.is_misidentified = !why.empty();
     if (!why.empty()) {
         return fail(Code::precondition, std::move(why));

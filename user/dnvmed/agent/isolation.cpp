@@ -14,9 +14,8 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// The first portals of the other online nodes that have parts of multi-active volumes. Empty if @p
-/// node has no such part itself. Other nodes are ignored, because they may be hosts on a different
-/// network.
+/// The first portals of the other online nodes that share a multi-active volume with @p node. Other
+/// nodes are ignored, because they may be hosts on a different network.
 std::vector<v1::Portal> portals_of_partners(const store::Loaded& records, const std::string& node) {
     const model::Topology topology(records.cluster);
     std::set<std::string> partners;

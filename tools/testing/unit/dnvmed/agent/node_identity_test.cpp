@@ -66,6 +66,22 @@ TEST_F(NodeIdentity, EmptyStoreOnANodeWithoutDisks) {
     EXPECT_REFUSED(create_node(), Code::precondition, "the store has no node 'n1'");
 }
 
+TEST_F(NodeIdentity, DeletedNodeWithoutDisksRecognizesVolumesThatHaveMoved) {
+    for (const char* path : {"/dev/sim0", "/dev/sim1", "/dev/sim2", "/dev/sim3"}) {
+        sim_.unplug(path);
+    }
+    add_node(*store_, "n2");
+    const store::Loaded records = store::load(*store_).value();
+    store::Change change(records);
+    for (auto [name, disk] : records.cluster.disks) {
+        disk.set_node("n2");
+        change.put(disk);
+    }
+    ASSERT_DONE(change.erase(store::key_of(records.cluster.nodes.at("n1"))).commit(*store_));
+    const Outcome outcome = Agent(*store_, sim_, {.node = "n1"}).reconcile();
+    EXPECT_FALSE(outcome.is_misidentified) << outcome.broken->message();
+}
+
 TEST_F(NodeIdentity, OwnRecordIsMissingUntilItIsRestored) {
     const v1::Node record = cluster().nodes.at("n1");
     ASSERT_DONE(
