@@ -31,6 +31,8 @@ class HostPathsTest(MultiNode):
         self.wait_problems("HOST_NOT_CONNECTED")
         self.host.connect(to_owner)
         self.assertIn("still connected", second.ctl("volume detach v1 host1", check=False).stderr)
+        self.wait_problems("HOST_DETACHING")
+        first.ctl("volume attach v1 host1")
         self.wait_problems("HOST_PATH_MISSING")
         self.assertEqual(first.ctl("status --check", check=False).status, HEALTH_WARNING)
 

@@ -83,12 +83,12 @@ class NodeChangesTest(MultiNode):
     def test_busy_ports_are_avoided(self) -> None:
         first, second = self.nodes
         self.listen(first, 4420)
-        # The leader may learn of these only after the volume has got them.
-        self.listen(second, 4423, 4424)
+        # The leader may learn of this one only after the member on store2 has got it.
+        self.listen(second, 4421)
         first.ctl("volume create v1 --size 64M --node store1")
         ports = [view["portals"][0]["port"]
                  for view in first.ctl_json("volume show v1")["controllers"]]
-        self.assertNotIn(4420, ports)
+        self.assertNotEqual(ports[0], 4420)
         self.listen(second, ports[1])
         device, nqn = self.connected_volume()
         load = Load(self.host, device)

@@ -132,7 +132,13 @@ class VolumeTest(NodeCase):
         load = Load(self.host[0], device)
         connections = self.host[0].machine.run(CONNECTIONS).stdout
         self.assertIn(self.node.machine.address, connections)
-        self.assert_refused("volume detach v1 host2", "still connected", "--force")
+        self.assert_refused("volume detach v1 host2 --dry-run", "still connected", "--force")
+        record, objects = self.node.record("v1"), self.node.kernel_objects()
+        refused = self.node.ctl("volume detach v1 host2", check=False)
+        self.assertFalse(refused.ok)
+        self.assertRegex(refused.stderr, "still connected.*--force")
+        self.assertEqual(self.node.record("v1"), {**record, "detaching_hosts": ["host2"]})
+        self.assertEqual(self.node.kernel_objects(), objects)
         self.host[1].machine.run(read)
 
         self.node.ctl("volume detach v1 host2 --force")
