@@ -63,6 +63,8 @@ class HostSetupTest(SimClusterCase):
 
     def test_operator_can_set_up_only_a_host_without_the_service(self) -> None:
         self.assert_refused(self.remote("operator"), "h2", "--no-service")
+        self.assert_refused(self.remote("operator"), "h2 --no-service --authenticate",
+                            "needs the host service")
         self.remote("operator").ctl(f"{self.setup} h2 --no-service")
         self.assertEqual([name for name in self.files() if name.startswith("etc/dnvme")], [])
 

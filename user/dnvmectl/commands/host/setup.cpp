@@ -115,6 +115,12 @@ class HostSetup {
 
     Status check_registration() {
         const v1::HostInfo& host = host_.host();
+        // libnvme forgets the secret of config.json when it reads a discovery controller in sysfs.
+        if (arguments_.no_service && (arguments_.authenticate || host.authenticates())) {
+            return fail(Code::precondition,
+                        "a host that authenticates needs the host service, because nvme-cli omits "
+                        "the secret when it connects a new volume: omit --no-service");
+        }
         if (!host_.has_host() && role_ == "host") {
             return fail(Code::precondition,
                         fmt::format("the context is not that of this machine, whose NQN is {}: use "

@@ -19,9 +19,14 @@ Status detach(Session& session, const v1::AttachRequest& request) {
 }
 
 constexpr auto kVolumeDetachHelp =
-    R"(Disconnect the host first. With --force, a connected host loses the block
-device; if one of its paths is down, it queues I/O until that path is
-disconnected. Other hosts keep their connections.
+    R"(Unmount the volume first. The command withdraws it from discovery, and waits
+ten seconds for the host to disconnect. A host without dnvme-host.service needs
+'nvme disconnect'. If the host stays connected, the command fails and the volume
+stays withdrawn. Repeat the command, or cancel it with 'volume attach'.
+
+With --force, a connected host loses the block device. If one of its paths is
+down, it queues I/O until that path is disconnected. Other hosts keep their
+connections.
 
 Example:
   dnvmectl volume detach v1 h1)";

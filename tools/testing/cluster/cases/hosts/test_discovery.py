@@ -168,7 +168,7 @@ class StockHostTest(DiscoveryCase):
         first, second, third = self.nodes
         wait_until("the store survives the loss of a node",
                    lambda: store_roles(first) == ["voter"] * 3)
-        self.set_up_host("--no-service --authenticate")
+        self.set_up_host("--no-service")
         self.wait_for_paths(DISCOVERY, *self.nodes)
         link, nqn = type(self).link, type(self).nqn = self.attach("v1", f"{MIRROR} --standbys 0")
         self.wait_for_paths(nqn, first)
