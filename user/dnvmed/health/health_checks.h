@@ -39,6 +39,7 @@ inline constexpr Check kNodeAddressMissing{"NODE_ADDRESS_MISSING", kWarning, "no
 inline constexpr Check kNodeIdentityMismatch{"NODE_IDENTITY_MISMATCH", kError, "node"};
 inline constexpr Check kNodeNameIgnored{"NODE_NAME_IGNORED", kWarning, "node"};
 inline constexpr Check kNodePortBusy{"NODE_PORT_BUSY", kWarning, "node"};
+inline constexpr Check kNodePortsLow{"NODE_PORTS_LOW", kWarning, "node"};
 inline constexpr Check kDiscoveryDown{"DISCOVERY_DOWN", kWarning, "node"};
 inline constexpr Check kNodeIsolated{"NODE_ISOLATED", kWarning, "node"};
 inline constexpr Check kNodeUnreachable{"NODE_UNREACHABLE", kWarning, "node"};

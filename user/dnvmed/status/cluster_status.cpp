@@ -14,6 +14,7 @@
 #include "model/find_uuid.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
+#include "model/ports.h"
 #include "model/redundancy.h"
 #include "model/tls.h"
 #include "model/topology.h"
@@ -256,6 +257,23 @@ void add_grown_disks(const Observation& seen, v1::NodeStatus& status) {
     }
 }
 
+/// The message has no count, so that it does not change with every volume.
+void add_low_ports(const Observation& seen, v1::NodeStatus& status) {
+    constexpr std::size_t kWarningPercent = 90;
+    const auto node = seen.cluster.nodes.find(seen.node);
+    if (node == seen.cluster.nodes.end()) {
+        return;
+    }
+    const std::size_t count = model::port_count(node->second);
+    if (model::ports_on(seen.cluster, seen.node).size() * 100 >= count * kWarningPercent) {
+        *status.add_problems() = health::problem(
+            health::kNodePortsLow, seen.node,
+            fmt::format("at least {}% of its {} TCP ports are in use: open more in the firewall, "
+                        "and run 'dnvmectl node set {} --port-count N'",
+                        kWarningPercent, count, seen.node));
+    }
+}
+
 }  // namespace
 
 v1::StoreView view_store(const StoreConfig& config,
@@ -312,6 +330,7 @@ void add_local_problems(const Config& config, const Observation& seen, v1::NodeS
     add_identity_problems(config, seen, status);
     add_grown_disks(seen, status);
     add_key_problems(seen, status);
+    add_low_ports(seen, status);
     if (!config.automatic && seen.cluster.nodes.size() > 1) {
         *status.add_problems() = health::problem(health::kFailoverDisabled, seen.node,
                                                  "failover.automatic is false, so volumes do not "

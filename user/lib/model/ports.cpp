@@ -161,14 +161,16 @@ std::set<NodePort> ports_of(const Topology& topology, const v1::Volume& volume) 
     return ports;
 }
 
-std::uint32_t ports_needed(const Cluster& cluster, const std::string& node) {
+std::set<std::uint32_t> ports_on(const Cluster& cluster, const std::string& node) {
     const Topology topology(cluster);
-    std::uint32_t needed = 0;
+    std::set<std::uint32_t> offsets;
     for (const auto& [name, volume] : cluster.volumes) {
-        for (const auto& [its_node, offset] : ports_of(topology, volume))
-            needed = its_node == node ? std::max(needed, offset + 1) : needed;
+        for (const auto& [its_node, offset] : ports_of(topology, volume)) {
+            if (its_node == node)
+                offsets.insert(offset);
+        }
     }
-    return needed;
+    return offsets;
 }
 
 Result<std::vector<v1::Volume>> assign_ports(const Cluster& recorded, Cluster& edited,

@@ -32,9 +32,8 @@ using NodePort = std::pair<std::string, std::uint32_t>;
 /// Returns the ports of the controllers of @p volume and, for a base volume, of its members.
 std::set<NodePort> ports_of(const Topology& topology, const v1::Volume& volume);
 
-/// Returns the size of the smallest range that contains the ports in use on @p node. @p cluster
-/// must have the volumes of that node.
-std::uint32_t ports_needed(const Cluster& cluster, const std::string& node);
+/// Returns the port offsets in use on @p node. @p cluster must have the volumes of that node.
+std::set<std::uint32_t> ports_on(const Cluster& cluster, const std::string& node);
 
 /// The exports that give up a port which other software uses (Cluster::busy_port_offsets).
 struct BusyPortMoves {

@@ -59,6 +59,14 @@ class ConcurrencyTest(SimClusterCase):
                                    f"host delete h{number} --yes"])
             self.assertEqual(len(errors), 1, errors)
 
+    def test_4_a_full_port_range_is_reported(self) -> None:
+        node = self.nodes[0]
+        refusal = node.run(f"node set {node.name} --port-count 1").stderr
+        needed = refusal.split("give at least ")[1].split(",")[0]
+        self.assertNotIn("NODE_PORTS_LOW", node.run("status").stdout)
+        node.ctl(f"node set {node.name} --port-count {needed}")
+        self.assertIn("NODE_PORTS_LOW", node.run("status").stdout)
+
 
 if __name__ == "__main__":
     main(failfast=True)

@@ -57,7 +57,7 @@ TEST_F(Ports, EachNodeHasItsOwnRange) {
     EXPECT_THAT(ports("b"), ElementsAre(NodePort("n1", 1)));
     EXPECT_THAT(ports("c"), ElementsAre(NodePort("n1", 2), NodePort("n2", 0)));
     EXPECT_THAT(ports("d"), ElementsAre(NodePort("n2", 1)));
-    EXPECT_EQ(ports_needed(cluster_, "n1"), 3U);
+    EXPECT_EQ(ports_on(cluster_, "n1"), (std::set<std::uint32_t>{0, 1, 2}));
 }
 
 TEST_F(Ports, PortIsReusedOnlyAfterItsVolumeIsGone) {

@@ -105,8 +105,8 @@ std::multimap<std::string, std::uint32_t> PortalChange::attached_controllers() c
 }
 
 Status PortalChange::check_port_range() const {
-    const std::uint32_t highest =
-        std::max(model::ports_needed(context_.cluster, after_.name()), 1U) - 1;
+    const auto used = model::ports_on(context_.cluster, after_.name());
+    const std::uint32_t highest = used.empty() ? 0 : *used.rbegin();
     for (const v1::Portal& portal : after_.portals()) {
         if (!has_portal(before_, portal) && highest > model::kMaxTcpPort - portal.port()) {
             return fail(Code::invalid,
@@ -181,8 +181,9 @@ void PortalChange::warn_about_hosts(Intent& intent) const {
     }
     if (!volumes.empty()) {
         intent.warnings.push_back(fmt::format(
-            "hosts do not follow this change: on each host of volume {}, run 'dnvmectl host "
-            "connect --all', or use nvme(1) to connect the new paths and disconnect the old ones",
+            "the paths of volume {} change: on each host without the host service, run 'dnvmectl "
+            "host connect --all', or use nvme(1) to connect the new paths and disconnect the old "
+            "ones",
             fmt::join(volumes, ", ")));
     }
 }

@@ -31,7 +31,7 @@ Status move_busy_ports(const Context& context, const std::string& node, Intent& 
     for (const v1::Volume& volume : *moved) {
         intent.edits.emplace_back(volume);
         intent.warnings.push_back(fmt::format(
-            "volume {0} gets a new TCP port: on its hosts, run 'dnvmectl host "
+            "volume {0} gets a new TCP port: on hosts without discovery, run 'dnvmectl host "
             "connect {0}', or use nvme(1) with the portals from 'dnvmectl volume show {0}'",
             model::name_of_whole(volume)));
     }
@@ -45,11 +45,12 @@ Status set_port_count(const model::Cluster& cluster, std::uint32_t count, v1::No
                     fmt::format("a range of {} ports is not possible: expected 1 to {}", count,
                                 model::kMaxPortOffset + 1));
     }
-    if (const std::uint32_t needed = model::ports_needed(cluster, node.name()); count < needed) {
+    if (const auto used = model::ports_on(cluster, node.name());
+        !used.empty() && count <= *used.rbegin()) {
         return fail(Code::precondition,
                     fmt::format("the volumes on node '{}' use ports beyond that range: give at "
                                 "least {}, or drain the node first",
-                                node.name(), needed));
+                                node.name(), *used.rbegin() + 1));
     }
     node.set_port_count(count);
     return {};

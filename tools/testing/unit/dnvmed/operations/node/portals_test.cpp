@@ -54,7 +54,7 @@ TEST_F(NodePortals, ReplacingMovesTheExports) {
     ASSERT_DONE(run(set_node, replace_portal("n1", "::ffff:192.0.2.2", 5000)));
     EXPECT_EQ(portals(), "192.0.2.2:5000");
     EXPECT_THAT(last_.events.front().plan().warnings(),
-                testing::ElementsAre(testing::HasSubstr("each host of volume v1")));
+                testing::ElementsAre(testing::HasSubstr("the paths of volume v1 change")));
     const plan::NvmetPort port = sim_.state().ports.at(1);
     EXPECT_EQ(port.address, "192.0.2.2");
     EXPECT_EQ(port.service, 5000);
