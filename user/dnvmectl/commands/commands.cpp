@@ -3,6 +3,7 @@
 
 #include <charconv>
 #include <cstdlib>
+#include <filesystem>
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -11,6 +12,7 @@
 #include "base/version.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/cli/help.h"
+#include "dnvmectl/host/host_files.h"
 
 namespace dnvme::ctl {
 
@@ -32,7 +34,8 @@ prints the result. An ID has at most 128 letters, digits, "-", "_" and ".".
 On a node, dnvmectl uses the Unix socket of dnvmed. Elsewhere, it needs a
 context file from 'credential create', and uses the first node in that file that
 answers and reaches the store. An option takes precedence over both environment
-variables, and DNVME_CONTEXT over DNVME_SOCKET.
+variables, and DNVME_CONTEXT over DNVME_SOCKET. A machine without that socket
+uses the context that 'host setup' has stored, if there is one.
 
 Sizes take the units K, M, G, T, P and E, which are powers of 1024: 10G, 10Gi
 and 10GiB are equal. Fractions such as 1.5T are allowed. Names have 1 to 63
@@ -99,6 +102,12 @@ void read_environment(const char* variable, std::string& value) {
     }
 }
 
+bool is_only_a_host() {
+    std::error_code error;
+    return !std::filesystem::exists(default_socket, error) &&
+           std::filesystem::exists(kHostContextFile, error);
+}
+
 void add_daemon_options(CLI::App& app, GlobalOptions& options) {
     CLI::Option* socket =
         app.add_option("--socket", options.socket,
@@ -113,6 +122,9 @@ void add_daemon_options(CLI::App& app, GlobalOptions& options) {
             read_environment("DNVME_SOCKET", options.socket);
             if (options.context.empty()) {
                 read_environment("DNVME_CONTEXT", options.context);
+            }
+            if (options.context.empty() && options.socket == default_socket && is_only_a_host()) {
+                options.context = kHostContextFile;
             }
         }
     });

@@ -14,6 +14,7 @@
 
 #include "dnvmectl/host/host_heads.h"
 #include "dnvmectl/output/text.h"
+#include "dnvmectl/output/words.h"
 #include "model/names.h"
 
 namespace dnvme::ctl {
@@ -85,6 +86,28 @@ bool is_being_detached(const v1::VolumeView& view, const v1::HostView& host) {
     return std::ranges::count(host.detaching_volumes(), view.volume().name()) != 0;
 }
 
+void warn_of_active_active(const v1::VolumeList& list, HostService::Pass& pass) {
+    for (const v1::VolumeView& view : list.volumes()) {
+        const std::string& name = view.volume().name();
+        if (view.volume().mode() == v1::MODE_ACTIVE_ACTIVE && !is_snapshot_name(name)) {
+            pass.warnings.push_back(fmt::format(
+                "volume {} is active-active, so a retried write can be overtaken by its "
+                "first copy: use 'dnvmectl host setup --heads'",
+                name));
+        }
+    }
+}
+
+/// Logs the @p messages that the previous pass did not have.
+void log_new(std::ostream& log, const char* level, const std::vector<std::string>& messages,
+             const std::vector<std::string>& previous) {
+    for (const std::string& message : messages) {
+        if (std::ranges::count(previous, message) == 0) {
+            log << level << ": " << printable(message) << std::endl;
+        }
+    }
+}
+
 }  // namespace
 
 /// Fetching the secret is audited, so that is done only when it has changed.
@@ -129,6 +152,8 @@ HostService::Pass HostService::run_pass(Client& client) {
             }
         }
         note_error(update_heads(volumes, pass.changes), pass);
+    } else {
+        warn_of_active_active(sets->volumes, pass);
     }
     disconnect_unused(*sets, pass);
     connect_discovery(*sets, pass);
@@ -165,6 +190,9 @@ void HostService::disconnect_unused(const ConnectionSets& sets, Pass& pass) {
         }
         if (initiator_.is_in_use(nqn)) {
             pass.waits_for_unmount |= is_attached;
+            pass.warnings.push_back(fmt::format(
+                "{} stays connected because it is mounted, open or part of another device",
+                is_attached ? "volume " + volumes.at(nqn)->volume().name() : nqn));
             continue;
         }
         for (const Connection& connection : connections) {
@@ -199,7 +227,7 @@ Status run_host_service(const GlobalOptions& options, const Streams& streams, bo
     }
     const auto initiator = open_initiator();
     HostService service(*initiator, HostFiles(""), uses_heads);
-    std::vector<std::string> logged_errors;
+    HostService::Pass previous;
     for (auto retry = kShortestInterval;;) {
         auto client = connect_to_daemon(options);
         const HostService::Pass pass =
@@ -208,12 +236,9 @@ Status run_host_service(const GlobalOptions& options, const Streams& streams, bo
         for (const std::string& change : pass.changes) {
             streams.err << printable(change) << std::endl;
         }
-        for (const std::string& error : pass.errors) {
-            if (std::ranges::count(logged_errors, error) == 0) {
-                streams.err << "error: " << printable(error) << std::endl;
-            }
-        }
-        logged_errors = pass.errors;
+        log_new(streams.err, "warning", pass.warnings, previous.warnings);
+        log_new(streams.err, "error", pass.errors, previous.errors);
+        previous = pass;
         events.wait(pass.waits_for_unmount ? kShortestInterval
                     : pass.errors.empty()  ? kLongestInterval
                                            : retry);

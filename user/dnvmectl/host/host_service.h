@@ -18,6 +18,7 @@ class HostService {
     struct Pass {
         std::vector<std::string> changes{};  ///< a sentence each
         std::vector<std::string> errors{};
+        std::vector<std::string> warnings{};
         bool waits_for_unmount = false;  ///< a volume that is being detached is in use
     };
 

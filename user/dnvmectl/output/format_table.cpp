@@ -860,8 +860,8 @@ class TableFormatter final : public Formatter {
     }
 
     void changed(const v1::NodeView& view) override {
-        say("portals of node {}: {}; labels: {}", view.node().name(),
-            portal_list(view.node().portals()), label_list(view.node()));
+        say("portals of node {}: {}; port count: {}; labels: {}", view.node().name(),
+            portal_list(view.node().portals()), view.node().port_count(), label_list(view.node()));
     }
 
     void changed(const v1::DiskView& view) override {

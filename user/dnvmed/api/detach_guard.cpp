@@ -119,7 +119,7 @@ Status disconnect_host(Daemon& daemon, const v1::AttachRequest& request,
                     "the host, disconnect it unless the host service does so, and repeat this "
                     "command; or use --force to fail its I/O{}",
                     host->name(), volume->name(), fmt::join(*nodes, ", "),
-                    request.dry_run() ? ""
+                    request.dry_run() ? "; a dry run does not ask the host service to disconnect"
                                       : "; the host gets no new paths to the volume unless you "
                                         "cancel the detach with 'dnvmectl volume attach'"));
 }

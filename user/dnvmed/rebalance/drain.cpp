@@ -205,8 +205,7 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
     }
     model::settle(cluster_, volume, preferred_owner);
     const std::string words =
-        fmt::format("controller {} of volume {} moves to node {}: hosts must connect to it there",
-                    number, volume.name(), to);
+        fmt::format("controller {} of volume {} moves to node {}", number, volume.name(), to);
     return Step{.volume = std::move(volume), .words = {words}};
 }
 

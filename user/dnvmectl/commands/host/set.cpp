@@ -10,8 +10,10 @@ namespace {
 
 void print_next_step(const Session& session, const v1::HostView& view, bool is_rotation) {
     if (view.host().authenticates() && !view.volumes().empty() && !session.options.quiet) {
-        session.streams.err << fmt::format("Run 'dnvmectl host connect --all{}' on host {} now.\n",
-                                           is_rotation ? "" : " --reconnect", view.host().name());
+        session.streams.err << fmt::format(
+            "Run 'dnvmectl host connect --all{}' on host {} now, unless it runs the host "
+            "service.\n",
+            is_rotation ? "" : " --reconnect", view.host().name());
     }
 }
 
@@ -25,9 +27,9 @@ Status set_host(Session& session, const v1::SetHostRequest& request) {
 
 constexpr auto kHostSetHelp =
     R"(Established connections keep working. However, Linux removes a connection that
-reconnects without the current secret, and I/O fails when none is left. If the
-host is connected, run 'host connect --all' on it immediately afterwards. After
---authenticate, add the option --reconnect to that command.
+reconnects without the current secret, and I/O fails when none is left. The host
+service applies the change by itself. On another connected host, immediately run
+'host connect --all'. After --authenticate, add the option --reconnect.
 
 Authentication needs DH-HMAC-CHAP in the kernel of the host, and of every node
 with a controller of its volumes. Debian's Linux 6.1 lacks it.

@@ -128,7 +128,14 @@ class HostSetup {
                                     identity_.nqn));
         }
         if (!host_.has_host()) {
-            return create_host(true).map([](const auto& /*outcome*/) {});
+            const auto checked = create_host(true);
+            if (!checked && checked.error().code() == Code::exists) {
+                return fail(Code::exists,
+                            fmt::format("host '{}' already exists with another NQN: give this "
+                                        "machine another name with 'dnvmectl host setup NAME'",
+                                        name()));
+            }
+            return checked.map([](const auto& /*outcome*/) {});
         }
         if (!arguments_.name.empty() && arguments_.name != host.name()) {
             return fail(Code::exists,

@@ -67,8 +67,8 @@ Typical reasons are a missing standby, manual placement, a degraded leg and lack
 of space.
 
 The command does not wait; see 'dnvmectl job list'. When 'dnvmectl node show'
-reports the node as drained, run 'dnvmectl host connect' on the hosts. You can
-then delete the node's disks and the node.
+reports the node as drained, you can delete its disks and the node. Hosts that
+were not configured with 'host setup' need 'dnvmectl host connect' afterwards.
 
 Examples:
   dnvmectl node drain n1 --dry-run

@@ -59,8 +59,8 @@ constexpr auto kNodeSetHelp =
 [2001:db8::10]:4420.
 
 Portal changes take effect immediately. Other nodes reconnect automatically, and
-members on this node can be stale until they do. Hosts do not follow: run
-'dnvmectl host connect' on each host after changing portals or ports.
+members on this node can be stale until they do. The host service follows the
+change. On a host without it, run 'dnvmectl host connect'.
 
 Without --force, a portal change is rejected if the node is offline, if a new
 address is missing on the node or used by another node, or if a host would lose

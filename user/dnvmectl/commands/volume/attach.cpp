@@ -56,13 +56,16 @@ Status attach(Session& session, const v1::AttachRequest& request) {
 }
 
 constexpr auto kVolumeAttachHelp =
-    R"(The command prints the 'nvme connect' commands that the host must run, one for
-each portal of each controller. If the host authenticates, they read its secret
-from /etc/nvme/dnvme.secret; see 'host secret'. For a volume with TLS, an
-earlier command loads the key from /etc/nvme/dnvme.psk.
+    R"(A host that was configured with 'host setup' connects by itself, and
+'volume show' prints the name of its device.
+
+For other hosts, the command prints 'nvme connect' commands, one for each portal
+of each controller. If the host authenticates, they read its secret from
+/etc/nvme/dnvme.secret; see 'host secret'. For a volume with TLS, an earlier
+command loads the key from /etc/nvme/dnvme.psk.
 
 A snapshot is attached read-only. The host is not informed of this: writes fail
-with an I/O error, unless 'dnvmectl host connect' has marked the device.
+with an I/O error, unless the host service or 'host connect' marks the device.
 
 For an active-active volume, state how the host retries a write on another
 controller. With "ask", the host first sends Set Namespace Active, as a head

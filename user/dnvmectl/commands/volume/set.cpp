@@ -82,8 +82,8 @@ CLI::Option* add_controllers(CLI::App& verb, VolumeSetOptions& arguments) {
 
 constexpr auto kVolumeSetHelp =
     R"(Settings that you do not specify stay unchanged. The highest-numbered
-controllers are removed first, and the owner cannot be removed. Run 'dnvmectl
-host connect' on the hosts after changing controllers.
+controllers are removed first, and the owner cannot be removed. Hosts that were
+not configured with 'host setup' need 'dnvmectl host connect' afterwards.
 
 Adding the first standby or removing the last one disconnects hosts once; their
 I/O waits until they reconnect. For a multi-active volume, --standbys applies to

@@ -108,9 +108,8 @@ Status Frontends::add() {
         model::settle(cluster_, frontend, nodes.front());
         frontend.set_id_range(model::take_id_range(first_, model::frontends_of(cluster_, first_)));
         added.push_back(frontend.uuid());
-        record(frontend,
-               fmt::format("controller {} is added on node {}: hosts must connect to it there",
-                           frontend.frontend_number(), nodes.front()));
+        record(frontend, fmt::format("controller {} is added on node {}",
+                                     frontend.frontend_number(), nodes.front()));
     });
 }
 
@@ -150,10 +149,10 @@ Status Frontends::retire() {
     frontend.set_retires(true);
     // Hosts may keep its controller IDs after its record is erased.
     first_.set_last_id_range(std::max(first_.last_id_range(), frontend.id_range()));
-    record(frontend,
-           fmt::format("controller {} on node {} is removed: hosts must disconnect from it{}",
-                       frontend.frontend_number(), topology.node_of(frontend),
-                       is_offline(frontend) ? " before the volume is resized" : ""));
+    record(frontend, fmt::format("controller {} on node {} is removed: hosts without the host "
+                                 "service must disconnect from it{}",
+                                 frontend.frontend_number(), topology.node_of(frontend),
+                                 is_offline(frontend) ? " before the volume is resized" : ""));
     return {};
 }
 

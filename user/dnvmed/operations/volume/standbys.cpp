@@ -125,18 +125,18 @@ std::vector<std::string> differences(const model::Topology& topology, const v1::
                                      const v1::Volume& after) {
     std::vector<std::string> words;
     const auto add = [&](const std::string& what, const char* hosts) {
-        words.push_back(after.leg_of().empty() ? fmt::format("{}: hosts must {}", what, hosts)
+        words.push_back(after.leg_of().empty() ? fmt::format("{}{}", what, hosts)
                                                : fmt::format("leg {}: {}", after.name(), what));
     };
     for (auto number = count_standbys(before) + 1; number <= count_standbys(after); ++number) {
         add(fmt::format("controller {} is added on node {}", number,
                         topology.node_of(after, number)),
-            "connect to it there");
+            "");
     }
     for (auto number = count_standbys(after) + 1; number <= count_standbys(before); ++number) {
         add(fmt::format("controller {} on node {} is removed", number,
                         topology.node_of(before, number)),
-            "disconnect from it");
+            ": hosts without the host service must disconnect from it");
     }
     if (before.standbys().empty() != after.standbys().empty() && !after.hosts().empty()) {
         words.emplace_back(

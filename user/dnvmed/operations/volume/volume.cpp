@@ -151,7 +151,8 @@ const char* retry_words(const v1::AttachRequest& request, const v1::Volume& volu
     }
     if (request.retries() == v1::RETRIES_ASK) {
         return "a write that the host retries on another path cannot be overtaken by its first "
-               "copy, provided that the host activates that path first";
+               "copy, provided that the host activates that path first; a host that finds its "
+               "volumes by itself needs 'dnvmectl host setup --heads' for that";
     }
     return "a write that the host retries on another path can be overtaken by its first copy, "
            "until the controller that has the first copy is fenced";
@@ -463,8 +464,7 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
         return pass(free.error());
     }
     warn_of_offline_paths(context, volume,
-                          "connect the host to it when it is back, or the host cannot fail over",
-                          intent);
+                          "the host cannot fail over to it until it is back and connected", intent);
     intent.needs = volume.uuid();
     intent.undo = [uuid = volume.uuid(), host = host.name()](const model::Cluster& cluster) {
         return edit_again(cluster.volumes, uuid, [&](v1::Volume& v) { remove_host(v, host); });

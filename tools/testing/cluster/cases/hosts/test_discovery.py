@@ -141,6 +141,7 @@ class HostServiceTest(DiscoveryCase):
         self.set_up_host("--authenticate")
         link, nqn = self.attach("v1", f"{MIRROR} --standbys 1")
         self.wait_for_paths(nqn, *self.nodes)
+        self.assertIn("already connected", run("dnvmectl --timeout 600 host connect --all").stdout)
 
         load = self.load(link)
         first.ctl("host set host1 --rotate-secret")
@@ -149,6 +150,8 @@ class HostServiceTest(DiscoveryCase):
             "cat /sys/class/nvme/*/dhchap_secret", check=False).stdout.count(secret) >= 2)
         self.assertIn(secret, run("cat /etc/nvme/config.json").stdout)
         self.assert_detach_is_refused("v1")  # the load does not open the device exclusively
+        wait_until("the host service says why", lambda: "volume v1 stays connected" in run(
+            "journalctl -u dnvme-host").stdout)
         load.wait_writes()
         load.assert_verified()
 

@@ -51,7 +51,7 @@ TEST_F(StandbysTest, AnotherOneComesAndGoesWhileTheOwnerIsLeftAlone) {
     const std::uint64_t epoch = volume().epoch();
     ASSERT_DONE(set(2));
     EXPECT_THAT(node("n3").events.front().plan().notes(),
-                Contains("controller 2 is added on node n3: hosts must connect to it there"));
+                Contains("controller 2 is added on node n3"));
     EXPECT_EQ(node("n3").kernel().subsystems.size(), 1U);
     ASSERT_DONE(set(1));
     EXPECT_THAT(node("n3").kernel().dm, IsEmpty());
