@@ -58,7 +58,7 @@ class HostSetupTest(SimClusterCase):
         self.nodes[0].ctl("host set h1 --rotate-secret")
         self.remote("admin").ctl(self.setup)
         self.assertNotIn(secret, "".join(self.files().values()))
-        self.assertEqual([name.startswith("host-h1-") for name in self.credentials()].count(True), 1)
+        self.assertEqual(sum(name.startswith("host-h1-") for name in self.credentials()), 1)
         self.assert_refused(self.remote("admin"), "h9", "belongs to host 'h1'")
 
     def test_operator_can_set_up_only_a_host_without_the_service(self) -> None:

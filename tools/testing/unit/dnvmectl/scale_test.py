@@ -31,7 +31,9 @@ class ConcurrencyTest(SimClusterCase):
     def at_once(self, commands: list[str]) -> list[str]:
         """Returns the error of each command that fails."""
         with ThreadPoolExecutor(len(commands)) as pool:
-            results = pool.map(lambda n: self.nodes[n % 3].run(commands[n]), range(len(commands)))
+            futures = [pool.submit(self.nodes[number % 3].run, command)
+                       for number, command in enumerate(commands)]
+        results = [future.result() for future in futures]
         return [result.stderr for result in results if result.returncode != 0]
 
     def test_1_a_name_is_given_once(self) -> None:

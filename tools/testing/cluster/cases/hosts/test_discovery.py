@@ -74,7 +74,8 @@ class DiscoveryCase(SharedCase):
                   stdin=first.machine.run("cat /run/admin.json").stdout.encode())
 
     def set_up_host(self, options: str = "") -> None:
-        self.host.machine.run(f"dnvmectl --timeout 600 --context /run/admin.json host setup {options}")
+        self.host.machine.run(
+            f"dnvmectl --timeout 600 --context /run/admin.json host setup {options}")
 
     def controllers(self, nqn: str) -> list[list[str]]:
         """The address, state and loss timeout of each connection to a subsystem."""
@@ -120,8 +121,8 @@ class DiscoveryCase(SharedCase):
     def mount_at_boot(self, link: str) -> None:
         """With the entry that the manual shows."""
         self.host.machine.run(
-            f"mkfs.ext4 -q {link} && echo '{link} /mnt ext4 _netdev,x-systemd.device-timeout=300 0 2'"
-            " > /etc/fstab && mount /mnt && echo kept > /mnt/file && umount /mnt")
+            f"echo '{link} /mnt ext4 _netdev,x-systemd.device-timeout=300 0 2' > /etc/fstab && "
+            f"mkfs.ext4 -q {link} && mount /mnt && echo kept > /mnt/file && umount /mnt")
 
     def reboot_host(self) -> None:
         machine = self.host.machine
@@ -261,8 +262,8 @@ class StasTest(DiscoveryCase):
         controllers = "".join(f"controller=transport=tcp;traddr={node.machine.address}\n"
                               for node in self.nodes)
         timeouts = "[Global]\nctrl-loss-tmo=-1\nreconnect-delay=2\n"
-        run("cat > /etc/stas/stafd.conf", stdin=(
-            f"{timeouts}[Service Discovery]\nzeroconf=disabled\n[Controllers]\n{controllers}").encode())
+        stafd = f"{timeouts}[Service Discovery]\nzeroconf=disabled\n[Controllers]\n{controllers}"
+        run("cat > /etc/stas/stafd.conf", stdin=stafd.encode())
         run("cat > /etc/stas/stacd.conf && systemctl start stafd stacd", stdin=timeouts.encode())
         link, nqn = self.attach("v1", f"{MIRROR} --standbys 0")
         first.ctl("volume set v1 --standbys 1")
