@@ -65,7 +65,8 @@ constexpr std::chrono::seconds kTimeout{60};
 /// pauses between the attempts.
 constexpr std::chrono::minutes kContentionTimeout{5};
 constexpr std::chrono::milliseconds kFirstContentionPause{100};
-constexpr std::chrono::milliseconds kLongestContentionPause{3200};
+constexpr std::chrono::milliseconds kLongestContentionPause{30000};
+constexpr int kContentionPauseFactor = 8;
 /// The delay before changed statuses are read, if no request waits for them.
 constexpr std::chrono::milliseconds kPollOtherNodes{2000};
 /// The poll interval for the connections of an offline node.
@@ -502,11 +503,13 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
 }
 
 /// A request that other changes keep overtaking pauses for a random time, outside the state thread.
+/// The pause grows with the duration of the attempt, so that busy nodes have time to apply the
+/// changes that succeeded.
 Status Daemon::carry_out(const Planner& planner, bool dry_run, const Listener& listener) {
     const auto deadline = std::chrono::steady_clock::now() + kContentionTimeout;
     std::minstd_rand random(std::random_device{}());
-    for (auto limit = kFirstContentionPause;;
-         limit = std::min(2 * limit, kLongestContentionPause)) {
+    for (auto limit = kFirstContentionPause;; limit *= 2) {
+        const auto began = std::chrono::steady_clock::now();
         const auto queue = std::make_shared<EventQueue>();
         auto sink = std::make_shared<QueueSink>(queue);
         thread_.post(
@@ -517,10 +520,12 @@ Status Daemon::carry_out(const Planner& planner, bool dry_run, const Listener& l
             }
         }
         Status result = queue->result();
-        if (result || !is_overtaken(result.error()) ||
-            std::chrono::steady_clock::now() > deadline) {
+        const auto now = std::chrono::steady_clock::now();
+        if (result || !is_overtaken(result.error()) || now > deadline) {
             return result;
         }
+        const auto took = std::chrono::ceil<std::chrono::milliseconds>(now - began);
+        limit = std::min(std::max(limit, kContentionPauseFactor * took), kLongestContentionPause);
         std::this_thread::sleep_for(std::chrono::milliseconds(random() % limit.count()));
     }
 }
