@@ -100,11 +100,12 @@ Result<std::optional<std::string>> with_secret(const std::optional<std::string>&
                                      : hosts.emplace_back(Json{{"hostnqn", identity.nqn},
                                                                {"hostid", identity.id},
                                                                {"subsystems", Json::array()}});
-    const Json present = own.contains("dhchap_key") ? own.at("dhchap_key") : Json("");
+    const Json none("");
+    const Json present = own.contains("dhchap_key") ? own.at("dhchap_key") : none;
     if (present == secret) {
         return text;
     }
-    if (present != previous && present != "") {
+    if (present != previous && present != none) {
         return fail(Code::precondition,
                     fmt::format("{} has another secret for this host: move it to the ports of the "
                                 "subsystems that need it",

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <thread>
 
+#include <fmt/format.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/impl/codegen/sync_stream.h>
 
