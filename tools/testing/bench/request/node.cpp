@@ -81,11 +81,12 @@ void Node::delete_volume(const std::string& name) {
 template <class Request>
 void Node::run(Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
                const Request& request) {
-    Deaf nobody;
-    auto pending = demand(operations_.begin(
-        {[&](const daemon::Context& context) { return verb(context, request); }}, false, nobody));
+    Deaf no_events;
+    auto pending = demand(
+        operations_.begin({[&](const daemon::Context& context) { return verb(context, request); }},
+                          false, no_events));
     if (pending) {
-        demand(operations_.poll(*pending, true, nobody).value());
+        demand(operations_.poll(*pending, true, no_events).value());
     }
 }
 

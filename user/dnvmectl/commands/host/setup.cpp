@@ -26,7 +26,7 @@ namespace dnvme::ctl {
 
 namespace {
 
-/// The longest that the API grants. Nobody watches the credential of a host.
+/// The longest lifetime that the API grants, because credentials do not renew themselves.
 constexpr std::uint32_t kHostCredentialTtlS = 3650U * 24 * 3600;
 
 struct HostSetupOptions {
