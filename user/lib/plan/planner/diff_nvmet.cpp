@@ -260,6 +260,9 @@ void NvmetDiff::create_in(const NvmetSubsystem& subsystem) {
         if (whole || !there->second.allowed_hosts.contains(host))
             diff_.allow.emplace(subsystem.nqn, host);
     }
+    if (!whole && there->second.allowed_hosts != subsystem.allowed_hosts &&
+        can_evict(there->second))
+        diff_.with_evictions.insert(subsystem.nqn);
 }
 
 /// It cannot listen, which must not hold up another portal that can.

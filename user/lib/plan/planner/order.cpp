@@ -443,7 +443,8 @@ void Orderer::put_export_up() {
                          .rescan = ns.needs_rescan});
     }
     for (const auto& [nqn, host] : diff_.allow)
-        add(AllowHost{.nqn = nqn, .host_nqn = host});
+        add(AllowHost{
+            .nqn = nqn, .host_nqn = host, .follows_evictions = diff_.with_evictions.contains(nqn)});
 }
 
 /// Last of all that hosts can see: a port that listens is complete. What still came from a

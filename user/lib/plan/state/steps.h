@@ -204,6 +204,8 @@ struct RemoveNamespace {
 struct AllowHost {
     std::string nqn;
     std::string host_nqn;
+    /// Fails while an evicted host has commands in flight, which could overwrite newer data.
+    bool follows_evictions = false;
 };
 /// Rejects new connections from a host.
 struct DisallowHost {

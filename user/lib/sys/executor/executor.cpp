@@ -150,7 +150,8 @@ struct LinuxKernel::Runner {
                                   [&] { return kernel.nvmet_.remove_namespace(a.nqn, a.nsid); });
     }
     Status operator()(const plan::AllowHost& a) const {
-        return kernel.nvmet_.allow_host(a.nqn, a.host_nqn);
+        return (a.follows_evictions ? kernel.nvmet_.wait_for_evicted(a.nqn, a.host_nqn) : Status())
+            .and_then([&] { return kernel.nvmet_.allow_host(a.nqn, a.host_nqn); });
     }
     Status operator()(const plan::DisallowHost& a) const {
         return a.evicts ? kernel.nvmet_.evict_host(a.nqn, a.host_nqn)

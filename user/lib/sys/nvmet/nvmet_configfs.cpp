@@ -265,6 +265,26 @@ Status NvmetConfigfs::evict_host(const std::string& nqn, const std::string& host
     return disallow_host(nqn, host_nqn);
 }
 
+Status NvmetConfigfs::wait_for_evicted(const std::string& nqn, const std::string& next_host) {
+    Status drained;
+    const auto check = [&](plan::HostsBySubsystem connected) -> Status {
+        for (const std::string& other : connected[nqn]) {
+            std::error_code error;
+            if (other != next_host &&
+                !std::filesystem::is_symlink(subsystem(nqn) / "allowed_hosts" / other, error))
+                return fail(Code::conflict, "the detached host " + other +
+                                                " still has I/O in flight: try again when that has "
+                                                "completed, and see 'dnvmectl status'");
+        }
+        return {};
+    };
+    poll_until(std::chrono::seconds(1), [&] {
+        drained = list_connected_hosts().and_then(check);
+        return drained.has_value();
+    });
+    return drained;
+}
+
 std::optional<plan::HostsBySubsystem> NvmetConfigfs::connected_hosts(
     const std::map<std::string, plan::NvmetSubsystem>& subsystems) const {
     if (subsystems.empty())

@@ -93,6 +93,9 @@ class NvmetConfigfs {
     /// remove the namespace, and one second for its in-flight commands. Neither timeout is an
     /// error.
     Status evict_host(const std::string& nqn, const std::string& host_nqn);
+    /// Waits up to a second until no host that has lost its access has commands in flight. The
+    /// kernel itself orders the connections of @p next_host. Errors: conflict.
+    Status wait_for_evicted(const std::string& nqn, const std::string& next_host);
     /// Returns the hosts that are connected to @p subsystems, or nullopt if the kernel cannot
     /// report them.
     [[nodiscard]] std::optional<plan::HostsBySubsystem> connected_hosts(
