@@ -142,7 +142,8 @@ class Client:
 
         def attempt(node: Node, timeout: float) -> Message:
             with closing(node.send(rpc, request, timeout)) as events:
-                return _result_of(events, "plan" if request.dry_run else "", on_event)
+                return _result_of(events, "plan" if getattr(request, "dry_run", False) else "",
+                                  on_event)
 
         if not hasattr(request, "request_id"):
             if request_id:

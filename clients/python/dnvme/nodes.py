@@ -24,6 +24,8 @@ _OPTIONS = [
     ("grpc.enable_http_proxy", 0),
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
+    # Otherwise gRPC starts a thread that blocks in native code, which eventlet cannot schedule.
+    ("SingleThreadedUnaryStream", 1),
     # Despite its name, this is the timeout of a connection attempt.
     ("grpc.min_reconnect_backoff_ms", 5000),
     ("grpc.max_reconnect_backoff_ms", 2000),

@@ -10,6 +10,7 @@
 
 #include "base/whole_file.h"
 #include "dnvmectl/cli/nouns.h"
+#include "dnvmectl/host/host_replicas.h"
 #include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
@@ -122,6 +123,32 @@ class Round {
     const bool dry_run_;
     ConnectReport report_;
 };
+
+/// Runs @p verb for each of the selected volumes that is host-mirrored and attached to this host.
+void change_arrays(Client& client, Initiator& initiator, const ConnectionSets& sets,
+                   const keys::Secret& secret, const ConnectArguments& arguments,
+                   Status (ReplicaArray::*verb)(), ConnectReport& report) {
+    const bool starts = verb == &ReplicaArray::start;
+    for (const v1::VolumeView& view : sets.volumes.volumes()) {
+        const std::string& name = view.volume().name();
+        const bool is_selected = arguments.volumes.empty()
+                                     ? std::ranges::count(sets.host.volumes(), name) != 0 &&
+                                           (!starts || view.volume().detaching_hosts().empty())
+                                     : std::ranges::count(arguments.volumes, name) != 0;
+        if (view.replicas().empty() || !is_selected) {
+            continue;
+        }
+        if (arguments.dry_run) {
+            report.plan.add_actions(
+                fmt::format("{} the array of volume {}", starts ? "start" : "stop", name));
+            continue;
+        }
+        ReplicaArray array(client, initiator, sets.host, view, secret);
+        const Status done = (array.*verb)();
+        std::ranges::copy(array.report().states, std::back_inserter(report.states));
+        report.result = report.result ? done : report.result;
+    }
+}
 
 bool is_of(const Connection& connection, const Connection& other) {
     return connection.subsystem_nqn == other.subsystem_nqn;
@@ -335,9 +362,10 @@ Status connect_host(Session& session, Initiator& initiator, const ConnectArgumen
                           : pass(secret.error(),
                                  "cannot fetch the secret of this host (see --secret-file)");
     }
-    return print_report(
-        session, update_connections(initiator, *std::move(sets), *std::move(secret), arguments),
-        arguments.dry_run);
+    ConnectReport report = update_connections(initiator, *sets, *secret, arguments);
+    change_arrays(session.client, initiator, *sets, *secret, arguments, &ReplicaArray::start,
+                  report);
+    return print_report(session, report, arguments.dry_run);
 }
 
 Status disconnect_host(Session& session, Initiator& initiator, const ConnectArguments& arguments) {
@@ -363,7 +391,9 @@ Status disconnect_host(Session& session, Initiator& initiator, const ConnectArgu
         round.run("disconnect from", "disconnected: the controller was moved or removed",
                   connection, [&] { return initiator.disconnect(connection); });
     }
-    return print_report(session, round.finish(), arguments.dry_run);
+    ConnectReport report = round.finish();
+    change_arrays(session.client, initiator, *sets, {}, arguments, &ReplicaArray::stop, report);
+    return print_report(session, report, arguments.dry_run);
 }
 
 }  // namespace dnvme::ctl

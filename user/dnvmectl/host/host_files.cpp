@@ -169,14 +169,19 @@ Result<HostFiles::Changes> HostFiles::plan_discovery(const HostIdentity& identit
           .is_secret = true}});
 }
 
-HostFiles::Changes HostFiles::plan_system(const HostIdentity& identity,
-                                          const HostOptions& options) const {
+HostFiles::Changes HostFiles::plan_identity(const HostIdentity& identity) const {
     Changes changes;
     for (const auto& [path, value] : {std::pair(kNqnFile, identity.nqn), {kIdFile, identity.id}}) {
         if (read_word(path).empty()) {
             changes.push_back({.path = path, .contents = value + "\n"});
         }
     }
+    return changes;
+}
+
+HostFiles::Changes HostFiles::plan_system(const HostIdentity& identity,
+                                          const HostOptions& options) const {
+    Changes changes = plan_identity(identity);
     const auto file_if = [](bool exists, const std::string& text) {
         return exists ? std::optional(kFileHeader + text) : std::nullopt;
     };

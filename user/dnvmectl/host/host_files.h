@@ -49,6 +49,8 @@ class HostFiles {
     [[nodiscard]] Result<Changes> plan_discovery(const HostIdentity& identity,
                                                  const v1::HostView& host,
                                                  const keys::Secret& secret) const;
+    /// Returns the changes that save the parts of @p identity which were invented.
+    [[nodiscard]] Changes plan_identity(const HostIdentity& identity) const;
     /// Returns the missing changes of the identity, the udev rules and the options of the service.
     [[nodiscard]] Changes plan_system(const HostIdentity& identity,
                                       const HostOptions& options) const;

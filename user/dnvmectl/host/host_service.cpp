@@ -2,17 +2,22 @@
 #include "dnvmectl/host/host_service.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <set>
+#include <thread>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <libudev.h>
 #include <poll.h>
 
+#include "base/fd.h"
 #include "dnvmectl/host/host_heads.h"
+#include "dnvmectl/host/host_replicas.h"
 #include "dnvmectl/output/text.h"
 #include "dnvmectl/output/words.h"
 #include "model/names.h"
@@ -23,11 +28,13 @@ namespace {
 
 constexpr std::chrono::milliseconds kShortestInterval{2000};
 constexpr std::chrono::milliseconds kLongestInterval{30000};
+/// It signals the changes of any md array since it was opened.
+constexpr auto kArrayEvents = "/proc/mdstat";
 
 /// The events of the kernel that call for a pass.
-class NvmeEvents {
+class KernelEvents {
   public:
-    NvmeEvents()
+    KernelEvents()
         : context_(udev_new(), &udev_unref),
           monitor_(udev_monitor_new_from_netlink(context_.get(), "kernel"), &udev_monitor_unref) {}
 
@@ -39,12 +46,20 @@ class NvmeEvents {
 
     void wait(std::chrono::milliseconds timeout) {
         const auto deadline = std::chrono::steady_clock::now() + timeout;
-        pollfd readable{.fd = udev_monitor_get_fd(monitor_.get()), .events = POLLIN, .revents = 0};
-        while (timeout.count() > 0 && poll(&readable, 1, static_cast<int>(timeout.count())) > 0 &&
-               !drain()) {
+        std::array<pollfd, 2> sources{
+            {{.fd = udev_monitor_get_fd(monitor_.get()), .events = POLLIN, .revents = 0},
+             {.fd = arrays_.get(), .events = POLLPRI, .revents = 0}}};
+        while (timeout.count() > 0 &&
+               poll(sources.data(), sources.size(), static_cast<int>(timeout.count())) > 0 &&
+               !drain() && sources[1].revents == 0) {
             timeout = std::chrono::ceil<std::chrono::milliseconds>(
                 deadline - std::chrono::steady_clock::now());
         }
+        // A failing pass must not be repeated without a pause because of its own changes.
+        if (sources[1].revents != 0) {
+            std::this_thread::sleep_for(std::chrono::seconds(1));
+        }
+        arrays_ = Fd(open(kArrayEvents, O_RDONLY | O_CLOEXEC));
     }
 
   private:
@@ -56,7 +71,8 @@ class NvmeEvents {
         };
         return !property("NVME_AEN").empty() || property("NVME_EVENT") == "rediscover" ||
                (property("ACTION") == "add" && property("SUBSYSTEM") == "block" &&
-                property("DEVNAME").starts_with("/dev/nvme"));
+                (property("DEVNAME").starts_with("/dev/nvme") ||
+                 property("DEVNAME").starts_with("/dev/md")));
     }
 
     bool drain() {
@@ -70,11 +86,20 @@ class NvmeEvents {
 
     std::unique_ptr<udev, decltype(&udev_unref)> context_;
     std::unique_ptr<udev_monitor, decltype(&udev_monitor_unref)> monitor_;
+    Fd arrays_{open(kArrayEvents, O_RDONLY | O_CLOEXEC)};  ///< invalid while md is not loaded
 };
 
 void note_error(const Status& status, HostService::Pass& pass) {
     if (!status) {
         pass.errors.push_back(status.error().message());
+    }
+}
+
+void note_changes(const ConnectReport& report, HostService::Pass& pass) {
+    for (const ConnectionState& state : report.states) {
+        if (state.is_change) {
+            pass.changes.push_back(fmt::format("{}: {}", to_string(state.connection), state.state));
+        }
     }
 }
 
@@ -138,16 +163,12 @@ HostService::Pass HostService::run_pass(Client& client) {
     // A path of a head cannot be replaced, because it is a block device of its own.
     const ConnectReport report = update_connections(
         initiator_, *sets, secret_, {.volumes = {}, .all = true, .reconnect = !uses_heads_});
-    for (const ConnectionState& state : report.states) {
-        if (state.is_change) {
-            pass.changes.push_back(fmt::format("{}: {}", to_string(state.connection), state.state));
-        }
-    }
+    note_changes(report, pass);
     note_error(report.result, pass);
     if (uses_heads_) {
         std::vector<const v1::VolumeView*> volumes;
         for (const v1::VolumeView& view : sets->volumes.volumes()) {
-            if (!is_being_detached(view, sets->host)) {
+            if (!is_being_detached(view, sets->host) && view.replicas().empty()) {
                 volumes.push_back(&view);
             }
         }
@@ -155,9 +176,27 @@ HostService::Pass HostService::run_pass(Client& client) {
     } else {
         warn_of_active_active(sets->volumes, pass);
     }
+    maintain_arrays(client, *sets, pass);
     disconnect_unused(*sets, pass);
     connect_discovery(*sets, pass);
     return pass;
+}
+
+void HostService::maintain_arrays(Client& client, const ConnectionSets& sets, Pass& pass) {
+    for (const v1::VolumeView& view : sets.volumes.volumes()) {
+        if (view.replicas().empty()) {
+            continue;
+        }
+        ReplicaArray array(client, initiator_, sets.host, view, secret_);
+        if (!is_being_detached(view, sets.host)) {
+            note_error(array.maintain(), pass);
+        } else if (const Status stopped = array.stop(); !stopped) {
+            pass.waits_for_unmount = true;
+            pass.warnings.push_back(stopped.error().message());
+            note_error(array.maintain(), pass);
+        }
+        note_changes(array.report(), pass);
+    }
 }
 
 void HostService::disconnect(const Connection& connection, Pass& pass) {
@@ -174,6 +213,11 @@ void HostService::disconnect_unused(const ConnectionSets& sets, Pass& pass) {
     for (const v1::VolumeView& view : sets.volumes.volumes()) {
         for (const v1::ControllerView& controller : view.controllers()) {
             volumes[controller.subsystem_nqn()] = &view;
+        }
+        for (const v1::VolumeView& replica : view.replicas()) {
+            if (replica.volume().replica().state() != v1::Replica::STALE) {
+                volumes[replica.subsystem_nqn()] = &replica;
+            }
         }
     }
     std::map<std::string, std::vector<Connection>> by_subsystem;
@@ -221,7 +265,7 @@ void HostService::connect_discovery(const ConnectionSets& sets, Pass& pass) {
 }
 
 Status run_host_service(const GlobalOptions& options, const Streams& streams, bool uses_heads) {
-    NvmeEvents events;
+    KernelEvents events;
     if (auto started = events.start(); !started) {
         return started;
     }

@@ -10,8 +10,8 @@
 
 namespace dnvme::ctl {
 
-/// Keeps the connections, heads and discovery configuration of this machine in line with the
-/// cluster. It has no state that matters after a restart.
+/// Keeps the connections, heads, arrays and discovery configuration of this machine in line with
+/// the cluster. It has no state that matters after a restart.
 class HostService {
   public:
     /// The result of one pass.
@@ -30,6 +30,7 @@ class HostService {
 
   private:
     Status update_secret(Client& client, const v1::HostInfo& host);
+    void maintain_arrays(Client& client, const ConnectionSets& sets, Pass& pass);
     void connect_discovery(const ConnectionSets& sets, Pass& pass);
     void disconnect_unused(const ConnectionSets& sets, Pass& pass);
     void disconnect(const Connection& connection, Pass& pass);

@@ -93,7 +93,6 @@ Connection connection_of(nvme_ctrl_t c) {
     const std::string device = text_of(nvme_ctrl_get_name(c));
     std::error_code error;
     return {.volume = {},
-            .controller = 0,
             .address = text_of(nvme_ctrl_get_traddr(c)),
             .port = static_cast<std::uint32_t>(
                 std::strtoul(text_of(nvme_ctrl_get_trsvcid(c)).c_str(), nullptr, 10)),
@@ -183,20 +182,6 @@ bool wait_for_namespace(const std::string& device) {
         std::this_thread::sleep_for(kPollInterval);
     }
     return true;
-}
-
-/// Returns the device nodes of a subsystem. The paths of a multipath device have none.
-std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn) {
-    std::vector<std::filesystem::path> devices;
-    std::error_code error;
-    for (const auto& disk : std::filesystem::directory_iterator("/sys/block", error)) {
-        const std::string nqn = first_line_of(disk.path() / "device/subsysnqn");
-        const std::filesystem::path node = "/dev" / disk.path().filename();
-        if (nqn == subsystem_nqn && std::filesystem::exists(node, error)) {
-            devices.push_back(node);
-        }
-    }
-    return devices;
 }
 
 /// The kernel adds a multipath device shortly after its first usable path.
@@ -460,6 +445,29 @@ std::unique_ptr<Initiator> open_initiator() {
 
 std::unique_ptr<Initiator> open_temporary_initiator(std::string host_nqn, std::string host_id) {
     return std::make_unique<LibNvme>(std::move(host_nqn), std::move(host_id));
+}
+
+/// The paths of a multipath device have no device node.
+std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn) {
+    std::vector<std::filesystem::path> devices;
+    std::error_code error;
+    for (const auto& disk : std::filesystem::directory_iterator("/sys/block", error)) {
+        const std::string nqn = first_line_of(disk.path() / "device/subsysnqn");
+        const std::filesystem::path node = "/dev" / disk.path().filename();
+        if (nqn == subsystem_nqn && std::filesystem::exists(node, error)) {
+            devices.push_back(node);
+        }
+    }
+    return devices;
+}
+
+Status set_fast_io_fail(const Connection& existing, int seconds) {
+    const std::string value = std::to_string(seconds);
+    const int reason = first_line_of(sysfs_of(existing.device) / "fast_io_fail_tmo") == value
+                           ? 0
+                           : write_attribute(existing.device, "fast_io_fail_tmo", value);
+    return reason == 0 ? Status()
+                       : initiator_error(reason, "set the timeout of " + to_string(existing));
 }
 
 Result<std::string> wait_for_device(const std::string& subsystem_nqn) {

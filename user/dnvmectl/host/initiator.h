@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -51,6 +52,13 @@ std::unique_ptr<Initiator> open_initiator();
 /// Like open_initiator(), but connects with this NQN and host id. The kernel removes such a
 /// connection when its target has been unreachable for five minutes.
 std::unique_ptr<Initiator> open_temporary_initiator(std::string host_nqn, std::string host_id);
+
+/// Returns the block devices that a subsystem has now: one with native multipath, and otherwise one
+/// for each connection.
+std::vector<std::filesystem::path> devices_of(const std::string& subsystem_nqn);
+
+/// Makes the I/O of a connection fail after @p seconds of reconnecting, instead of waiting.
+Status set_fast_io_fail(const Connection& existing, int seconds);
 
 /// Returns the path of the block device of a connected subsystem. Errors: not_found (it did not
 /// appear).

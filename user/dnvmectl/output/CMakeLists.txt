@@ -7,5 +7,5 @@ dnvme_add_pch(dnvmectl_pch DEPS dnvme_base dnvme_proto CLI11::CLI11
     HEADERS <map> <memory> <string> <vector> <fmt/format.h> <fmt/ranges.h> <CLI/App.hpp>
             <dnvme/v1/api.grpc.pb.h>)
 dnvme_add_component(ctl_output PCH dnvmectl_pch
-    USES client
+    USES client model
     LIBRARIES CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::smartcols)

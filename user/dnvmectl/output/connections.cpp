@@ -60,8 +60,8 @@ void add_connections(const v1::VolumeView& view, std::vector<Connection>& connec
     }
 }
 
-std::vector<Connection> connections_to(const v1::VolumeList& volumes,
-                                       const std::vector<std::string>& names) {
+std::vector<Connection> connections_to_named(const v1::VolumeList& volumes,
+                                             const std::vector<std::string>& names) {
     std::vector<Connection> connections;
     for (const v1::VolumeView& view : volumes.volumes()) {
         if (std::ranges::find(names, view.volume().name()) != names.end()) {
@@ -72,6 +72,12 @@ std::vector<Connection> connections_to(const v1::VolumeList& volumes,
 }
 
 }  // namespace
+
+std::vector<Connection> connections_to(const v1::VolumeView& view) {
+    std::vector<Connection> connections;
+    add_connections(view, connections);
+    return connections;
+}
 
 bool same_endpoint(const Connection& a, const Connection& b) {
     return same_address(a.address, b.address) && a.port == b.port &&
@@ -87,16 +93,10 @@ std::vector<Connection> obsolete_connections(const std::vector<Connection>& pres
                                              const std::vector<Connection>& wanted) {
     std::vector<Connection> others;
     for (const Connection& old : present) {
-        // A moved controller is probably one to which there is no connection yet.
-        const auto same = std::ranges::max_element(wanted, {}, [&](const Connection& way) {
-            return std::pair(way.subsystem_nqn == old.subsystem_nqn,
-                             !contains_endpoint(present, way));
-        });
-        if (same != wanted.end() && same->subsystem_nqn == old.subsystem_nqn &&
-            !contains_endpoint(wanted, old)) {
+        const auto same = std::ranges::find(wanted, old.subsystem_nqn, &Connection::subsystem_nqn);
+        if (same != wanted.end() && !contains_endpoint(wanted, old)) {
             others.push_back(old);
             others.back().volume = same->volume;
-            others.back().controller = same->controller;
         }
     }
     return others;
@@ -109,7 +109,11 @@ std::string to_string(const Connection& connection) {
     if (connection.volume.empty()) {
         return fmt::format("{}, {}", to_string(portal), connection.subsystem_nqn);
     }
-    return fmt::format("{}, controller {} of volume {}", to_string(portal), connection.controller,
+    if (!connection.controller) {
+        return fmt::format("{}, a former controller of volume {}", to_string(portal),
+                           connection.volume);
+    }
+    return fmt::format("{}, controller {} of volume {}", to_string(portal), *connection.controller,
                        connection.volume);
 }
 
@@ -127,7 +131,7 @@ Result<std::vector<Connection>> connections_of(const std::string& host_nqn,
     std::vector<std::string> attached;
     std::ranges::set_difference(host->volumes(), host->detaching_volumes(),
                                 std::back_inserter(attached));
-    return connections_to(volumes, names.empty() ? attached : names);
+    return connections_to_named(volumes, names.empty() ? attached : names);
 }
 
 Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
@@ -148,7 +152,7 @@ Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
         }
     }
     if (!names.empty()) {
-        return connections_to(volumes, names);
+        return connections_to_named(volumes, names);
     }
     const auto host = host_of(host_nqn, hosts);
     std::vector<std::string> all;
@@ -167,7 +171,7 @@ Result<std::vector<Connection>> connections_to_end(const std::string& host_nqn,
     if (!host && all.empty()) {
         return pass(host.error());
     }
-    return connections_to(volumes, all);
+    return connections_to_named(volumes, all);
 }
 
 }  // namespace dnvme::ctl

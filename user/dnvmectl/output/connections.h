@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ inline constexpr auto kDiscoveryNqn = "nqn.2014-08.org.nvmexpress.discovery";
 /// An NVMe/TCP connection from a host to a controller of a volume, or to a discovery controller.
 struct Connection {
     std::string volume;
-    std::uint32_t controller = 0;
+    std::optional<std::uint32_t> controller{};  ///< unset if it is unknown
     std::string address;
     std::uint32_t port = 0;
     std::string subsystem_nqn;
@@ -59,6 +60,9 @@ std::vector<Connection> obsolete_connections(const std::vector<Connection>& pres
 
 /// "192.0.2.1:4420, controller 0 of volume v1". Names the subsystem if the volume is unknown.
 std::string to_string(const Connection& connection);
+
+/// Returns a connection for every portal of every controller. A host-mirrored volume has none.
+std::vector<Connection> connections_to(const v1::VolumeView& view);
 
 /// Returns a connection for every portal of every controller of the volumes in @p names. An empty
 /// list selects all volumes attached to the host, except those that are being detached. Errors:

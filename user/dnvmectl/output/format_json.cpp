@@ -140,7 +140,9 @@ class JsonFormatter final : public Formatter {
         }
         print({{"volume", attachment.volume.volume().name()},
                {"host", attachment.host.host().name()},
-               {"connect", std::move(connections)}});
+               {"connect", std::move(connections)},
+               {"connection_properties",
+                ordered_json::parse(attachment.os_brick_json, nullptr, false)}});
     }
 
     void set_up(const v1::HostView& view) override { show(view); }
@@ -187,13 +189,15 @@ class JsonFormatter final : public Formatter {
         ordered_json list = ordered_json::array();
         for (const ConnectionState& state : states) {
             const Connection& connection = state.connection;
-            list.push_back({{"volume", connection.volume},
-                            {"controller", connection.controller},
-                            {"transport", "tcp"},
-                            {"address", connection.address},
-                            {"port", connection.port},
-                            {"subsystem_nqn", connection.subsystem_nqn},
-                            {"state", state.state}});
+            list.push_back(
+                {{"volume", connection.volume},
+                 {"controller",
+                  connection.controller ? ordered_json(*connection.controller) : ordered_json()},
+                 {"transport", "tcp"},
+                 {"address", connection.address},
+                 {"port", connection.port},
+                 {"subsystem_nqn", connection.subsystem_nqn},
+                 {"state", state.state}});
         }
         print({{"connections", std::move(list)}});
     }

@@ -15,6 +15,7 @@
 #include "dnvmectl/output/timeline.h"
 #include "dnvmectl/output/verdict.h"
 #include "dnvmectl/output/words.h"
+#include "model/replicas.h"
 
 namespace dnvme::ctl {
 
@@ -226,8 +227,23 @@ Table controller_table(const v1::VolumeView& view) {
     return table;
 }
 
+Table replica_table(const v1::VolumeView& view) {
+    Table table({"REPLICA", "NODE", "STATE", "HEALTH", "PORTALS"});
+    for (const v1::VolumeView& replica : view.replicas()) {
+        table.row({replica.volume().name(), replica.controllers(0).node(),
+                   word(replica.volume().replica().state()), health_cell(replica),
+                   portal_list(replica.portals())});
+    }
+    return table;
+}
+
+/// All replicas of a host-mirrored volume have the same layout.
+const v1::VolumeInfo& layout_of(const v1::VolumeView& view) {
+    return (view.replicas().empty() ? view : view.replicas(0)).volume();
+}
+
 bool is_encrypted(const v1::VolumeView& view) {
-    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    const auto& legs = (view.legs().empty() ? layout_of(view) : view.legs(0).volume()).legs();
     return !legs.empty() && legs[0].encrypted();
 }
 
@@ -248,7 +264,7 @@ std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners, bool encry
     const v1::VolumeInfo& volume = view.volume();
     std::vector<Cell> row{volume.name(),
                           volume.retained() ? "-" : format_size(volume.size_bytes()),
-                          std::to_string(volume.legs_size()),
+                          std::to_string(layout_of(view).legs_size()),
                           redundancy_word(view),
                           health_cell(view),
                           joined(volume.hosts())};
@@ -257,6 +273,8 @@ std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners, bool encry
     }
     if (owners && volume.mode() == v1::MODE_ACTIVE_ACTIVE) {
         row.insert(row.end(), {std::to_string(view.controllers_size()), "all", "-"});
+    } else if (owners && !view.replicas().empty()) {
+        row.insert(row.end(), {"-", "-", "-"});
     } else if (owners) {
         row.insert(row.end(), {std::to_string(volume.standbys_size() + 1),
                                std::to_string(volume.owner()), std::to_string(volume.epoch())});
@@ -666,7 +684,29 @@ class TableFormatter final : public Formatter {
         print(table);
     }
 
+    void show_replicated(const v1::VolumeView& view) {
+        const v1::VolumeInfo& volume = view.volume();
+        Table table;
+        table.row({"name", volume.name()})
+            .row({"uuid", volume.uuid()})
+            .row({"size", exact_size(volume.size_bytes())})
+            .row({"mode", "host-mirrored"})
+            .row({"redundancy", redundancy_word(view)})
+            .row({"health", health_cell(view)})
+            .row({"hosts", joined(volume.hosts())})
+            .row({"device", "/dev/md/" + model::array_name(volume.uuid())})
+            .row({"labels", label_list(volume)});
+        add_problem(table, volume.name(), view.problem());
+        print(table);
+        out_ << '\n';
+        print(replica_table(view));
+    }
+
     void show(const v1::VolumeView& view, const DisksByUuid& disks) override {
+        if (!view.replicas().empty()) {
+            show_replicated(view);
+            return;
+        }
         const v1::VolumeInfo& volume = view.volume();
         Table table;
         table.row({"name", volume.name()})
@@ -822,9 +862,10 @@ class TableFormatter final : public Formatter {
         const v1::VolumeInfo& volume = view.volume();
         say("volume {} created{}: {}, {} {}, redundancy {}{}{}{}", volume.name(),
             volume.source().empty() ? "" : " from " + volume.source(),
-            format_size(volume.size_bytes()), volume.legs_size(),
-            volume.legs_size() == 1 ? "leg" : "legs", redundancy_word(view), and_standbys(view),
-            and_sectors(sector_bytes(volume)), is_encrypted(view) ? ", encrypted" : "");
+            format_size(volume.size_bytes()), layout_of(view).legs_size(),
+            layout_of(view).legs_size() == 1 ? "leg" : "legs", redundancy_word(view),
+            and_standbys(view), and_sectors(sector_bytes(layout_of(view))),
+            is_encrypted(view) ? ", encrypted" : "");
         if (view.has_flattened_bytes()) {
             flattened(view);
         }
@@ -916,6 +957,9 @@ class TableFormatter final : public Formatter {
     void attached(const Attachment& attachment) override {
         const v1::HostInfo& host = attachment.host.host();
         const bool tls = attachment.volume.volume().tls_hosts();
+        if (!attachment.volume.replicas().empty()) {
+            out_ << "dnvmectl host connect " << attachment.volume.volume().name() << '\n';
+        }
         std::set<std::string> with_key;
         for (const v1::ControllerView& controller : attachment.volume.controllers()) {
             if (tls && with_key.insert(controller.subsystem_nqn()).second) {

@@ -21,6 +21,7 @@ using DisksByUuid = std::map<std::string, v1::DiskInfo>;
 struct Attachment {
     v1::VolumeView volume;
     v1::HostView host;
+    std::string os_brick_json{};  ///< see v1::ConnectionProperties; only for JSON output
 };
 
 /// The result of a backup.

@@ -141,11 +141,18 @@ std::string redundancy_word(const v1::VolumeInfo& volume) {
 }
 
 std::string redundancy_word(const v1::VolumeView& view) {
+    if (!view.replicas().empty()) {
+        return fmt::format("replicas:{}", view.volume().members());
+    }
     return redundancy_word(view.legs().empty() ? view.volume() : view.legs(0).volume());
 }
 
 std::string word(v1::Registration registration) {
     return enum_word(registration);
+}
+
+std::string word(v1::Replica::State state) {
+    return enum_word(state);
 }
 
 std::string word(v1::Role role) {

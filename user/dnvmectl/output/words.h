@@ -22,6 +22,7 @@ std::string redundancy_word(const v1::VolumeInfo& volume);
 std::string redundancy_word(const v1::VolumeView& view);
 std::string word(v1::Problem::Severity severity);
 std::string word(v1::Role role);
+std::string word(v1::Replica::State state);
 std::string word(v1::Registration registration);
 std::string word(v1::MemberInfo::Sync sync);
 std::string word(v1::Job::Kind kind);

@@ -8,17 +8,19 @@ namespace dnvme::daemon {
 
 namespace {
 
-constexpr std::array kQueries{"GetInfo",   "GetCluster", "GetStatus",     "GetMembership",
-                              "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
-                              "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
-                              "WaitJob",   "GetMetrics", "GetIoStats"};
+constexpr std::array kQueries{
+    "GetInfo",   "GetCluster", "GetStatus",     "GetMembership",
+    "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
+    "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
+    "WaitJob",   "GetMetrics", "GetIoStats",    "GetConnectionProperties"};
 constexpr std::array kOperatorChanges{
-    "CreateVolume",   "DeleteVolume",   "AttachVolume", "DetachVolume",  "ResizeVolume",
-    "RenameVolume",   "SetVolume",      "RevertVolume", "FlattenVolume", "ActivateVolume",
-    "CreateSnapshot", "DeleteSnapshot", "CreateHost",   "DeleteHost",    "ExportSnapshot",
-    "ImportSnapshot", "SetHost",        "GetHostSecret"};
-/// The handlers limit the results to the caller's host.
-constexpr std::array kHostQueries{"GetInfo", "ListHosts", "ListVolumes", "GetHostSecret"};
+    "CreateVolume",   "DeleteVolume",   "AttachVolume",  "DetachVolume",    "ResizeVolume",
+    "RenameVolume",   "SetVolume",      "RevertVolume",  "FlattenVolume",   "ActivateVolume",
+    "CreateSnapshot", "DeleteSnapshot", "CreateHost",    "DeleteHost",      "ExportSnapshot",
+    "ImportSnapshot", "SetHost",        "GetHostSecret", "ExamineReplicas", "ReportReplicas"};
+/// The handlers limit these to the caller's host.
+constexpr std::array kHostCalls{"GetInfo",       "ListHosts",       "ListVolumes",
+                                "GetHostSecret", "ExamineReplicas", "ReportReplicas"};
 constexpr std::array kNotForAdmins{"InitCluster", "JoinCluster", "AdmitNode"};
 constexpr std::array kWithoutStore{"GetInfo", "GetStatus", "GetMembership", "GetMetrics",
                                    "GetIoStats"};
@@ -39,7 +41,7 @@ bool permits(v1::AccessRole role, std::string_view method) {
         case v1::ACCESS_ROLE_VIEWER:
             return is_query(method);
         case v1::ACCESS_ROLE_HOST:
-            return lists(kHostQueries, method);
+            return lists(kHostCalls, method);
         case v1::ACCESS_ROLE_JOIN:
             return method == "AdmitNode";
         default:

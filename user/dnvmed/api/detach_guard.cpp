@@ -10,6 +10,7 @@
 
 #include "health/host_paths.h"
 #include "model/frontends.h"
+#include "model/replicas.h"
 #include "operations/object_ids.h"
 
 namespace dnvme::daemon {
@@ -98,13 +99,24 @@ Status disconnect_host(Daemon& daemon, const v1::AttachRequest& request,
         return pass(records.error());
     }
     const v1::AttachRequest named = with_names(records->cluster, "DetachVolume", request);
-    const auto volume = find(records->cluster.volumes, "volume", named.volume());
-    const auto host = find(records->cluster.hosts, "host", named.host());
-    if (!volume || !host || std::ranges::count(volume->hosts(), host->name()) == 0) {
-        return {};
+    auto exported = model::replicas_of(records->cluster, named.volume());
+    if (const auto volume = records->cluster.volumes.find(named.volume());
+        volume != records->cluster.volumes.end()) {
+        exported.push_back(&volume->second);
     }
+    const auto host = find(records->cluster.hosts, "host", named.host());
+    std::erase_if(exported, [&](const v1::Volume* volume) {
+        return !host || std::ranges::count(volume->hosts(), host->name()) == 0;
+    });
     const auto wait = [&](std::chrono::seconds timeout) {
-        return wait_for_disconnect(daemon, *records, *volume, *host, timeout, client_waits);
+        Result<std::set<std::string>> nodes;
+        for (const v1::Volume* volume : exported) {
+            if (nodes && nodes->empty()) {
+                nodes =
+                    wait_for_disconnect(daemon, *records, *volume, *host, timeout, client_waits);
+            }
+        }
+        return nodes;
     };
     auto nodes = wait(request.dry_run() ? kReleaseTimeout : std::chrono::seconds(0));
     if (nodes && !nodes->empty() && !request.dry_run()) {
@@ -118,7 +130,7 @@ Status disconnect_host(Daemon& daemon, const v1::AttachRequest& request,
         fmt::format("host '{}' is still connected to volume '{}' on node {}: unmount the volume on "
                     "the host, disconnect it unless the host service does so, and repeat this "
                     "command; or use --force to fail its I/O{}",
-                    host->name(), volume->name(), fmt::join(*nodes, ", "),
+                    host->name(), named.volume(), fmt::join(*nodes, ", "),
                     request.dry_run() ? "; a dry run does not ask the host service to disconnect"
                                       : "; the host gets no new paths to the volume unless you "
                                         "cancel the detach with 'dnvmectl volume attach'"));

@@ -13,6 +13,7 @@
 #include "operations/intent.h"
 #include "operations/object_ids.h"
 #include "status/jobs.h"
+#include "status/replica_view.h"
 #include "status/space.h"
 #include "status/view.h"
 
@@ -63,10 +64,30 @@ Status for_each(const std::map<std::string, Record>& records, const char* noun,
     return {};
 }
 
-/// Legs are shown with their volume, and attached snapshots among the snapshots.
-bool is_internal_volume(const v1::Volume& volume) {
+/// An entry of a list of volumes.
+struct ListedVolume {
+    const v1::Volume* record;
+    bool is_replicated = false;  ///< the entry is the volume of which `record` is a replica
+
+    [[nodiscard]] const auto& labels() const { return record->labels(); }
+};
+
+std::map<std::string, ListedVolume> listed_volumes(const model::Cluster& cluster) {
+    std::map<std::string, ListedVolume> listed;
+    for (const auto& [name, volume] : cluster.volumes) {
+        listed.insert(listed.end(), {name, {.record = &volume}});
+        if (volume.has_replica()) {
+            listed.insert({model::listed_name(volume), {.record = &volume, .is_replicated = true}});
+        }
+    }
+    return listed;
+}
+
+/// Legs and replicas are shown with their volume, and attached snapshots among the snapshots.
+bool is_internal_volume(const ListedVolume& listed) {
+    const v1::Volume& volume = *listed.record;
     return model::is_part(volume) || volume.read_only() || !volume.copy_of().empty() ||
-           model::is_transfer_name(volume.name());
+           model::is_transfer_name(volume.name()) || volume.has_replica() != listed.is_replicated;
 }
 
 bool is_internal_record(const v1::VolumeRecord& record) {
@@ -86,8 +107,8 @@ bool is_internal_host(const v1::Host& host) {
     return model::is_transfer_name(host.name());
 }
 
-void add_parts(const IndexedObservation& index, const v1::Volume& volume, v1::VolumeList& list) {
-    const std::string prefix = volume.name() + "/";
+void add_parts(const IndexedObservation& index, const std::string& name, v1::VolumeList& list) {
+    const std::string prefix = name + "/";
     const auto& all = index.seen().cluster.volumes;
     for (auto part = all.lower_bound(prefix); part != all.end() && part->first.starts_with(prefix);
          ++part) {
@@ -175,11 +196,16 @@ Result<v1::VolumeList> list_volumes(const Observation& seen, const v1::ListReque
     const IndexedObservation index(seen);
     v1::VolumeList list;
     auto listed = for_each(
-        seen.cluster.volumes, "volume", request, list,
-        [&](const v1::Volume& volume) {
-            *list.add_volumes() = view_volume(index, volume);
+        listed_volumes(seen.cluster), "volume", request, list,
+        [&](const ListedVolume& entry) {
+            const v1::Volume& volume = *entry.record;
+            const std::string& name =
+                entry.is_replicated ? model::listed_name(volume) : volume.name();
+            *list.add_volumes() =
+                entry.is_replicated ? view_replicated(index, model::replicas_of(seen.cluster, name))
+                                    : view_volume(index, volume);
             if (request.with_parts()) {
-                add_parts(index, volume, list);
+                add_parts(index, name, list);
             }
         },
         is_internal_volume);

@@ -60,7 +60,8 @@ Result<model::Cluster> records_with(Daemon& daemon, const std::string& name) {
                 return fail(Code::invalid,
                             fmt::format("'{}' is a snapshot: name its volume", name));
             }
-            return find(records.cluster.volumes, "volume", name)
+            return check_not_replicated(records.cluster, name)
+                .and_then([&] { return find(records.cluster.volumes, "volume", name); })
                 .and_then([&](const v1::Volume& volume) {
                     return check_own(volume).and_then(
                         [&] { return model::check_valid(records.cluster, volume); });

@@ -365,13 +365,6 @@ grpc::Status Service::DeleteHost(Context* /*context*/, const v1::DeleteRequest* 
     return change("DeleteHost", delete_host, *request, *events);
 }
 
-grpc::Status Service::AttachVolume(Context* /*context*/, const v1::AttachRequest* request,
-                                   Events* events) {
-    const Status done =
-        daemon_.attach(*request, [&](const Burst& burst) { return write(*events, burst); });
-    return done ? grpc::Status::OK : to_grpc(done.error());
-}
-
 grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* request,
                                    Events* events) {
     const Status unused =
@@ -379,7 +372,11 @@ grpc::Status Service::DetachVolume(Context* context, const v1::AttachRequest* re
     if (!unused) {
         return refuse_unless_repeated(daemon_, "DetachVolume", *request, unused.error(), *events);
     }
-    return change("DetachVolume", detach_volume, *request, *events);
+    grpc::Status detached = change("DetachVolume", detach_volume, *request, *events);
+    if (detached.ok()) {
+        examine_after_detach(*context, *request);
+    }
+    return detached;
 }
 
 grpc::Status Service::ActivateVolume(Context* /*context*/, const v1::ActivateVolumeRequest* request,

@@ -86,6 +86,12 @@ class Service final : public v1::Dnvme::Service {
                               Events* events) override;
     grpc::Status DetachVolume(Context* context, const v1::AttachRequest* request,
                               Events* events) override;
+    grpc::Status GetConnectionProperties(Context* context, const v1::AttachmentRequest* request,
+                                         v1::ConnectionProperties* properties) override;
+    grpc::Status ExamineReplicas(Context* context, const v1::AttachmentRequest* request,
+                                 Events* events) override;
+    grpc::Status ReportReplicas(Context* context, const v1::ReportReplicasRequest* request,
+                                Events* events) override;
 
     grpc::Status ActivateVolume(Context* context, const v1::ActivateVolumeRequest* request,
                                 Events* events) override;
@@ -159,6 +165,8 @@ class Service final : public v1::Dnvme::Service {
     Result<v1::HostList> hosts_for(const v1::CredentialRecord& caller,
                                    const v1::ListRequest& request);
     grpc::Status change_there(const v1::RelayedRequest& request, Context& context, Events& events);
+
+    void examine_after_detach(Context& context, const v1::AttachRequest& request);
 
     Daemon& daemon_;
     Archive& archive_;

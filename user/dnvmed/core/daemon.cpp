@@ -530,11 +530,8 @@ Status Daemon::carry_out(const Planner& planner, bool dry_run, const Listener& l
     }
 }
 
-Status Daemon::attach(const v1::AttachRequest& request, const Listener& listener) {
-    const auto attempt = [&] {
-        return carry_out(client_request("AttachVolume", attach_volume, request), request.dry_run(),
-                         listener);
-    };
+Status Daemon::attach(const Planner& planner, bool dry_run, const Listener& listener) {
+    const auto attempt = [&] { return carry_out(planner, dry_run, listener); };
     Status first = attempt();
     if (first || first.error().sys_errno() != EADDRINUSE) {
         return first;

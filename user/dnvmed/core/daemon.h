@@ -100,10 +100,14 @@ class Daemon {
     Status carry_out(const Planner& planner, bool dry_run, const Listener& listener);
     /// carry_out() for attach_volume(). Another node reports a newly busy TCP port only when the
     /// attach fails there, so the request is retried once in that case.
-    Status attach(const v1::AttachRequest& request, const Listener& listener);
+    Status attach(const Planner& planner, bool dry_run, const Listener& listener);
     /// Answers for a leg set that this node owns. Errors: conflict (repeat the query). Any thread
     /// except the state thread.
     Result<v1::PoolAnswer> query_pool(const v1::PoolQuery& query);
+    /// Reads the md superblock of a replica that this node serves. Errors: conflict (the replica is
+    /// not served, or another host is not fenced yet), internal. Any thread except the state
+    /// thread.
+    Result<std::string> read_superblock(const v1::SuperblockQuery& query);
     /// Between these two calls, the records of a transfer are in use. At other times, the daemon
     /// removes them. Errors: no_space (too many transfers). Any thread except the state thread.
     Status admit_transfer(const std::string& name);

@@ -34,6 +34,7 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
         case v1::RelayedRequest::kLivenessProbe:
         case v1::RelayedRequest::kPoolQuery:
         case v1::RelayedRequest::kReadIo:
+        case v1::RelayedRequest::kReadSuperblock:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -63,6 +64,7 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
         case v1::RelayedRequest::kLivenessProbe:
         case v1::RelayedRequest::kPoolQuery:
         case v1::RelayedRequest::kReadIo:
+        case v1::RelayedRequest::kReadSuperblock:
         case v1::RelayedRequest::REQUEST_NOT_SET:
             break;
     }
@@ -110,6 +112,14 @@ v1::RelayedAnswer answer_relayed(Daemon& daemon, const v1::RelayedRequest& reque
     }
     if (request.read_io()) {
         *answer.mutable_node_io() = daemon.read_io();
+        return answer;
+    }
+    if (request.has_read_superblock()) {
+        auto block = daemon.read_superblock(request.read_superblock());
+        if (!block) {
+            return to_relayed(for_client(block.error()));
+        }
+        answer.set_superblock(*std::move(block));
         return answer;
     }
     if (request.has_pool_query()) {

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "health/host_paths.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
@@ -59,7 +61,7 @@ Listings list_paths(const store::Loaded& records, const std::set<std::string>& h
     Listings listings;
     for (const auto& [name, host] : cluster.hosts) {
         if (!host.deleting() && host_nqns.contains(host.nqn())) {
-            listings[host.nqn()].secret_id = info_of(host).secret_id();
+            listings[host.nqn()].service_state = info_of(host).secret_id();
         }
     }
     const model::Topology topology(cluster);
@@ -74,6 +76,14 @@ Listings list_paths(const store::Loaded& records, const std::set<std::string>& h
             }
             Listing& listing = listings.at(host->second.nqn());
             const VolumePaths paths = paths_of(records, topology, volume);
+            // Replicas are not listed, because udev would assemble any that nvme-cli connects.
+            if (volume.has_replica()) {
+                for (const Path& path : paths.online) {
+                    listing.service_state += fmt::format(" {} {} {} {}", name, volume.size_bytes(),
+                                                         path.address, path.port);
+                }
+                continue;
+            }
             std::ranges::copy(paths.online, std::back_inserter(listing.paths));
             std::ranges::copy(paths.offline, std::back_inserter(offline[host->second.nqn()]));
             listing.lacks_path |= reported.lacks_path(volume, host->second);

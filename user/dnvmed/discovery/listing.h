@@ -28,8 +28,9 @@ struct Listing {
     std::vector<Path> paths{};
     /// An online node does not report that the host uses its paths.
     bool lacks_path = false;
-    /// See v1::HostInfo::secret_id. The host service must hear of a new secret.
-    std::string secret_id{};
+    /// Changes when the host service has work that the paths do not show: a new secret, or a change
+    /// of the replicas.
+    std::string service_state{};
 };
 
 /// By host NQN. It has no entry for an NQN that is not registered.

@@ -281,15 +281,15 @@ bool Server::update(Host& host, const Listings& listings, const std::string& nqn
     const auto found = listings.find(nqn);
     host.is_registered = found != listings.end();
     const Listing& listing = host.is_registered ? found->second : Listing();
-    const bool has_changed =
-        !host.log || host.log->paths != listing.paths || host.secret_id != listing.secret_id;
+    const bool has_changed = !host.log || host.log->paths != listing.paths ||
+                             host.service_state != listing.service_state;
     const Clock::time_point now = Clock::now();
     if (!has_changed && now < host.next_check) {
         return false;
     }
     if (has_changed) {
         host.log = std::make_shared<const Log>(Log{++generation_, listing.paths});
-        host.secret_id = listing.secret_id;
+        host.service_state = listing.service_state;
     }
     host.interval =
         has_changed ? limits_.first_check : std::min(2 * host.interval, limits_.longest_check);

@@ -62,7 +62,7 @@ class Server {
     struct Host {
         std::shared_ptr<const Log> log;
         bool is_registered = false;
-        std::string secret_id{};
+        std::string service_state{};
         std::chrono::milliseconds interval{};
         Clock::time_point next_check{};
     };

@@ -7,6 +7,7 @@
 #include <google/protobuf/reflection.h>
 
 #include "model/find_uuid.h"
+#include "model/replicas.h"
 
 namespace dnvme::daemon {
 
@@ -34,6 +35,9 @@ const std::string* name_for_field(const model::Cluster& cluster, std::string_vie
     if (noun != "Volume" && noun != "Snapshot" && field != "volume" && field != "volumes" &&
         field != "source" && field != "snapshot") {
         return nullptr;
+    }
+    if (const v1::Volume* replica = model::find_replica_of(cluster, id)) {
+        return &model::listed_name(*replica);
     }
     const std::string* snapshot = name_of_id(cluster.snapshots, id);
     return snapshot != nullptr ? snapshot : name_of_id(cluster.volumes, id);

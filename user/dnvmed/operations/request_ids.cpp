@@ -20,6 +20,7 @@
 #include "operations/completion.h"
 #include "operations/node/maintenance.h"
 #include "operations/remote_nodes.h"
+#include "operations/volume/replicas.h"
 #include "status/jobs.h"
 #include "status/remote_status.h"
 #include "status/space.h"
@@ -98,6 +99,12 @@ std::string object_of(const model::Cluster& cluster, const std::string& method,
         };
         const auto first = std::ranges::find_if(edits, is_snapshot);
         return first == edits.end() ? "" : std::get<v1::Snapshot>(*first).group();
+    }
+    for (const Edit& edit : edits) {
+        if (const auto* volume = std::get_if<v1::Volume>(&edit);
+            volume != nullptr && noun == "Volume" && volume->has_replica()) {
+            return volume->replica().volume_uuid();
+        }
     }
     return noun == "Volume"     ? uuid_of_subject(cluster.volumes, name, edits)
            : noun == "Snapshot" ? uuid_of_subject(cluster.snapshots, name, edits)
@@ -178,6 +185,9 @@ Finish finish_object(const model::Cluster& cluster, const v1::RequestNote& note)
     const std::string& uuid = note.object();
     if (const auto* volume = model::find_uuid(cluster.volumes, uuid)) {
         return volume->retained() ? Finish() : finish_volume(*volume, note);
+    }
+    if (model::find_replica_of(cluster, uuid) != nullptr) {
+        return show_replicated(uuid);
     }
     if (model::find_uuid(cluster.snapshots, uuid) != nullptr ||
         !model::snapshot_group(cluster, uuid).empty()) {

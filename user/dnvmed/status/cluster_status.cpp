@@ -22,6 +22,7 @@
 #include "model/validity.h"
 #include "status/object_info.h"
 #include "status/remote_status.h"
+#include "status/replica_view.h"
 #include "status/scrub_report.h"
 #include "status/space.h"
 #include "status/view.h"
@@ -137,7 +138,9 @@ void StatusBuilder::check_volume(const v1::VolumeView& view) {
     } else if (view.health() != v1::HEALTH_OK) {
         report(health::kVolumeUnknown);
     }
-    add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
+    if (view.replicas().empty()) {
+        add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
+    }
 }
 
 void StatusBuilder::check_failover(const v1::Volume& part) {
@@ -180,7 +183,11 @@ void add_volume_views(const IndexedObservation& index, bool current, StatusBuild
                       v1::ClusterStatus& status) {
     const Observation& seen = index.seen();
     for (const auto& [name, volume] : seen.cluster.volumes) {
-        if (model::is_part(volume) || !volume.copy_of().empty()) {
+        const model::Replicas replicas =
+            volume.has_replica() ? model::replicas_of(seen.cluster, model::listed_name(volume))
+                                 : model::Replicas();
+        if (model::is_part(volume) || !volume.copy_of().empty() ||
+            (volume.has_replica() && replicas.front() != &volume)) {
             continue;
         }
         const bool is_internal =
@@ -189,9 +196,10 @@ void add_volume_views(const IndexedObservation& index, bool current, StatusBuild
         if (!current && !index.topology().takes_part(volume, seen.node)) {
             continue;
         }
-        v1::VolumeView view = view_volume(index, volume);
+        v1::VolumeView view =
+            replicas.empty() ? view_volume(index, volume) : view_replicated(index, replicas);
         report.check_volume(view);
-        if (current) {
+        if (current && replicas.empty()) {
             report.check_protection(volume);
         }
         if (!is_right(view)) {

@@ -125,6 +125,9 @@ v1::VolumeInfo info_of(const v1::Volume& volume) {
     info.set_retained(volume.retained());
     info.set_source(volume.source());
     info.set_tls_hosts(volume.tls_hosts());
+    if (volume.has_replica()) {
+        *info.mutable_replica() = volume.replica();
+    }
     info.set_mode(volume.mode() == v1::MODE_UNSPECIFIED ? v1::MODE_ACTIVE_STANDBY : volume.mode());
     info.set_automatic_switchovers(volume.own_moves().count());
     info.set_frees_space(!volume.deleted_thin_ids().empty());

@@ -12,6 +12,7 @@
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/ports.h"
+#include "model/replicas.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
 #include "status/flatten_progress.h"
@@ -255,10 +256,15 @@ v1::VolumeView view_volume(const IndexedObservation& index, const v1::Volume& vo
 v1::HostView view_host(const model::Cluster& cluster, const v1::Host& host) {
     v1::HostView view;
     *view.mutable_host() = info_of(host);
-    for (const auto& volume : volumes_of(cluster, host.name())) {
-        view.add_volumes(volume);
-        if (model::is_detaching(cluster.volumes.at(volume), host.name())) {
-            view.add_detaching_volumes(volume);
+    std::map<std::string, bool> is_detaching;
+    for (const auto& name : volumes_of(cluster, host.name())) {
+        const v1::Volume& volume = cluster.volumes.at(name);
+        is_detaching[model::listed_name(volume)] |= model::is_detaching(volume, host.name());
+    }
+    for (const auto& [name, detaching] : is_detaching) {
+        view.add_volumes(name);
+        if (detaching) {
+            view.add_detaching_volumes(name);
         }
     }
     add_discovery(cluster, view);

@@ -80,6 +80,8 @@ void copy_settings(const From& from, To& to) {
     to.set_source(from.source());
     to.set_copy_of(from.copy_of());
     to.set_tls_hosts(from.tls_hosts());
+    if (from.has_replica())
+        *to.mutable_replica() = from.replica();
 }
 
 /// The inverse of leg_name().

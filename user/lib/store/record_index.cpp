@@ -195,8 +195,9 @@ RecordIndex::Item RecordIndex::describe(const SharedEntry& entry) {
 }
 
 void RecordIndex::describe_volume(const v1::VolumeRecord& record, Item& item) const {
-    item.name = record.name();
+    item.name = record.has_replica() ? record.replica().volume_name() : record.name();
     add_term(item.links, TermKind::uuid, record.uuid());
+    add_term(item.links, TermKind::uuid, record.replica().volume_uuid());
     add_term(item.tags, TermKind::name, stem_of(record.name()));
     for (const std::string& host : record.hosts()) {
         add_term(item.tags, TermKind::host, host);
@@ -442,7 +443,8 @@ std::vector<std::string> RecordIndex::volume_names(
     std::vector<std::string> names;
     for (auto next = volumes_.lower_bound({after, nullptr});
          next != volumes_.end() && names.size() < count; ++next) {
-        if (next->first != after &&
+        // The replicas of a volume share its name.
+        if (next->first != (names.empty() ? after : names.back()) &&
             selects(decode(*next->second->entry).value_or(v1::Record()).volume())) {
             names.emplace_back(next->first);
         }

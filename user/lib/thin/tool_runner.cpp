@@ -44,7 +44,9 @@ Result<pid_t> spawn(std::vector<std::string>& arguments, const Fd& out, const Fd
     posix_spawn_file_actions_destroy(&files);
     if (reason == ENOENT)
         return fail(Code::precondition,
-                    arguments[0] + " is missing: install thin-provisioning-tools on every node");
+                    arguments[0] + " is missing: install " +
+                        (arguments[0].starts_with("thin_") ? "thin-provisioning-tools on every node"
+                                                           : "its package on this machine"));
     if (reason != 0)
         return fail_errno(reason, "start " + arguments[0]);
     // It must not inherit the daemon's protection from the OOM killer.

@@ -44,4 +44,10 @@ class ToolRunner {
     bool is_cancelled_ DNVME_GUARDED_BY(mutex_) = false;
 };
 
+/// Runs a program as ToolRunner::run() does, and discards its output.
+inline Status run_tool(std::vector<std::string> arguments) {
+    return ToolRunner().run(std::move(arguments),
+                            [](std::string_view /*output*/) { return Status(); });
+}
+
 }  // namespace dnvme::thin

@@ -49,7 +49,8 @@ a credential of the role host, or forward a node's socket with ssh.
 The command connects to every portal of every controller and keeps live
 connections. It removes dead connections to controllers that were moved or
 removed, except for a volume's last connection. It marks the block device of a
-snapshot read-only.
+snapshot read-only. For a host-mirrored volume, it starts the array with mdadm,
+unless a replica that could have the newest data is unreachable.
 
 The kernel detects an unresponsive target after 5 seconds and reconnects every 2
 seconds without limit. I/O waits until the volume is available.

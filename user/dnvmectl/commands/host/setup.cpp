@@ -255,10 +255,8 @@ class HostSetup {
     }
 
     Status run_program(const std::vector<std::string>& command) {
-        return step(fmt::format("run {}", fmt::join(command, " ")), [&] {
-            return thin::ToolRunner().run(command,
-                                          [](std::string_view /*output*/) { return Status(); });
-        });
+        return step(fmt::format("run {}", fmt::join(command, " ")),
+                    [&] { return thin::run_tool(command); });
     }
 
     void warn(const char* text) { session_.streams.err << "dnvmectl: warning: " << text << '\n'; }

@@ -45,11 +45,33 @@ Status show_attached(Session& session, const Outcome& outcome, const std::string
             "{}.\n",
             name, kHostTlsKeyFile);
     }
-    session.formatter.attached({.volume = outcome.object.volume(), .host = *host});
+    v1::AttachmentRequest attachment;
+    attachment.set_volume(outcome.object.volume().volume().name());
+    attachment.set_host(name);
+    const auto properties =
+        session.options.output == OutputFormat::json
+            ? session.client.ask(&Client::Stub::GetConnectionProperties, attachment)
+            : v1::ConnectionProperties();
+    if (!properties) {
+        return pass(properties.error(),
+                    "the volume was attached, but reading its connection properties failed");
+    }
+    session.formatter.attached({.volume = outcome.object.volume(),
+                                .host = *host,
+                                .os_brick_json = properties->os_brick_json()});
     return {};
 }
 
-Status attach(Session& session, const v1::AttachRequest& request) {
+Status attach(Session& session, const v1::AttachRequest& request, bool yes) {
+    if (request.force_stale() && !yes && !request.dry_run()) {
+        if (auto confirmed =
+                confirm(session, fmt::format("Writes that only unreachable replicas of volume '{}' "
+                                             "have will be lost for good. Continue?",
+                                             request.volume()));
+            !confirmed) {
+            return confirmed;
+        }
+    }
     return run_and_show(session, &Client::Stub::AttachVolume, request, [&](const Outcome& outcome) {
         return show_attached(session, outcome, request.host());
     });
@@ -73,6 +95,10 @@ with activation nvme does, and the first copy of the write is fenced. With
 "at-once", the host retries immediately, as stock NVMe multipath does. The first
 copy can then overwrite newer data until its controller is fenced.
 
+A host-mirrored volume has one host, which runs 'host connect' or os-brick. The
+command fails while an unreachable replica could have the newest data. With
+-o json, it prints the connection properties for os-brick, for any volume.
+
 Examples:
   dnvmectl volume attach v1 h1
   dnvmectl volume attach v1 h1 | ssh root@h1 sh -e
@@ -82,9 +108,10 @@ Examples:
 
 void add_volume_attach(CLI::App& volume, CommandLine& line) {
     const auto request = std::make_shared<v1::AttachRequest>();
+    const auto yes = std::make_shared<bool>(false);
     CLI::App* verb =
         add_verb(volume, line, "attach", "Grant a host access to a volume or a snapshot",
-                 [request](Session& session) { return attach(session, *request); });
+                 [request, yes](Session& session) { return attach(session, *request, *yes); });
     verb->footer(kVolumeAttachHelp);
     add_attachment(*verb, *request);
     add_taken(
@@ -92,6 +119,13 @@ void add_volume_attach(CLI::App& volume, CommandLine& line) {
         [request](v1::Retries retries) { request->set_retries(retries); },
         "How the host retries writes: ask or at-once; required for active-active volumes")
         ->type_name("WORD");
+    verb->add_flag_callback(
+        "--exclusive", [request] { request->set_exclusive(true); },
+        "Fail if the volume is attached to another host");
+    verb->add_flag_callback(
+        "--force-stale", [request] { request->set_force_stale(true); },
+        "Do not wait for replicas that could be newer; this can lose data");
+    verb->add_flag("-y,--yes", *yes, "Do not ask for confirmation of --force-stale");
 }
 
 }  // namespace dnvme::ctl

@@ -28,6 +28,7 @@ struct VolumeCreateOptions {
     std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 0;  ///< 0: the daemon's default
     v1::Mode mode = v1::MODE_UNSPECIFIED;
+    std::uint32_t replicas = 0;  ///< 0: not host-mirrored
     std::optional<std::uint32_t> standbys;
     std::optional<std::uint32_t> lease_ms;
     std::string node;                        ///< empty: the daemon's choice
@@ -52,6 +53,7 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
     request.set_mode(arguments.mode);
+    request.set_replicas(arguments.replicas);
     if (arguments.standbys) {
         request.set_standbys(*arguments.standbys);
     }
@@ -80,6 +82,10 @@ Status create(Session& session, const VolumeCreateOptions& arguments) {
 
 Result<std::uint32_t> parse_actives(const std::string& text) {
     return parse_number_as(text, "number of active controllers", "1 to 16", 1);
+}
+
+Result<std::uint32_t> parse_replicas(const std::string& text) {
+    return parse_number_as(text, "number of replicas", "1 to 4", 1);
 }
 
 Result<std::optional<std::uint32_t>> parse_lease(const std::string& text) {
@@ -120,9 +126,16 @@ void add_controllers(CLI::App& verb, VolumeCreateOptions& arguments) {
     add_parsed(verb, "--actives", arguments.actives,
                "Number of controllers that own legs, 1-16 (default: 1)", parse_actives)
         ->type_name("N");
-    add_parsed(verb, "--mode", arguments.mode,
-               "Export mode: active-standby or active-active (default: active-standby)", parse_mode)
+    add_parsed(
+        verb, "--mode", arguments.mode,
+        "Export mode: active-standby, active-active or host-mirrored (default: active-standby)",
+        parse_mode)
         ->type_name("WORD");
+    add_parsed(verb, "--replicas", arguments.replicas,
+               "Let the host mirror this many replicas with md, 1-4 (default: 2 with --mode "
+               "host-mirrored)",
+               parse_replicas)
+        ->type_name("N");
     add_taken(
         verb, "--standbys", parse_standbys,
         [&arguments](std::uint32_t count) { arguments.standbys = count; },
@@ -180,6 +193,10 @@ lease before it takes over.
 With --actives greater than 1, the volume is multi-active: each leg (NAME/0,
 NAME/1, ...) has its own owner and standbys and fails over separately. With
 --mode active-active, all of these controllers serve hosts.
+
+With --replicas, the host writes to independent replicas on different nodes.
+That saves a network hop, but the volume has weaker guarantees, one host and no
+snapshots. One replica is an ordinary volume without redundancy.
 
 With --from, the volume is a writable clone. It shares the pools of its source,
 so both fail over together and are lost together. Only --size and --label apply.

@@ -40,8 +40,7 @@ Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeReque
     if (!volume) {
         return pass(volume.error());
     }
-    if (auto named = check_new_name(context.cluster.volumes, "volume", request.new_name());
-        !named) {
+    if (auto named = check_volume_name_free(context.cluster, request.new_name()); !named) {
         return pass(named.error());
     }
     if (auto free = check_snapshots(context.cluster, *volume, request.new_name()); !free) {

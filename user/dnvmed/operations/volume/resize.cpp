@@ -13,6 +13,7 @@
 #include "operations/completion.h"
 #include "operations/intent.h"
 #include "operations/snapshot/snapshots.h"
+#include "operations/volume/replicas.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
 #include "status/remote_status.h"
@@ -95,6 +96,14 @@ auto show_grown(const v1::Volume& wanted) {
 /// This request is never undone, because hosts may have seen the new size or written to the new
 /// space.
 Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeRequest& request) {
+    if (const auto replicas = model::replicas_of(context.cluster, request.name());
+        !replicas.empty()) {
+        v1::Volume whole;
+        whole.set_size_bytes(model::reference_replica(replicas).replica().volume_bytes());
+        return wanted_bytes(whole, request).and_then([&](std::uint64_t bytes) {
+            return resize_replicated(context, request.name(), bytes);
+        });
+    }
     const auto volume = find_writable_volume(context, request.name());
     if (!volume) {
         return pass(volume.error());

@@ -22,6 +22,7 @@
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
 #include "operations/volume/pool_repair.h"
+#include "operations/volume/replicas.h"
 #include "operations/volume/volumes.h"
 
 namespace dnvme::daemon {
@@ -140,7 +141,7 @@ Status check_new_volume_name(const Context& context, const std::string& name) {
             return stays;
         }
     }
-    return check_new_name(context.cluster.volumes, "volume", name);
+    return check_volume_name_free(context.cluster, name);
 }
 
 /// Describes the retry guarantee (invariant 6) that a host gets on an active-active volume. Null
@@ -340,6 +341,9 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
     if (auto named = check_new_volume_name(context, request.name()); !named) {
         return pass(named.error());
     }
+    if (request.replicas() != 0 || request.mode() == v1::MODE_HOST_MIRRORED) {
+        return create_replicated(context, request);
+    }
     if (!request.source().empty()) {
         return clone_volume(context, request);
     }
@@ -369,6 +373,9 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
 }
 
 Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& request) {
+    if (is_replicated(context.cluster, request.name())) {
+        return delete_replicated(context, request);
+    }
     if (context.cluster.snapshots.contains(request.name())) {
         return fail(
             Code::invalid,
@@ -431,6 +438,15 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
     if (auto stays = check_not_deleting("volume", volume); !stays) {
         return pass(stays.error());
     }
+    if (auto alone = request.exclusive() ? check_no_other_host(volume, host.name()) : Status();
+        !alone) {
+        return pass(alone.error());
+    }
+    if (request.force_stale()) {
+        return fail(
+            Code::invalid,
+            "--force-stale applies only to host-mirrored volumes: see 'dnvmectl volume activate'");
+    }
     if (model::is_detaching(volume, host.name())) {
         cancel_detach(volume, host.name());
         return change_discovery(context, volume,
@@ -474,11 +490,17 @@ Result<Intent> attach_volume(const Context& context, const v1::AttachRequest& re
 }
 
 Result<Intent> withdraw_volume(const Context& context, const v1::AttachRequest& request) {
+    if (is_replicated(context.cluster, request.volume())) {
+        return detach_replicated(context, request, withdraw_volume);
+    }
     auto found = find_both(context.cluster, request);
     if (!found) {
         return pass(found.error());
     }
     auto& [volume, host] = *found;
+    if (auto own = check_own(volume); !own) {
+        return pass(own.error());
+    }
     if (is_attached(volume, host.name()) && !model::is_detaching(volume, host.name())) {
         volume.add_detaching_hosts(host.name());
         std::ranges::sort(*volume.mutable_detaching_hosts());
@@ -489,6 +511,9 @@ Result<Intent> withdraw_volume(const Context& context, const v1::AttachRequest& 
 }
 
 Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& request) {
+    if (is_replicated(context.cluster, request.volume())) {
+        return detach_replicated(context, request, detach_volume);
+    }
     if (context.cluster.snapshots.contains(request.volume()) &&
         !context.cluster.volumes.contains(request.volume())) {
         return fail(Code::precondition,
@@ -502,6 +527,9 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     if (!is_attached(volume, host.name())) {
         return fail(Code::precondition, fmt::format("volume '{}' is not attached to host '{}'",
                                                     volume.name(), host.name()));
+    }
+    if (auto own = check_own(volume); !own) {
+        return pass(own.error());
     }
     remove_host(volume, host.name());
     Intent intent;

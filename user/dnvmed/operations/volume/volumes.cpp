@@ -7,6 +7,7 @@
 #include "model/frontends.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
+#include "model/replicas.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/validity.h"
@@ -21,15 +22,31 @@ Status check_own(const v1::Volume& volume) {
                                 "the command on that volume",
                                 volume.name()));
     }
-    if (!model::is_part(volume)) {
+    if (!model::is_part(volume) && !volume.has_replica()) {
+        return {};
+    }
+    const char* kind = volume.has_replica()      ? "replica"
+                       : volume.leg_of().empty() ? "frontend"
+                                                 : "leg";
+    return fail(Code::precondition,
+                fmt::format("volume '{}' is a {} of another volume: run the command on that volume",
+                            volume.name(), kind));
+}
+
+Status check_not_replicated(const model::Cluster& cluster, const std::string& name) {
+    if (model::replicas_of(cluster, name).empty()) {
         return {};
     }
     return fail(Code::precondition,
-                fmt::format("volume '{}' is a {} of another volume: run the command on that volume",
-                            volume.name(), volume.leg_of().empty() ? "frontend" : "leg"));
+                fmt::format("volume '{}' is host-mirrored, so it can only be attached, detached, "
+                            "resized and deleted: use a volume of another mode",
+                            name));
 }
 
 Result<v1::Volume> find_own_volume(const Context& context, const std::string& name) {
+    if (auto plain = check_not_replicated(context.cluster, name); !plain) {
+        return pass(plain.error());
+    }
     auto volume = find(context.cluster.volumes, "volume", name);
     if (!volume) {
         return volume;
@@ -106,6 +123,25 @@ std::set<std::string> bystanders(const Context& context, const v1::Volume& volum
         }
     }
     return nodes;
+}
+
+Status check_volume_name_free(const model::Cluster& cluster, const std::string& name) {
+    if (!model::replicas_of(cluster, name).empty()) {
+        return fail(Code::exists, fmt::format("volume '{}' already exists", name));
+    }
+    return check_new_name(cluster.volumes, "volume", name);
+}
+
+Status check_no_other_host(const v1::Volume& volume, const std::string& host) {
+    for (const std::string& other : volume.hosts()) {
+        if (other != host) {
+            return fail(Code::precondition,
+                        fmt::format("volume '{}' is attached to host '{}', and only one host may "
+                                    "use it: detach it first",
+                                    model::listed_name(volume), other));
+        }
+    }
+    return {};
 }
 
 Status check_free_part(const model::Cluster& cluster, const std::string& part) {

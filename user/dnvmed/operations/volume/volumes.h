@@ -9,8 +9,11 @@
 /// Helpers shared by the operations on volumes.
 namespace dnvme::daemon {
 
-/// Checks that @p volume is not a leg or frontend of another volume. Errors: precondition.
+/// Checks that @p volume is not a leg, frontend or replica of another volume. Errors: precondition.
 Status check_own(const v1::Volume& volume);
+
+/// Checks that no host-mirrored volume has this name. Errors: precondition.
+Status check_not_replicated(const model::Cluster& cluster, const std::string& name);
 
 /// Finds a volume that may be changed: it is not being deleted, is not part of another volume, and
 /// has valid records. Errors: not_found, precondition.
@@ -29,6 +32,13 @@ std::vector<Edit> renamed(const model::Cluster& cluster, const v1::Volume& volum
 /// The offline nodes that do not serve the volume, for Intent::without. No host reaches the data
 /// through them, and they reconcile the record before they serve it.
 std::set<std::string> bystanders(const Context& context, const v1::Volume& volume);
+
+/// Checks that @p name is well-formed, and that no volume of any mode has it. Errors: invalid,
+/// exists.
+Status check_volume_name_free(const model::Cluster& cluster, const std::string& name);
+
+/// Checks that @p volume is attached to no host other than @p host. Errors: precondition.
+Status check_no_other_host(const v1::Volume& volume, const std::string& host);
 
 /// Checks that the name @p part is free for a leg or a frontend. Errors: precondition.
 Status check_free_part(const model::Cluster& cluster, const std::string& part);

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+// The calls for host-mirrored volumes, and the connection properties.
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "access/authorizer.h"
+#include "api/inventory.h"
+#include "api/service.h"
+#include "model/topology.h"
+#include "operations/request_ids.h"
+#include "operations/volume/replicas.h"
+#include "runtime/status_code.h"
+#include "status/replica_view.h"
+
+namespace dnvme::daemon {
+
+namespace {
+
+using ClientWaits = std::function<bool()>;
+
+Result<std::string> fetch_superblock(Daemon& daemon, const store::Loaded& records,
+                                     const v1::Volume& replica, const ClientWaits& client_waits) {
+    v1::RelayedRequest request;
+    v1::SuperblockQuery& query = *request.mutable_read_superblock();
+    query.set_replica(replica.uuid());
+    for (const std::string& host : replica.hosts()) {
+        query.set_host_nqn(find(records.cluster.hosts, "host", host).value_or(v1::Host()).nqn());
+    }
+    const std::string node = model::Topology(records.cluster).node_of(replica);
+    if (node == daemon.node()) {
+        return daemon.read_superblock(query);
+    }
+    if (!records.statuses.online.contains(node)) {
+        return fail(Code::precondition, "the node is offline");
+    }
+    return daemon.relay()
+        .ask(node, request, client_waits)
+        .and_then([](const v1::RelayedAnswer& reply) -> Result<std::string> {
+            if (reply.code() != 0) {
+                return fail(Code::conflict, reply.message());
+            }
+            return reply.superblock();
+        });
+}
+
+/// With @p force, unreadable replicas count as stale, and stale replicas are the last resort.
+/// Errors: precondition (the newest data may be unreachable).
+Result<Examination> examine_replicas(Daemon& daemon, const store::Loaded& records,
+                                     const std::string& name, bool force,
+                                     const ClientWaits& client_waits) {
+    const model::Replicas replicas = model::replicas_of(records.cluster, name);
+    Examination examination;
+    std::vector<model::ExaminedReplica> examined;
+    std::vector<std::string> unreadable;
+    const auto read = [&](const v1::Volume& replica) {
+        examined.push_back({.uuid = replica.uuid(),
+                            .is_rebuilding = replica.replica().state() == v1::Replica::REBUILDING,
+                            .superblock = fetch_superblock(daemon, records, replica, client_waits)
+                                              .and_then(model::parse_md_superblock)});
+        if (!examined.back().superblock) {
+            unreadable.push_back(fmt::format("replica {} on node {} ({})", replica.name(),
+                                             model::Topology(records.cluster).node_of(replica),
+                                             examined.back().superblock.error().message()));
+        }
+    };
+    for (const v1::Volume* replica : replicas) {
+        examination.records[replica->uuid()] = replica->replica();
+        if (model::is_offered(*replica)) {
+            read(*replica);
+        }
+    }
+    if (force && model::compare_superblocks(examined).current.empty()) {
+        for (const v1::Volume* replica : replicas) {
+            if (!model::is_offered(*replica) && !replica->deleting()) {
+                read(*replica);
+            }
+        }
+    }
+    examination.freshness = model::compare_superblocks(examined);
+    if (!client_waits()) {
+        return fail(Code::unavailable, "the client has disconnected");
+    }
+    if (examination.freshness.current.empty() && unreadable.empty()) {
+        return fail(Code::precondition,
+                    fmt::format("the replicas of volume '{}' were used apart from each other, and "
+                                "none is the newest: restore the volume from a backup",
+                                name));
+    }
+    if (examination.freshness.current.empty() || (examination.freshness.is_uncertain && !force)) {
+        return fail(
+            Code::precondition,
+            fmt::format("volume '{}' waits for {}, which could have the newest data: bring "
+                        "them back, or accept older data with a new 'dnvmectl volume attach "
+                        "--force-stale'",
+                        name, fmt::join(unreadable, ", ")));
+    }
+    return examination;
+}
+
+Status examine_and_record(Daemon& daemon, const store::Loaded& records, const std::string& name,
+                          const ClientWaits& client_waits, const Listener& listener) {
+    return examine_replicas(daemon, records, name, false, client_waits)
+        .and_then([&](const Examination& result) {
+            const auto plan = [name, result](const Context& context) {
+                return record_examination(context, name, result);
+            };
+            return daemon.carry_out({.plan = plan, .scope = {.names = {name}}}, false, listener);
+        });
+}
+
+Listener listener_of(grpc::ServerWriter<v1::Event>& events) {
+    return [&events](const Burst& burst) {
+        return std::ranges::all_of(burst, [&](const v1::Event& one) { return events.Write(one); });
+    };
+}
+
+grpc::Status status_of(const Status& done) {
+    return done ? grpc::Status::OK : to_grpc(done.error());
+}
+
+/// Returns the records and @p request with names for uuids. A host may ask only about itself.
+template <class Request>
+Result<std::pair<store::Loaded, Request>> read_attachment(Daemon& daemon, Membership& membership,
+                                                          grpc::ServerContext& context,
+                                                          const Request& request) {
+    const auto caller = caller_of(membership, context);
+    auto records = caller ? daemon.records({.names = {request.volume()}}).map_error(for_client)
+                          : pass(caller.error());
+    if (!records) {
+        return pass(records.error());
+    }
+    Request named = with_names(records->cluster, "AttachVolume", request);
+    const auto host = find(records->cluster.hosts, "host", named.host());
+    if (caller->credential().role() == v1::ACCESS_ROLE_HOST &&
+        (!host || host->uuid() != caller->host_uuid() ||
+         !check_replicated_for(records->cluster, named.volume(), named.host()))) {
+        return fail(Code::not_found,
+                    fmt::format("volume '{}' is not attached to the host of this credential",
+                                request.volume()));
+    }
+    return host.map([&](const auto& /*found*/) { return std::pair(*std::move(records), named); });
+}
+
+}  // namespace
+
+grpc::Status Service::AttachVolume(Context* context, const v1::AttachRequest* request,
+                                   Events* events) {
+    const auto records = daemon_.records({.names = {request->volume()}});
+    if (!records) {
+        return to_grpc(for_client(records.error()));
+    }
+    const v1::AttachRequest named = with_names(records->cluster, "AttachVolume", *request);
+    const model::Replicas replicas = model::replicas_of(records->cluster, named.volume());
+    Result<Examination> examination =
+        fail(Code::conflict, "the volume was detached a moment ago: try again");
+    if (!replicas.empty() && needs_examination(replicas, named)) {
+        examination = examine_replicas(daemon_, *records, named.volume(), named.force_stale(),
+                                       [&] { return !context->IsCancelled(); });
+    }
+    const auto verb = [examination](const daemon::Context& now, const v1::AttachRequest& resolved) {
+        return is_replicated(now.cluster, resolved.volume())
+                   ? attach_replicated(now, resolved, examination)
+                   : attach_volume(now, resolved);
+    };
+    return status_of(daemon_.attach(client_request("AttachVolume", verb, *request),
+                                    request->dry_run(), listener_of(*events)));
+}
+
+/// If this fails, the next attach examines the replicas and reports the reason.
+void Service::examine_after_detach(Context& context, const v1::AttachRequest& request) {
+    const auto found = read_attachment(daemon_, membership_, context, request);
+    const model::Replicas replicas =
+        found ? model::replicas_of(found->first.cluster, found->second.volume())
+              : model::Replicas();
+    if (!replicas.empty() && !request.dry_run() && needs_examination(replicas, {})) {
+        (void)examine_and_record(
+            daemon_, found->first, found->second.volume(), [&] { return !context.IsCancelled(); },
+            [](const Burst& /*burst*/) { return true; });
+    }
+}
+
+grpc::Status Service::ExamineReplicas(Context* context, const v1::AttachmentRequest* request,
+                                      Events* events) {
+    return status_of(
+        read_attachment(daemon_, membership_, *context, *request).and_then([&](const auto& found) {
+            const v1::AttachmentRequest& named = found.second;
+            return check_replicated_for(found.first.cluster, named.volume(), named.host())
+                .and_then([&] {
+                    return examine_and_record(
+                        daemon_, found.first, named.volume(),
+                        [&] { return !context->IsCancelled(); }, listener_of(*events));
+                });
+        }));
+}
+
+grpc::Status Service::ReportReplicas(Context* context, const v1::ReportReplicasRequest* request,
+                                     Events* events) {
+    const auto found = read_attachment(daemon_, membership_, *context, *request);
+    const auto run = [&](Verb<v1::ReportReplicasRequest> verb) {
+        const auto plan = [verb, named = found->second](const daemon::Context& now) {
+            return verb(now, named);
+        };
+        return daemon_.carry_out(
+            {.plan = plan, .scope = {.names = {found->second.volume()}, .places = true}}, false,
+            listener_of(*events));
+    };
+    return status_of(
+        found.and_then([&](const auto& /*found*/) { return run(record_array); }).and_then([&] {
+            return run(replace_replica);
+        }));
+}
+
+grpc::Status Service::GetConnectionProperties(Context* context,
+                                              const v1::AttachmentRequest* request,
+                                              v1::ConnectionProperties* properties) {
+    const auto found = read_attachment(daemon_, membership_, *context, *request);
+    if (!found) {
+        return to_grpc(found.error());
+    }
+    const std::string& host = found->second.host();
+    v1::ListRequest one;
+    one.add_names(found->second.volume());
+    const auto listed =
+        daemon_.observe([&] { return store::Scope{.names = {one.names(0)}}; })
+            .and_then([&](const Observation& seen) { return list_volumes(seen, one); });
+    if (!listed) {
+        return to_grpc(listed.error());
+    }
+    const v1::VolumeView& view = listed->volumes(0);
+    if (std::ranges::count(view.volume().hosts(), host) == 0) {
+        return to_grpc({Code::precondition, fmt::format("volume '{}' is not attached to host '{}'",
+                                                        view.volume().name(), host)});
+    }
+    properties->set_os_brick_json(
+        os_brick_properties(view, found->first.cluster.hosts.at(host).nqn()));
+    return grpc::Status::OK;
+}
+
+}  // namespace dnvme::daemon
