@@ -58,14 +58,14 @@ configure-user: packages
 	@cmake -S user -B $(user-build) -G Ninja -DCMAKE_CXX_COMPILER=$(CXX) --log-level=WARNING \
 		-DDNVME_SANITIZE=$(SANITIZE) -DBUILD_TESTING=ON
 
-user: configure-user ## build dnvmed and dnvmectl, and their tests
+user: configure-user ## build the programs and their tests
 	@cmake --build $(user-build) --parallel $(JOBS)
 
-programs: configure-user ## build dnvmed and dnvmectl only
-	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl
+programs: configure-user ## build dnvmed, dnvmectl and dnvme-csi only
+	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl dnvme-csi
 
 guest-programs: configure-user
-	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl dnvme-torture \
+	@cmake --build $(user-build) --parallel $(JOBS) --target dnvmed dnvmectl dnvme-csi dnvme-torture \
 		dnvmed-mortal dnvmed-unfenced dnvmed-unpaused
 
 cross-arm64: packages ## cross-compile the modules for Debian 13's arm64 kernel, dnvmed and dnvmectl

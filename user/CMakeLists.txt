@@ -29,7 +29,8 @@ foreach(folder
         dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
         dnvmed/transfer dnvmed/monitoring dnvmed/discovery dnvmed/core
         dnvmed/membership dnvmed/access dnvmed/api dnvmed
-        dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/host dnvmectl/commands dnvmectl)
+        dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/host dnvmectl/commands dnvmectl
+        csi)
     add_subdirectory(${folder})
 endforeach()
 

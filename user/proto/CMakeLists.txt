@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # C++ from the .proto files: dnvme_records for messages alone (records and backups of them),
-# dnvme_proto for the API with gRPC, dnvme_etcd for what we use of etcd's API.
+# dnvme_proto for the API with gRPC, dnvme_etcd and dnvme_csi_proto for what we use of the
+# protocols of etcd and CSI.
 
 set(protos ${CMAKE_CURRENT_SOURCE_DIR})
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
@@ -45,6 +46,8 @@ generate_messages(etcd/cluster)
 generate_services(etcd/cluster)
 generate_messages(etcd/rpc)
 generate_services(etcd/rpc)
+generate_messages(csi/csi)
+generate_services(csi/csi)
 
 # Generated code is not ours to keep free of warnings.
 add_library(dnvme_records STATIC
@@ -81,6 +84,13 @@ add_library(dnvme_etcd STATIC
 target_compile_options(dnvme_etcd PRIVATE -w)
 target_include_directories(dnvme_etcd SYSTEM PUBLIC ${generated})
 target_link_libraries(dnvme_etcd PUBLIC dnvme_rpc)
+
+add_library(dnvme_csi_proto STATIC
+    ${generated}/csi/csi.pb.cc ${generated}/csi/csi.pb.h
+    ${generated}/csi/csi.grpc.pb.cc ${generated}/csi/csi.grpc.pb.h)
+target_compile_options(dnvme_csi_proto PRIVATE -w)
+target_include_directories(dnvme_csi_proto SYSTEM PUBLIC ${generated})
+target_link_libraries(dnvme_csi_proto PUBLIC dnvme_rpc)
 
 dnvme_add_pch(dnvme_pch DEPS dnvme_records fmt::fmt
     HEADERS <algorithm> <cstdint> <functional> <map> <memory> <optional> <set> <string>

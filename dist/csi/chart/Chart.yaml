@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: Apache-2.0
+apiVersion: v2
+name: dnvme-csi
+description: The CSI driver of dnvme, a distributed block store for NVMe
+version: 0.1.0
+appVersion: 0.1.0
+kubeVersion: ">=1.29.0-0"

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "csi/attachments.h"
+
+#include <algorithm>
+#include <array>
+#include <climits>
+#include <thread>
+
+#include <absl/strings/ascii.h>
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/uuid.h"
+#include "csi/calls.h"
+#include "dnvmectl/host/host_connect.h"
+#include "dnvmectl/host/host_files.h"
+#include "model/names.h"
+#include "sys/os/text_file.h"
+#include "thin/tool_runner.h"
+
+namespace dnvme::csi {
+
+namespace {
+
+/// udev opens a device briefly after it was written to.
+constexpr int kInUseChecks = 50;
+constexpr std::chrono::milliseconds kInUsePause{200};
+
+std::string own_hostname() {
+    std::array<char, HOST_NAME_MAX + 1> name{};
+    gethostname(name.data(), name.size() - 1);
+    return absl::AsciiStrToLower(name.data());
+}
+
+bool is_attached_to(const v1::VolumeView& view, const std::string& host) {
+    return std::ranges::count(view.volume().hosts(), host) != 0;
+}
+
+}  // namespace
+
+std::optional<Device> find_device(const std::string& id) {
+    const auto devices = ctl::devices_of(model::subsystem_nqn(id));
+    struct stat node {};
+    if (!is_uuid(id) || devices.empty() || stat(devices.front().c_str(), &node) != 0) {
+        return std::nullopt;
+    }
+    return Device{.path = devices.front(), .number = node.st_rdev};
+}
+
+Attachments::Attachments(Cluster& cluster, NodeOptions options)
+    : cluster_(cluster), options_(std::move(options)) {
+    options_.name = object_name(options_.name.empty() ? own_hostname() : options_.name);
+}
+
+/// Two machines with one NQN could not be fenced from each other, so both name and NQN must match.
+Status Attachments::register_host() {
+    const MutexLock lock(mutex_);
+    const ctl::HostFiles files(options_.root);
+    const ctl::HostIdentity identity = files.identity();
+    if (auto saved = files.apply(files.plan_identity(identity)); !saved) {
+        return saved;
+    }
+    const auto host = cluster_.find_host(host_name());
+    if (host && host->host().nqn() != identity.nqn) {
+        return fail(Code::precondition,
+                    fmt::format("host '{0}' has another NQN than this machine: after a reinstall, "
+                                "run 'dnvmectl host delete {0}'; otherwise use --host-name",
+                                host_name()));
+    }
+    if (host || host.error().code() != Code::not_found) {
+        return host.map([](const auto& /*known*/) {});
+    }
+    v1::CreateHostRequest create;
+    create.set_name(host_name());
+    create.set_nqn(identity.nqn);
+    create.set_authenticate(options_.authenticate);
+    const auto created = cluster_.change(&Client::Stub::CreateHost, create);
+    if (!created && created.error().code() == Code::exists) {
+        return fail(Code::precondition,
+                    created.error().message() +
+                        ": remove /etc/nvme/hostnqn and hostid if this machine is a clone; "
+                        "otherwise use --host-name");
+    }
+    return created.map([](const v1::Event& /*last*/) {});
+}
+
+std::vector<ctl::Connection> Attachments::connections_of(const std::string& id) {
+    auto present = initiator_->connections().value_or(std::vector<ctl::Connection>());
+    const std::string nqn = initiator_->host_nqn().value_or("");
+    std::erase_if(present, [&](const ctl::Connection& one) {
+        return one.subsystem_nqn != model::subsystem_nqn(id) || one.host_nqn != nqn;
+    });
+    return present;
+}
+
+/// Fetching the secret is audited, so that is done only when it has changed.
+Status Attachments::update_paths(const v1::VolumeView& view, const v1::HostView& host) {
+    if (host.host().secret_id() != secret_id_) {
+        v1::GetHostSecretRequest request;
+        request.set_name(host_name());
+        const auto fetched = cluster_.ask(&Client::Stub::GetHostSecret, request);
+        if (!fetched) {
+            return pass(fetched.error());
+        }
+        secret_ = keys::Secret(fetched->dhchap_secret());
+        secret_id_ = host.host().secret_id();
+    }
+    const ctl::ConnectReport report =
+        ctl::update_connections(*initiator_,
+                                {.wanted = ctl::connections_to(view),
+                                 .present = connections_of(view.volume().uuid()),
+                                 .host = host},
+                                secret_, {.volumes = {}, .all = true, .reconnect = true});
+    for (const ctl::ConnectionState& state : report.states) {
+        if (state.is_change) {
+            spdlog::info("{}: {}", to_string(state.connection), state.state);
+        }
+    }
+    return report.result;
+}
+
+Result<v1::VolumeView> Attachments::connect(const std::string& id) {
+    if (access("/sys/module/nvme_tcp", F_OK) != 0) {
+        (void)thin::run_tool({"modprobe", "nvme-tcp"});  // the connection reports a failure
+    }
+    const MutexLock lock(mutex_);
+    auto view = cluster_.find_volume(id);
+    if (view && !is_attached_to(*view, host_name())) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' is not published to node '{}'", id, host_name()));
+    }
+    const auto host =
+        view.and_then([&](const auto& /*view*/) { return cluster_.find_host(host_name()); });
+    if (!host) {
+        return pass(host.error());
+    }
+    if (sys::text_of("/sys/module/nvme_core/parameters/multipath") != "Y" &&
+        ctl::connections_to(*view).size() > 1) {
+        return fail(Code::precondition,
+                    "the volume has several paths, but native NVMe multipath is off: boot this "
+                    "node with nvme_core.multipath=Y");
+    }
+    if (auto marked = cluster_.set_label(view->volume(), staged_label(host_name()), "true");
+        !marked) {
+        return pass(marked.error());
+    }
+    const Status all = update_paths(*view, *host);
+    if (!all && connections_of(id).empty()) {
+        return fail(Code::unavailable, all.error().message());
+    }
+    if (auto device = ctl::wait_for_device(model::subsystem_nqn(id)); !device) {
+        return fail(Code::unavailable,
+                    fmt::format("volume '{}' is connected, but {}: see 'dnvmectl status'", id,
+                                device.error().message()));
+    }
+    return view;
+}
+
+Status Attachments::drop_connections(const std::string& id) {
+    Status done;
+    for (const ctl::Connection& connection : connections_of(id)) {
+        done = done.and_then([&] { return initiator_->disconnect(connection); });
+    }
+    return done;
+}
+
+/// refresh() removes the label later if the API is unreachable now.
+Status Attachments::disconnect(const std::string& id) {
+    for (int checks = 1; initiator_->is_in_use(model::subsystem_nqn(id)); ++checks) {
+        if (checks == kInUseChecks) {
+            return fail(Code::precondition,
+                        "the device is still open or mounted elsewhere: stop its users");
+        }
+        std::this_thread::sleep_for(kInUsePause);
+    }
+    const MutexLock lock(mutex_);
+    Status dropped = drop_connections(id);
+    if (const auto view = cluster_.find_volume(id); dropped && view) {
+        (void)cluster_.set_label(view->volume(), staged_label(host_name()), "");
+    }
+    return dropped;
+}
+
+std::string Attachments::path_problem(const std::string& id) {
+    const std::vector<ctl::Connection> present = connections_of(id);
+    const auto down = std::ranges::count(present, false, &ctl::Connection::live);
+    return down == 0 ? ""
+                     : fmt::format("{} of {} paths to the volume are down", down, present.size());
+}
+
+Status Attachments::refresh_volume(const v1::VolumeView& listed, const v1::HostView& host) {
+    const std::string& id = listed.volume().uuid();
+    const MutexLock lock(mutex_);
+    if (is_attached_to(listed, host_name())) {
+        return connections_of(id).empty() ? Status() : update_paths(listed, host);
+    }
+    // The list is older than the lock.
+    return unless_gone(cluster_.find_volume(id).and_then([&](const v1::VolumeView& view) {
+        if (is_attached_to(view, host_name())) {
+            return Status();
+        }
+        spdlog::warn("this node was fenced from volume {}: its I/O fails", view.volume().name());
+        return drop_connections(id).and_then(
+            [&] { return cluster_.set_label(view.volume(), staged_label(host_name()), ""); });
+    }));
+}
+
+Status Attachments::refresh() {
+    const auto staged =
+        cluster_.list_all(&Client::Stub::ListVolumes, {{staged_label(host_name()), "true"}});
+    if (!staged || staged->volumes().empty()) {
+        return staged.map([](const auto& /*none*/) {});
+    }
+    return cluster_.find_host(host_name()).and_then([&](const v1::HostView& host) {
+        Status first;
+        for (const v1::VolumeView& view : staged->volumes()) {
+            const Status done = refresh_volume(view, host);
+            first = first ? done : first;
+        }
+        return first;
+    });
+}
+
+}  // namespace dnvme::csi
