@@ -89,6 +89,24 @@ Suggests:       ktls-utils
 This package contains dnvmectl, which manages a dnvme cluster and connects a
 host to its volumes, with completion for bash and zsh.
 
+%package csi
+Summary:        Distributed block store for NVMe: CSI driver
+Requires:       e2fsprogs
+Requires:       xfsprogs
+
+%description csi
+This package contains dnvme-csi, which provides dnvme volumes to Kubernetes and
+Nomad, with a Helm chart and examples.
+
+%package -n python3-dnvme-cinder
+Summary:        Distributed block store for NVMe: Cinder driver
+BuildArch:      noarch
+Requires:       python3-dnvme = %{version}-%{release}
+
+%description -n python3-dnvme-cinder
+This package contains the volume driver with which OpenStack Cinder manages
+dnvme volumes. Install it where cinder-volume runs.
+
 %package -n python3-dnvme
 Summary:        Distributed block store for NVMe: Python client
 BuildArch:      noarch
@@ -149,7 +167,7 @@ DKMS builds this module for Linux 6.1 and later.
 tools/setup/build-packages programs
 
 %install
-DESTDIR=%{buildroot} ZSH_FUNCTIONS=site-functions tools/setup/install-dnvme programs sources
+DESTDIR=%{buildroot} ZSH_FUNCTIONS=site-functions tools/setup/install-dnvme programs sources csi
 DESTDIR=%{buildroot} PYTHON_LIB=%{python3_sitelib} tools/setup/install-dnvme python
 strip %{buildroot}%{_bindir}/dnvmectl %{buildroot}%{_prefix}/sbin/dnvmed
 gzip -9n %{buildroot}%{_mandir}/man?/*
@@ -220,6 +238,16 @@ fi
 %{_datadir}/bash-completion
 %{_datadir}/zsh
 %{_mandir}/man8/dnvmectl.8*
+
+%files csi
+%license LICENSES/Apache-2.0.txt
+%{_prefix}/sbin/dnvme-csi
+%{_datadir}/dnvme-csi
+%{_mandir}/man8/dnvme-csi.8*
+
+%files -n python3-dnvme-cinder
+%license LICENSES/Apache-2.0.txt
+%{python3_sitelib}/dnvme_cinder
 
 %files -n python3-dnvme
 %license LICENSES/Apache-2.0.txt

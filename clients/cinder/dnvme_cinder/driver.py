@@ -1,0 +1,371 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The driver. It keeps no state: objects in dnvme are named after those of Cinder."""
+
+import functools
+import hashlib
+import json
+import re
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import Any, TypeVar, cast
+
+from cinder import exception, interface  # type: ignore[import, import-not-found]
+from cinder.volume import configuration, driver  # type: ignore[import, import-not-found]
+from cinder.volume import volume_types, volume_utils  # type: ignore[import, import-not-found]
+from eventlet import tpool  # type: ignore[import, import-not-found]
+from oslo_config import cfg  # type: ignore[import, import-not-found]
+
+import dnvme
+from dnvme_cinder import specs
+
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+GIB = 2**30
+OPTIONS = [cfg.StrOpt("dnvme_context", default="/etc/cinder/dnvme.json",
+                      help="Context file of a dnvme credential with the role operator.")]
+cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
+
+#: The id of the Cinder volume that manages a volume.
+_LABEL = "cinder/volume"
+_ATTACH_ATTEMPTS = 3
+
+
+def _translates_errors(method: Method) -> Method:
+    @functools.wraps(method)
+    def wrapper(*arguments: Any, **keywords: Any) -> Any:
+        try:
+            return method(*arguments, **keywords)
+        except dnvme.InvalidArgument as error:
+            raise exception.InvalidInput(reason=str(error)) from error
+        except dnvme.Error as error:
+            raise exception.VolumeBackendAPIException(data=str(error)) from error
+
+    return cast(Method, wrapper)
+
+
+def _specs_of(volume: Any) -> dict[str, str]:
+    return dict(volume_types.get_volume_type_extra_specs(volume.volume_type_id)
+                if volume.volume_type_id else {})
+
+
+def _snapshot_name(snapshot: Any) -> str:
+    """The snapshots of a consistency group must have the same name after the "@"."""
+    own = f"group-{snapshot.group_snapshot_id}" if snapshot.group_snapshot_id else snapshot.name
+    return f"{snapshot.volume.name}@{own}"
+
+
+def _host_name(connector: dict[str, Any]) -> str:
+    """The name of a host that the driver registers, and deletes after its last detach."""
+    readable = re.sub(r"[^a-z0-9.-]", "-", str(connector.get("host")).lower())[:40]
+    return f"cinder-{readable}-{hashlib.sha256(connector['nqn'].encode()).hexdigest()[:12]}"
+
+
+def _gib(size_bytes: int) -> int:
+    return -(-size_bytes // GIB)
+
+
+def _require_consistency(group: Any) -> None:
+    """Cinder handles other groups by itself."""
+    if not volume_utils.is_group_a_cg_snapshot_type(group):
+        raise NotImplementedError()
+
+
+@interface.volumedriver
+class DnvmeDriver(driver.VolumeDriver):  # type: ignore[misc]
+    """Provides dnvme volumes over NVMe/TCP."""
+
+    VERSION = "1.0.0"
+    SUPPORTS_ACTIVE_ACTIVE = True
+
+    def __init__(self, *arguments: Any, **keywords: Any) -> None:
+        super().__init__(*arguments, **keywords)
+        self.configuration.append_config_values(OPTIONS)
+        self._client: Any = None
+
+    @staticmethod
+    def get_driver_options() -> list[Any]:
+        return OPTIONS
+
+    @_translates_errors
+    def do_setup(self, context: Any) -> None:
+        # gRPC blocks in native code, which would stop all green threads of the service.
+        self._client = tpool.Proxy(dnvme.Client(context=self.configuration.dnvme_context))
+
+    @_translates_errors
+    def check_for_setup_error(self) -> None:
+        role = self._client.call("GetInfo").role
+        if role not in ("operator", "admin"):
+            raise dnvme.InvalidArgument(f"dnvme_context has the role {role}: use the role operator")
+
+    def _list(self, method: str) -> list[Any]:
+        return list(tpool.execute(list, self._client.iterate(method)))
+
+    @_translates_errors
+    def _update_volume_stats(self) -> None:
+        """The capacity is that for the default redundancy, which is two copies."""
+        disks = self._list("ListDisks")
+        unit = min(max(len(disks), 1), 2) * GIB
+        free = sum(view.free_bytes for view in disks if view.health == dnvme.api.HEALTH_OK)
+        self._stats = {
+            "volume_backend_name": self.configuration.safe_get("volume_backend_name") or "dnvme",
+            "vendor_name": "dnvme",
+            "driver_version": self.VERSION,
+            "storage_protocol": "NVMe-oF",
+            "total_capacity_gb": round(sum(view.disk.size_bytes for view in disks) / unit, 2),
+            "free_capacity_gb": round(free / unit, 2),
+            "provisioned_capacity_gb": round(
+                sum(view.space.provisioned_bytes for view in disks) / unit, 2),
+            "reserved_percentage": self.configuration.safe_get("reserved_percentage"),
+            "max_over_subscription_ratio": self.configuration.safe_get(
+                "max_over_subscription_ratio"),
+            "thin_provisioning_support": True,
+            "thick_provisioning_support": True,
+            "multiattach": True,
+            "online_extend_support": True,
+            "consistent_group_snapshot_enabled": True,
+            "sparse_copy_volume": True,
+        }
+
+    # Volumes and snapshots
+
+    @_translates_errors
+    def create_volume(self, volume: Any) -> None:
+        self._client.create_volume(volume.name, volume.size * GIB, labels={_LABEL: volume.id},
+                                   **specs.for_new_volume(_specs_of(volume)))
+
+    def _clone(self, volume: Any, source: str) -> None:
+        """A volume cannot be extended or snapshotted while it is copied, so this waits."""
+        origin = self._client.get_volume(source.partition("@")[0])
+        # A striped or managed source can be slightly larger than its size in Cinder.
+        least = (self._client.get_snapshot(source).snapshot if "@" in source
+                 else origin.volume).size_bytes
+        view = self._client.create_volume(
+            volume.name, max(volume.size * GIB, least), source=source, labels={_LABEL: volume.id},
+            **specs.for_clone(_specs_of(volume), origin))
+        if view.volume.HasField("flatten"):
+            self._client.wait_job(dnvme.job_id("flatten", view.volume.uuid))
+
+    @_translates_errors
+    def create_volume_from_snapshot(self, volume: Any, snapshot: Any) -> None:
+        self._clone(volume, _snapshot_name(snapshot))
+
+    @_translates_errors
+    def create_cloned_volume(self, volume: Any, src_vref: Any) -> None:
+        self._clone(volume, src_vref.name)
+
+    @_translates_errors
+    def delete_volume(self, volume: Any) -> None:
+        with suppress(dnvme.NotFound):
+            self._client.delete_volume(volume.name)
+
+    @_translates_errors
+    def extend_volume(self, volume: Any, new_size: int) -> None:
+        if self._client.get_volume(volume.name).volume.size_bytes < new_size * GIB:
+            self._client.resize_volume(volume.name, new_size * GIB)
+
+    @_translates_errors
+    def create_snapshot(self, snapshot: Any) -> None:
+        self._client.create_snapshot(*_snapshot_name(snapshot).split("@"))
+
+    @_translates_errors
+    def delete_snapshot(self, snapshot: Any) -> None:
+        with suppress(dnvme.NotFound):
+            self._client.delete_snapshot(_snapshot_name(snapshot))
+
+    @_translates_errors
+    def revert_to_snapshot(self, context: Any, volume: Any, snapshot: Any) -> None:
+        self._client.change("RevertVolume", volume=volume.name, snapshot=_snapshot_name(snapshot))
+
+    def snapshot_revert_use_temp_snapshot(self) -> bool:
+        return False
+
+    # Attachments
+
+    def ensure_export(self, context: Any, volume: Any) -> None:
+        """The exports do not depend on Cinder."""
+
+    def create_export(self, context: Any, volume: Any, connector: Any) -> None:
+        """initialize_connection() creates the export."""
+
+    def remove_export(self, context: Any, volume: Any) -> None:
+        """terminate_connection() removes the export."""
+
+    def validate_connector(self, connector: dict[str, Any]) -> None:
+        if not connector.get("nqn"):
+            raise exception.InvalidConnectorException(missing="nqn (install nvme-cli on the host)")
+
+    def _find_host(self, nqn: str) -> Any:
+        return next((view.host for view in self._list("ListHosts") if view.host.nqn == nqn), None)
+
+    def _attach(self, name: str, connector: dict[str, Any]) -> str:
+        """Returns the name of the host. A concurrent detach may delete a new host again."""
+        for _ in range(_ATTACH_ATTEMPTS):
+            with suppress(dnvme.AlreadyExists):
+                self._client.create_host(_host_name(connector), connector["nqn"])
+            host = self._find_host(connector["nqn"])
+            if host and host.authenticates:
+                raise dnvme.FailedPrecondition(
+                    f"host '{host.name}' must authenticate, which os-brick cannot do: run "
+                    f"'dnvmectl host set {host.name} --no-authenticate'")
+            if host and not host.deleting:
+                with suppress(dnvme.NotFound):
+                    with suppress(dnvme.AlreadyExists):
+                        self._client.attach_volume(name, host.name)
+                    return str(host.name)
+        self._client.get_volume(name)
+        raise dnvme.Aborted("the host was deleted during the attach: try again")
+
+    @_translates_errors
+    def initialize_connection(self, volume: Any, connector: dict[str, Any],
+                              **keywords: Any) -> dict[str, Any]:
+        self.validate_connector(connector)
+        try:
+            host = self._attach(volume.name, connector)
+        except dnvme.Error:
+            self._forget_host(connector)
+            raise
+        properties = self._client.call("GetConnectionProperties", volume=volume.name, host=host)
+        data = json.loads(properties.os_brick_json)
+        del data["access_mode"]  # Cinder sets that of the attachment.
+        return {"driver_volume_type": "nvmeof", "data": data}
+
+    def _forget_host(self, connector: dict[str, Any]) -> None:
+        with suppress(dnvme.NotFound, dnvme.FailedPrecondition):
+            self._client.delete_host(_host_name(connector))
+
+    def _detach(self, name: str, host: str) -> None:
+        """A host that does not disconnect is fenced, as after an evacuation."""
+        try:
+            self._client.detach_volume(name, host)
+        except dnvme.FailedPrecondition:
+            if host in self._client.get_volume(name).volume.hosts:
+                self._client.detach_volume(name, host, force=True)
+
+    @_translates_errors
+    def terminate_connection(self, volume: Any, connector: dict[str, Any] | None,
+                             **keywords: Any) -> bool:
+        """Detaches all hosts if `connector` is None. Returns whether other instances on the same
+        host still use the volume."""
+        if connector and sum((attachment.connector or {}).get("nqn") == connector.get("nqn")
+                             for attachment in volume.volume_attachment) > 1:
+            return True
+        with suppress(dnvme.NotFound):
+            for name in self._client.get_volume(volume.name).volume.hosts:
+                nqn = self._client.get_host(name).host.nqn
+                if connector is None or nqn == connector.get("nqn"):
+                    self._detach(volume.name, name)
+                    self._forget_host({"nqn": nqn, "host": name[len("cinder-"):-13]})
+        return False
+
+    # Consistency groups. dnvme needs no object for them.
+
+    def create_group(self, context: Any, group: Any) -> dict[str, str]:
+        _require_consistency(group)
+        return {"status": "available"}
+
+    def delete_group(self, context: Any, group: Any, volumes: Iterable[Any]) -> tuple[None, None]:
+        _require_consistency(group)
+        for volume in volumes:
+            self.delete_volume(volume)
+        return None, None
+
+    def update_group(self, context: Any, group: Any, add_volumes: Any = None,
+                     remove_volumes: Any = None) -> tuple[None, None, None]:
+        _require_consistency(group)
+        return None, None, None
+
+    @_translates_errors
+    def create_group_snapshot(self, context: Any, group_snapshot: Any,
+                              snapshots: list[Any]) -> tuple[None, None]:
+        _require_consistency(group_snapshot)
+        if snapshots:
+            self._client.create_snapshot([snapshot.volume.name for snapshot in snapshots],
+                                         f"group-{group_snapshot.id}")
+        return None, None
+
+    def delete_group_snapshot(self, context: Any, group_snapshot: Any,
+                              snapshots: Iterable[Any]) -> tuple[None, None]:
+        _require_consistency(group_snapshot)
+        for snapshot in snapshots:
+            self.delete_snapshot(snapshot)
+        return None, None
+
+    @_translates_errors
+    def create_group_from_src(self, context: Any, group: Any, volumes: list[Any],
+                              group_snapshot: Any = None, snapshots: Any = None,
+                              source_group: Any = None,
+                              source_vols: Any = None) -> tuple[None, None]:
+        """Cinder passes the sources in the order of `volumes`."""
+        _require_consistency(group)
+        temporary = [f"{source.name}@clone-{group.id}" for source in source_vols or []]
+        try:
+            if temporary:
+                self._client.create_snapshot([source.name for source in source_vols],
+                                             f"clone-{group.id}")
+            for volume, source in zip(volumes, temporary or map(_snapshot_name, snapshots or [])):
+                self._clone(volume, source)
+        finally:
+            for name in temporary:
+                with suppress(dnvme.NotFound):
+                    self._client.delete_snapshot(name)
+        return None, None
+
+    # Manage and unmanage
+
+    @staticmethod
+    def _why_unmanageable(view: Any) -> str:
+        if _LABEL in view.volume.labels:
+            return "it is already managed"
+        if view.volume.hosts:
+            return "it is attached"
+        if view.volume.retained or view.volume.deleting or view.volume.read_only:
+            return "it was deleted, or is a snapshot"
+        if view.volume.mode != dnvme.api.MODE_ACTIVE_STANDBY:
+            return "it is active-active or host-mirrored"
+        return ""
+
+    def _find_manageable(self, reference: dict[str, str]) -> Any:
+        reason = "it needs source-name or source-id"
+        if name := reference.get("source-name") or reference.get("source-id"):
+            try:
+                view = self._client.get_volume(name)
+                if not (reason := self._why_unmanageable(view)):
+                    return view
+            except dnvme.NotFound as error:
+                reason = str(error)
+        raise exception.ManageExistingInvalidReference(existing_ref=reference, reason=reason)
+
+    @_translates_errors
+    def manage_existing_get_size(self, volume: Any, existing_ref: dict[str, str]) -> int:
+        return _gib(self._find_manageable(existing_ref).volume.size_bytes)
+
+    @_translates_errors
+    def manage_existing(self, volume: Any, existing_ref: dict[str, str]) -> None:
+        """The rename comes last, because Cinder deletes a volume of that name after a failure."""
+        view = self._find_manageable(existing_ref)
+        if not specs.has_layout(_specs_of(volume), view):
+            raise exception.ManageExistingVolumeTypeMismatch(
+                reason="the volume has another layout than the extra specs of the type")
+        uuid, size = view.volume.uuid, view.volume.size_bytes
+        if size % GIB:
+            self._client.resize_volume(uuid, _gib(size) * GIB)
+        self._client.change("SetVolume", name=uuid, labels={_LABEL: volume.id})
+        self._client.change("RenameVolume", name=uuid, new_name=volume.name)
+
+    @_translates_errors
+    def unmanage(self, volume: Any) -> None:
+        with suppress(dnvme.NotFound):
+            self._client.change("SetVolume", name=volume.name, remove=[_LABEL])
+
+    @_translates_errors
+    def get_manageable_volumes(self, cinder_volumes: Any, marker: Any, limit: int, offset: int,
+                               sort_keys: list[str], sort_dirs: list[str]) -> Any:
+        entries = [{"reference": {"source-name": view.volume.name},
+                    "size": _gib(view.volume.size_bytes),
+                    "safe_to_manage": not self._why_unmanageable(view),
+                    "reason_not_safe": self._why_unmanageable(view) or None,
+                    "cinder_id": view.volume.labels.get(_LABEL),
+                    "extra_info": None}
+                   for view in self._list("ListVolumes") if not view.volume.retained]
+        return volume_utils.paginate_entries_list(entries, marker, limit, offset, sort_keys,
+                                                  sort_dirs)
