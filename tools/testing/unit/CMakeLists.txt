@@ -12,6 +12,6 @@ add_library(jitter MODULE jitter.cpp)
 target_compile_options(jitter PRIVATE -fPIC)  # behind the -fPIE that everything gets
 
 foreach(folder base model placement store plan sys sim scrub thin stream preflight dnvmed
-        simulation dnvmectl torture)
+        simulation dnvmectl drivers torture)
     add_subdirectory(${folder})
 endforeach()

@@ -64,7 +64,7 @@ class Normaliser:
 
 def listens(path: Path) -> bool:
     with socket.socket(socket.AF_UNIX) as probe:
-        return probe.connect_ex(str(path)) == 0
+        return path.exists() and not probe.connect_ex(str(path))
 
 
 def wait_until_up(daemon: subprocess.Popen[bytes], path: Path, log: Path) -> None:

@@ -21,7 +21,7 @@ from replay import wait_until_up
 from tls_client import Identity, protobuf_fields
 
 ADDRESS = "127.0.0.1"
-WAIT_LIMIT_S = 180
+WAIT_LIMIT_S = int(os.environ.get("DNVME_TEST_WAIT_LIMIT", "180"))
 # Below the ephemeral ports, which an outgoing connection could take while a daemon restarts.
 PORTS = range(20000, 32000, 3)
 # etcd and gRPC log many lines for each restart of a member.

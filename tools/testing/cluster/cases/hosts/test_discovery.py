@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from rig import Disk
+from rig import Disk, Machine
 
 from cases.nodes.test_bootstrap import CONFIG, create_disk, store_roles
 from stage import StorageNode, wait_until
@@ -15,8 +15,9 @@ from stage.cluster import CONFIG_PATH
 from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.load import Load
+from stage.node import BIN
 
-INSTALL = "tools/setup/install-dnvme programs && systemctl daemon-reload"
+INSTALL = f"DNVME_PROGRAMS={BIN} tools/setup/install-dnvme programs && systemctl daemon-reload"
 # The root of a guest is new with each boot. This is what a real host would have kept.
 SAVE = ("tar -cf /var/lib/dnvme/etc.tar /etc/nvme /etc/fstab /etc/udev/rules.d/*dnvme-host* "
         "/etc/systemd/system/*.wants /etc/systemd/system/nvmf-*.d && sync")
@@ -37,6 +38,27 @@ OTHER_ID = "7e57ab1e-0000-4000-8000-000000000001"
 MIRROR = "--size 64M --redundancy raid1 --node store1 --place 0.0=disk1 --place 0.1=disk2"
 
 
+def form_cluster(machines: list[Machine]) -> list[StorageNode]:
+    """Runs `cluster init` and `cluster join`, and adds the disk diskN of each machine."""
+    nodes = [StorageNode(machine) for machine in machines]
+    first = nodes[0]
+    for number, node in enumerate(nodes, 1):
+        node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync",
+                         stdin=CONFIG.encode())
+        node.start_daemon()
+        verb = "init" if node is first else f"join {first.ctl('cluster token').stdout.strip()}"
+        node.ctl(f"cluster {verb} --address {node.machine.address}")
+        create_disk(node, f"disk{number}")
+    return nodes
+
+
+def give_context(node: StorageNode, role: str, path: str, *machines: Machine) -> None:
+    node.ctl(f"credential create {role} --role {role} --file /run/issued-{role}.json")
+    context = node.machine.run(f"cat /run/issued-{role}.json").stdout.encode()
+    for machine in machines:
+        machine.run(f"mkdir -p $(dirname {path}) && cat > {path}", stdin=context)
+
+
 class DiscoveryCase(SharedCase):
     """A cluster made with `cluster init`, and a host that has the context of an admin."""
 
@@ -44,6 +66,7 @@ class DiscoveryCase(SharedCase):
     leaves_guests = False
     storage_nodes = 2
     host_arguments: list[str] = []
+    disk_size = "1G"
     nodes: list[StorageNode]
     host: Host
 
@@ -54,24 +77,15 @@ class DiscoveryCase(SharedCase):
     @classmethod
     def make_guests(cls) -> None:
         machines = [cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True,
-                                    disks=[Disk(f"disk{i}", "1G")])
+                                    disks=[Disk(f"disk{i}", cls.disk_size)])
                     for i in range(1, cls.storage_nodes + 1)]
         guest = cls.rig.machine("host1", kernel=kernel(), keep_state=True,
                                 kernel_arguments=["rig.systemd", *cls.host_arguments])
         cls.rig.boot()
-        cls.nodes = [StorageNode(machine) for machine in machines]
+        cls.nodes = form_cluster(machines)
         cls.host = Host(guest)
-        first = cls.nodes[0]
-        for number, node in enumerate(cls.nodes, 1):
-            node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync",
-                             stdin=CONFIG.encode())
-            node.start_daemon()
-            verb = "init" if node is first else f"join {first.ctl('cluster token').stdout.strip()}"
-            node.ctl(f"cluster {verb} --address {node.machine.address}")
-            create_disk(node, f"disk{number}")
-        first.ctl("credential create admin --role admin --file /run/admin.json")
-        guest.run(f"cat > /run/admin.json && {INSTALL}",
-                  stdin=first.machine.run("cat /run/admin.json").stdout.encode())
+        give_context(cls.nodes[0], "admin", "/run/admin.json", guest)
+        guest.run(INSTALL)
 
     def set_up_host(self, options: str = "") -> None:
         self.host.machine.run(

@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""The Cinder driver under Debian's Cinder, on simulated nodes.
+
+    cinder_test.py BIN-DIRECTORY
+"""
+
+import subprocess
+import sys
+import uuid
+from typing import Any
+
+from staged_client import ROOT
+
+sys.path.append(subprocess.run([ROOT / "tools/setup/fetch-openstack"], stdout=subprocess.PIPE,
+                               text=True, check=True).stdout.strip())
+
+from openstack import BACKEND, Cloud, cinder  # noqa: E402
+from sim_cluster import SimClusterCase, main, nqn, wait_until  # noqa: E402
+
+GIB = 2**30
+
+
+def connector(host: str) -> dict[str, Any]:
+    return {"host": host, "nqn": nqn(host)}
+
+
+class CinderTest(SimClusterCase):
+    cloud: Cloud
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.form_cluster(2)
+        for node in cls.nodes:
+            node.retry(f"disk create /dev/sim0 --name {node.name}-disk")
+        cls.create_credential("cinder", "--role operator")
+        cls.cloud = Cloud(cls.directory, cls.context_file("cinder"))
+
+    def show(self, volume: Any) -> Any:
+        return self.nodes[0].json(f"volume show {volume.name}")["volume"]
+
+    def tearDown(self) -> None:
+        wait_until("nothing is left",
+                   lambda: not any(map(self.nodes[0].names, ("volume", "snapshot", "host"))))
+        super().tearDown()
+
+    def test_capacity(self) -> None:
+        (pool,) = self.cloud.pools()
+        disk = self.nodes[0].json("disk show n1-disk")["disk"]
+        self.assertEqual(pool["capabilities"]["total_capacity_gb"], disk["size_bytes"] / GIB)
+
+    def test_extra_specs(self) -> None:
+        cloud = self.cloud
+        volume = cloud.create(volume_type=cloud.volume_type(
+            _redundancy="none", _legs="2", _encrypt="<is> True", _include="node=n2",
+            **{"provisioning:type": "thin"}))
+        shown = self.show(volume)
+        self.assertEqual((shown["redundancy"], shown["placement"]["rules"]), ("none", ["node=n2"]))
+        self.assertEqual([(leg["thin"], leg["encrypted"]) for leg in shown["legs"]],
+                         [(True, True)] * 2)
+        failed = cloud.create(volume_type=cloud.volume_type(_stripes="2"), status="error")
+        self.assertIn("cannot use the extra spec dnvme:stripes=2", cloud.log.read_text())
+        cloud.delete(volume, failed)
+
+    def test_snapshots_and_clones(self) -> None:
+        cloud = self.cloud
+        volume = cloud.create()
+        snapshot = cloud.snapshot(volume)
+        volume.refresh()
+        cloud.volumes.revert_to_snapshot(cloud.context, volume, snapshot)
+        cloud.settle(volume)
+        snapshot = cloud.settle(snapshot)
+        wait_until("the revert is audited", lambda: f'@{snapshot.name}": ok' in self.nodes[0].log())
+        restored = cloud.create(2, snapshot=snapshot)
+        self.assertEqual((self.show(restored)["leg_set"], self.show(restored)["size_bytes"]),
+                         (self.show(volume)["uuid"], 2 * GIB))
+        clone = cloud.create(source_volume=cloud.settle(volume),
+                             volume_type=cloud.volume_type(_legs="2"))
+        self.assertEqual((self.show(clone)["leg_set"], len(self.show(clone)["legs"])), ("", 2))
+        cloud.delete(snapshot, volume)
+        cloud.extend(restored, 3)
+        self.assertEqual(self.show(restored)["size_bytes"], 3 * GIB)
+        cloud.delete(restored, clone)
+
+    def test_multi_attach(self) -> None:
+        cloud = self.cloud
+        self.nodes[0].ctl(f"host create known --nqn {nqn('known')}")
+        volume = cloud.create(volume_type=cloud.volume_type(multiattach="<is> True"))
+        first, second, other = (cloud.attach(volume, connector(host))
+                                for host in ("new", "new", "known"))
+        self.assertEqual(
+            (first.connection_info["driver_volume_type"], len(first.connection_info["portals"])),
+            ("nvmeof", 2))
+        cloud.extend(volume, 2)
+        cloud.detach(first)
+        self.assertEqual(len(self.show(volume)["hosts"]), 2)
+        cloud.detach(second)
+        self.assertEqual(self.show(volume)["hosts"], ["known"])
+        cloud.detach(other)
+        self.assertEqual(self.nodes[0].names("host"), ["known"])
+        self.nodes[0].ctl("host delete known --yes")
+        cloud.driver.initialize_connection(volume, connector("lost"))
+        cloud.driver.terminate_connection(cloud.settle(volume), None, force=True)
+        cloud.delete(volume)
+
+    def test_replicas(self) -> None:
+        cloud = self.cloud
+        volume = cloud.create(volume_type=cloud.volume_type(_replicas="2"))
+        attachment = cloud.attach(volume, connector("one"))
+        self.assertEqual(len(attachment.connection_info["volume_replicas"]), 2)
+        with self.assertRaisesRegex(Exception, "only one host may use it"):
+            cloud.driver.initialize_connection(volume, connector("two"))
+        cloud.extend(volume, 2)
+        cloud.detach(attachment)
+        cloud.delete(volume)
+
+    def test_consistency_groups(self) -> None:
+        cloud, groups, context = self.cloud, self.cloud.groups, self.cloud.context
+
+        def members(group: Any) -> Any:
+            return cinder("objects").VolumeList.get_all_by_generic_group(context, group.id)
+
+        kind = cinder("volume.group_types").create(
+            context, str(uuid.uuid4()), {"consistent_group_snapshot_enabled": "<is> True"})
+        group = cloud.settle(groups.create(context, "", "", kind["id"], [cloud.default_type.id]))
+        cloud.create(group=group)
+        groups.update(context, cloud.settle(group), None, None, cloud.create().id, None)
+        taken = cloud.settle(groups.create_group_snapshot(context, cloud.settle(group), "", ""))
+        snapshots = self.nodes[0].json("snapshot list")["snapshots"]
+        self.assertEqual([view["snapshot"]["group"] for view in snapshots],
+                         [snapshots[0]["snapshot"]["group"]] * 2)
+        copies = [cloud.settle(groups.create_from_src(context, "", "", **source))
+                  for source in ({"group_snapshot_id": taken.id}, {"source_group_id": group.id})]
+        for copy in copies:
+            self.assertEqual({self.show(volume)["leg_set"] for volume in members(copy)},
+                             {self.show(volume)["uuid"] for volume in members(group)})
+        groups.delete_group_snapshot(context, taken)
+        cloud.settle(taken, "deleted")
+        for each in (group, *copies):
+            groups.delete(context, cloud.settle(each), delete_volumes=True)
+            cloud.settle(each, "deleted")
+
+    def test_manage_and_unmanage(self) -> None:
+        cloud, pool = self.cloud, f"{BACKEND}#dnvme"
+
+        def manage(name: str, volume_type: Any, status: str) -> Any:
+            return cloud.settle(cloud.volumes.manage_existing(
+                cloud.context, pool, None, {"source-name": name}, volume_type=volume_type), status)
+
+        def is_safe() -> list[bool]:
+            return [entry["safe_to_manage"] for entry in cloud.volumes.get_manageable_volumes(
+                cloud.context, pool, None, limit=9, sort_keys=["size"], sort_dirs=["asc"])]
+
+        made = self.nodes[0].json("volume create old --size 100M")["volume"]
+        self.assertEqual(is_safe(), [True])
+        cloud.delete(manage("old", cloud.volume_type(_legs="2"), "error_managing"),
+                     manage("absent", cloud.default_type, "error_managing"))
+        volume = manage("old", cloud.default_type, "available")
+        self.assertEqual((self.show(volume)["uuid"], self.show(volume)["size_bytes"]),
+                         (made["uuid"], GIB))
+        self.assertEqual(is_safe(), [False])
+        cloud.volumes.delete(cloud.context, volume, unmanage_only=True)
+        cloud.settle(volume, "deleted")
+        self.assertEqual(is_safe(), [True])
+        self.nodes[0].ctl(f"volume delete {made['uuid']} --yes")
+
+
+if __name__ == "__main__":
+    main(failfast=True)
