@@ -42,6 +42,11 @@ std::vector<std::string> requested_sites(const spec::CreateVolumeRequest& reques
 
 Status apply_site(Cluster& cluster, const std::vector<std::string>& sites, SitePolicy policy,
                   v1::CreateVolumeRequest& create) {
+    if (policy == SitePolicy::strict && sites.empty()) {
+        return fail(
+            Code::invalid,
+            fmt::format("topology=strict needs a request with the topology key {}", kSiteKey));
+    }
     if (policy == SitePolicy::ignore || sites.empty()) {
         return {};
     }

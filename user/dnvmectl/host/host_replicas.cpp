@@ -56,6 +56,25 @@ std::vector<Connection> present_for(Initiator& initiator, const v1::VolumeView& 
     return present;
 }
 
+/// Stops the array that a forced detach has left without members, and forgets it.
+Status stop_leftover(const std::string& uuid) {
+    if (const auto array = find_named_array(model::array_name(uuid))) {
+        if (is_device_in_use(array->device)) {
+            return fail(
+                Code::precondition,
+                fmt::format(
+                    "{} has lost its replicas in a forced detach, but is still in use: unmount it",
+                    array->device.string()));
+        }
+        if (auto stopped = stop_array(*array); !stopped) {
+            return stopped;
+        }
+    }
+    std::error_code error;
+    std::filesystem::remove(std::filesystem::path(kArraysDirectory) / uuid, error);
+    return {};
+}
+
 /// udev may have begun to assemble the array. It may also complete it at any moment.
 Result<bool> is_started_by_udev(const std::vector<std::string>& members) {
     (void)thin::run_tool({"udevadm", "settle", "--timeout=30"});
@@ -70,6 +89,28 @@ Result<bool> is_started_by_udev(const std::vector<std::string>& members) {
 }
 
 }  // namespace
+
+Status stop_detached_arrays(const v1::VolumeList& attached) {
+    Status first;
+    std::error_code error;
+    for (const auto& marker : std::filesystem::directory_iterator(kArraysDirectory, error)) {
+        const std::string uuid = marker.path().filename();
+        // An array that has members was started after the list was read.
+        const auto has_member = [&] {
+            const MdArray array = find_named_array(model::array_name(uuid)).value_or(MdArray());
+            return std::ranges::any_of(array.members, [](const auto& member) {
+                return find_array(member.first).has_value();
+            });
+        };
+        if (std::ranges::none_of(attached.volumes(),
+                                 [&](const auto& view) { return view.volume().uuid() == uuid; })) {
+            const Status done = lock_arrays().and_then(
+                [&](const Fd& /*held*/) { return has_member() ? Status() : stop_leftover(uuid); });
+            first = first ? done : first;
+        }
+    }
+    return first;
+}
 
 ReplicaArray::ReplicaArray(Client& client, Initiator& initiator, v1::HostView host,
                            v1::VolumeView volume, keys::Secret secret)
@@ -176,6 +217,11 @@ Status ReplicaArray::assemble() {
         return all;
     }
     const std::string name = model::array_name(volume_.volume().uuid());
+    if (const auto old = find_named_array(name); old && old->is_running && !find()) {
+        if (auto stopped = stop_leftover(volume_.volume().uuid()); !stopped) {
+            return stopped;
+        }
+    }
     return is_started_by_udev(members).and_then([&](bool is_running) {
         return is_running  ? Status()
                : has_array ? assemble_array(name, members)
@@ -289,7 +335,7 @@ Status ReplicaArray::rebuild(const MdArray& array) {
         if (done && state_of(replica) == v1::Replica::REBUILDING && !state_in(array, replica)) {
             done = connect(replica)
                        .and_then([&](const auto& device) {
-                           return change_array(array, {"--add", "--failfast", device});
+                           return change_array(array, {"--add", device});
                        })
                        .map([&] { note(replica, "added to the array"); });
         }

@@ -10,6 +10,10 @@
 
 namespace dnvme::ctl {
 
+/// Stops the arrays that ReplicaArray::start() has started, and whose volumes were detached by
+/// force. Errors: precondition (one is in use), and those of mdadm.
+Status stop_detached_arrays(const v1::VolumeList& attached);
+
 /// The md array of one host-mirrored volume on this machine. See
 /// Documentation/internals/replicas.md. Each method appends its changes to report().states.
 class ReplicaArray {

@@ -178,6 +178,7 @@ HostService::Pass HostService::run_pass(Client& client) {
     }
     maintain_arrays(client, *sets, pass);
     disconnect_unused(*sets, pass);
+    note_error(stop_detached_arrays(sets->volumes), pass);
     connect_discovery(*sets, pass);
     return pass;
 }

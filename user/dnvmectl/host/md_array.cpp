@@ -63,6 +63,12 @@ std::optional<MdArray> find_array(const std::filesystem::path& member) {
     return std::nullopt;
 }
 
+std::optional<MdArray> find_named_array(const std::string& name) {
+    std::error_code error;
+    const std::filesystem::path device = std::filesystem::canonical("/dev/md/" + name, error);
+    return error ? std::nullopt : std::optional(read_array(device.filename()));
+}
+
 Status check_mdadm() {
     return thin::run_tool({"mdadm", "--version"});
 }
@@ -71,7 +77,7 @@ Status create_array(const std::string& name, const std::vector<std::string>& mem
     return run_mdadm(
         {"--create", "/dev/md/" + name, "--run", "--name", name, "--homehost=any", "--metadata=1.2",
          "--level=1", fmt::format("--raid-devices={}", members.size()), "--bitmap=internal",
-         "--failfast", "--assume-clean"},
+         "--assume-clean"},
         members);
 }
 

@@ -25,10 +25,14 @@ struct MdArray {
 /// Returns the array to which @p member belongs.
 std::optional<MdArray> find_array(const std::filesystem::path& member);
 
+/// Returns the array with this link in /dev/md, even if all its members have disappeared.
+std::optional<MdArray> find_named_array(const std::string& name);
+
 /// Errors: precondition (mdadm is not installed).
 Status check_mdadm();
 
-/// Creates a RAID1 array on devices that contain only zeroes, with the options of os-brick.
+/// Creates a RAID1 array on devices that contain only zeroes. Unlike os-brick, it omits --failfast,
+/// with which md would drop a member whenever its connection breaks for a moment.
 Status create_array(const std::string& name, const std::vector<std::string>& members);
 /// Starts the array, even if it lacks members.
 Status assemble_array(const std::string& name, const std::vector<std::string>& members);

@@ -8,16 +8,31 @@ namespace dnvme::daemon {
 
 namespace {
 
-constexpr std::array kQueries{
-    "GetInfo",   "GetCluster", "GetStatus",     "GetMembership",
-    "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
-    "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
-    "WaitJob",   "GetMetrics", "GetIoStats",    "GetConnectionProperties"};
-constexpr std::array kOperatorChanges{
-    "CreateVolume",   "DeleteVolume",   "AttachVolume",  "DetachVolume",    "ResizeVolume",
-    "RenameVolume",   "SetVolume",      "RevertVolume",  "FlattenVolume",   "ActivateVolume",
-    "CreateSnapshot", "DeleteSnapshot", "CreateHost",    "DeleteHost",      "ExportSnapshot",
-    "ImportSnapshot", "SetHost",        "GetHostSecret", "ExamineReplicas", "ReportReplicas"};
+constexpr std::array kQueries{"GetInfo",   "GetCluster", "GetStatus",     "GetMembership",
+                              "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
+                              "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
+                              "WaitJob",   "GetMetrics", "GetIoStats"};
+constexpr std::array kOperatorChanges{"CreateVolume",
+                                      "DeleteVolume",
+                                      "AttachVolume",
+                                      "DetachVolume",
+                                      "ResizeVolume",
+                                      "RenameVolume",
+                                      "SetVolume",
+                                      "RevertVolume",
+                                      "FlattenVolume",
+                                      "ActivateVolume",
+                                      "CreateSnapshot",
+                                      "DeleteSnapshot",
+                                      "CreateHost",
+                                      "DeleteHost",
+                                      "ExportSnapshot",
+                                      "ImportSnapshot",
+                                      "SetHost",
+                                      "GetHostSecret",
+                                      "GetConnectionProperties",
+                                      "ExamineReplicas",
+                                      "ReportReplicas"};
 /// The handlers limit these to the caller's host.
 constexpr std::array kHostCalls{"GetInfo",       "ListHosts",       "ListVolumes",
                                 "GetHostSecret", "ExamineReplicas", "ReportReplicas"};

@@ -8,6 +8,7 @@
 #include "access/authorizer.h"
 #include "api/inventory.h"
 #include "api/service.h"
+#include "health/host_paths.h"
 #include "model/topology.h"
 #include "operations/request_ids.h"
 #include "operations/volume/replicas.h"
@@ -108,6 +109,28 @@ Status examine_and_record(Daemon& daemon, const store::Loaded& records, const st
             };
             return daemon.carry_out({.plan = plan, .scope = {.names = {name}}}, false, listener);
         });
+}
+
+/// A host that asks again after a crash is about to assemble the array.
+Status examine_unless_connected(Daemon& daemon, const store::Loaded& records,
+                                const v1::AttachmentRequest& request,
+                                const ClientWaits& client_waits) {
+    if (!check_replicated_for(records.cluster, request.volume(), request.host())) {
+        return {};
+    }
+    HostPaths paths(records.cluster);
+    for (const auto& [node, status] : records.statuses.online) {
+        paths.add(node, status.host_connections());
+    }
+    const v1::Host& host = records.cluster.hosts.at(request.host());
+    if (std::ranges::any_of(model::replicas_of(records.cluster, request.volume()),
+                            [&](const v1::Volume* replica) {
+                                return !paths.connected_nodes(*replica, host).empty();
+                            })) {
+        return {};
+    }
+    return examine_and_record(daemon, records, request.volume(), client_waits,
+                              [](const Burst& /*burst*/) { return true; });
 }
 
 Listener listener_of(grpc::ServerWriter<v1::Event>& events) {
@@ -220,6 +243,11 @@ grpc::Status Service::GetConnectionProperties(Context* context,
         return to_grpc(found.error());
     }
     const std::string& host = found->second.host();
+    if (auto fresh = examine_unless_connected(daemon_, found->first, found->second,
+                                              [&] { return !context->IsCancelled(); });
+        !fresh) {
+        return to_grpc(fresh.error());
+    }
     v1::ListRequest one;
     one.add_names(found->second.volume());
     const auto listed =

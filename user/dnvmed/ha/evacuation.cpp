@@ -14,6 +14,7 @@
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "model/topology.h"
 
 namespace dnvme::daemon {
@@ -163,6 +164,18 @@ std::optional<Prospect> NodeEvacuation::prospect_of(const v1::Volume& volume) co
         return std::nullopt;
     }
     Prospect prospect{.volume = volume.name(), .words = "volume " + volume.name()};
+    if (volume.has_replica() &&
+        std::ranges::any_of(model::replicas_of(cluster_, model::listed_name(volume)),
+                            [&](const v1::Volume* other) {
+                                const std::string node = topology_.node_of(*other);
+                                return other->replica().state() == v1::Replica::IN_SYNC &&
+                                       node != node_ && !topology_.is_evacuating(node);
+                            })) {
+        prospect.words =
+            fmt::format("replica {} is rebuilt in full if its host uses it while node {} is down",
+                        volume.name(), node_);
+        return prospect;
+    }
     if (const std::string why = why_cut_off(volume); !why.empty()) {
         prospect.is_cut_off = true;
         prospect.words += fmt::format(" is unavailable while node {} is down: {}", node_, why);

@@ -180,14 +180,31 @@ Finish finish_volume(const v1::Volume& volume, const v1::RequestNote& note) {
     };
 }
 
+Finish finish_replicas(const model::Replicas& replicas, const v1::RequestNote& note) {
+    std::vector<Finish> steps;
+    for (const v1::Volume* replica : replicas) {
+        if (model::is_offered(*replica)) {
+            steps.push_back(finish_volume(*replica, note));
+        }
+    }
+    steps.push_back(show_replicated(note.object()));
+    return [steps](const Observation& seen) {
+        Finished last;
+        for (const Finish& step : steps) {
+            last = last ? step(seen) : last;
+        }
+        return last;
+    };
+}
+
 /// Empty if the object does not exist any more.
 Finish finish_object(const model::Cluster& cluster, const v1::RequestNote& note) {
     const std::string& uuid = note.object();
     if (const auto* volume = model::find_uuid(cluster.volumes, uuid)) {
         return volume->retained() ? Finish() : finish_volume(*volume, note);
     }
-    if (model::find_replica_of(cluster, uuid) != nullptr) {
-        return show_replicated(uuid);
+    if (const auto* replica = model::find_replica_of(cluster, uuid)) {
+        return finish_replicas(model::replicas_of(cluster, model::listed_name(*replica)), note);
     }
     if (model::find_uuid(cluster.snapshots, uuid) != nullptr ||
         !model::snapshot_group(cluster, uuid).empty()) {

@@ -18,6 +18,7 @@
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
@@ -106,6 +107,10 @@ Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     }
     if (std::string flaw = model::why_invalid(topology_, volume); !flaw.empty()) {
         return fail(Code::precondition, std::move(flaw));
+    }
+    if (volume.has_replica()) {
+        return for_good ? fail(Code::precondition, model::how_to_move_replica(volume))
+                        : Result<std::optional<Step>>();
     }
     if (model::is_active_active(volume) && owns) {
         return evacuate_frontend(volume, for_good);

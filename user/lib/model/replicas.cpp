@@ -39,6 +39,17 @@ const v1::Volume& reference_replica(const Replicas& replicas) {
     return offered == replicas.end() ? *replicas.back() : **offered;
 }
 
+/// Only md knows for sure that it has another complete member.
+std::string how_to_move_replica(const v1::Volume& replica) {
+    if (!is_offered(replica))
+        return fmt::format("it is a stale replica: run 'dnvmectl volume delete {}'",
+                           replica.name());
+    return fmt::format(
+        "it is a replica, which only the host service can replace: run 'mdadm /dev/md/{} --fail "
+        "/dev/disk/by-id/nvme-uuid.{}' on its host, and wait for the rebuild",
+        array_name(replica.replica().volume_uuid()), replica.uuid());
+}
+
 /// mdadm reserves a thousandth of the device, up to 128 MiB, and then aligns the data to 1 MiB.
 std::uint64_t replica_bytes(std::uint64_t volume_bytes) {
     constexpr std::uint64_t kMiB = 1 << 20;

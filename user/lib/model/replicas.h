@@ -37,6 +37,9 @@ inline bool is_offered(const v1::Volume& replica) {
 /// Returns the replica that has the present size and host of the volume. @p replicas is not empty.
 const v1::Volume& reference_replica(const Replicas& replicas);
 
+/// Tells the operator how to get @p replica off its node.
+std::string how_to_move_replica(const v1::Volume& replica);
+
 /// The size of a replica on which mdadm creates an array of at least @p volume_bytes.
 std::uint64_t replica_bytes(std::uint64_t volume_bytes);
 

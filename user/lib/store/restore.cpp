@@ -11,6 +11,7 @@
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "store/codec.h"
 #include "store/notes.h"
 #include "store/records.h"
@@ -308,6 +309,14 @@ Result<Restoration> merge(const Known& known, const Contents& contents) {
         if (std::ranges::any_of(leg_sets_in(decoded), is_live)) {
             restoration.actions.push_back(
                 fmt::format("skip {}: it was deleted from its pools after the backup", words));
+            continue;
+        }
+        // It would return as in sync.
+        if (decoded.volume().has_replica() &&
+            model::find_replica_of(loaded->cluster, decoded.volume().replica().volume_uuid()) !=
+                nullptr) {
+            restoration.actions.push_back(
+                fmt::format("skip {}: its volume has dropped it after the backup", words));
             continue;
         }
         const Status fits = decoded.has_volume() ? merge_volume(known, contents, decoded.volume(),

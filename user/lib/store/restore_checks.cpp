@@ -10,6 +10,7 @@
 #include "model/leg_sets.h"
 #include "model/ports.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "model/slices.h"
 
 namespace dnvme::store {
@@ -180,6 +181,11 @@ Status check_fits(const model::Cluster& cluster, const v1::Record& record) {
 }
 
 Status check_fits(const model::Cluster& cluster, const v1::Volume& volume) {
+    if (volume.has_replica() ? cluster.volumes.contains(model::listed_name(volume))
+                             : !model::replicas_of(cluster, volume.name()).empty()) {
+        return fail(Code::precondition,
+                    "a volume of another mode has its name: rename or delete that one");
+    }
     return check_name_free(cluster.volumes, volume).and_then([&] {
         return check_volume(cluster, volume);
     });

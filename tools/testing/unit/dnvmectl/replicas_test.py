@@ -5,7 +5,6 @@
     replicas_test.py BIN-DIRECTORY
 """
 
-import json
 from typing import Any
 
 import staged_client  # noqa: F401  (makes dnvme importable)
@@ -76,6 +75,11 @@ class ReplicasTest(SimClusterCase):
                                  ["l", "m", "m-2", "n"])
             self.assertEqual([view.volume.name for view in client.volumes({"a": "b"})], ["m"])
         self.assertEqual(self.nodes[0].json("status")["volume_count"], 4)
+        for name in ("l", "m-2", "n"):
+            self.ctl(f"volume delete {name} --yes")
+        self.assertIn("rebuilt in full", self.ctl("node maintenance n2 on"))
+        self.ctl("node maintenance n2 off")
+        self.ctl("volume create l --size 8M --include node=n4")
         grown = self.nodes[0].json(f"volume resize {made['volume']['uuid']} --size 2G")
         self.assertEqual(grown["volume"]["size_bytes"], 2**31)
         self.assertTrue(all(view["volume"]["size_bytes"] > 2**31 for view in grown["replicas"]))
@@ -88,12 +92,16 @@ class ReplicasTest(SimClusterCase):
                                 ("snapshot create m s", "host-mirrored"), ("volume rename m x",
                                                                            "host-mirrored"),
                                 ("volume resize m --size 1G",
-                                 "cannot shrink"), ("volume delete m/r0 --yes", "is a replica"),
-                                ("volume attach m/r0 h1", "is a replica")):
+                                 "cannot shrink"), ("node drain n2", "mdadm /dev/md/dnvme-"),
+                                ("disk replace n2-disk n3-disk", "mdadm"), ("volume activate m",
+                                                                            "host-mirrored"),
+                                ("volume delete m/r0 --yes",
+                                 "is a replica"), ("volume attach m/r0 h1", "is a replica")):
             self.assertIn(reason, self.refusal(command))
 
     def test_failed_replica_is_replaced(self) -> None:
         self.ctl("volume create m --size 1G --replicas 2")
+        self.ctl(f"cluster backup {self.directory}/backup")
         properties = self.nodes[0].json("volume attach m h1")["connection_properties"]
         self.assertEqual([one["vol_uuid"] for one in properties["volume_replicas"]],
                          [view["volume"]["uuid"] for view in self.replicas().values()])
@@ -109,15 +117,13 @@ class ReplicasTest(SimClusterCase):
         self.assertEqual(len({view["controllers"][0]["node"] for view in self.replicas().values()}),
                          3)
         self.assertIn("1 of 2 replicas", self.nodes[0].problems()["VOLUME_DEGRADED"])
-        with dnvme.Client(socket=self.nodes[0].directory / "socket") as client:
-            offered = json.loads(
-                client.call("GetConnectionProperties", volume="m", host="h1").os_brick_json)
-        self.assertEqual((offered["replica_count"], len(offered["volume_replicas"])), (2, 1))
         self.report("r0", "r1")  # a stale replica never returns
         self.assertEqual(self.states()["r1"], ("stale", []))
         self.report("r0", "r2")
         wait_until("the stale replica is gone", lambda: list(self.states()) == ["r0", "r2"])
         self.assertNotIn("VOLUME_DEGRADED", self.nodes[0].problems())
+        self.ctl(f"cluster restore {self.directory}/backup --force")
+        self.assertEqual(list(self.states()), ["r0", "r2"])
 
     def test_unreachable_replica(self) -> None:
         """This test runs last, because a simulated node loses its disks when it stops."""
@@ -131,11 +137,17 @@ class ReplicasTest(SimClusterCase):
         self.nodes[3].stop()
         self.ctl("volume attach clean h1")  # the detach has compared all replicas
 
+        with dnvme.Client(socket=self.nodes[0].directory / "socket") as client:
+            self.assertRaisesRegex(dnvme.FailedPrecondition, "waits for", client.call,
+                                   "GetConnectionProperties", volume="m", host="h1")
         self.ctl("volume detach m h1 --force")
         self.assertIn(f"waits for replica m/{name} on node n4", self.refusal("volume attach m h1"))
         self.assertIn("Use --yes", self.refusal("volume attach m h1 --force-stale"))
-        self.ctl("volume attach m h1 --force-stale --yes")
+        offered = self.nodes[0].json("volume attach m h1 --force-stale -y")["connection_properties"]
+        self.assertEqual((offered["replica_count"], len(offered["volume_replicas"])), (3, 2))
         self.assertEqual(self.states()[name], ("stale", []))
+        self.ctl(f"volume delete m/{name} --yes")
+        self.assertNotIn(name, self.states())
 
 
 if __name__ == "__main__":

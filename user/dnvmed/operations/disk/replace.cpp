@@ -14,6 +14,7 @@
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "model/sectors.h"
 #include "model/slices.h"
 #include "model/topology.h"
@@ -122,6 +123,9 @@ class Replacement {
         if (volume.deleting()) {
             return fail(Code::precondition,
                         "it is being deleted: try again when the deletion is complete");
+        }
+        if (volume.has_replica() && (to_.node() != from_.node() || !model::is_offered(volume))) {
+            return fail(Code::precondition, model::how_to_move_replica(volume));
         }
         if (model::sector_of(to_) > model::sector_of(leg)) {
             return fail(Code::invalid,

@@ -443,7 +443,9 @@ Result<std::uint32_t> choose_standby(const Context& context, const v1::Volume& v
 /// This request is not undone when it fails. The previous owner may already be fenced, and only
 /// completing the change recovers from that.
 Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeRequest& request) {
-    auto volume = find(context.cluster.volumes, "volume", request.volume());
+    auto volume = check_not_replicated(context.cluster, request.volume()).and_then([&] {
+        return find(context.cluster.volumes, "volume", request.volume());
+    });
     if (!volume) {
         return pass(volume.error());
     }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <google/protobuf/util/message_differencer.h>
 
 #include "base/size.h"
@@ -106,8 +107,7 @@ class ReplicaChange {
         for (const std::string& other : offered()) {
             excluded.insert(node_of(other));
         }
-        v1::PlacementRules rules = request.placement();
-        rules.set_anti_affinity(mark.volume_uuid());
+        const v1::PlacementRules rules = request.placement();
         for (const std::string& node : excluded) {
             request.mutable_placement()->add_rules("node!=" + node);
         }
@@ -127,11 +127,13 @@ class ReplicaChange {
         part.notes = {fmt::format("replica {} is on node {}", made.name(),
                                   model::Topology(plain_).node_of(made))};
         part.owners = {made.uuid()};
-        part.undo = [uuid = made.uuid()](const model::Cluster& cluster) {
-            return edit_again(cluster.volumes, uuid, [](v1::Volume& v) {
-                v.clear_hosts();
-                v.set_deleting(true);
-            });
+        part.undo = [uuid = made.uuid(), state = mark.state()](const model::Cluster& cluster) {
+            return state == v1::Replica::IN_SYNC
+                       ? undo_create(cluster, uuid)
+                       : edit_again(cluster.volumes, uuid, [](v1::Volume& v) {
+                             v.clear_hosts();
+                             v.set_deleting(true);
+                         });
         };
         part.is_awaited = true;
         part.finish = show_served(made);
@@ -219,8 +221,6 @@ Result<v1::CreateVolumeRequest> replica_request(v1::CreateVolumeRequest request)
     v1::CreateVolumeRequest each;
     each.set_name(request.name());
     each.set_size_bytes(request.size_bytes());
-    each.set_legs(request.legs());
-    each.set_chunk_bytes(request.chunk_bytes());
     each.set_sector_bytes(request.sector_bytes());
     each.set_thin(request.thin());
     each.set_encrypt(request.encrypt());
@@ -229,12 +229,15 @@ Result<v1::CreateVolumeRequest> replica_request(v1::CreateVolumeRequest request)
     *each.mutable_placement()->mutable_rules() = request.placement().rules();
     request.mutable_placement();
     request.clear_replicas();
+    if (request.legs() == 1) {  // further legs would be placed on the nodes of other replicas
+        request.clear_legs();
+    }
     if (request.mode() == v1::MODE_HOST_MIRRORED) {
         request.clear_mode();
     }
     if (!MessageDifferencer::Equals(each, request)) {
         return fail(Code::invalid,
-                    "a volume with replicas takes only --size, --legs, --chunk, --sector-size, "
+                    "a volume with replicas takes only --size, --sector-size, "
                     "--thin, --encrypt, --label, --include and --exclude: omit the other options");
     }
     return each;
@@ -251,8 +254,6 @@ Result<std::uint64_t> replicated_size(std::uint64_t bytes) {
 v1::CreateVolumeRequest request_like(const v1::Volume& model) {
     v1::CreateVolumeRequest request;
     request.set_size_bytes(model.size_bytes());
-    request.set_legs(static_cast<std::uint32_t>(model.legs_size()));
-    request.set_chunk_bytes(model.chunk_bytes());
     request.set_sector_bytes(std::max<std::uint32_t>(model.legs(0).sector_bytes(), 512));
     request.set_thin(model.legs(0).thin());
     request.set_encrypt(model.legs(0).has_key());
@@ -293,17 +294,28 @@ Status apply_examination(ReplicaChange& change, const model::Replicas& replicas,
 
 /// The host will write without the unreachable replicas. It needs all of them to create the array.
 Status drop_unreachable(ReplicaChange& change, const std::string& name) {
-    std::string missing;
+    std::vector<std::string> missing;
     for (const std::string& replica : change.offered()) {
         if (!change.is_reachable(replica)) {
-            missing += fmt::format(" replica {} on node {};", replica, change.node_of(replica));
+            missing.push_back(
+                fmt::format("replica {} on node {}", replica, change.node_of(replica)));
             change.drop(replica);
         }
     }
     const auto in_sync = change.in_state(v1::Replica::IN_SYNC);
-    if (in_sync.empty() || (!missing.empty() && !change.mark(in_sync.front()).has_array())) {
+    if (in_sync.empty()) {
         return fail(Code::precondition,
-                    fmt::format("volume '{}' waits for{} see 'dnvmectl status'", name, missing));
+                    fmt::format("volume '{}' waits for {}: see 'dnvmectl status'", name,
+                                fmt::join(missing, " or ")));
+    }
+    if (const v1::Replica& mark = change.mark(in_sync.front());
+        !mark.has_array() && in_sync.size() < mark.count()) {
+        return fail(
+            Code::precondition,
+            fmt::format(
+                "volume '{}' is still empty, and its host needs all replicas to create the array: "
+                "wait for those that are down, or delete the volume and create it again",
+                name));
     }
     return {};
 }
@@ -363,6 +375,17 @@ Result<Intent> delete_replicated(const Context& context, const v1::DeleteRequest
             return pass(planned.error());
         }
     }
+    return change.finish(false);
+}
+
+Result<Intent> delete_stale_replica(const Context& context, const v1::Volume& replica) {
+    if (model::is_offered(replica)) {
+        return fail(Code::precondition, fmt::format("cannot delete '{}': {}", replica.name(),
+                                                    model::how_to_move_replica(replica)));
+    }
+    ReplicaChange change(context, model::listed_name(replica),
+                         fmt::format("delete replica '{}'", replica.name()));
+    change.discard(replica.name());
     return change.finish(false);
 }
 
@@ -526,6 +549,9 @@ Result<Intent> replace_replica(const Context& context, const v1::ReportReplicasR
     if (!added && added.error().code() == Code::no_space && spare != stale.end()) {
         change.discard(*spare);
         return change.finish();
+    }
+    if (added && stale.size() > mark.count()) {
+        change.discard(stale.front());  // a host must not be able to fill the disks
     }
     v1::AttachRequest attach;
     attach.set_volume(model::replica_name(name, mark.number()));

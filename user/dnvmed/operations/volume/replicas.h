@@ -26,6 +26,8 @@ struct Examination {
 
 Result<Intent> create_replicated(const Context& context, const v1::CreateVolumeRequest& request);
 Result<Intent> delete_replicated(const Context& context, const v1::DeleteRequest& request);
+/// Errors: precondition (it is not stale).
+Result<Intent> delete_stale_replica(const Context& context, const v1::Volume& replica);
 Result<Intent> resize_replicated(const Context& context, const std::string& name,
                                  std::uint64_t bytes);
 

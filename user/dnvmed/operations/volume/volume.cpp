@@ -385,6 +385,9 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     if (!volume) {
         return pass(volume.error());
     }
+    if (volume->has_replica()) {
+        return delete_stale_replica(context, *volume);
+    }
     // A part can be deleted directly if its deletion has begun, because its owner may be lost.
     if (auto own = check_own(*volume); !own && !volume->deleting()) {
         return pass(own.error());

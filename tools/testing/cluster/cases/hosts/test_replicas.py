@@ -67,6 +67,11 @@ class ReplicaHealingTest(DiscoveryCase):
             run("grep ^md /proc/mdstat; ls /dev/nvme*n* /var/lib/dnvme-host/*; true").stdout, "")
         self.assertEqual(first.health("m"), "ok")
 
+        first.ctl("volume attach m host1")
+        run("dnvmectl --timeout 600 host connect m")
+        first.ctl("volume detach m host1 --force")
+        wait_until("the dead array is stopped", lambda: "md" not in run("ls /sys/block").stdout)
+
 
 class FourReplicasTest(ClusterCase):
     """Of four replicas, two drop out. The host crashes before it reports that, and then reaches

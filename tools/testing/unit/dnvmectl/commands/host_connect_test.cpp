@@ -182,8 +182,9 @@ TEST_F(HostConnectTest, WhereAControllerWasBeforeIsGivenUp) {
     initiator.present[1].address = "192.0.2.8";
     initiator.present[1].live = false;
     ASSERT_TRUE(run(connect_host, all_volumes));
-    EXPECT_THAT(out.str(), HasSubstr("192.0.2.8:4420, controller 0 of volume v1: disconnected: the "
-                                     "controller was moved or removed\n"));
+    EXPECT_THAT(out.str(),
+                HasSubstr("192.0.2.8:4420, a former controller of volume v1: disconnected: the "
+                          "controller was moved or removed\n"));
     ASSERT_THAT(initiator.present, SizeIs(3));
     EXPECT_EQ(initiator.present[0].address, "192.0.2.9") << "it works, whatever it is";
 }
