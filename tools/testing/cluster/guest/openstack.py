@@ -99,6 +99,7 @@ class Cloud:
 
     def volume_type(self, **specs: str) -> Any:
         """Keywords are extra specs. Those with an underscore in front get the prefix "dnvme:"."""
+        specs["volume_backend_name"] = "dnvme"
         made = cinder("volume.volume_types").create(self.context, str(uuid.uuid4()), {
             f"dnvme:{key[1:]}" if key[0] == "_" else key: value for key, value in specs.items()})
         return cinder("objects").VolumeType.get_by_id(self.context, made["id"])

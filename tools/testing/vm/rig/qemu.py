@@ -114,7 +114,9 @@ def acceleration(accelerator: str) -> list[str]:
 def kernel_arguments(kernel: Kernel, hardware: Hardware) -> list[str]:
     """The kernel's command line."""
     root = [f"rig.root={kernel.root}", f"rig.bind={SOURCE}:{cache_dir()}"] if kernel.root else []
-    return [*BASIC, *WATCHDOGS, f"rig.init={GUEST_DIR}/init", *root, *kernel.arguments,
+    basic = [one for one in BASIC
+             if one.replace("cgroup_disable", "cgroup_enable") not in hardware.kernel_arguments]
+    return [*basic, *WATCHDOGS, f"rig.init={GUEST_DIR}/init", *root, *kernel.arguments,
             *hardware.kernel_arguments]
 
 

@@ -60,6 +60,7 @@ class NomadTest(SharedCase):
             raise unittest.SkipTest(fetched.stderr.strip())
         cls.nomad = f"{fetched.stdout.strip()}/nomad"
         machines = [cls.rig.machine(f"store{i}", kernel=kernel(i), keep_state=True, memory="2G",
+                                    kernel_arguments=["cgroup_enable=memory"],
                                     disks=[Disk(f"disk{i}", "1G")]) for i in (1, 2, 3)]
         cls.rig.boot()
         cls.nodes = form_cluster(machines)
@@ -72,14 +73,17 @@ class NomadTest(SharedCase):
                 ("http", "rpc", "serf"), machine.address), "consul":
             {"auto_advertise": False, "client_auto_join": False, "server_auto_join": False}}
         if machine is server:
-            config["server"] = {"enabled": True, "bootstrap_expect": 1, "heartbeat_grace": "45s"}
+            config["server"] = {"enabled": True, "bootstrap_expect": 1, "heartbeat_grace": "45s",
+                                "csi_volume_claim_gc_interval": "10s",
+                                "csi_volume_claim_gc_threshold": "10s"}
         else:
             config["plugin"] = {"raw_exec": {"config": {"enabled": True}}}
             config["client"] = {
                 "enabled": True, "servers": [server.address], "network_interface": "eth0",
                 "cpu_total_compute": 1000, "chroot_env": {"/bin/busybox": "/bin/busybox"},
                 "options": {
-                    "driver.allowlist": "exec,raw_exec", "fingerprint.denylist":
+                    "driver.allowlist": "exec,raw_exec", "user.denylist": "none",
+                    "fingerprint.denylist":
                     "env_aws,env_gce,env_azure,env_digitalocean,consul,vault"}}
         machine.start(START.format(nomad=self.nomad, programs=BIN),
                       stdin=json.dumps(config).encode())
