@@ -38,7 +38,7 @@ _dnvmectl_options() {
 	snapshot\ export) echo "--since" ;;
 	snapshot\ import) echo "--encrypt" ;;
 	volume\ create) echo "--size --from --independent --wait --legs --redundancy --chunk --actives --mode --standbys --node \
-		--standby-nodes --lease-ms --thin --preallocate --encrypt --label --include --exclude \
+		--replicas --standby-nodes --lease-ms --thin --preallocate --encrypt --label --include --exclude \
 		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --tls --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
 		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --dry-run" ;;
@@ -78,7 +78,7 @@ _dnvmectl_options() {
 	cluster\ restore) echo "--force --dry-run" ;;
 	volume\ delete) echo "--yes --force --dry-run" ;;
 	*\ delete | *\ remove | *\ migrate-store | volume\ revert) echo "--yes --dry-run" ;;
-	volume\ attach) echo "--retries --dry-run" ;;
+	volume\ attach) echo "--retries --exclusive --force-stale --yes --dry-run" ;;
 	volume\ detach) echo "--force --dry-run" ;;
 	esac
 	echo "--help --version --output --no-headers --quiet --verbose --socket --context --timeout --request-id"
@@ -138,7 +138,7 @@ _dnvmectl_values() {
 	--redundancy) echo "none raid1 raid5 raid6 raid10" ;;
 	--activation) echo "none nvme reservation" ;;
 	--policy) echo "active-standby round-robin" ;;
-	--mode) echo "active-standby active-active" ;;
+	--mode) echo "active-standby active-active host-mirrored" ;;
 	--tls) echo "hosts nodes all none" ;;
 	--retries) echo "ask at-once" ;;
 	--role) [ "${words[0]-}" = credential ] && echo "admin operator viewer host" || echo "node host" ;;
@@ -157,7 +157,7 @@ _dnvmectl_takes_value() {
 	--request-id | --resume) return 0 ;;
 	-o | --output | --socket | --timeout | --portal | --label | --name | --node | --size | --legs | \
 		--redundancy | --chunk | --actives | --mode | --standbys | --standby-nodes | --controller | \
-		--controllers | --retries | --nqn | --identity | --activation | \
+		--controllers | --replicas | --retries | --nqn | --identity | --activation | \
 		--policy | --activation-timeout-ms | --queue-timeout-ms | --max-tries | \
 		--failover-interval-ms | --heartbeat-timeout-ms | --failback-delay-ms | --opcode | --pr-key | \
 		--device | --subsystem | --nsid | --priority | --remove-label | --include | --exclude | \

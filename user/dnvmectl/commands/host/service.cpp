@@ -11,8 +11,8 @@ constexpr auto kHostServiceHelp =
     R"(The unit dnvme-host.service runs this command; 'host setup' enables it. It
 connects all attached volumes, follows changes of the host's secret and of the
 nodes, and disconnects the volumes that are being detached when they are no
-longer in use. It replaces the failed replicas of host-mirrored volumes. I/O does
-not depend on it.
+longer in use. It replaces the failed replicas of host-mirrored volumes. I/O
+does not depend on it.
 
 Example:
   dnvmectl host service --context /etc/dnvme/host.json)";
