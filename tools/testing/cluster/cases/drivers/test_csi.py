@@ -13,6 +13,7 @@ from rig import Disk, Machine
 
 from cases.hosts.test_discovery import form_cluster, give_context
 from stage import StorageNode, wait_until
+from stage.cluster import LONG_LEASE
 from stage.guests import SharedCase, kernel
 from stage.node import BIN
 from stage.two_writes import directory_of, has_write
@@ -118,7 +119,7 @@ class CsiCase(SharedCase):
                                     disks=[Disk(f"disk{i}", "2G", can_hold=True)]) for i in (1, 2)]
         host = cls.rig.machine("host1", kernel=kernel())
         cls.rig.boot()
-        cls.nodes = form_cluster(machines)
+        cls.nodes = form_cluster(machines, f"[node]\nlease_s = {LONG_LEASE.lease_s}\n")
         give_context(cls.nodes[0], "operator", CONTEXT, host, machines[0])
         cls.driver = Driver(host)
 
