@@ -19,11 +19,11 @@ KEY_BYTES = 32
 
 
 def queries() -> list[str]:
-    """The calls that read the cluster, as "Service/Method"."""
+    """The calls that read the cluster and need no argument, as "Service/Method"."""
     return [f"{service}/{method}" for service, file in (("Dnvme", "api"), ("Access", "access"))
             for method in re.findall(r"rpc ((?:Get|List|Backup)\w+)",
                                      (PROTOS / f"{file}.proto").read_text())
-            if method != "GetHostSecret"]
+            if method not in ("GetHostSecret", "GetConnectionProperties")]
 
 
 class HostSecretTest(SimClusterCase):
