@@ -169,7 +169,8 @@ tools/setup/build-packages programs
 %install
 DESTDIR=%{buildroot} ZSH_FUNCTIONS=site-functions tools/setup/install-dnvme programs sources csi
 DESTDIR=%{buildroot} PYTHON_LIB=%{python3_sitelib} tools/setup/install-dnvme python
-strip %{buildroot}%{_bindir}/dnvmectl %{buildroot}%{_prefix}/sbin/dnvmed
+strip %{buildroot}%{_bindir}/dnvmectl %{buildroot}%{_prefix}/sbin/dnvmed \
+    %{buildroot}%{_prefix}/sbin/dnvme-csi
 gzip -9n %{buildroot}%{_mandir}/man?/*
 
 %check
