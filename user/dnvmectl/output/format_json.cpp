@@ -138,11 +138,11 @@ class JsonFormatter final : public Formatter {
                 connections.push_back(connection(portal, controller, attachment));
             }
         }
+        const auto properties = ordered_json::parse(attachment.os_brick_json, nullptr, false);
         print({{"volume", attachment.volume.volume().name()},
                {"host", attachment.host.host().name()},
                {"connect", std::move(connections)},
-               {"connection_properties",
-                ordered_json::parse(attachment.os_brick_json, nullptr, false)}});
+               {"connection_properties", properties.is_discarded() ? ordered_json() : properties}});
     }
 
     void set_up(const v1::HostView& view) override { show(view); }

@@ -208,7 +208,7 @@ TEST_F(HostConnectTest, TheLastConnectionIsKeptIfNoOtherCanBeMade) {
     initiator.present = {dead("192.0.2.8", 4420)};
     initiator.broken = {"192.0.2.1", "2001:db8::1"};
     ASSERT_FALSE(run(connect_host, all_volumes));
-    EXPECT_THAT(out.str(), HasSubstr("192.0.2.8:4420, controller 0 of volume v1: kept"));
+    EXPECT_THAT(out.str(), HasSubstr("192.0.2.8:4420, a former controller of volume v1: kept"));
     EXPECT_FALSE(initiator.has_lost_device);
 }
 

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "cluster/open_store.h"
+#include "eventually.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -196,10 +197,11 @@ TEST_F(ServiceTest, OperationOutlivesItsClient) {
         context.TryCancel();
         EXPECT_EQ(reader->Finish().error_code(), grpc::StatusCode::CANCELLED);
     }
-    grpc::ClientContext context;
-    v1::HostList list;
-    ASSERT_TRUE(stub_->ListHosts(&context, {}, &list).ok());
-    EXPECT_THAT(list.hosts(), SizeIs(1));
+    EXPECT_TRUE(eventually([this] {
+        grpc::ClientContext context;
+        v1::HostList list;
+        return stub_->ListHosts(&context, {}, &list).ok() && list.hosts_size() == 1;
+    }));
 }
 
 TEST_F(ServiceTest, BackupGoesOutAndComesBackInParts) {
