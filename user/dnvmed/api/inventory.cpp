@@ -76,7 +76,9 @@ std::map<std::string, ListedVolume> listed_volumes(const model::Cluster& cluster
     std::map<std::string, ListedVolume> listed;
     for (const auto& [name, volume] : cluster.volumes) {
         listed.insert(listed.end(), {name, {.record = &volume}});
-        if (volume.has_replica()) {
+        // A damaged record can name a volume that has no replicas.
+        if (volume.has_replica() &&
+            !model::replicas_of(cluster, model::listed_name(volume)).empty()) {
             listed.insert({model::listed_name(volume), {.record = &volume, .is_replicated = true}});
         }
     }

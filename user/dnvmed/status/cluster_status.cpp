@@ -187,7 +187,7 @@ void add_volume_views(const IndexedObservation& index, bool current, StatusBuild
             volume.has_replica() ? model::replicas_of(seen.cluster, model::listed_name(volume))
                                  : model::Replicas();
         if (model::is_part(volume) || !volume.copy_of().empty() ||
-            (volume.has_replica() && replicas.front() != &volume)) {
+            (!replicas.empty() && replicas.front() != &volume)) {
             continue;
         }
         const bool is_internal =

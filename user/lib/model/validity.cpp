@@ -11,6 +11,7 @@
 #include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/redundancy.h"
+#include "model/replicas.h"
 #include "model/slices.h"
 
 namespace dnvme::model {
@@ -58,6 +59,9 @@ std::string why_invalid(const Topology& topology, const v1::Volume& volume) {
         return fmt::format("its record is not valid for this dnvmed: {}", shape.error().message());
     if (volume.legs().empty())
         return "its record has no legs";
+    if (volume.has_replica() &&
+        volume.name() != replica_name(volume.replica().volume_name(), volume.replica().number()))
+        return "its record describes a replica, but does not have the name of that replica";
     if (!volume.leg_of().empty() && volume.legs_size() > 1)
         return "its record describes a single leg, but has several";
     for (const auto& [controller, role] :
