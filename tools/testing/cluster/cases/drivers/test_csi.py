@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from rig import Disk, Machine
+from rig.guest import Command
 
 from cases.hosts.test_discovery import form_cluster, give_context
 from stage import StorageNode, wait_until
@@ -110,6 +111,7 @@ class Driver:
 class CsiCase(SharedCase):
     """Two storage nodes and a host."""
 
+    program = "dnvmed"
     nodes: list[StorageNode]
     driver: Driver
 
@@ -119,13 +121,14 @@ class CsiCase(SharedCase):
                                     disks=[Disk(f"disk{i}", "2G", can_hold=True)]) for i in (1, 2)]
         host = cls.rig.machine("host1", kernel=kernel())
         cls.rig.boot()
-        cls.nodes = form_cluster(machines, f"[node]\nlease_s = {LONG_LEASE.lease_s}\n")
+        cls.nodes = form_cluster(machines, f"[node]\nlease_s = {LONG_LEASE.lease_s}\n",
+                                 cls.program)
         give_context(cls.nodes[0], "operator", CONTEXT, host, machines[0])
         cls.driver = Driver(host)
 
     @classmethod
     def needs(cls) -> str:
-        return "csi"
+        return f"csi with {cls.program}"
 
     @classmethod
     def resume_guests(cls) -> None:
@@ -140,6 +143,23 @@ class CsiCase(SharedCase):
             self.driver.ok("DeleteVolume", volume_id=volume)
         self.assertEqual(self.run_on_host(
             "grep /run/[sp] /proc/mounts; ls /run/pods; ls /sys/class/nvme; true"), "")
+
+    def cut_off_with_a_write_in_the_disk(self) -> tuple[str, str, Command]:
+        """Returns the volume, its path on the host and the write of "A" to block 9. A third host
+        keeps the port open, whose removal would also wait for that write."""
+        old, disk = self.driver, self.nodes[1].machine
+        volume = old.create("raw", 8, BLOCK,
+                            parameters={"redundancy": "none", "include": "node=store2"})
+        self.nodes[0].ctl("host create idle --nqn nqn.2026-01.example.com:idle")
+        self.nodes[0].ctl("volume attach raw idle")
+        path = old.use(volume, BLOCK)
+        old.machine.run(PUT.format(letter="0", path=path, block=9))
+        old.kill()
+        disk.hold_next_write("disk2")
+        write = old.machine.start(PUT.format(letter="A", path=path, block=9))
+        wait_until("the disk has the write", lambda: has_write(disk, directory_of(disk, "disk2")))
+        old.machine.set_link(False)
+        return volume, path, write
 
     def use_grow_and_clone(self, kind: str, mib: int) -> None:
         driver, run, capability = self.driver, self.run_on_host, file_system(kind)
@@ -182,22 +202,11 @@ class CsiTest(CsiCase):
         self.use_grow_and_clone("ext4", 32)
 
     def test_fenced_node_returns_with_writes_in_flight(self) -> None:
-        """One write of the old node is in the disk, and one is queued in that node. A third host
-        keeps the port open, whose removal would also wait for the first write."""
+        """One write of the old node is in the disk, and one is queued in that node."""
         old, new = self.driver, Driver(self.nodes[0].machine)
         disk = self.nodes[1].machine
-        volume = old.create("raw", 8, BLOCK,
-                            parameters={"redundancy": "none", "include": "node=store2"})
-        self.nodes[0].ctl("host create idle --nqn nqn.2026-01.example.com:idle")
-        self.nodes[0].ctl("volume attach raw idle")
-        path = old.use(volume, BLOCK)
-        old.machine.run(PUT.format(letter="0", path=path, block=9))
-        old.kill()
-        disk.hold_next_write("disk2")
-        writes = [old.machine.start(PUT.format(letter="A", path=path, block=9))]
-        wait_until("the disk has the write", lambda: has_write(disk, directory_of(disk, "disk2")))
-        old.machine.set_link(False)
-        writes.append(old.machine.start(PUT.format(letter="B", path=path, block=9)))
+        volume, path, write = self.cut_off_with_a_write_in_the_disk()
+        writes = [write, old.machine.start(PUT.format(letter="B", path=path, block=9))]
 
         new.ok("ControllerUnpublishVolume", volume_id=volume, node_id=old.node_id)
         self.assertIn("still has I/O in flight", str(new.attach(volume, BLOCK)[1]))
@@ -219,6 +228,21 @@ class CsiTest(CsiCase):
         old.release(volume)
         new.kill()
         self.delete(volume)
+
+
+class CsiUnfencedTest(CsiCase):
+    program = "dnvmed-unfenced"
+
+    def test_write_of_the_old_node_lands_late(self) -> None:
+        new = Driver(self.nodes[0].machine)
+        disk = self.nodes[1].machine
+        volume, _, _ = self.cut_off_with_a_write_in_the_disk()
+        new.ok("ControllerUnpublishVolume", volume_id=volume, node_id=self.driver.node_id)
+        path = new.use(volume, BLOCK)
+        new.machine.run(PUT.format(letter="C", path=path, block=9))
+        disk.release_write("disk2")
+        wait_until("the old write has replaced the new one",
+                   lambda: new.machine.run(GET.format(path=path, block=9)).stdout == "A")
 
 
 class CsiVariantsTest(CsiCase):

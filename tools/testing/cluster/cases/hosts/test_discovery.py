@@ -38,9 +38,10 @@ OTHER_ID = "7e57ab1e-0000-4000-8000-000000000001"
 MIRROR = "--size 64M --redundancy raid1 --node store1 --place 0.0=disk1 --place 0.1=disk2"
 
 
-def form_cluster(machines: list[Machine], config: str = CONFIG) -> list[StorageNode]:
+def form_cluster(machines: list[Machine], config: str = CONFIG,
+                 program: str = "dnvmed") -> list[StorageNode]:
     """Runs `cluster init` and `cluster join`, and adds the disk diskN of each machine."""
-    nodes = [StorageNode(machine) for machine in machines]
+    nodes = [StorageNode(machine, program) for machine in machines]
     first = nodes[0]
     for number, node in enumerate(nodes, 1):
         node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync",

@@ -11,8 +11,7 @@ namespace {
 
 template <class A>
 concept OnExport = plan::OneOf<A, plan::UnlinkSubsystem, plan::RemoveNamespace, plan::DisallowHost,
-                               plan::RemoveSubsystem, plan::CreateSubsystem, plan::CreateNamespace,
-                               plan::AllowHost>;
+                               plan::RemoveSubsystem, plan::CreateSubsystem, plan::CreateNamespace>;
 
 /// The export of a member by its gate; empty for any other device.
 std::string export_of(const std::string& gate) {
@@ -35,6 +34,11 @@ struct UnfencedKernel::Runner {
             }
         }
         return kernel.machine().run(a);
+    }
+    /// Does not wait for the commands of detached hosts.
+    Status operator()(plan::AllowHost a) const {
+        a.follows_evictions = false;
+        return kernel.exports_.contains(a.nqn) ? Status() : kernel.machine().run(a);
     }
     Status operator()(const plan::FailAll& a) const {
         return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);

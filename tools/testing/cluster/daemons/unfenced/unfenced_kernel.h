@@ -9,8 +9,9 @@
 
 namespace dnvme::test {
 
-/// This machine, but for one thing: whoever had a member on one of its disks may go on writing
+/// This machine, but without fencing: whoever had a member on one of its disks may go on writing
 /// there. The gate is not shut, and its export stays, while the daemon believes that both are gone.
+/// A host is also admitted while a detached host still has commands in flight.
 class UnfencedKernel final : public ForwardingKernel {
   public:
     using ForwardingKernel::ForwardingKernel;
