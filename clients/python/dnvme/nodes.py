@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The connections to the nodes, and the failover between them. Internal."""
+"""The connections to the nodes, and the failover between them. Internal.
+
+Nothing is logged: Cinder calls the client from native threads, which would hang on the locks that
+eventlet gives to the logging module.
+"""
 
 import json
-import logging
 import time
 from collections.abc import Callable, Generator
+from contextlib import suppress
 from os import PathLike, fspath
 from pathlib import Path
 from typing import Any, TypeVar
@@ -16,7 +20,7 @@ from dnvme import errors
 T = TypeVar("T")
 FilePath = str | PathLike[str]
 
-_LOG = logging.getLogger("dnvme")
+_PROBE = "/dnvme.v1.Dnvme/GetInfo"
 _FIRST_PAUSE_S = 0.1
 _LONGEST_PAUSE_S = 2.0
 _OPTIONS = [
@@ -54,6 +58,17 @@ class Node:
             raise error from None
         finally:
             call.cancel()
+
+    def pause(self, seconds: float) -> None:
+        """Sleeps, and lets the channel reconnect meanwhile.
+
+        gRPC advances a TLS handshake only while a call waits, and ordinary calls fail at once
+        after a connection has failed.
+        """
+        end = time.monotonic() + seconds
+        with suppress(grpc.RpcError):
+            list(self.channel.unary_stream(_PROBE)(b"", seconds, wait_for_ready=True))
+        time.sleep(max(0.0, end - time.monotonic()))
 
 
 def open_socket(path: FilePath) -> list[Node]:
@@ -97,10 +112,9 @@ class Failover:
             node = self.current
             try:
                 return attempt(node, min(per_attempt, deadline - time.monotonic()))
-            except errors.TransientError as error:
+            except errors.TransientError:
                 self.leave(node)
                 if time.monotonic() + pause + _FIRST_PAUSE_S >= deadline:
                     raise
-                _LOG.info("retrying after an error: %s", error)
-            time.sleep(pause)
+            self.current.pause(pause)
             pause = min(2 * pause, _LONGEST_PAUSE_S)
