@@ -4,6 +4,7 @@
 import functools
 import hashlib
 import json
+import operator
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -12,7 +13,7 @@ from typing import Any, TypeVar, cast
 from cinder import exception, interface  # type: ignore[import, import-not-found]
 from cinder.volume import configuration, driver  # type: ignore[import, import-not-found]
 from cinder.volume import volume_types, volume_utils  # type: ignore[import, import-not-found]
-from eventlet import tpool  # type: ignore[import, import-not-found]
+from eventlet import pools, tpool  # type: ignore[import, import-not-found]
 from oslo_config import cfg  # type: ignore[import, import-not-found]
 
 import dnvme
@@ -28,6 +29,28 @@ cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
 #: The id of the Cinder volume that manages a volume.
 _LABEL = "cinder/volume"
 _ATTACH_ATTEMPTS = 3
+#: The default number of native threads in eventlet.
+_MOST_CALLS = 20
+
+
+class _Clients:
+    """Has the methods of dnvme.Client, for green threads.
+
+    gRPC blocks in native code, so each call runs in a native thread. It also gets a client of its
+    own, because eventlet replaces the lock of a gRPC channel by one that hangs native threads.
+    """
+
+    def __init__(self, context: str) -> None:
+        self._pool = pools.Pool(min_size=1, max_size=_MOST_CALLS, order_as_stack=True,
+                                create=lambda: dnvme.Client(context=context))
+
+    def run(self, work: Callable[[dnvme.Client], Any]) -> Any:
+        with self._pool.item() as client:
+            return tpool.execute(work, client)
+
+    def __getattr__(self, method: str) -> Callable[..., Any]:
+        return lambda *arguments, **fields: self.run(
+            operator.methodcaller(method, *arguments, **fields))
 
 
 def _translates_errors(method: Method) -> Method:
@@ -88,8 +111,7 @@ class DnvmeDriver(driver.VolumeDriver):  # type: ignore[misc]
 
     @_translates_errors
     def do_setup(self, context: Any) -> None:
-        # gRPC blocks in native code, which would stop all green threads of the service.
-        self._client = tpool.Proxy(dnvme.Client(context=self.configuration.dnvme_context))
+        self._client = _Clients(self.configuration.dnvme_context)
 
     @_translates_errors
     def check_for_setup_error(self) -> None:
@@ -98,7 +120,7 @@ class DnvmeDriver(driver.VolumeDriver):  # type: ignore[misc]
             raise dnvme.InvalidArgument(f"dnvme_context has the role {role}: use the role operator")
 
     def _list(self, method: str) -> list[Any]:
-        return list(tpool.execute(list, self._client.iterate(method)))
+        return list(self._client.run(lambda client: list(client.iterate(method))))
 
     @_translates_errors
     def _update_volume_stats(self) -> None:

@@ -7,6 +7,7 @@
 
 import subprocess
 import sys
+import threading
 import uuid
 from typing import Any
 
@@ -49,6 +50,19 @@ class CinderTest(SimClusterCase):
         (pool,) = self.cloud.pools()
         disk = self.nodes[0].json("disk show n1-disk")["disk"]
         self.assertEqual(pool["capabilities"]["total_capacity_gb"], disk["size_bytes"] / GIB)
+
+    def test_concurrent_calls_survive_an_outage(self) -> None:
+        """They are retried in native threads, which must not share a lock of eventlet."""
+        for node in self.nodes:
+            node.stop()
+        ended: list[None] = []
+        for _ in range(16):
+            threading.Thread(target=lambda: ended.append(self.cloud.driver.check_for_setup_error()),
+                             daemon=True).start()
+        for node in self.nodes:
+            node.start()
+        wait_until("all calls have succeeded", lambda: len(ended) == 16)
+        wait_until("both nodes are online", lambda: "NODE_OFFLINE" not in self.nodes[0].problems())
 
     def test_extra_specs(self) -> None:
         cloud = self.cloud
