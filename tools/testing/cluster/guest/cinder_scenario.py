@@ -12,6 +12,7 @@ import mmap
 import os
 import sys
 import tempfile
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
@@ -83,7 +84,7 @@ def main() -> None:
         extend_and_write(mirrored, path, info)
     cloud.delete(mirrored)
 
-    volume = cloud.create(volume_type=cloud.volume_type(_exclude="node=store1", **thin))
+    volume = cloud.create(volume_type=cloud.volume_type(**thin))
     cloud.driver.copy_image_to_volume(cloud.context, volume, ImageService(), "image")
     with attached(volume) as (path, info):
         expect(access(path), "image")
@@ -105,4 +106,10 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    # The threads of Cinder would keep the process alive.
+    try:
+        main()
+    except BaseException:
+        traceback.print_exc()
+        os._exit(1)
+    os._exit(0)

@@ -6,20 +6,18 @@ from __future__ import annotations
 import subprocess
 
 from cases.hosts.test_discovery import DiscoveryCase, give_context
-from cases.nodes.test_bootstrap import store_roles
 from stage import SOURCE, wait_until
 
 
 class CinderTest(DiscoveryCase):
-    storage_nodes = 3
+    """store1 is the only voter of the store, and store2 fails."""
+
     disk_size = "4G"
 
     def test_life_cycle_with_a_failover(self) -> None:
-        first, host = self.nodes[0], self.host.machine
+        (first, second), host = self.nodes, self.host.machine
         libraries = subprocess.run([SOURCE / "tools/setup/fetch-openstack"], check=True, text=True,
                                    stdout=subprocess.PIPE).stdout.strip()
-        wait_until("the store survives the loss of a node",
-                   lambda: store_roles(first) == ["voter"] * 3)
         give_context(first, "operator", "/run/operator.json", host)
         host.run("tools/setup/install-dnvme python")
         scenario = host.start(
@@ -33,11 +31,14 @@ class CinderTest(DiscoveryCase):
             return scenario.output("stdout").split()
 
         name = wait_for("fail")[-1]
-        (owner,) = (node for node in self.nodes if node.machine.name == first.record(name)["node"])
-        owner.machine.power_cut()
+        (number,) = (one.get("number", 0) for one in first.ctl_json(
+            f"volume show {name}")["controllers"] if one["node"] == "store2")
+        if first.record(name).get("owner", 0) != number:
+            first.ctl(f"volume activate {name} --controller {number}")
+        second.machine.power_cut()
         host.run("touch /run/failed")
         wait_for("served")
-        owner.boot()
+        second.boot()
         wait_until("the volume is healthy", lambda: first.health(name) == "ok")
         host.run("touch /run/repaired")
         ended = scenario.wait(timeout=1800)
