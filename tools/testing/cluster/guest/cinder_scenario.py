@@ -26,6 +26,8 @@ BLOCK = 4096
 class ImageService:
     """In place of Glance. Its only image is raw."""
 
+    temp_images = None
+
     def show(self, *_: Any) -> dict[str, Any]:
         return {"disk_format": "raw", "container_format": "bare", "size": BLOCK}
 
@@ -64,6 +66,7 @@ def main() -> None:
         attachment = cloud.attach(volume, properties)
         info = attachment.connection_info
         device = connector.connect_volume(dict(info))
+        info["device_path"] = device["path"]
         yield device["path"], info
         connector.disconnect_volume(dict(info), device)
         cloud.detach(attachment)
