@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import re
 from itertools import count
 from typing import Any
 
@@ -29,6 +30,7 @@ PUT = ("head -c 4096 /dev/zero | tr '\\0' {letter} | dd of={path} bs=4096 seek={
        "oflag=direct iflag=fullblock conv=nocreat,notrunc status=none")
 GET = "dd if={path} bs=4096 skip={block} count=1 iflag=direct status=none | head -c 1"
 ANSWERS = count()
+NO_STORE = re.compile("store is unreachable|no member of etcd answers")
 
 
 def file_system(kind: str, mode: str = "SINGLE_NODE_WRITER") -> dict[str, Any]:
@@ -56,6 +58,17 @@ class Driver:
         self.process.wait()
 
     def attempt(self, method: str, **request: Any) -> tuple[str, Any]:
+        """Like an orchestrator, repeats the call while the store does not answer."""
+        answers = []
+
+        def is_answered() -> bool:
+            answers.append(self._call(method, request))
+            return not NO_STORE.search(str(answers[-1][1]))
+
+        wait_until(f"the store answers for {method}", is_answered)
+        return answers[-1]
+
+    def _call(self, method: str, request: Any) -> tuple[str, Any]:
         file = f"/run/answer-{next(ANSWERS)}"
         line = json.dumps([file, SOCKET, method, request]) + "\n"
         code, response = json.loads(
