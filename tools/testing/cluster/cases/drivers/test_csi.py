@@ -252,7 +252,12 @@ class CsiUnfencedTest(CsiCase):
         volume, _, _ = self.cut_off_with_a_write_in_the_disk()
         new.ok("ControllerUnpublishVolume", volume_id=volume, node_id=self.driver.node_id)
         path = new.use(volume, BLOCK)
-        new.machine.run(PUT.format(letter="C", path=path, block=9))
+        write = new.machine.start(PUT.format(letter="C", path=path, block=9))
+        # The block layer defers the flush of a FUA write while another one is in flight. A further
+        # write ends that delay once it has lasted for five seconds.
+        other = PUT.format(letter="D", path=path, block=10)
+        new.machine.start(f"for i in 1 2 3 4 5; do sleep 3; {other} & done; wait")
+        self.assertTrue(write.wait(timeout=120).ok)
         disk.release_write("disk2")
         wait_until("the old write has replaced the new one",
                    lambda: new.machine.run(GET.format(path=path, block=9)).stdout == "A")
