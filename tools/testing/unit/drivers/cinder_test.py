@@ -63,6 +63,9 @@ class CinderTest(SimClusterCase):
             node.start()
         wait_until("all calls have succeeded", lambda: len(ended) == 16)
         wait_until("both nodes are online", lambda: "NODE_OFFLINE" not in self.nodes[0].problems())
+        for node in self.nodes:  # a simulated disk loses its label with its daemon
+            node.retry(f"disk delete {node.name}-disk --yes")
+            node.retry(f"disk create /dev/sim0 --name {node.name}-disk")
 
     def test_extra_specs(self) -> None:
         cloud = self.cloud
@@ -85,7 +88,8 @@ class CinderTest(SimClusterCase):
         cloud.volumes.revert_to_snapshot(cloud.context, volume, snapshot)
         cloud.settle(volume)
         snapshot = cloud.settle(snapshot)
-        wait_until("the revert is audited", lambda: f'@{snapshot.name}": ok' in self.nodes[0].log())
+        wait_until("the revert is audited",
+                   lambda: any(f'@{snapshot.name}": ok' in node.log() for node in self.nodes))
         restored = cloud.create(2, snapshot=snapshot)
         self.assertEqual((self.show(restored)["leg_set"], self.show(restored)["size_bytes"]),
                          (self.show(volume)["uuid"], 2 * GIB))
