@@ -30,7 +30,7 @@ cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
 _LABEL = "cinder/volume"
 _ATTACH_ATTEMPTS = 3
 #: The default number of native threads in eventlet.
-_MOST_CALLS = 20
+_MAX_CONCURRENT_CALLS = 20
 
 
 class _Clients:
@@ -41,7 +41,7 @@ class _Clients:
     """
 
     def __init__(self, context: str) -> None:
-        self._pool = pools.Pool(min_size=1, max_size=_MOST_CALLS, order_as_stack=True,
+        self._pool = pools.Pool(min_size=1, max_size=_MAX_CONCURRENT_CALLS, order_as_stack=True,
                                 create=lambda: dnvme.Client(context=context))
 
     def run(self, work: Callable[[dnvme.Client], Any]) -> Any:

@@ -9,8 +9,8 @@
 
 namespace dnvme::test {
 
-/// This machine, but without fencing: whoever had a member on one of its disks may go on writing
-/// there. The gate is not shut, and its export stays, while the daemon believes that both are gone.
+/// The Linux backend without fencing: a previous owner can keep writing to the local members. Their
+/// gates and exports stay, but are reported to the daemon as removed.
 /// A host is also admitted while a detached host still has commands in flight.
 class UnfencedKernel final : public ForwardingKernel {
   public:
