@@ -241,7 +241,9 @@ class Faults(MultiNode):
 
     @contextmanager
     def has_a_dead_daemon(self, node: StorageNode) -> Iterator[None]:
-        node.stop_daemon("KILL")
+        """Its process may remain: a thread can wait for I/O that another fault holds up, and only
+        the next daemon or the end of that fault releases it."""
+        node.end_daemon_with_stuck_threads("KILL")
         yield
         node.start_daemon()
 
