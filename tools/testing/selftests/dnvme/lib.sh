@@ -94,10 +94,11 @@ same() {
 	result $? "$1" || diff <(echo "$2") <(echo "$3") | sed 's/^</# expected:/;s/^>/# but got: /;/^#/!d'
 }
 
-# Where its process can be interrupted, one of what a suspend has pushed back may come last: see the
-# limits in Documentation/internals/write-ordering.rst.
+# With several processors or with preemption, the bios that a suspend pushes back can be reordered:
+# see Documentation/internals/write-ordering.rst. PREEMPT_DYNAMIC shows its model only in debugfs.
 suspend_keeps_order() {
-	[ "$(nproc)" = 1 ] && [[ ! "$(uname -v) " =~ " PREEMPT " ]]
+	[ "$(nproc)" = 1 ] && [[ ! "$(uname -v) " =~ " PREEMPT " ]] &&
+		! grep -qsE '\((full|lazy)\)' /sys/kernel/debug/sched/preempt
 }
 
 # same_again DESCRIPTION EXPECTED ACTUAL: lines in order, of what a suspend has pushed back.
