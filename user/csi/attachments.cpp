@@ -197,14 +197,13 @@ Status Attachments::refresh_volume(const v1::VolumeView& listed, const v1::HostV
         return connections_of(id).empty() ? Status() : update_paths(listed, host);
     }
     // The list is older than the lock.
-    return unless_gone(cluster_.find_volume(id).and_then([&](const v1::VolumeView& view) {
-        if (is_attached_to(view, host_name())) {
-            return Status();
-        }
-        spdlog::warn("this node was fenced from volume {}: its I/O fails", view.volume().name());
-        return drop_connections(id).and_then(
-            [&] { return cluster_.set_label(view.volume(), staged_label(host_name()), ""); });
-    }));
+    const auto view = cluster_.find_volume(id);
+    if (!view || is_attached_to(*view, host_name())) {
+        return unless_gone(view.map([](const auto& /*attached*/) {}));
+    }
+    spdlog::warn("this node was fenced from volume {}: its I/O fails", view->volume().name());
+    return unless_gone(drop_connections(id).and_then(
+        [&] { return cluster_.set_label(view->volume(), staged_label(host_name()), ""); }));
 }
 
 Status Attachments::refresh() {
