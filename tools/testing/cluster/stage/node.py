@@ -7,6 +7,7 @@ import json
 import os
 import shlex
 from typing import Any
+from uuid import uuid4
 
 from rig import CommandFailed, Machine, Result
 from rig.guest import Command
@@ -24,6 +25,7 @@ NVMET = "/sys/kernel/config/nvmet"
 # What dnvmectl ends with: nobody answered; recorded, not finished, and dnvmed goes on.
 UNREACHABLE = 3
 GOES_ON = 4
+OUTCOME_UNKNOWN = "it is not known whether the store was changed"
 # Guests are slow.
 WAIT_LIMIT_S = "600"
 # Speeds of a resync in KiB a second: one that gets nowhere, and md's usual limit.
@@ -153,6 +155,21 @@ class StorageNode:
         if not asked[-1].ok:
             raise CommandFailed(asked[-1])
         return json.loads(asked[-1].stdout)
+
+    def change(self, arguments: str) -> str:
+        """Runs a change with a request id, and repeats it while the store does not answer. A member
+        of etcd stalls for seconds while its emulated guest loads a module. Returns the output."""
+        command = f"--request-id {uuid4()} {arguments}"
+        results: list[Result] = []
+
+        def has_answered() -> bool:
+            results.append(self.ctl(command, check=False))
+            return results[-1].status != GOES_ON and OUTCOME_UNKNOWN not in results[-1].stderr
+
+        wait_until(f"the store answers for {arguments}", has_answered)
+        if not results[-1].ok:
+            raise CommandFailed(results[-1])
+        return results[-1].stdout
 
     def record(self, volume: str) -> dict[str, Any]:
         """Of a volume, in the store."""

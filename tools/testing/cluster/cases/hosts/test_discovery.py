@@ -107,8 +107,8 @@ class DiscoveryCase(SharedCase):
     def attach(self, name: str, options: str) -> tuple[str, str]:
         """Returns the stable name and the NQN of a new volume, once the host has it."""
         first = self.nodes[0]
-        view = first.ctl_json(f"volume create {name} {options}")
-        first.ctl(f"volume attach {name} host1")
+        view = json.loads(first.change(f"-o json volume create {name} {options}"))
+        first.change(f"volume attach {name} host1")
         link = f"/dev/disk/by-id/nvme-uuid.{view['volume']['uuid']}"
         wait_until(f"{link} exists", lambda: self.has_device(link))
         return link, view["subsystem_nqn"]
@@ -191,21 +191,22 @@ class StockHostTest(DiscoveryCase):
         self.wait_for_paths(DISCOVERY, *self.nodes)
         link, nqn = type(self).link, type(self).nqn = self.attach("v1", f"{MIRROR} --standbys 0")
         self.wait_for_paths(nqn, first)
-        first.ctl("volume set v1 --standbys 1 --standby-nodes store3")
+        first.change("volume set v1 --standbys 1 --standby-nodes store3")
         self.wait_for_paths(nqn, first, third)
         self.mount_at_boot(link)
 
-        first.ctl(f"host create other --nqn {OTHER_NQN}")
-        other = first.ctl_json("volume create v2 --size 4M --redundancy none --node store2")
-        first.ctl("volume attach v2 other")
+        first.change(f"host create other --nqn {OTHER_NQN}")
+        first.change("volume create v2 --size 4M --redundancy none --node store2")
+        other = first.ctl_json("volume show v2")
+        first.change("volume attach v2 other")
         own = [(nqn, first.machine.address), (nqn, third.machine.address)]
         for node in self.nodes:
             self.assertEqual(self.discover(node), own)
         self.assertEqual(self.discover(second, "--hdr-digest --data-digest"), own)
         self.assertEqual(self.discover(third, f"--hostnqn {OTHER_NQN} --hostid {OTHER_ID}"),
                          [(other["subsystem_nqn"], second.machine.address)])
-        first.ctl("volume detach v2 other")
-        first.ctl("volume delete v2 --yes")
+        first.change("volume detach v2 other")
+        first.change("volume delete v2 --yes")
 
     def test_2_host_boots_while_a_node_is_down(self) -> None:
         first, _, third = self.nodes
@@ -227,7 +228,7 @@ class StockHostTest(DiscoveryCase):
         first, second, _ = self.nodes
         self.host.machine.run("umount /mnt")
         load = self.load(self.link)
-        first.ctl("node drain store3")
+        first.change("node drain store3")
         self.wait_for_paths(self.nqn, first, second)
         wait_until("the standby takes over", lambda: first.ctl(
             "volume activate v1 --controller 1", check=False).ok)

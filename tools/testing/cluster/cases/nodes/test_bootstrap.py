@@ -17,7 +17,7 @@ CONFIG = f"[failover]\nliveness_probe_ms = {Timeouts().liveness_probe_ms}\n"
 
 def create_disk(node: StorageNode, serial: str) -> None:
     device = node.machine.run(f"grep -lx {serial} /sys/block/*/serial").stdout.split("/")[3]
-    node.ctl(f"disk create /dev/{device} --name {serial}")
+    node.change(f"disk create /dev/{device} --name {serial}")
 
 
 def store_roles(node: StorageNode) -> list[str]:
