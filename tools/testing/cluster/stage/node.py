@@ -157,8 +157,8 @@ class StorageNode:
         return json.loads(asked[-1].stdout)
 
     def change(self, arguments: str) -> str:
-        """Runs a change with a request id, and repeats it while the store does not answer. A member
-        of etcd stalls for seconds while its emulated guest loads a module. Returns the output."""
+        """Runs a change with a request id, and repeats it while the store does not answer, which
+        happens when etcd runs in slow, emulated guests. Returns the output."""
         command = f"--request-id {uuid4()} {arguments}"
         results: list[Result] = []
 
