@@ -26,6 +26,14 @@ awk '{ print length "\t" $0 "\t" (/skips/ ? "no etcd" : "") }' \
 awk '/skips/ { s++ } END { printf "%d passed, 0 failed, %d skipped\n", NR - s, s }' \
     "$DNVME_TEST_SELECTION"
 """
+# timeout(1) forwards signals only once it waits for its child. It signals the child and then the
+# whole group, which would end a program that the trap has started.
+ENDLESS_STEP = r"""#!/bin/bash
+trap ': >ended; exit' TERM
+until grep -q '^State:.S' "/proc/$PPID/status"; do :; done
+echo >started
+while :; do sleep 0.1; done
+"""
 LISTS = {
     "lint": "flake8 check\nskips check\n",
     "failover": "OwnerLoss check\nFrozenOwner full\nZombies soak\nRelease soak\n",
@@ -115,8 +123,7 @@ def test_mistyped_name_among_others_is_refused(tree: Tree) -> None:
 
 def test_interrupt_ends_the_steps_when_the_output_is_a_closed_pipe(tree: Tree) -> None:
     os.mkfifo(tree.root / "started")
-    (tree.steps / "setup").write_text("#!/bin/bash\ntrap 'touch ended; exit' TERM\n"
-                                      "echo >started\nwhile sleep 0.1; do :; done\n", "ascii")
+    (tree.steps / "setup").write_text(ENDLESS_STEP, "ascii")
     with subprocess.Popen([tree.steps.parent / "run-check", "setup"], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as runner:
         (tree.root / "started").read_bytes()
