@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 
+#include <linux/bitmap.h>
 #include <linux/completion.h>
 #include <linux/interval_tree_generic.h>
 #include <linux/math64.h>
@@ -26,6 +27,13 @@
 /* Scratch pages that are reserved for reads of the destination. */
 #define DNVME_COPY_MIN_SCRATCH 16
 
+/* Which pages of a batch the pass writes. */
+enum dnvme_copy_mode {
+	DNVME_COPY_MODE_SPARSE,		/* those that are not zero */
+	DNVME_COPY_MODE_OVERWRITE,	/* all */
+	DNVME_COPY_MODE_COMPARE,	/* those that differ from the destination */
+};
+
 /* Sectors that are locked, or wait for the lock. Protected by dnvme_copy->lock. */
 struct dnvme_copy_range {
 	struct rb_node node;
@@ -42,9 +50,12 @@ struct dnvme_copy_batch {
 	struct completion locked;
 	struct completion done;
 	atomic_t pending;
+	enum dnvme_copy_mode mode;
+	bool failed;
 	struct bio *bios[DNVME_COPY_MAX_RUNS];
 	struct bio_vec vecs[DNVME_COPY_BATCH_PAGES];
 	struct page *pages[DNVME_COPY_BATCH_PAGES];
+	struct page *dest_pages[DNVME_COPY_BATCH_PAGES];	/* only if tracked */
 };
 
 struct dnvme_copy {
@@ -53,6 +64,7 @@ struct dnvme_copy {
 	struct dm_dev *source;
 	struct dm_dev *dest;
 	u64 kib_per_second;
+	unsigned long nr_regions;	/* of the size of a batch; 0 unless tracked */
 	struct dnvme_copy_batch *batch;
 	struct workqueue_struct *wq;	/* for write_work and event_work */
 	mempool_t scratch;
@@ -63,7 +75,12 @@ struct dnvme_copy {
 	bool was_synced;
 	bool active;			/* resumed, and not being suspended */
 	int error;			/* positive errno of the first failure */
+	const char *failed_side;	/* DNVME_COPY_SIDE_* of that failure */
+	enum dnvme_copy_mode mode;	/* for the regions from copied on */
 	sector_t copied;
+	unsigned long *dirty;		/* regions with a write that reached one side at most */
+	unsigned long nr_dirty;
+	unsigned long first_dirty;	/* no lower region is dirty */
 	u64 due_ns;			/* earliest start of the next batch */
 	struct rb_root_cached ranges;
 	struct bio_list ready;		/* writes that waited and now hold their lock */
@@ -102,21 +119,40 @@ static void dnvme_copy_event_work(struct work_struct *work)
 	dm_table_event(container_of(work, struct dnvme_copy, event_work)->ti->table);
 }
 
-/* Fail the copy if @bio, which was sent to @dev, has failed. */
-static void dnvme_copy_check(struct dnvme_copy *c, const struct bio *bio, const struct dm_dev *dev)
+static void dnvme_copy_mark_dirty(struct dnvme_copy *c, const struct dnvme_copy_range *range)
+{
+	unsigned long region = range->first / DNVME_COPY_BATCH_SECTORS;
+
+	lockdep_assert_held(&c->lock);
+	if (!c->nr_regions)
+		return;
+	c->first_dirty = min(c->first_dirty, region);
+	for (; region <= range->last / DNVME_COPY_BATCH_SECTORS; region++)
+		c->nr_dirty += !__test_and_set_bit(region, c->dirty);
+}
+
+/*
+ * Fail the copy if @bio, which was sent to @dev, has failed. The sides may
+ * differ in @written then, unless that is NULL.
+ */
+static void dnvme_copy_check(struct dnvme_copy *c, const struct bio *bio, const struct dm_dev *dev,
+			     const struct dnvme_copy_range *written)
 {
 	unsigned long flags;
 
 	if (likely(!bio->bi_status))
 		return;
 	spin_lock_irqsave(&c->lock, flags);
-	if (c->state != DNVME_COPY_FAILED) {
+	if (written)
+		dnvme_copy_mark_dirty(c, written);
+	if (c->state != DNVME_COPY_FAILED && c->state != DNVME_COPY_DETACHED) {
 		WRITE_ONCE(c->state, DNVME_COPY_FAILED);
 		c->error = -blk_status_to_errno(bio->bi_status);
+		c->failed_side = dev == c->dest ? DNVME_COPY_SIDE_DEST : DNVME_COPY_SIDE_SOURCE;
 		DMERR("%s: copy failed: error %d in a %s of the %s, %s",
 		      dm_table_device_name(c->ti->table), c->error,
 		      op_is_write(bio_op(bio)) ? "write request" : "read request",
-		      dev == c->dest ? "destination" : "source", dev->name);
+		      c->failed_side, dev->name);
 		queue_work(c->wq, &c->event_work);
 	}
 	spin_unlock_irqrestore(&c->lock, flags);
@@ -215,13 +251,13 @@ static void dnvme_copy_side_endio(struct bio *side)
 {
 	struct dnvme_copy_io *io = side->bi_private;
 	bool is_write = op_is_write(bio_op(io->range.bio));
+	bool has_range = is_write && bio_sectors(io->range.bio);
 	struct dnvme_copy *c = io->copy;
 	blk_status_t status;
 
-	if (side == &io->dest)
-		dnvme_copy_check(c, side, c->dest);
-	else if (is_write)
-		dnvme_copy_check(c, side, c->source);
+	if (side == &io->dest || is_write)
+		dnvme_copy_check(c, side, side == &io->dest ? c->dest : c->source,
+				 has_range ? &io->range : NULL);
 	if (!atomic_dec_and_test(&io->pending))
 		return;
 
@@ -241,15 +277,35 @@ static void dnvme_copy_clone(struct bio *side, struct dm_dev *dev, struct bio *b
 	WARN_ON_ONCE(bio_init_clone(dev->bdev, side, bio, GFP_NOIO));
 }
 
-static void dnvme_copy_submit_sides(struct dnvme_copy_io *io)
+static void dnvme_copy_submit_sides(struct dnvme_copy_io *io, bool both)
 {
-	atomic_set(&io->pending, 2);
+	atomic_set(&io->pending, both ? 2 : 1);
 	io->source.bi_private = io;
 	io->source.bi_end_io = dnvme_copy_side_endio;
 	io->dest.bi_private = io;
 	io->dest.bi_end_io = dnvme_copy_side_endio;
 	submit_bio_noacct(&io->source);
-	submit_bio_noacct(&io->dest);
+	if (both)
+		submit_bio_noacct(&io->dest);
+}
+
+/*
+ * Whether @bio bypasses the destination. It is marked under c->lock, so a later
+ * start finds the mark, and the batch then waits for the range lock of @bio.
+ */
+static bool dnvme_copy_bypasses(struct dnvme_copy *c, struct bio *bio)
+{
+	unsigned long flags;
+	bool detached;
+
+	if (READ_ONCE(c->state) != DNVME_COPY_DETACHED)
+		return false;
+	spin_lock_irqsave(&c->lock, flags);
+	detached = c->state == DNVME_COPY_DETACHED;
+	if (detached && bio_sectors(bio))
+		dnvme_copy_mark_dirty(c, &dnvme_copy_bio_io(bio)->range);
+	spin_unlock_irqrestore(&c->lock, flags);
+	return detached;
 }
 
 /* @bio is a flush, or a write that holds its lock. */
@@ -263,7 +319,7 @@ static void dnvme_copy_submit_write(struct dnvme_copy *c, struct bio *bio)
 	}
 	dnvme_copy_clone(&io->source, c->source, bio);
 	dnvme_copy_clone(&io->dest, c->dest, bio);
-	dnvme_copy_submit_sides(io);
+	dnvme_copy_submit_sides(io, !dnvme_copy_bypasses(c, bio));
 }
 
 static void dnvme_copy_write_work(struct work_struct *work)
@@ -317,7 +373,7 @@ static int dnvme_copy_map_read(struct dnvme_copy *c, struct bio *bio)
 	bio_init(&io->dest, c->dest->bdev, &io->scratch_vec, 1, REQ_OP_READ);
 	io->dest.bi_iter.bi_sector = bio->bi_iter.bi_sector;
 	__bio_add_page(&io->dest, io->scratch, bdev_logical_block_size(c->dest->bdev), 0);
-	dnvme_copy_submit_sides(io);
+	dnvme_copy_submit_sides(io, true);
 	return DM_MAPIO_SUBMITTED;
 }
 
@@ -363,35 +419,56 @@ static unsigned int dnvme_copy_page_bytes(const struct dnvme_copy_batch *batch, 
 	return min_t(size_t, PAGE_SIZE, to_bytes(dnvme_copy_batch_sectors(batch)) - i * PAGE_SIZE);
 }
 
-static bool dnvme_copy_page_is_zero(const struct dnvme_copy_batch *batch, unsigned int i)
+static bool dnvme_copy_page_is_needed(const struct dnvme_copy_batch *batch, unsigned int i)
 {
-	return !memchr_inv(page_address(batch->pages[i]), 0, dnvme_copy_page_bytes(batch, i));
+	unsigned int bytes = dnvme_copy_page_bytes(batch, i);
+	const void *data = page_address(batch->pages[i]);
+
+	if (batch->mode == DNVME_COPY_MODE_COMPARE)
+		return memcmp(data, page_address(batch->dest_pages[i]), bytes);
+	return batch->mode == DNVME_COPY_MODE_OVERWRITE || memchr_inv(data, 0, bytes);
 }
 
-static void dnvme_copy_batch_endio(struct bio *bio)
+static void dnvme_copy_batch_endio(struct bio *bio, const struct dm_dev *dev)
 {
 	struct dnvme_copy *c = bio->bi_private;
 
-	dnvme_copy_check(c, bio, op_is_write(bio_op(bio)) ? c->dest : c->source);
+	/* Ordered before the pass by the completion. */
+	if (bio->bi_status)
+		WRITE_ONCE(c->batch->failed, true);
+	dnvme_copy_check(c, bio, dev, &c->batch->range);
 	bio_uninit(bio);
 	if (atomic_dec_and_test(&c->batch->pending))
 		complete(&c->batch->done);
 }
 
-/* Set up @bio for the pages from @first up to but excluding @end. Returns its size. */
-static unsigned int dnvme_copy_batch_bio(struct dnvme_copy *c, struct bio *bio, blk_opf_t opf,
-					 unsigned int first, unsigned int end)
+static void dnvme_copy_source_endio(struct bio *bio)
 {
-	struct dm_dev *dev = op_is_write(opf) ? c->dest : c->source;
+	dnvme_copy_batch_endio(bio, ((struct dnvme_copy *)bio->bi_private)->source);
+}
+
+static void dnvme_copy_dest_endio(struct bio *bio)
+{
+	dnvme_copy_batch_endio(bio, ((struct dnvme_copy *)bio->bi_private)->dest);
+}
+
+/*
+ * Set up @bio for the pages from @first up to but excluding @end. Returns its
+ * size. A read of the destination uses dest_pages.
+ */
+static unsigned int dnvme_copy_batch_bio(struct dnvme_copy *c, struct bio *bio, bool of_dest,
+					 blk_opf_t opf, unsigned int first, unsigned int end)
+{
 	struct dnvme_copy_batch *batch = c->batch;
+	struct page **pages = of_dest && !op_is_write(opf) ? batch->dest_pages : batch->pages;
 	unsigned int i;
 
-	bio_init(bio, dev->bdev, &batch->vecs[first], end - first, opf);
+	bio_init(bio, (of_dest ? c->dest : c->source)->bdev, &batch->vecs[first], end - first, opf);
 	bio->bi_iter.bi_sector = batch->range.first + first * PAGE_SECTORS;
 	bio->bi_private = c;
-	bio->bi_end_io = dnvme_copy_batch_endio;
+	bio->bi_end_io = of_dest ? dnvme_copy_dest_endio : dnvme_copy_source_endio;
 	for (i = first; i < end; i++)
-		__bio_add_page(bio, batch->pages[i], dnvme_copy_page_bytes(batch, i), 0);
+		__bio_add_page(bio, pages[i], dnvme_copy_page_bytes(batch, i), 0);
 	return bio->bi_iter.bi_size;
 }
 
@@ -408,36 +485,45 @@ static void dnvme_copy_batch_io(struct dnvme_copy_batch *batch, unsigned int nr_
 	wait_for_completion_state(&batch->done, TASK_IDLE);
 }
 
-/* The end of the run that starts at page @first, which is not zero. */
+/* The end of the run that starts at page @first, which is needed. */
 static unsigned int dnvme_copy_run_end(const struct dnvme_copy_batch *batch, unsigned int first)
 {
 	unsigned int i, end = first + 1;
 
 	for (i = end; i < dnvme_copy_batch_pages(batch) && i - end < DNVME_COPY_GAP_PAGES; i++)
-		if (!dnvme_copy_page_is_zero(batch, i))
+		if (dnvme_copy_page_is_needed(batch, i))
 			end = i + 1;
 	return end;
+}
+
+static void dnvme_copy_batch_read(struct dnvme_copy *c, bool of_dest)
+{
+	struct dnvme_copy_batch *batch = c->batch;
+
+	if (batch->failed)
+		return;
+	dnvme_copy_batch_bio(c, batch->bios[0], of_dest, REQ_OP_READ, 0,
+			     dnvme_copy_batch_pages(batch));
+	dnvme_copy_batch_io(batch, 1);
 }
 
 /* Copy the locked batch. Returns the number of bytes written. An error fails the target. */
 static unsigned int dnvme_copy_batch(struct dnvme_copy *c)
 {
 	struct dnvme_copy_batch *batch = c->batch;
-	unsigned int pages = dnvme_copy_batch_pages(batch);
 	unsigned int i, end, runs = 0, bytes = 0;
 
-	if (dnvme_copy_has_failed(c))
+	dnvme_copy_batch_read(c, false);
+	if (batch->mode == DNVME_COPY_MODE_COMPARE)
+		dnvme_copy_batch_read(c, true);
+	if (batch->failed)
 		return 0;
-	dnvme_copy_batch_bio(c, batch->bios[0], REQ_OP_READ, 0, pages);
-	dnvme_copy_batch_io(batch, 1);
-	if (dnvme_copy_has_failed(c))
-		return 0;
-	for (i = 0; i < pages; i = end) {
+	for (i = 0; i < dnvme_copy_batch_pages(batch); i = end) {
 		end = i + 1;
-		if (dnvme_copy_page_is_zero(batch, i))
+		if (!dnvme_copy_page_is_needed(batch, i))
 			continue;
 		end = dnvme_copy_run_end(batch, i);
-		bytes += dnvme_copy_batch_bio(c, batch->bios[runs++],
+		bytes += dnvme_copy_batch_bio(c, batch->bios[runs++], true,
 					      REQ_OP_WRITE | REQ_SYNC | REQ_FUA, i, end);
 	}
 	dnvme_copy_batch_io(batch, runs);
@@ -474,6 +560,42 @@ static void dnvme_copy_schedule(struct dnvme_copy *c)
 				   nsecs_to_jiffies(max(c->due_ns, now) - now));
 }
 
+/* The first sector of the next batch: of a dirty region that the pass has left behind, if any. */
+static sector_t dnvme_copy_next_batch(struct dnvme_copy *c)
+{
+	lockdep_assert_held(&c->lock);
+	if (!c->nr_dirty)
+		return c->copied;
+	c->first_dirty = find_next_bit(c->dirty, c->nr_regions, c->first_dirty);
+	return min(c->copied, (sector_t)c->first_dirty * DNVME_COPY_BATCH_SECTORS);
+}
+
+/* The batch holds its range lock, so no write can make its region dirty meanwhile. */
+static void dnvme_copy_begin_batch(struct dnvme_copy *c)
+{
+	struct dnvme_copy_batch *batch = c->batch;
+
+	spin_lock_irq(&c->lock);
+	batch->mode = c->mode;
+	batch->failed = c->state != DNVME_COPY_RUNNING;
+	if (!batch->failed && c->nr_dirty &&
+	    __test_and_clear_bit(batch->range.first / DNVME_COPY_BATCH_SECTORS, c->dirty)) {
+		c->nr_dirty--;
+		batch->mode = DNVME_COPY_MODE_COMPARE;
+	}
+	spin_unlock_irq(&c->lock);
+}
+
+static void dnvme_copy_check_synced(struct dnvme_copy *c)
+{
+	lockdep_assert_held(&c->lock);
+	if (c->state != DNVME_COPY_RUNNING || c->copied != c->ti->len || c->nr_dirty)
+		return;
+	WRITE_ONCE(c->was_synced, !c->nr_regions);
+	WRITE_ONCE(c->state, DNVME_COPY_SYNCED);
+	queue_work(c->wq, &c->event_work);
+}
+
 /*
  * One batch. Writes wait for it only while it runs, so it needs no rescuer. It
  * must not occupy the rescuer of c->wq, because it may wait for write_work.
@@ -487,7 +609,8 @@ static void dnvme_copy_pass_work(struct work_struct *work)
 	sector_t first, sectors;
 
 	spin_lock_irq(&c->lock);
-	first = c->copied;
+	dnvme_copy_check_synced(c);
+	first = dnvme_copy_next_batch(c);
 	sectors = c->active && c->state == DNVME_COPY_RUNNING ? c->ti->len - first : 0;
 	spin_unlock_irq(&c->lock);
 	if (!sectors)
@@ -497,18 +620,15 @@ static void dnvme_copy_pass_work(struct work_struct *work)
 	noio = memalloc_noio_save();
 	if (!dnvme_copy_lock(c, &batch->range, first, sectors))
 		wait_for_completion_state(&batch->locked, TASK_IDLE);
+	dnvme_copy_begin_batch(c);
 	bytes = dnvme_copy_batch(c);
 	dnvme_copy_unlock(c, &batch->range);
 	memalloc_noio_restore(noio);
 
 	spin_lock_irq(&c->lock);
-	if (c->state == DNVME_COPY_RUNNING)
+	if (!batch->failed && first == c->copied)
 		c->copied += sectors;
-	if (c->copied == c->ti->len) {
-		WRITE_ONCE(c->was_synced, true);
-		WRITE_ONCE(c->state, DNVME_COPY_SYNCED);
-		queue_work(c->wq, &c->event_work);
-	}
+	dnvme_copy_check_synced(c);
 	dnvme_copy_throttle(c, start_ns, bytes);
 	dnvme_copy_schedule(c);
 	spin_unlock_irq(&c->lock);
@@ -534,6 +654,9 @@ static void dnvme_copy_dtr(struct dm_target *ti)
 	mempool_exit(&c->scratch);
 	for (i = 0; c->batch && i < DNVME_COPY_BATCH_PAGES && c->batch->pages[i]; i++)
 		__free_page(c->batch->pages[i]);
+	for (i = 0; c->batch && i < DNVME_COPY_BATCH_PAGES && c->batch->dest_pages[i]; i++)
+		__free_page(c->batch->dest_pages[i]);
+	kvfree(c->dirty);
 	for (i = 0; c->batch && i < DNVME_COPY_MAX_RUNS; i++)
 		kfree(c->batch->bios[i]);
 	kvfree(c->batch);
@@ -549,8 +672,11 @@ static int dnvme_copy_parse(struct dnvme_copy *c, unsigned int argc, char **argv
 	struct dm_target *ti = c->ti;
 	int r;
 
-	if (argc != 3) {
-		ti->error = "Expected <source> <destination> <KiB per second>";
+	if (argc == 4 && !strcmp(argv[3], DNVME_COPY_OPT_TRACKED)) {
+		c->nr_regions = DIV_ROUND_UP_SECTOR_T(ti->len, DNVME_COPY_BATCH_SECTORS);
+		c->state = DNVME_COPY_DETACHED;
+	} else if (argc != 3) {
+		ti->error = "Expected <source> <destination> <KiB per second> [tracked]";
 		return -EINVAL;
 	}
 	if (dnvme_parse_u64(argv[2], &c->kib_per_second)) {
@@ -578,6 +704,19 @@ static int dnvme_copy_parse(struct dnvme_copy *c, unsigned int argc, char **argv
 	return -EINVAL;
 }
 
+static int dnvme_copy_alloc_tracking(struct dnvme_copy *c)
+{
+	unsigned int i;
+
+	for (i = 0; i < DNVME_COPY_BATCH_PAGES; i++) {
+		c->batch->dest_pages[i] = alloc_page(GFP_KERNEL);
+		if (!c->batch->dest_pages[i])
+			return -ENOMEM;
+	}
+	c->dirty = kvcalloc(BITS_TO_LONGS(c->nr_regions), sizeof(*c->dirty), GFP_KERNEL);
+	return c->dirty ? 0 : -ENOMEM;
+}
+
 static int dnvme_copy_alloc(struct dnvme_copy *c)
 {
 	unsigned int i;
@@ -598,6 +737,8 @@ static int dnvme_copy_alloc(struct dnvme_copy *c)
 		if (!c->batch->bios[i])
 			return -ENOMEM;
 	}
+	if (c->nr_regions && dnvme_copy_alloc_tracking(c))
+		return -ENOMEM;
 	/* Its own rescuer, because write_work may block on a side that needs the shared ones. */
 	c->wq = alloc_workqueue("dm-dnvme-copy", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
 	if (!c->wq)
@@ -605,7 +746,7 @@ static int dnvme_copy_alloc(struct dnvme_copy *c)
 	return mempool_init_page_pool(&c->scratch, DNVME_COPY_MIN_SCRATCH, 0);
 }
 
-/* <source> <destination> <KiB per second> */
+/* <source> <destination> <KiB per second> [tracked] */
 static int dnvme_copy_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 {
 	struct dnvme_copy *c = kzalloc(sizeof(*c), GFP_KERNEL);
@@ -617,6 +758,7 @@ static int dnvme_copy_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 	}
 	c->ti = ti;
 	c->state = DNVME_COPY_IDLE;
+	c->failed_side = DNVME_COPY_SIDE_NONE;
 	c->ranges = RB_ROOT_CACHED;
 	spin_lock_init(&c->lock);
 	bio_list_init(&c->ready);
@@ -669,11 +811,15 @@ static void dnvme_copy_status(struct dm_target *ti, status_type_t type, unsigned
 	switch (type) {
 	case STATUSTYPE_INFO:
 		spin_lock_irq(&c->lock);
-		DMEMIT("%c %llu %llu %d", c->state, c->copied, ti->len, c->error);
+		DMEMIT("%c %llu %llu %d %s", c->state,
+		       c->copied - min(c->copied, (sector_t)c->nr_dirty * DNVME_COPY_BATCH_SECTORS),
+		       ti->len, c->error, c->failed_side);
 		spin_unlock_irq(&c->lock);
 		break;
 	case STATUSTYPE_TABLE:
 		DMEMIT("%s %s %llu", c->source->name, c->dest->name, c->kib_per_second);
+		if (c->nr_regions)
+			DMEMIT(" " DNVME_COPY_OPT_TRACKED);
 		break;
 	case STATUSTYPE_IMA:
 		*result = '\0';
@@ -681,25 +827,55 @@ static void dnvme_copy_status(struct dm_target *ti, status_type_t type, unsigned
 	}
 }
 
+/* @how is the argument of the message, or NULL. */
+static int dnvme_copy_start(struct dnvme_copy *c, const char *how)
+{
+	enum dnvme_copy_mode mode = DNVME_COPY_MODE_SPARSE;
+	bool only_dirty = how && c->nr_regions && !strcmp(how, DNVME_COPY_START_CHANGES);
+
+	lockdep_assert_held(&c->lock);
+	if (how && !strcmp(how, DNVME_COPY_START_OVERWRITE))
+		mode = DNVME_COPY_MODE_OVERWRITE;
+	else if (how && c->nr_regions && !strcmp(how, DNVME_COPY_START_COMPARE))
+		mode = DNVME_COPY_MODE_COMPARE;
+	else if (how && !only_dirty)
+		return -EINVAL;
+	if (c->state != DNVME_COPY_IDLE && c->state != DNVME_COPY_DETACHED)
+		return c->state == DNVME_COPY_FAILED ? -EIO : 0;
+	c->mode = mode;
+	if (only_dirty)
+		c->copied = c->ti->len;
+	WRITE_ONCE(c->state, DNVME_COPY_RUNNING);
+	dnvme_copy_schedule(c);
+	return 0;
+}
+
+static int dnvme_copy_detach(struct dnvme_copy *c)
+{
+	lockdep_assert_held(&c->lock);
+	if (!c->nr_regions)
+		return -EINVAL;
+	WRITE_ONCE(c->state, DNVME_COPY_DETACHED);
+	c->error = 0;
+	c->failed_side = DNVME_COPY_SIDE_NONE;
+	return 0;
+}
+
 static int dnvme_copy_message(struct dm_target *ti, unsigned int argc, char **argv, char *result,
 			      unsigned int maxlen)
 {
 	struct dnvme_copy *c = ti->private;
-	int r = 0;
+	int r = -EINVAL;
 
-	if (argc != 1 || strcmp(argv[0], DNVME_COPY_MSG_START)) {
-		DMWARN_LIMIT("%s: the only message is " DNVME_COPY_MSG_START,
-			     dm_table_device_name(ti->table));
-		return -EINVAL;
-	}
 	spin_lock_irq(&c->lock);
-	if (c->state == DNVME_COPY_IDLE) {
-		WRITE_ONCE(c->state, DNVME_COPY_RUNNING);
-		dnvme_copy_schedule(c);
-	} else if (c->state == DNVME_COPY_FAILED) {
-		r = -EIO;
-	}
+	if (argc <= 2 && !strcmp(argv[0], DNVME_COPY_MSG_START))
+		r = dnvme_copy_start(c, argc == 2 ? argv[1] : NULL);
+	else if (argc == 1 && !strcmp(argv[0], DNVME_COPY_MSG_DETACH))
+		r = dnvme_copy_detach(c);
 	spin_unlock_irq(&c->lock);
+	if (r == -EINVAL)
+		DMWARN_LIMIT("%s: expected start [overwrite|compare|changes] or detach",
+			     dm_table_device_name(ti->table));
 	return r;
 }
 

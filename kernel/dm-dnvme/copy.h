@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The target "dnvme-copy": copy a device that is in use to one that reads as
- * zeroes. See Documentation/reference/dm-dnvme.rst.
+ * The target "dnvme-copy": copy a device that is in use to another one. See
+ * Documentation/reference/dm-dnvme.rst.
  *
- * Every write goes to both sides, so each sector of the destination holds either
- * zeroes or current data. One pass over the source therefore has to copy only
- * the data that is not zero.
+ * Every write goes to both sides, so one pass over the source completes the copy.
+ * If the destination reads as zeroes at first, the pass can skip the zeroes.
+ *
+ * A tracked target can be detached from its destination. It then marks the
+ * regions that are written, and the pass returns to those when it continues.
  *
  * Writes and the batches of the pass lock their sectors, in order of arrival.
  * A batch thus cannot replace newer data, overlapping writes reach both sides in

@@ -119,23 +119,41 @@
 #define DNVME_PREALLOCATION_COMPLETE	'C'
 
 /*
- * The target "dnvme-copy" copies a device that is in use to one that reads as
- * zeroes. Table line:
+ * The target "dnvme-copy" copies a device that is in use to another one. Table
+ * line:
  *
  * <start> <len> dnvme-copy <source> <destination> <KiB per second, 0 for no limit>
+ *	[tracked]
  *
  * Status line (INFO):
  *
  * <state> <copied sectors> <total sectors> <errno of the first failure, or 0>
+ *	<side of that failure>
  */
 #define DNVME_COPY_TARGET		"dnvme-copy"
 
-/* Starts the pass of an idle target. Fails with EIO if the target has failed. */
+/* The target can be detached, and starts in that state. */
+#define DNVME_COPY_OPT_TRACKED		"tracked"
+
+/*
+ * Starts or continues the pass. Fails with EIO if the target has failed. Without
+ * an argument, the destination must read as zeroes.
+ */
 #define DNVME_COPY_MSG_START		"start"
+#define DNVME_COPY_START_OVERWRITE	"overwrite"	/* write everything */
+#define DNVME_COPY_START_COMPARE	"compare"	/* tracked: write what differs */
+#define DNVME_COPY_START_CHANGES	"changes"	/* tracked: only the dirty regions */
+/* Tracked: stop using the destination, and mark the regions that are written. */
+#define DNVME_COPY_MSG_DETACH		"detach"
 
 #define DNVME_COPY_IDLE			'-'	/* the pass has not been started */
 #define DNVME_COPY_RUNNING		'R'	/* the pass has not reached the end */
 #define DNVME_COPY_SYNCED		'S'	/* both sides hold the same data */
-#define DNVME_COPY_FAILED		'F'	/* the sides may differ; permanent */
+#define DNVME_COPY_FAILED		'F'	/* the sides may differ, and writes fail */
+#define DNVME_COPY_DETACHED		'D'	/* writes go to the source only */
+
+#define DNVME_COPY_SIDE_NONE		"-"
+#define DNVME_COPY_SIDE_SOURCE		"source"
+#define DNVME_COPY_SIDE_DEST		"destination"
 
 #endif /* _UAPI_LINUX_DM_DNVME_H */

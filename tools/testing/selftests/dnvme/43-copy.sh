@@ -61,7 +61,7 @@ leg 2 16
 leg 3 8 blocksize=4096
 
 bad_table "no rate" "$LEN" "$SOURCE $DEST"
-bad_table "a fourth word" "$LEN" "$SOURCE $DEST 0 0"
+bad_table "an unknown option" "$LEN" "$SOURCE $DEST 0 0"
 bad_table "a negative rate" "$LEN" "$SOURCE $DEST -1"
 bad_table "a missing source" "$LEN" "/dev/none $DEST 0"
 bad_table "a missing destination" "$LEN" "$SOURCE /dev/none 0"
@@ -78,12 +78,12 @@ create thin "0 16384 thin /dev/mapper/pool 0"
 check "a copy to a thin device" new_copy "$SOURCE" "$THIN" 0 write_through unmap_zeroes
 same "prints its table" "0 $LEN dnvme-copy $(major_minor "$SRC") $(major_minor "$DST") 0" \
 	"$(dmsetup table c)"
-same "is idle" "- 0 $LEN 0" "$(copy_status)"
+same "is idle" "- 0 $LEN 0 -" "$(copy_status)"
 refused "an unknown message" msg c stop
 check "the pass ends" sync_copy
 check "with an event" wait_for is events c 1
 check "a second start succeeds" msg c start
-same "and has no effect" "S $LEN $LEN 0" "$(copy_status)"
+same "and has no effect" "S $LEN $LEN 0 -" "$(copy_status)"
 identical "the sides are identical" "$THIN"
 same "zeroes stay unallocated" 5 "$(mapped)"
 same "a short gap does not split a write" 5 "$(leg_counter dst 4)"
@@ -116,7 +116,7 @@ wait $!
 same "and completes after the release" a "$(cat "$TMP/letter")"
 msg dst leg 0 fail
 same "a read fails with the destination" "" "$(read_letter "$COPY" 1 2>/dev/null)"
-same "and so does the copy" "F $LEN $LEN 5" "$(copy_status)"
+same "and so does the copy" "F $LEN $LEN 5 destination" "$(copy_status)"
 msg dst leg 0 release
 same "reads keep failing" "" "$(read_letter "$COPY" 1 2>/dev/null)"
 check "remove the devices" remove_copy
@@ -133,7 +133,7 @@ check "a write is in flight" wait_for is held below 1
 msg c start
 check "the pass reaches its batch" wait_for not copy_is "R 0 "
 sleep 1 # lets a pass that does not wait go wrong
-same "and waits" "R $BATCH $LEN 0" "$(copy_status)"
+same "and waits" "R $BATCH $LEN 0 -" "$(copy_status)"
 msg below release
 check "the write completes" writes_end_well
 check "the pass ends" wait_for copy_is S
@@ -162,14 +162,14 @@ check "a suspend waits for both" wait_for grep -qs dm_wait_for_completion "/proc
 msg dst release
 check "and ends after the release" wait $!
 check "the write has completed" writes_end_well
-same "the pass has stopped after the batch" "R $BATCH $LEN 0" "$(copy_status)"
+same "the pass has stopped after the batch" "R $BATCH $LEN 0 -" "$(copy_status)"
 trace_start "$DEST"
 dmsetup resume c
 check "it continues after the resume" wait_for copy_is S
 same "and writes with FUA" WFS "$(trace_stop | cut -d ' ' -f 2 | sort -u)"
 identical "the sides are identical"
 dmsetup reload c --table "0 $LEN dnvme-copy $SRC $DST 1" && dmsetup resume c
-same "a new table is idle" "- 0 $LEN 0" "$(copy_status)"
+same "a new table is idle" "- 0 $LEN 0 -" "$(copy_status)"
 msg c start
 check "the rate limit stops it after one batch" wait_for copy_is "R $BATCH "
 check "remove it during that delay" dmsetup remove --retry c
@@ -185,12 +185,58 @@ dmsetup remove --retry src dst
 check "a copy whose source fails" fresh_copy
 msg src leg 0 fail
 same "a read fails" "" "$(read_letter "$COPY" 1 2>/dev/null)"
-same "but the copy does not" "- 0 $LEN 0" "$(copy_status)"
+same "but the copy does not" "- 0 $LEN 0 -" "$(copy_status)"
 msg c start
 check "a read of the pass fails the copy" wait_for copy_is "F 0 $LEN 5"
 dmsetup reload c --table "0 $LEN dnvme-copy $SRC $DST 0" && dmsetup resume c
 refused "a write fails" write_block "$COPY" 1 f
-same "and so does the copy" "F 0 $LEN 5" "$(copy_status)"
+same "and so does the copy" "F 0 $LEN 5 source" "$(copy_status)"
+check "remove the devices" remove_copy
+
+tracked_copy() {
+	gate src "$SOURCE" && gate dst "$DEST" && create c "0 $LEN dnvme-copy $SRC $DST 0 tracked"
+}
+
+fill "$DEST" /dev/urandom 0 "$LEN"
+check "a copy to a used device" new_copy "$SOURCE" "$DEST"
+refused "it cannot compare" msg c start compare
+refused "or detach" msg c detach
+fill "$SOURCE" /dev/zero "$BATCH" "$BATCH"
+msg c start overwrite
+check "the pass ends" wait_for copy_is S
+identical "zeroes are copied too"
+check "remove the devices" remove_copy
+
+fill "$DEST" /dev/urandom $((BATCH + 8)) 8
+check "a tracked copy" tracked_copy
+check "starts detached" copy_is D
+write_block "$COPY" 1 j
+same "a write reaches only the source" j "$(read_letter "$SOURCE" 1)"
+same "and not the destination" 0 "$(leg_counter dst 4)"
+msg c start compare
+check "the pass ends" wait_for copy_is S
+identical "the sides are identical"
+same "only the differences were written" 2 "$(leg_counter dst 4)"
+msg dst leg 0 fail
+refused "a write fails with the destination" write_block "$COPY" 300 k
+check "and so does the copy" copy_is F
+check "detach it" msg c detach
+check "another write succeeds" write_block "$COPY" 600 l
+msg dst leg 0 release
+fill "$DEST" /dev/urandom $((3 * BATCH)) 8
+msg c start compare
+check "the copy continues" wait_for copy_is S
+same "the failed write was repaired" "k k" "$(letters 300)"
+same "and so was the missed one" "l l" "$(letters 600)"
+check "other regions were not compared" not cmp -s -n 4096 -i $((3 * BATCH * 512)) \
+	<(dd if="$SOURCE" bs=1M iflag=direct status=none) <(dd if="$DEST" bs=1M iflag=direct status=none)
+check "remove the devices" remove_copy
+
+check "another tracked copy" tracked_copy
+write_block "$COPY" 1 m
+msg c start changes
+check "the pass ends" wait_for copy_is S
+same "it has written only the change" "m m 1" "$(letters 1) $(leg_counter dst 4)"
 check "remove the devices" remove_copy
 
 check "a destination with larger blocks" create c "0 $((LEN + 5)) dnvme-copy $SOURCE /dev/nullb3 0"
@@ -209,7 +255,7 @@ same "on both sides" "g g" "$(read_letter "$SOURCE" 2) $(read_letter "$THIN" 2)"
 WRITERS=()
 start_write /dev/mapper/front 100 h
 check "the frontend holds a write to a second block" wait_for is held front 1
-same "the copy has failed with ENOSPC" "F 0 $LEN 28" "$(copy_status)"
+same "the copy has failed with ENOSPC" "F 0 $LEN 28 destination" "$(copy_status)"
 check "with an event" wait_for is events c 1
 refused "it cannot be started" msg c start
 refused "a new write fails" write_block "$COPY" 2 i
