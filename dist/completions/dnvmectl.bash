@@ -9,21 +9,26 @@ _dnvmectl_verbs() {
 	case $1 in
 	node) echo "create add list show set maintenance drain rebalance check delete remove" ;;
 	disk) echo "create add list show set replace delete remove" ;;
-	volume) echo "create list show attach detach activate failover set rename resize revert flatten scrub repair check-pool delete" ;;
+	volume) echo "create list show attach detach activate failover set rename resize revert flatten import export scrub repair check-pool delete" ;;
 	snapshot) echo "create list show export import delete" ;;
 	host) echo "setup create list show set secret connect disconnect service delete" ;;
 	head) echo "create list show set delete" ;;
 	path) echo "create list show set activate delete" ;;
 	leg) echo "activate failover" ;;
 	failover) echo "list show" ;;
+	migration) echo "start list show cutover commit abort" ;;
 	job) echo "list wait" ;;
-	cluster) echo "init token join members show rotate-key backup restore migrate-store" ;;
+	cluster) echo "init token join members show rotate-key backup restore scan recover migrate-store" ;;
 	credential) echo "create list revoke" ;;
 	esac
 }
 
 _dnvmectl_head_settings="--activation-timeout-ms --queue-timeout-ms --max-tries --failover-interval-ms \
 	--heartbeat-timeout-ms --failback --no-failback --failback-delay-ms --opcode --pr-key"
+_dnvmectl_layout="--legs --redundancy --chunk --thin --include --exclude --anti-affinity --place --wait --dry-run"
+_dnvmectl_new_legs="$_dnvmectl_layout --no-thin --rate"
+_dnvmectl_new_volume="$_dnvmectl_layout --size --actives --mode --standbys --node --replicas --standby-nodes \
+	--lease-ms --preallocate --encrypt --label --preferred-site --sector-size --rebuild-rate --tls"
 
 # Prints the options of the command "NOUN VERB" and the global options.
 _dnvmectl_options() {
@@ -37,11 +42,16 @@ _dnvmectl_options() {
 	snapshot\ create) echo "--label --dry-run" ;;
 	snapshot\ export) echo "--since" ;;
 	snapshot\ import) echo "--encrypt" ;;
-	volume\ create) echo "--size --from --independent --wait --legs --redundancy --chunk --actives --mode --standbys --node \
-		--replicas --standby-nodes --lease-ms --thin --preallocate --encrypt --label --include --exclude \
-		--anti-affinity --preferred-site --place --sector-size --rebuild-rate --tls --dry-run" ;;
+	volume\ create) echo "--from --independent $_dnvmectl_new_volume" ;;
+	volume\ import) echo "--subsystem --portal --nsid --keep-identity --device --image --format --rate \
+		$_dnvmectl_new_volume" ;;
+	volume\ export) echo "--format" ;;
+	migration\ start) echo "--all --to --name --encrypt --no-encrypt --standbys --node $_dnvmectl_new_legs" ;;
+	migration\ cutover) echo "--all --dry-run" ;;
+	migration\ commit | migration\ abort) echo "--all --force --yes --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
-		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --dry-run" ;;
+		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --cancel-layout \
+		$_dnvmectl_new_legs" ;;
 	host\ secret) echo "--tls" ;;
 	host\ setup) echo "--authenticate --heads --no-service --root --dry-run" ;;
 	host\ service) echo "--heads" ;;
@@ -54,15 +64,14 @@ _dnvmectl_options() {
 	path\ activate | volume\ rename) echo "--dry-run" ;;
 	volume\ activate | volume\ failover | leg\ *) echo "--controller --force --force-stale --yes --dry-run" ;;
 	volume\ resize) echo "--size --dry-run" ;;
-	volume\ flatten) echo "--legs --redundancy --chunk --thin --no-thin --include --exclude \
-		--anti-affinity --place --rate --cancel --wait --dry-run" ;;
+	volume\ flatten) echo "--cancel $_dnvmectl_new_legs" ;;
 	volume\ scrub) echo "--rate --every --cancel --wait --dry-run" ;;
 	volume\ check-pool) echo "--repair --yes --dry-run" ;;
 	volume\ repair) echo "--disk --parity --wait --yes --dry-run" ;;
 	node\ maintenance) echo "--force --dry-run" ;;
 	node\ check) echo "--role --portal --load" ;;
 	node\ drain | node\ rebalance) echo "--cancel --dry-run" ;;
-	disk\ replace) echo "--dry-run" ;;
+	disk\ replace) echo "--rebuild --dry-run" ;;
 	events) echo "--follow --resume" ;;
 	status) echo "--check" ;;
 	top) echo "--interval --count" ;;
@@ -76,6 +85,7 @@ _dnvmectl_options() {
 	credential\ revoke | cluster\ rotate-key) echo "--dry-run" ;;
 	cluster\ backup) echo "--force" ;;
 	cluster\ restore) echo "--force --dry-run" ;;
+	cluster\ recover) echo "--cluster --force --yes --dry-run" ;;
 	volume\ delete) echo "--yes --force --dry-run" ;;
 	*\ delete | *\ remove | *\ migrate-store | volume\ revert) echo "--yes --dry-run" ;;
 	volume\ attach) echo "--retries --exclusive --force-stale --yes --dry-run" ;;
@@ -109,7 +119,11 @@ _dnvmectl_arguments() {
 	snapshot\ create\ 0) compgen -P "${current%"${current##*,}"}" -W "$(_dnvmectl_names volume)" ;;
 	snapshot\ export\ 0) _dnvmectl_names snapshot ;;
 	snapshot\ import\ 0) _dnvmectl_names volume ;;
-	snapshot\ export\ 1 | snapshot\ import\ 1) compgen -f -- "$current" ;;
+	snapshot\ export\ 1 | snapshot\ import\ 1 | volume\ export\ 1) compgen -f -- "$current" ;;
+	volume\ export\ 0) _dnvmectl_volumes_and_snapshots ;;
+	migration\ list\ *) ;;
+	migration\ *\ 0) _dnvmectl_names volume ;;
+	cluster\ scan\ 0 | cluster\ recover\ *) compgen -f -- "$current" ;;
 	volume\ revert\ 1) _dnvmectl_snapshots_of "${words[2]}" ;;
 	volume\ revert\ 0 | volume\ activate\ 0 | volume\ rename\ 0 | volume\ resize\ 0 | \
 		volume\ flatten\ 0 | volume\ scrub\ 0 | volume\ repair\ 0 | volume\ check-pool\ 0 | \
@@ -140,6 +154,7 @@ _dnvmectl_values() {
 	--policy) echo "active-standby round-robin" ;;
 	--mode) echo "active-standby active-active host-mirrored" ;;
 	--tls) echo "hosts nodes all none" ;;
+	--format) echo "raw qcow2" ;;
 	--retries) echo "ask at-once" ;;
 	--role) [ "${words[0]-}" = credential ] && echo "admin operator viewer host" || echo "node host" ;;
 	--host) _dnvmectl_names host ;;
@@ -147,14 +162,14 @@ _dnvmectl_values() {
 	--from) _dnvmectl_volumes_and_snapshots ;;
 	--since) _dnvmectl_names snapshot ;;
 	--disk) _dnvmectl_names disk ;;
-	--socket | --context | --file | --secret-file | --device) compgen -f -- "$current" ;;
+	--socket | --context | --file | --secret-file | --device | --image | --to) compgen -f -- "$current" ;;
 	esac
 }
 
 _dnvmectl_takes_value() {
 	case $1 in
 	--tls) [ "${words[0]-}" = volume ] && return 0 || return 1 ;;
-	--request-id | --resume) return 0 ;;
+	--request-id | --resume | --image | --format | --to | --cluster) return 0 ;;
 	-o | --output | --socket | --timeout | --portal | --label | --name | --node | --size | --legs | \
 		--redundancy | --chunk | --actives | --mode | --standbys | --standby-nodes | --controller | \
 		--controllers | --replicas | --retries | --nqn | --identity | --activation | \
@@ -187,7 +202,7 @@ _dnvmectl() {
 		offered=$(_dnvmectl_options "${words[*]:0:2}")
 	else
 		case ${#words[@]} in
-		0) offered="node disk volume snapshot host head path leg failover job cluster credential status events top metrics support-bundle info" ;;
+		0) offered="node disk volume snapshot host head path leg failover migration job cluster credential status events top metrics support-bundle info" ;;
 		1) offered=$(_dnvmectl_verbs "${words[0]}") ;;
 		*) offered=$(_dnvmectl_arguments "${words[*]:0:2}" $((${#words[@]} - 2))) ;;
 		esac

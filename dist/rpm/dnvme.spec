@@ -84,6 +84,7 @@ manage the multipath heads of a host.
 Summary:        Distributed block store for NVMe: command line
 Recommends:     nvme-cli
 Suggests:       ktls-utils
+Suggests:       qemu-img
 
 %description client
 This package contains dnvmectl, which manages a dnvme cluster and connects a

@@ -31,8 +31,9 @@ bool takes_request_id(std::string_view command) {
     constexpr std::array<std::string_view, 16> kVerbs{
         "create", "set",      "delete", "maintenance", "drain",  "rebalance", "replace", "attach",
         "detach", "activate", "rename", "resize",      "revert", "flatten",   "scrub",   "repair"};
-    return !command.starts_with("credential ") &&
-           std::ranges::count(kVerbs, command.substr(command.find(' ') + 1)) != 0;
+    return command == "volume import" ||
+           (!command.starts_with("credential ") &&
+            std::ranges::count(kVerbs, command.substr(command.find(' ') + 1)) != 0);
 }
 
 Result<ExitCode> run_verb(const CommandLine& line, const Streams& streams) {

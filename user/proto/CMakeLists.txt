@@ -42,6 +42,8 @@ generate_services(dnvme/v1/access)
 generate_messages(dnvme/v1/membership)
 generate_messages(dnvme/v1/monitoring)
 generate_services(dnvme/v1/monitoring)
+generate_messages(dnvme/v1/migration)
+generate_services(dnvme/v1/migration)
 generate_messages(etcd/cluster)
 generate_services(etcd/cluster)
 generate_messages(etcd/rpc)
@@ -71,6 +73,8 @@ add_library(dnvme_proto STATIC
     ${generated}/dnvme/v1/membership.pb.cc ${generated}/dnvme/v1/membership.pb.h
     ${generated}/dnvme/v1/monitoring.pb.cc ${generated}/dnvme/v1/monitoring.pb.h
     ${generated}/dnvme/v1/monitoring.grpc.pb.cc ${generated}/dnvme/v1/monitoring.grpc.pb.h
+    ${generated}/dnvme/v1/migration.pb.cc ${generated}/dnvme/v1/migration.pb.h
+    ${generated}/dnvme/v1/migration.grpc.pb.cc ${generated}/dnvme/v1/migration.grpc.pb.h
     ${generated}/dnvme/v1/requests.pb.cc ${generated}/dnvme/v1/requests.pb.h
     ${generated}/dnvme/v1/relay.pb.cc ${generated}/dnvme/v1/relay.pb.h)
 target_compile_options(dnvme_proto PRIVATE -w)

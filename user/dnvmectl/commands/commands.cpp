@@ -174,6 +174,8 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_volume_resize(*app.get_subcommand("volume"), line);
     add_volume_revert(*app.get_subcommand("volume"), line);
     add_volume_flatten(*app.get_subcommand("volume"), line);
+    add_volume_import(*app.get_subcommand("volume"), line);
+    add_volume_export(*app.get_subcommand("volume"), line);
     add_volume_scrub(*app.get_subcommand("volume"), line);
     add_volume_repair(*app.get_subcommand("volume"), line);
     add_volume_check_pool(*app.get_subcommand("volume"), line);
@@ -191,6 +193,9 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_leg_activate(*app.get_subcommand("leg"), line);
     add_failover_list(*app.get_subcommand("failover"), line);
     add_failover_show(*app.get_subcommand("failover"), line);
+    add_migration_start(*app.get_subcommand("migration"), line);
+    add_migration_queries(*app.get_subcommand("migration"), line);
+    add_migration_decisions(*app.get_subcommand("migration"), line);
     add_job_list(*app.get_subcommand("job"), line);
     add_job_wait(*app.get_subcommand("job"), line);
     add_cluster_init(*app.get_subcommand("cluster"), line);
@@ -201,6 +206,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_cluster_rotate_key(*app.get_subcommand("cluster"), line);
     add_cluster_backup(*app.get_subcommand("cluster"), line);
     add_cluster_restore(*app.get_subcommand("cluster"), line);
+    add_cluster_recover(*app.get_subcommand("cluster"), line);
     add_cluster_migrate_store(*app.get_subcommand("cluster"), line);
     add_credential_create(*app.get_subcommand("credential"), line);
     add_credential_list(*app.get_subcommand("credential"), line);
@@ -230,6 +236,7 @@ void build(CLI::App& app, CommandLine& line) {
     add_noun(app, "path", "Paths of heads", "list m1");
     add_noun(app, "leg", "Legs of multi-active volumes", "activate v1/0");
     add_noun(app, "failover", "History of failovers and switchovers", "show v1");
+    add_noun(app, "migration", "Moves of volumes between two clusters", "list");
     add_noun(app, "job", "Long-running background operations", "list");
     add_noun(app, "cluster", "Setup, membership, backup and restore of the cluster",
              "init --address 192.0.2.10");

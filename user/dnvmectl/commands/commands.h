@@ -60,6 +60,8 @@ void add_cluster_show(CLI::App& cluster, CommandLine& line);
 void add_cluster_rotate_key(CLI::App& cluster, CommandLine& line);
 void add_cluster_backup(CLI::App& cluster, CommandLine& line);
 void add_cluster_restore(CLI::App& cluster, CommandLine& line);
+/// Adds `scan` and `recover`.
+void add_cluster_recover(CLI::App& cluster, CommandLine& line);
 void add_cluster_migrate_store(CLI::App& cluster, CommandLine& line);
 
 void add_credential_create(CLI::App& credential, CommandLine& line);
@@ -80,6 +82,11 @@ void add_volume_scrub(CLI::App& volume, CommandLine& line);
 void add_volume_repair(CLI::App& volume, CommandLine& line);
 void add_volume_check_pool(CLI::App& volume, CommandLine& line);
 void add_volume_revert(CLI::App& volume, CommandLine& line);
+void add_migration_start(CLI::App& migration, CommandLine& line);
+void add_migration_queries(CLI::App& migration, CommandLine& line);
+void add_migration_decisions(CLI::App& migration, CommandLine& line);
+void add_volume_import(CLI::App& volume, CommandLine& line);
+void add_volume_export(CLI::App& volume, CommandLine& line);
 void add_volume_flatten(CLI::App& volume, CommandLine& line);
 
 void add_snapshot_create(CLI::App& snapshot, CommandLine& line);

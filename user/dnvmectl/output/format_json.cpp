@@ -54,6 +54,12 @@ ordered_json of_head(const v1::HeadView& view, const v1::PathView& path) {
     return document;
 }
 
+ordered_json migration_json(const v1::VolumeView& view) {
+    ordered_json migration{{"volume", view.volume().name()}};
+    migration.update(to_json(view.migration()));
+    return migration;
+}
+
 /// Prints one JSON document per command, or one per line for events.
 class JsonFormatter final : public Formatter {
   public:
@@ -159,6 +165,17 @@ class JsonFormatter final : public Formatter {
     }
 
     void flattened(const v1::VolumeView& view) override { print(to_json(view)); }
+    void list_migrations(const v1::VolumeList& volumes) override {
+        ordered_json migrations = ordered_json::array();
+        for (const v1::VolumeView& view : volumes.volumes()) {
+            migrations.push_back(migration_json(view));
+        }
+        print({{"migrations", std::move(migrations)}});
+    }
+    void show_migration(const v1::VolumeView& view) override { print(migration_json(view)); }
+    void migrated(const std::vector<std::string>& names, const std::string& state) override {
+        print({{"volumes", names}, {"state", state}});
+    }
     void activated(const v1::VolumeView& view) override { print(to_json(view)); }
     void list_failovers(const v1::VolumeList& volumes) override {
         ordered_json failovers = ordered_json::array();
@@ -225,6 +242,19 @@ class JsonFormatter final : public Formatter {
         print(document);
     }
     void restored(const v1::RestoreResult& result) override { print(to_json(result)); }
+    void scanned(const v1::ScanFile& scans, const std::string& /*file*/) override {
+        v1::ScanFile summary = scans;
+        for (v1::DiskScan& disk : *summary.mutable_disks()) {
+            disk.clear_copy();
+        }
+        print(to_json(summary));
+    }
+    void recovery_found(const v1::RecoveryReport& report, bool is_last) override {
+        if (is_last) {
+            print(to_json(report));
+        }
+    }
+    void recovered(const v1::RecoveryReport& report) override { print(to_json(report)); }
     void migrated(const v1::MigrateResult& result, const std::string& /*config*/) override {
         print(to_json(result));
     }

@@ -9,7 +9,9 @@
 #include "base/unix_time.h"
 #include "dnvmectl/output/formatter.h"
 #include "dnvmectl/output/json.h"
+#include "dnvmectl/output/migration_tables.h"
 #include "dnvmectl/output/pool_report.h"
+#include "dnvmectl/output/recovery_tables.h"
 #include "dnvmectl/output/table.h"
 #include "dnvmectl/output/text.h"
 #include "dnvmectl/output/timeline.h"
@@ -172,12 +174,17 @@ std::string offsets_cell(const v1::MemberInfo& member, const DisksByUuid& disks)
 
 void add_members(Table& table, int number, const v1::LegInfo& leg, const v1::VolumeView& view,
                  const DisksByUuid& disks) {
-    for (int i = 0; i < leg.members_size(); ++i) {
-        const v1::MemberInfo& member = leg.members(i);
+    const auto add = [&](const v1::MemberInfo& member, const std::string& label) {
         const auto disk = disk_cells(member, disks);
-        table.row({std::to_string(number), std::to_string(leg.epoch()), std::to_string(i), disk[0],
-                   disk[1], offsets_cell(member, disks), format_size(member.size_bytes()),
+        table.row({std::to_string(number), std::to_string(leg.epoch()), label, disk[0], disk[1],
+                   offsets_cell(member, disks), format_size(member.size_bytes()),
                    sync_cell(member, view)});
+    };
+    for (int i = 0; i < leg.members_size(); ++i) {
+        add(leg.members(i), std::to_string(i));
+        if (leg.members(i).has_successor()) {
+            add(leg.members(i).successor(), fmt::format("{} (new)", i));
+        }
     }
 }
 
@@ -221,8 +228,10 @@ bool has_standbys(const v1::VolumeView& view) {
 Table controller_table(const v1::VolumeView& view) {
     Table table({"CONTROLLER", "ROLE", "NODE", "PORTALS", "SUBSYSTEM"});
     for (const v1::ControllerView& controller : view.controllers()) {
-        table.row({std::to_string(controller.number()), word(controller.role()), controller.node(),
-                   portal_list(controller.portals()), controller.subsystem_nqn()});
+        table.row({std::to_string(controller.number()),
+                   controller.in_other_cluster() ? "other cluster" : word(controller.role()),
+                   controller.node(), portal_list(controller.portals()),
+                   controller.subsystem_nqn()});
     }
     return table;
 }
@@ -729,7 +738,15 @@ class TableFormatter final : public Formatter {
             .row({"portals", portal_list(view.portals())})
             .row({"hosts", joined(volume.hosts())});
         if (!volume.hosts().empty()) {
-            table.row({"device", "/dev/disk/by-id/" + device_name(volume.uuid())});
+            table.row({"device", "/dev/disk/by-id/" + device_name(volume.has_identity()
+                                                                      ? volume.identity().uuid()
+                                                                      : volume.uuid())});
+        }
+        if (view.has_migration()) {
+            table.row({"migration", migration_state(view.migration())});
+        }
+        if (const v1::ForeignSource& origin = volume.origin(); volume.has_origin()) {
+            table.row({"importing from", origin.device() + origin.subsystem_nqn()});
         }
         if (!volume.detaching_hosts().empty()) {
             table.row({"detaching", joined(volume.detaching_hosts())});
@@ -991,14 +1008,25 @@ class TableFormatter final : public Formatter {
     void flattened(const v1::VolumeView& view) override {
         const v1::VolumeInfo& volume = view.volume();
         if (view.has_flattened_bytes()) {
-            say("volume {} is being flattened: see 'dnvmectl job list' for progress",
-                volume.name());
+            const char* what = has_own_legs(view) ? "changing its layout" : "being flattened";
+            say("volume {} is {}: see 'dnvmectl job list' for progress", volume.name(),
+                volume.has_origin() ? "usable, and is being filled from its source" : what);
         } else if (has_own_legs(view)) {
             say("volume {} has legs of its own: {} {}, redundancy {}", volume.name(),
                 volume.legs_size(), volume.legs_size() == 1 ? "leg" : "legs",
                 redundancy_word(view));
         } else {
             say("volume {} is no longer being flattened", volume.name());
+        }
+    }
+
+    void list_migrations(const v1::VolumeList& volumes) override {
+        print(migration_table(volumes));
+    }
+    void show_migration(const v1::VolumeView& view) override { print(migration_properties(view)); }
+    void migrated(const std::vector<std::string>& names, const std::string& state) override {
+        for (const std::string& name : names) {
+            say("migration of volume {}: {}", name, state);
         }
     }
 
@@ -1052,8 +1080,8 @@ class TableFormatter final : public Formatter {
     }
 
     void replaced(const v1::DiskView& view, const std::string& old) override {
-        say("disk {0} is being replaced by disk {1}: see 'dnvmectl job list'; volumes without "
-            "redundancy need {0} until the copy is complete",
+        say("disk {0} is being replaced by disk {1}: see 'dnvmectl job list'; its healthy "
+            "members stay in use until they are copied",
             old, view.disk().name());
     }
 
@@ -1086,6 +1114,32 @@ class TableFormatter final : public Formatter {
     void restored(const v1::RestoreResult& result) override {
         say("{} records added from the backup of {}, {} existing records kept", result.added(),
             result.backup().taken_at(), result.kept());
+    }
+
+    void scanned(const v1::ScanFile& scans, const std::string& file) override {
+        for (const v1::DiskScan& disk : scans.disks()) {
+            if (!disk.failure().empty()) {
+                say("{}: {}", disk.path(), disk.failure());
+            }
+        }
+        say("{} disk(s) scanned into {}", scans.disks_size(), file);
+    }
+
+    void recovery_found(const v1::RecoveryReport& report, bool /*is_last*/) override {
+        say("cluster {}\n", report.cluster_uuid());
+        print(recovered_disks_table(report));
+        say("");
+        print(recovered_volumes_table(report));
+        for (const std::string& sentence : report.left_out()) {
+            say("left out: {}", sentence);
+        }
+        for (const std::string& sentence : report.undecided()) {
+            say("undecided: {}", sentence);
+        }
+    }
+
+    void recovered(const v1::RecoveryReport& report) override {
+        say("{} volume(s) recovered", report.volumes_size());
     }
 
     void migrated(const v1::MigrateResult& result, const std::string& config) override {

@@ -96,6 +96,11 @@ class Formatter {
     virtual void reverted(const v1::VolumeView& view, const std::string& snapshot) = 0;
     /// A flatten was started, cancelled or completed.
     virtual void flattened(const v1::VolumeView& view) = 0;
+    /// All of @p volumes have a migration.
+    virtual void list_migrations(const v1::VolumeList& volumes) = 0;
+    virtual void show_migration(const v1::VolumeView& view) = 0;
+    /// The migrations of the volumes @p names have reached a state, such as "committed".
+    virtual void migrated(const std::vector<std::string>& names, const std::string& state) = 0;
     /// The owner of a volume was changed.
     virtual void activated(const v1::VolumeView& view) = 0;
     /// Prints the timeline of @p failover, an element of failovers_of().
@@ -115,6 +120,11 @@ class Formatter {
     virtual void key_rotated(const v1::ClusterView& view) = 0;
     virtual void backed_up(const BackupWritten& backup) = 0;
     virtual void restored(const v1::RestoreResult& result) = 0;
+    /// The disks of a node were scanned into @p file.
+    virtual void scanned(const v1::ScanFile& scans, const std::string& file) = 0;
+    /// What a recovery would write. Unless @p is_last, a call of recovered() may follow.
+    virtual void recovery_found(const v1::RecoveryReport& report, bool is_last) = 0;
+    virtual void recovered(const v1::RecoveryReport& report) = 0;
     virtual void migrated(const v1::MigrateResult& result, const std::string& config) = 0;
 };
 

@@ -300,9 +300,9 @@ Result<std::map<std::string, std::string>> parse_labels(const std::vector<std::s
 std::string connect_command(const v1::Portal& portal, const std::string& subsystem_nqn,
                             const v1::HostInfo& host, bool tls) {
     return fmt::format(
-        "nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}{}{}", portal.address(),
-        portal.port(), subsystem_nqn, for_shell(host.nqn()), kReconnectSeconds, kLossSeconds,
-        host.authenticates() ? fmt::format(" -S \"$(cat {})\"", kHostSecretFile) : "",
+        "nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}{}{}", for_shell(portal.address()),
+        portal.port(), for_shell(subsystem_nqn), for_shell(host.nqn()), kReconnectSeconds,
+        kLossSeconds, host.authenticates() ? fmt::format(" -S \"$(cat {})\"", kHostSecretFile) : "",
         tls ? " --tls" : "");
 }
 
@@ -310,7 +310,7 @@ std::string tls_key_command(const std::string& subsystem_nqn, const v1::HostInfo
     return fmt::format(
         "nvme check-tls-key --insert --identity 1 --subsysnqn {} --hostnqn {} --keydata "
         "\"$(cat {})\"",
-        subsystem_nqn, for_shell(host.nqn()), kHostTlsKeyFile);
+        for_shell(subsystem_nqn), for_shell(host.nqn()), kHostTlsKeyFile);
 }
 
 bool has_own_legs(const v1::VolumeView& view) {

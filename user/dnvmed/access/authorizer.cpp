@@ -9,6 +9,7 @@
 
 #include "access/roles.h"
 #include "base/unix_time.h"
+#include "dnvme/v1/migration.pb.h"
 #include "model/names.h"
 
 namespace dnvme::daemon {
@@ -117,7 +118,8 @@ std::string options_in(const google::protobuf::Message& request) {
 std::string objects_in(const google::protobuf::Message& request) {
     std::string objects;
     const google::protobuf::Reflection& fields = *request.GetReflection();
-    for (const char* name : {"name", "volume", "volumes", "snapshot", "host", "head", "node"}) {
+    for (const char* name :
+         {"name", "volume", "volume_uuid", "volumes", "snapshot", "host", "head", "node"}) {
         const auto* field = request.GetDescriptor()->FindFieldByName(name);
         if (field == nullptr || field->type() != google::protobuf::FieldDescriptor::TYPE_STRING) {
             continue;
@@ -166,7 +168,8 @@ class Auditor : public experimental::Interceptor {
             objects_ =
                 objects_in(*static_cast<google::protobuf::Message*>(batch->GetRecvMessage()));
         }
-        if (batch->QueryInterceptionHookPoint(Point::PRE_SEND_STATUS)) {
+        if (batch->QueryInterceptionHookPoint(Point::PRE_SEND_STATUS) &&
+            !is_idle_exchange(*batch)) {
             const grpc::Status status = batch->GetSendStatus();
             spdlog::info("audit: {}: {}{}: {}", caller_, method_, objects_.value_or(""),
                          status.ok() ? "ok" : fmt::format("{:?}", status.error_message()));
@@ -175,6 +178,18 @@ class Auditor : public experimental::Interceptor {
     }
 
   private:
+    /// The source of a migration calls SyncMigration every second. Only a change has a plan.
+    bool is_idle_exchange(experimental::InterceptorBatchMethods& batch) const {
+        if (method_ != "SyncMigration" ||
+            !batch.QueryInterceptionHookPoint(
+                experimental::InterceptionHookPoints::PRE_SEND_MESSAGE)) {
+            return false;
+        }
+        const auto* response =
+            static_cast<const v1::SyncMigrationResponse*>(batch.GetSendMessage());
+        return response != nullptr && !response->has_plan();
+    }
+
     Membership& membership_;
     const grpc::ServerContextBase& context_;
     const std::string method_;

@@ -12,27 +12,15 @@ constexpr std::array kQueries{"GetInfo",   "GetCluster", "GetStatus",     "GetMe
                               "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
                               "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
                               "WaitJob",   "GetMetrics", "GetIoStats"};
-constexpr std::array kOperatorChanges{"CreateVolume",
-                                      "DeleteVolume",
-                                      "AttachVolume",
-                                      "DetachVolume",
-                                      "ResizeVolume",
-                                      "RenameVolume",
-                                      "SetVolume",
-                                      "RevertVolume",
-                                      "FlattenVolume",
-                                      "ActivateVolume",
-                                      "CreateSnapshot",
-                                      "DeleteSnapshot",
-                                      "CreateHost",
-                                      "DeleteHost",
-                                      "ExportSnapshot",
-                                      "ImportSnapshot",
-                                      "SetHost",
-                                      "GetHostSecret",
-                                      "GetConnectionProperties",
-                                      "ExamineReplicas",
-                                      "ReportReplicas"};
+constexpr std::array kOperatorChanges{
+    "CreateVolume",    "DeleteVolume",   "AttachVolume",
+    "DetachVolume",    "ResizeVolume",   "RenameVolume",
+    "SetVolume",       "RevertVolume",   "FlattenVolume",
+    "ActivateVolume",  "CreateSnapshot", "DeleteSnapshot",
+    "CreateHost",      "DeleteHost",     "ExportSnapshot",
+    "ImportSnapshot",  "ImportImage",    "SyncMigration",
+    "SetHost",         "GetHostSecret",  "GetConnectionProperties",
+    "ExamineReplicas", "ReportReplicas"};
 /// The handlers limit these to the caller's host.
 constexpr std::array kHostCalls{"GetInfo",       "ListHosts",       "ListVolumes",
                                 "GetHostSecret", "ExamineReplicas", "ReportReplicas"};

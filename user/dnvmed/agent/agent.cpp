@@ -61,6 +61,22 @@ plan::PathDevices find_paths(const model::Cluster& cluster, sys::Heads& kernel) 
     return found;
 }
 
+/// See plan::KernelState::origins. Another device under the same name would give wrong data.
+std::map<std::string, std::string> find_origins(const model::Cluster& cluster, sys::Disks& disks) {
+    std::map<std::string, std::string> paths;
+    for (const auto& [name, volume] : cluster.volumes) {
+        if (!volume.has_origin()) {
+            continue;
+        }
+        const v1::Origin& origin = volume.origin();
+        if (const auto found = disks.find_foreign(origin.source());
+            found && found->size_bytes == origin.size_bytes() && found->wwid == origin.wwid()) {
+            paths[origin.uuid()] = found->path;
+        }
+    }
+    return paths;
+}
+
 /// Whether a path was lost since @p before. Its device may have returned under the same name.
 bool has_lost_a_path(const plan::KernelState& before, sys::Heads& kernel) {
     if (before.heads.empty()) {
@@ -448,6 +464,7 @@ Status Agent::probe(Round& round) {
     }
     round.actual = std::move(*actual);
     round.actual.takes_heads &= !has_failed_a_head(last_);
+    round.actual.origins = find_origins(round.cluster, kernel_.disks());
     members_.note_leases(round.actual);
     isolation_.poll(round.records, round.actual);
     note_busy_ports(round.cluster, round.actual);

@@ -34,17 +34,32 @@ bool has_waiting_copy(const model::Cluster& cluster) {
     });
 }
 
+/// A switchover waits for the removal of a frontend, and then for that of the gate of a link.
+bool is_awaited_by_migration(const std::string& uuid, const model::Cluster& cluster,
+                             const plan::KernelState& actual) {
+    if (model::is_kind(uuid, {model::DmKind::frontend})) {
+        return std::ranges::any_of(cluster.volumes,
+                                   [](const auto& entry) { return entry.second.has_migration(); });
+    }
+    const auto gate = actual.dm.find(uuid);
+    return gate != actual.dm.end() && model::is_kind(uuid, {model::DmKind::gate}) &&
+           std::ranges::any_of(plan::dm_devices_below(gate->second), [](const std::string& below) {
+               return model::is_kind(below, {model::DmKind::frontend});
+           });
+}
+
 /// Whether @p action lets another run make progress. For example, leg volumes are removed after the
 /// volume above them is erased, and ports after no gate holds I/O any more.
 bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
                    const plan::KernelState& actual) {
     if (const auto* removal = std::get_if<plan::RemoveDm>(&action)) {
         const auto device = actual.dm.find(removal->uuid);
-        return device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD;
+        return (device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD) ||
+               is_awaited_by_migration(removal->uuid, cluster, actual);
     }
     if (const plan::DmDevice* device = plan::device_of(action)) {
         return plan::stands_on_copy(*device) ||
-               model::is_kind(device->uuid, {model::DmKind::copy}) ||
+               model::is_kind(device->uuid, {model::DmKind::link, model::DmKind::copy}) ||
                (model::is_kind(device->uuid, {model::DmKind::frontend}) &&
                 has_waiting_copy(cluster));
     }
@@ -72,7 +87,9 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
            std::holds_alternative<plan::RecordSnapshot>(action) ||
            std::holds_alternative<plan::AbortSnapshots>(action) ||
            std::holds_alternative<plan::StartCopy>(action) ||
+           std::holds_alternative<plan::DetachCopy>(action) ||
            std::holds_alternative<plan::RecordFlatten>(action) ||
+           std::holds_alternative<plan::RecordMigration>(action) ||
            std::holds_alternative<plan::RecordBoot>(action);
 }
 

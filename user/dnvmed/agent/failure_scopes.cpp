@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/owner_change.h"
@@ -27,7 +28,7 @@ concept OnDevice = OneOf<A, plan::CreateDm, plan::ReloadDm>;
 template <class A>
 concept OnDmUuid = OneOf<A, plan::ResumeDm, plan::RemoveDm, plan::WipeDm, plan::Fence,
                          plan::FailAll, plan::FailMember, plan::ReleaseMember, plan::HoldErrors,
-                         plan::Preallocate, plan::StartCopy>;
+                         plan::Preallocate, plan::StartCopy, plan::DetachCopy>;
 template <class A>
 concept OnSubsystem = OneOf<A, plan::CreateSubsystem, plan::RemoveSubsystem, plan::CreateNamespace,
                             plan::AnnounceSize, plan::RemoveNamespace, plan::AllowHost,
@@ -127,6 +128,9 @@ void FailureScopes::add_exports(const plan::KernelState& state) {
 
 /// All volumes on a leg set share its scope: the legs are released only after all have drained.
 void FailureScopes::add(const v1::Volume& volume, const plan::KernelState& actual) {
+    if (volume.has_migration()) {
+        volumes_[volume.migration().mirror()] = model::leg_set_of(volume);
+    }
     if (!model::is_base(volume)) {
         for (const auto& controller : model::controllers_of(volume)) {
             volumes_[controller.uuid()] = volume.leg_set();
@@ -144,11 +148,17 @@ void FailureScopes::add(const v1::Volume& volume, const plan::KernelState& actua
         // All frontends of a volume export the namespace of that volume.
         volumes_[model::exported_nqn(volume, controller)] = model::namespace_of(volume);
     }
+    if (volume.has_origin()) {
+        volumes_[volume.origin().uuid()] = volume.uuid();
+    }
     for (const auto& leg : volume.legs()) {
         volumes_[leg.uuid()] = volume.uuid();
-        for (const auto& member : leg.members()) {
+        for (const auto& member : model::LogicalDisks(leg)) {
             volumes_[member.uuid()] = volumes_[model::logical_disk_nqn(member.uuid())] =
                 is_set_aside(volume, member, actual) ? member.uuid() : volume.uuid();
+            if (!member.gate_uuid().empty()) {
+                volumes_[member.gate_uuid()] = volumes_.at(member.uuid());
+            }
         }
     }
 }

@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "base/unix_time.h"
+#include "base/uuid.h"
 #include "model/find_uuid.h"
 #include "model/flatten.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
+#include "model/migration.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/pool_layout.h"
@@ -328,9 +330,7 @@ Status commit_flatten(Draft& draft, const v1::Volume& any_part) {
     for (const v1::Volume& part : parts) {
         draft.erase(*model::destination_of(draft.cluster(), part));
         draft.put(after.volumes.at(part.name()));
-        if (const auto base = model::without_clone(draft.cluster(), part)) {
-            draft.put(*base);
-        }
+        draft.put(model::former_legs(draft.cluster(), part));
     }
     return {};
 }
@@ -369,6 +369,35 @@ Status run(Draft& draft, const plan::RecordFlatten& action) {
     }
     draft.put(part);
     return {};
+}
+
+Status run(Draft& draft, const plan::RecordMigration& action) {
+    using Step = plan::RecordMigration::Step;
+    const v1::Volume* found = draft.volume(action.volume_uuid);
+    if (found == nullptr || found->migration().mirror() != action.mirror ||
+        !model::has_term(*found) ||
+        (action.step == Step::release && !model::must_release_term(found->migration()))) {
+        return fail(Code::conflict, "its migration has changed: dnvmed will retry");
+    }
+    return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
+        v1::Migration& migration = *volume.mutable_migration();
+        switch (action.step) {
+            case Step::begin:
+                return migration.set_mirror_epoch(volume.epoch());
+            case Step::reset:
+                model::renew_mirror(migration, v1::Migration::UNKNOWN);
+                return model::close_link(migration, action.reason);
+            case Step::open_link:
+                return migration.mutable_own()->set_link(make_uuid());
+            case Step::close_link:
+                return model::close_link(migration, action.reason);
+            case Step::synced:
+                migration.mutable_own()->clear_failure();
+                return migration.mutable_own()->set_in_sync(true);
+            case Step::release:
+                return model::release_term(migration, action.is_identical);
+        }
+    });
 }
 
 Status run(Draft& draft, const plan::RecordBoot& action) {

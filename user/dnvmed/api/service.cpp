@@ -97,6 +97,7 @@ std::unique_ptr<grpc::Server> listen_at(Service& service, AccessService& access,
     builder.AddListeningPort(address, std::move(credentials));
     builder.RegisterService(&service);
     builder.RegisterService(&service.transfers());
+    builder.RegisterService(&service.migrations());
     builder.RegisterService(&service.monitoring());
     builder.RegisterService(&access);
     std::vector<std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface>>
@@ -295,6 +296,13 @@ grpc::Status Service::RevertVolume(Context* /*context*/, const v1::RevertVolumeR
 grpc::Status Service::FlattenVolume(Context* /*context*/, const v1::FlattenVolumeRequest* request,
                                     Events* events) {
     return change("FlattenVolume", flatten_volume, *request, *events);
+}
+
+grpc::Status Service::ImportVolume(Context* context, const v1::ImportVolumeRequest* request,
+                                   Events* events) {
+    v1::RelayedRequest relayed;
+    *relayed.mutable_import_volume() = *request;
+    return change_there(relayed, *context, *events);
 }
 
 grpc::Status Service::CreateSnapshot(Context* /*context*/, const v1::CreateSnapshotRequest* request,

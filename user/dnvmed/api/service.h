@@ -9,6 +9,7 @@
 #include <grpcpp/server.h>
 
 #include "api/access_service.h"
+#include "api/migration_service.h"
 #include "api/monitoring_service.h"
 #include "api/transfer_service.h"
 #include "cluster/archive.h"
@@ -28,9 +29,11 @@ class Service final : public v1::Dnvme::Service {
           membership_(membership),
           thread_(thread),
           transfers_(daemon),
+          migrations_(daemon),
           monitoring_(daemon, membership) {}
 
     TransferService& transfers() { return transfers_; }
+    MigrationService& migrations() { return migrations_; }
     MonitoringService& monitoring() { return monitoring_; }
 
     using Context = grpc::ServerContext;
@@ -63,6 +66,8 @@ class Service final : public v1::Dnvme::Service {
     grpc::Status DeleteVolume(Context* context, const v1::DeleteRequest* request,
                               Events* events) override;
     grpc::Status RevertVolume(Context* context, const v1::RevertVolumeRequest* request,
+                              Events* events) override;
+    grpc::Status ImportVolume(Context* context, const v1::ImportVolumeRequest* request,
                               Events* events) override;
     grpc::Status FlattenVolume(Context* context, const v1::FlattenVolumeRequest* request,
                                Events* events) override;
@@ -147,6 +152,10 @@ class Service final : public v1::Dnvme::Service {
                                grpc::ServerWriter<v1::BackupPart>* parts) override;
     grpc::Status RestoreCluster(Context* context, grpc::ServerReader<v1::RestorePart>* parts,
                                 v1::RestoreResult* result) override;
+    grpc::Status ScanDisks(Context* context, const v1::ScanDisksRequest* request,
+                           grpc::ServerWriter<v1::DiskScan>* disks) override;
+    grpc::Status RecoverCluster(Context* context, grpc::ServerReader<v1::RecoverPart>* parts,
+                                v1::RecoveryReport* report) override;
     grpc::Status MigrateStore(Context* context, const v1::MigrateStoreRequest* request,
                               v1::MigrateResult* result) override;
 
@@ -173,6 +182,7 @@ class Service final : public v1::Dnvme::Service {
     Membership& membership_;
     StateThread& thread_;
     TransferService transfers_;
+    MigrationService migrations_;
     MonitoringService monitoring_;
     std::atomic<int> followers_ = 0;
 };

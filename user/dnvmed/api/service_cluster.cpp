@@ -77,17 +77,60 @@ grpc::Status Service::RestoreCluster(Context* context, grpc::ServerReader<v1::Re
     if (!upload) {
         return to_grpc(upload.error());
     }
+    const auto scans = daemon_.scan_disks().value_or(std::vector<v1::DiskScan>());
     if (context->IsCancelled()) {
         return {grpc::StatusCode::CANCELLED, "the client has disconnected"};
     }
     return answer(thread_.ask<v1::RestoreResult>([&] {
-        auto restored = archive_.restore(upload->bytes, upload->options);
+        auto restored = archive_.restore(upload->bytes, upload->options, scans);
         if (restored && !upload->options.dry_run()) {
             daemon_.agent().reconcile();
         }
         return restored;
     }),
                   *result);
+}
+
+grpc::Status Service::ScanDisks(Context* /*context*/, const v1::ScanDisksRequest* /*request*/,
+                                grpc::ServerWriter<v1::DiskScan>* disks) {
+    const auto scans = daemon_.scan_disks();
+    if (!scans) {
+        return to_grpc(scans.error());
+    }
+    for (const v1::DiskScan& scan : *scans) {
+        if (!disks->Write(scan)) {
+            return {grpc::StatusCode::CANCELLED, "the client has disconnected"};
+        }
+    }
+    return grpc::Status::OK;
+}
+
+grpc::Status Service::RecoverCluster(Context* context, grpc::ServerReader<v1::RecoverPart>* parts,
+                                     v1::RecoveryReport* report) {
+    v1::RecoverPart part;
+    if (!parts->Read(&part) || !part.has_options()) {
+        return {grpc::StatusCode::INVALID_ARGUMENT, "the first message must have the options"};
+    }
+    const v1::RecoverOptions options = part.options();
+    std::vector<v1::DiskScan> scans;
+    for (std::size_t bytes = 0; parts->Read(&part);) {
+        bytes += part.SpaceUsedLong();
+        if (bytes > kMostBytes) {
+            return {grpc::StatusCode::INVALID_ARGUMENT, "the scans are larger than 1 GiB"};
+        }
+        scans.push_back(std::move(*part.mutable_disk()));
+    }
+    if (context->IsCancelled()) {
+        return {grpc::StatusCode::CANCELLED, "the client has disconnected"};
+    }
+    return answer(thread_.ask<v1::RecoveryReport>([&] {
+        auto recovered = archive_.recover(scans, options);
+        if (recovered && recovered->applied()) {
+            daemon_.agent().reconcile();
+        }
+        return recovered;
+    }),
+                  *report);
 }
 
 grpc::Status Service::MigrateStore(Context* /*context*/, const v1::MigrateStoreRequest* request,

@@ -9,6 +9,7 @@
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
+#include "operations/object_ids.h"
 #include "runtime/status_code.h"
 #include "status/object_info.h"
 #include "thin/ranges.h"
@@ -39,6 +40,9 @@ class TransferCall {
     /// Sends the volume.
     Status open_import(const v1::ImportRequest::Begin& request);
     Status commit();
+    /// Sends the new volume.
+    Status open_image(const v1::CreateVolumeRequest& request);
+    Status finish_image();
 
   private:
     using Plan = decltype(Planner::plan);
@@ -74,7 +78,7 @@ grpc::Status TransferCall::run(const std::function<Status()>& body) {
         send_(event);
     }
     daemon_.dismiss_transfer(name());
-    if (result_.has_imported()) {
+    if (result_.body_case() != v1::TransferEvent::BODY_NOT_SET) {
         send_(result_);
     }
     return done ? grpc::Status::OK : to_grpc(for_client(done.error()));
@@ -300,7 +304,39 @@ Status TransferCall::commit() {
         .map([&] { *result_.mutable_imported() = last_.snapshots(); });
 }
 
+Status TransferCall::open_image(const v1::CreateVolumeRequest& request) {
+    scope_.add(scope_of_request("CreateVolume", request));
+    return step([&](const Context& context) { return begin_image(context, request, transfer_); })
+        .and_then([&] { return send_opened(0); });
+}
+
+Status TransferCall::finish_image() {
+    v1::AttachRequest attachment;
+    attachment.set_volume(last_.volume().volume().name());
+    attachment.set_host(name());
+    return step([&](const Context& context) { return detach_volume(context, attachment); })
+        .and_then([&] {
+            return step([&](const Context& context) { return commit_image(context, transfer_); });
+        })
+        .map([&] { *result_.mutable_created() = last_.volume(); });
+}
+
 }  // namespace
+
+grpc::Status TransferService::ImportImage(
+    grpc::ServerContext* context,
+    grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) {
+    v1::ImportRequest request;
+    if (!stream->Read(&request) || !request.has_create()) {
+        return {grpc::StatusCode::INVALID_ARGUMENT, "the first request must be 'create'"};
+    }
+    TransferCall call(daemon_, *context, [&](const auto& event) { return stream->Write(event); });
+    return call.run([&] {
+        return call.open_image(request.create()).and_then([&] {
+            return stream->Read(&request) && request.commit() ? call.finish_image() : Status();
+        });
+    });
+}
 
 grpc::Status TransferService::ExportSnapshot(
     grpc::ServerContext* context,

@@ -14,6 +14,9 @@ class TransferService final : public v1::Transfers::Service {
     grpc::Status ExportSnapshot(
         grpc::ServerContext* context,
         grpc::ServerReaderWriter<v1::TransferEvent, v1::ExportRequest>* stream) override;
+    grpc::Status ImportImage(
+        grpc::ServerContext* context,
+        grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) override;
     grpc::Status ImportSnapshot(
         grpc::ServerContext* context,
         grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) override;

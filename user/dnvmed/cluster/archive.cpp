@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cluster/archive.h"
 
+#include <algorithm>
 #include <ctime>
 
 #include <fmt/chrono.h>
@@ -9,6 +10,8 @@
 #include <spdlog/spdlog.h>
 
 #include "cluster/open_store.h"
+#include "recovery/record_copy.h"
+#include "recovery/recovery.h"
 #include "store/backup.h"
 #include "store/codec.h"
 #include "store/moved.h"
@@ -20,10 +23,6 @@
 namespace dnvme::daemon {
 
 namespace {
-
-std::string now() {
-    return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
-}
 
 store::Limits limits_of(const StoreConfig& store) {
     return store.kind == "etcd" ? store::kEtcdLimits : store::kNoLimits;
@@ -44,6 +43,17 @@ v1::RestoreResult result_of(const store::Backup& backup, const store::Restoratio
     result.set_added(static_cast<std::uint32_t>(restoration.added));
     result.set_kept(static_cast<std::uint32_t>(restoration.kept));
     return result;
+}
+
+std::int64_t newest_copy(const std::vector<v1::DiskScan>& scans, const std::string& cluster_uuid) {
+    std::uint64_t newest = 0;
+    for (const v1::DiskScan& scan : scans) {
+        const auto copy = recovery::decode_copy(scan.copy());
+        if (copy && copy->header.cluster_uuid() == cluster_uuid) {
+            newest = std::max(newest, copy->header.revision());
+        }
+    }
+    return static_cast<std::int64_t>(newest);
 }
 
 /// Parses and validates the configuration that names the migration target.
@@ -123,6 +133,10 @@ Status move(store::GuardedStore& from, store::Store& to, const StoreConfig& targ
 
 }  // namespace
 
+std::string backup_time() {
+    return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
+}
+
 std::string name_of(const StoreConfig& store) {
     return store.kind == "etcd" ? fmt::format("etcd at {}", fmt::join(store.endpoints, " "))
                                 : fmt::format("store {}", store.path);
@@ -153,19 +167,44 @@ Result<BackupFile> Archive::back_up() {
     if (!listed) {
         return pass(listed.error());
     }
-    const auto backup = store::take_backup(*listed, now());
+    const auto backup = store::take_backup(*listed, backup_time());
     if (!backup) {
         return pass(backup.error());
     }
     return BackupFile{.header = backup->header, .bytes = store::encode(*backup)};
 }
 
-Result<v1::RestoreResult> Archive::restore(std::string_view file,
-                                           const v1::RestoreOptions& options) {
+Result<v1::RestoreResult> Archive::restore(std::string_view file, const v1::RestoreOptions& options,
+                                           const std::vector<v1::DiskScan>& scans) {
     const auto backup = store::decode_backup(file);
     if (!backup) {
         return pass(backup.error());
     }
+    return put_back(*backup, {.force = options.force()}, options.dry_run(),
+                    newest_copy(scans, backup->header.cluster_uuid()))
+        .map([&](const store::Restoration& done) { return result_of(*backup, done); });
+}
+
+Result<v1::RecoveryReport> Archive::recover(const std::vector<v1::DiskScan>& scans,
+                                            const v1::RecoverOptions& options) {
+    auto found = recovery::recover(scans, options.cluster_uuid());
+    if (!found) {
+        return pass(found.error());
+    }
+    v1::RecoveryReport& report = found->report;
+    if (!options.dry_run() && !options.force() && !report.undecided().empty()) {
+        return fail(Code::precondition,
+                    fmt::format("{}: pass the scans of all nodes, or accept the risk with --force",
+                                report.undecided(0)));
+    }
+    report.set_applied(!options.dry_run());
+    return put_back(found->backup, {.is_from_disks = true}, options.dry_run())
+        .map([&](const store::Restoration& /*done*/) { return std::move(report); });
+}
+
+Result<store::Restoration> Archive::put_back(const store::Backup& backup,
+                                             store::RestoreOptions options, bool dry_run,
+                                             std::int64_t on_disks) {
     auto present = store_.poll();
     if (!present) {
         return pass(present.error());
@@ -174,24 +213,19 @@ Result<v1::RestoreResult> Archive::restore(std::string_view file,
     if (!seen) {
         return pass(seen.error());
     }
-    const auto restoration =
-        store::plan_restore({.now = std::move(*present), .seen = std::move(*seen)}, *backup,
-                            {.force = options.force(), .limits = limits_of(config_.store)});
-    if (!restoration) {
-        return pass(restoration.error());
+    options.limits = limits_of(config_.store);
+    auto restoration = store::plan_restore(
+        {.now = std::move(*present), .seen = std::move(*seen), .on_disks = on_disks}, backup,
+        options);
+    if (!restoration || dry_run) {
+        return restoration;
     }
-    if (auto put = options.dry_run() ? Status() : put_back(restoration->steps); !put) {
-        return pass(put.error());
-    }
-    return result_of(*backup, *restoration);
-}
-
-Status Archive::put_back(const std::vector<store::Step>& steps) {
-    if (auto written = store::write_steps(store_, steps, limits_of(config_.store)); !written) {
+    if (auto written = store::write_steps(store_, restoration->steps, options.limits); !written) {
         return pass(written.error(), "the restore is incomplete: repeat it");
     }
-    spdlog::info("the store was restored from a backup");
-    return store_.believe();
+    spdlog::info("the store was restored from {}",
+                 options.is_from_disks ? "the disks" : "a backup");
+    return store_.believe().and_then([&] { return std::move(restoration); });
 }
 
 Result<v1::MigrateResult> Archive::migrate(const v1::MigrateStoreRequest& request) {

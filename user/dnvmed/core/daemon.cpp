@@ -27,6 +27,7 @@
 #include "operations/request_ids.h"
 #include "operations/snapshot/flatten.h"
 #include "plan/state/portals.h"
+#include "recovery/relevance.h"
 #include "runtime/node_name.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
@@ -165,6 +166,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       next_sweep_(thread),
       next_flatten_(thread),
       observations_(thread, observation_source()),
+      copier_(*indexed_.catalog(), config.node),
       discovery_(
           [this](const std::set<std::string>& nqns) {
               return catalog().load({.hosts = nqns}).map([&](const store::Loaded& records) {
@@ -304,6 +306,10 @@ void Daemon::note_update(const store::Catalog::Update& update) {
         last_own_change_ = now.revision;
     }
     discovery_.refresh(discovery::affected_hosts(update.before, now));
+    if (last_own_change_ == now.revision ||
+        std::ranges::any_of(store::written_between(update.before, now), recovery::is_common)) {
+        copier_.records_changed();
+    }
 }
 
 /// A port that is busy is tried again with each report.
@@ -326,6 +332,12 @@ void Daemon::add_own_problems(const Observation& seen, v1::NodeStatus& status) c
         *status.add_problems() = health::problem(
             health::kDiscoveryDown, node(),
             listening.error().message() + ": hosts must use other nodes for discovery");
+    }
+    for (const auto& [uuid, why] : copier_.failures()) {
+        if (const v1::Disk* disk = model::find_uuid(seen.cluster.disks, uuid)) {
+            *status.add_problems() = health::problem(health::kDiskRecordsOutdated, disk->name(),
+                                                     "its copy of the records is outdated: " + why);
+        }
     }
 }
 
@@ -557,6 +569,7 @@ void Daemon::keep_name() {
 void Daemon::after_run(const Outcome& outcome) {
     if (!outcome.broken) {
         keep_name();
+        copy_records();
     }
     schedule(outcome);
     if (const store::Loaded& read = agent_.records();
@@ -573,6 +586,11 @@ void Daemon::after_run(const Outcome& outcome) {
     update_inspections();
     sweep_transfers();
     retry_flattens();
+    if (std::ranges::any_of(agent_.records().cluster.volumes, [](const auto& entry) {
+            return entry.second.migration().is_source();
+        })) {
+        migrations_.notify();
+    }
     hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
                   is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
     devices_.hurry(hosts_wait_ && !outcome.down.empty());

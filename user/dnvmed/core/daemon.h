@@ -11,6 +11,7 @@
 #include "agent/agent.h"
 #include "agent/scrubber.h"
 #include "cluster/key_keeper.h"
+#include "cluster/record_copier.h"
 #include "cluster/registration.h"
 #include "cluster/relay.h"
 #include "cluster/store_health.h"
@@ -33,6 +34,7 @@
 #include "runtime/event_sources.h"
 #include "runtime/identity.h"
 #include "runtime/state_thread.h"
+#include "runtime/wakeup.h"
 #include "status/event_log.h"
 #include "status/observations.h"
 #include "store/catalog.h"
@@ -108,6 +110,9 @@ class Daemon {
     /// not served, or another host is not fenced yet), internal. Any thread except the state
     /// thread.
     Result<std::string> read_superblock(const v1::SuperblockQuery& query);
+    /// Reads all disks of this machine that have a label, whatever their cluster. Any thread except
+    /// the state thread.
+    Result<std::vector<v1::DiskScan>> scan_disks();
     /// Between these two calls, the records of a transfer are in use. At other times, the daemon
     /// removes them. Errors: no_space (too many transfers). Any thread except the state thread.
     Status admit_transfer(const std::string& name);
@@ -118,6 +123,8 @@ class Daemon {
     Status rotate_key(bool dry_run, const Listener& listener);
     /// Forwards requests to other nodes. Any thread except the state thread.
     Relay& relay() { return relay_; }
+    /// Is notified after each run of the agent while a volume of this node migrates. Any thread.
+    Wakeup& migrations() { return migrations_; }
     /// The log of cluster events. Any thread.
     EventLog& events() { return events_; }
     /// The error that stopped the event loop. Not set after a requested stop.
@@ -138,6 +145,7 @@ class Daemon {
     void note_update(const store::Catalog::Update& update);
     const store::Loaded* note_records(std::int64_t revision);
     void serve_discovery();
+    void copy_records();
     void add_own_problems(const Observation& seen, v1::NodeStatus& status) const;
     void dm_changed();
     Status watch_hangups();
@@ -228,6 +236,7 @@ class Daemon {
     std::set<std::string> transfers_;  ///< names of the admitted transfers
     Alarm next_sweep_;
     Alarm next_flatten_;
+    Wakeup migrations_;
     std::map<std::string, std::weak_ptr<QueueSink>> sweeps_;  ///< in progress, by transfer
     Observations observations_;
     std::atomic<bool> has_started_ = false;
@@ -237,6 +246,7 @@ class Daemon {
     bool hosts_wait_ = false;
     std::optional<Error> refusal_;
     // Declared last, so that their threads end first.
+    RecordCopier copier_;
     discovery::Server discovery_;
     Registration registration_;
     Coordinator coordinator_;

@@ -26,6 +26,8 @@ std::string node_of_request(const model::Cluster& cluster, const v1::RelayedRequ
             return node_of_record(cluster.heads, request.activate_path().head());
         case v1::RelayedRequest::kCreateHead:
             return request.create_head().node();
+        case v1::RelayedRequest::kImportVolume:
+            return request.import_volume().volume().node();
         case v1::RelayedRequest::kSetNode:
             return changes_portals(request.set_node()) || request.set_node().move_busy_ports()
                        ? request.set_node().name()
@@ -58,6 +60,8 @@ Status carry_out(Daemon& daemon, const v1::RelayedRequest& request, const Listen
             return run(daemon, "ActivatePath", activate_path, request.activate_path(), listener);
         case v1::RelayedRequest::kCreateHead:
             return run(daemon, "CreateHead", create_head, request.create_head(), listener);
+        case v1::RelayedRequest::kImportVolume:
+            return run(daemon, "ImportVolume", import_volume, request.import_volume(), listener);
         case v1::RelayedRequest::kSetNode:
             return run(daemon, "SetNode", set_node, request.set_node(), listener);
         case v1::RelayedRequest::kListHostConnections:

@@ -42,6 +42,15 @@ VolumePaths paths_of(const store::Loaded& records, const model::Topology& topolo
             }
         }
     }
+    for (const auto& controller : volume.migration().peer().controllers()) {
+        for (const v1::Portal& portal : controller.portals()) {
+            paths.online.push_back({.subsystem_nqn = model::exported_nqn(
+                                        volume, model::controllers_of(volume).front()),
+                                    .address = portal.address(),
+                                    .port = portal.port(),
+                                    .tls = volume.tls_hosts()});
+        }
+    }
     return paths;
 }
 
@@ -86,7 +95,8 @@ Listings list_paths(const store::Loaded& records, const std::set<std::string>& h
             }
             std::ranges::copy(paths.online, std::back_inserter(listing.paths));
             std::ranges::copy(paths.offline, std::back_inserter(offline[host->second.nqn()]));
-            listing.lacks_path |= reported.lacks_path(volume, host->second);
+            listing.lacks_path |= reported.lacks_path(volume, host->second) ||
+                                  volume.migration().peer().lacks_host_path();
         }
     }
     for (const auto& [nqn, paths] : offline) {

@@ -12,6 +12,7 @@
 #include "model/controllers.h"
 #include "model/frontends.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/replicas.h"
@@ -93,7 +94,8 @@ int NodeEvacuation::count_members(const v1::Volume& volume) const {
     }
     for (const auto& leg : volume.legs()) {
         count += static_cast<int>(std::ranges::count_if(
-            leg.members(), [&](const auto& member) { return topology_.node_of(member) == node_; }));
+            model::LogicalDisks(leg),
+            [&](const auto& member) { return topology_.node_of(member) == node_; }));
     }
     return count;
 }

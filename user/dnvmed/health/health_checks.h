@@ -52,6 +52,7 @@ inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
 
 inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
 inline constexpr Check kDiskNearlyFull{"DISK_NEARLY_FULL", kWarning, "disk"};
+inline constexpr Check kDiskRecordsOutdated{"DISK_RECORDS_OUTDATED", kWarning, "disk"};
 inline constexpr Check kDiskGrown{"DISK_GROWN", kNotice, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
@@ -62,6 +63,7 @@ inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};
 inline constexpr Check kVolumeDeleting{"VOLUME_DELETING", kNotice, "volume"};
 inline constexpr Check kVolumeNoRedundancy{"VOLUME_NO_REDUNDANCY", kNotice, "volume"};
 inline constexpr Check kVolumeNoStandby{"VOLUME_NO_STANDBY", kNotice, "volume"};
+inline constexpr Check kMigrationStalled{"MIGRATION_STALLED", kWarning, "volume"};
 inline constexpr Check kPoolFull{"POOL_FULL", kError, "volume"};
 inline constexpr Check kPoolNearlyFull{"POOL_NEARLY_FULL", kWarning, "volume"};
 inline constexpr Check kFailoverBlocked{"FAILOVER_BLOCKED", kWarning, "volume"};

@@ -13,7 +13,6 @@
 #include "health/volume_health.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
-#include "model/moves.h"
 #include "model/names.h"
 #include "model/topology.h"
 #include "plan/layers/copy/copy.h"
@@ -242,8 +241,8 @@ std::int64_t degraded_since(const v1::Volume& volume) {
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : leg.members()) {
             const std::int64_t since = member.sync_since_unix_s();
-            if (member.sync() != v1::LogicalDisk::IN_SYNC && !model::is_moving(volume, leg) &&
-                since != 0 && (first == 0 || since < first)) {
+            if (member.sync() != v1::LogicalDisk::IN_SYNC && since != 0 &&
+                (first == 0 || since < first)) {
                 first = since;
             }
         }

@@ -20,6 +20,7 @@
 #include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/layer.h"
 #include "plan/policy/leg_paths.h"
 #include "plan/state/references.h"
@@ -40,7 +41,7 @@ bool stands_on_frontend(const plan::DmDevice& gate) {
 
 /// Whether the member's gate holds I/O until the member returns or is marked stale.
 bool is_held(const Observation& seen, const v1::LogicalDisk& member) {
-    const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, member.uuid()));
+    const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
     return gate != seen.kernel.dm.end() && gate->second.leg == DNVME_STATE_HELD;
 }
 
@@ -98,7 +99,7 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     if (remote != seen.kernel.connections.end()) {
         return remote->second.live;
     }
-    const auto above = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, member.uuid()));
+    const auto above = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
     if (above != seen.kernel.dm.end()) {
         if (const auto* path = plan::connection_below(above->second, seen.kernel)) {
             return path->live;
@@ -157,7 +158,7 @@ bool is_live(const plan::KernelState& kernel, DmKind kind, const std::string& uu
 /// Whether the device that the frontend uses for this leg is live.
 bool is_leg_live(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
     return model::is_multi_active(volume)
-               ? is_live(seen.kernel, DmKind::rdata, leg.members(0).uuid())
+               ? is_live(seen.kernel, DmKind::rdata, model::gate_uuid(leg.members(0)))
                : is_live(seen.kernel, DmKind::thin, plan::thin_uuid(volume, leg));
 }
 
@@ -180,6 +181,9 @@ bool frontend_serves(const plan::KernelState& kernel, const v1::Volume& volume) 
 }
 
 bool runs(const Observation& seen, const v1::Volume& volume) {
+    if (volume.has_origin() && seen.down.contains(volume.uuid())) {
+        return false;
+    }
     return frontend_serves(seen.kernel, volume) && !has_lapsed(seen, volume) &&
            !has_stopped_array(seen, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
@@ -295,14 +299,14 @@ const plan::RaidHealth* raid_of(const Observation& seen, const v1::Leg& leg) {
 }
 
 /// A move that is making progress is not a problem, because the leg has its requested redundancy.
-std::optional<std::string> move_problem(const Observation& seen, const v1::Leg& leg) {
-    const v1::LogicalDisk& successor = leg.members(model::kSuccessor);
+std::optional<std::string> move_problem(const Observation& seen, const v1::LogicalDisk& member) {
+    const v1::LogicalDisk& successor = member.successor();
     if (successor.sync() != v1::LogicalDisk::STALE ||
         successor.fault_reason() == v1::LogicalDisk::FAULT_REASON_UNSPECIFIED) {
         return std::nullopt;
     }
     return fmt::format("the copy from {} to {} has stopped, and will restart: {}",
-                       model::Topology(seen.cluster).where(leg.members(0)),
+                       model::Topology(seen.cluster).where(member),
                        model::Topology(seen.cluster).where(successor),
                        successor.fault_reason() == v1::LogicalDisk::ERRORS
                            ? "one of the two disks returned I/O errors"
@@ -316,6 +320,9 @@ std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& l
         const auto at = static_cast<std::size_t>(i);
         const char letter = at < letters.size() ? letters[at] : plan::RaidHealth::kInSync;
         if (auto problem = member_problem(seen, leg.members(i), letter)) {
+            return problem;
+        }
+        if (auto problem = move_problem(seen, leg.members(i))) {
             return problem;
         }
     }
@@ -343,23 +350,26 @@ std::optional<std::string> unfinished(const Observation& seen, const v1::Volume&
 
 std::vector<v1::MemberProgress> rebuilds_of(const Observation& seen, const v1::Volume& volume) {
     std::vector<v1::MemberProgress> rebuilds;
+    const auto add = [&](const std::string& uuid, std::uint64_t done, std::uint64_t total) {
+        v1::MemberProgress& added = rebuilds.emplace_back();
+        added.set_uuid(uuid);
+        added.set_percent(static_cast<std::uint32_t>(done * 100 / total));
+    };
     for (const auto& leg : volume.legs()) {
         const plan::RaidHealth* raid = raid_of(seen, leg);
-        if (raid == nullptr || raid->idle || raid->total_sectors == 0) {
-            continue;
-        }
-        const auto add = [&](const std::string& uuid) {
-            v1::MemberProgress& added = rebuilds.emplace_back();
-            added.set_uuid(uuid);
-            added.set_percent(
-                static_cast<std::uint32_t>(raid->synced_sectors * 100 / raid->total_sectors));
-        };
-        if (raid->resyncs) {
-            add(leg.uuid());
+        const bool is_busy = raid != nullptr && !raid->idle && raid->total_sectors != 0;
+        if (is_busy && raid->resyncs) {
+            add(leg.uuid(), raid->synced_sectors, raid->total_sectors);
         }
         for (const auto& member : leg.members()) {
-            if (member.sync() == v1::LogicalDisk::REBUILDING) {
-                add(member.uuid());
+            if (is_busy && member.sync() == v1::LogicalDisk::REBUILDING) {
+                add(member.uuid(), raid->synced_sectors, raid->total_sectors);
+            }
+            const plan::DmDevice* copy = model::is_copying(member)
+                                             ? plan::find_copy_to(seen.kernel, member.successor())
+                                             : nullptr;
+            if (copy != nullptr && copy->sectors() != 0) {
+                add(member.successor().uuid(), copy->copy.copied_sectors, copy->sectors());
             }
         }
     }
@@ -394,8 +404,7 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
         return {v1::HEALTH_DOWN, why_down(seen, volume)};
     }
     for (const auto& leg : volume.legs()) {
-        if (auto problem =
-                model::is_moving(volume, leg) ? move_problem(seen, leg) : leg_problem(seen, leg)) {
+        if (auto problem = leg_problem(seen, leg)) {
             return {v1::HEALTH_DEGRADED, *problem};
         }
     }
@@ -414,8 +423,8 @@ std::uint64_t served_bytes(const Observation& seen, const v1::Volume& volume) {
     if (subsystem == seen.kernel.subsystems.end()) {
         return 0;
     }
-    const auto exported = subsystem->second.namespaces.find(model::exported_nsid);
-    return exported == subsystem->second.namespaces.end() ? 0 : exported->second.size_bytes;
+    const auto& namespaces = subsystem->second.namespaces;
+    return namespaces.empty() ? 0 : namespaces.begin()->second.size_bytes;
 }
 
 }  // namespace dnvme::daemon

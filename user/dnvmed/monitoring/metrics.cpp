@@ -58,7 +58,9 @@ constexpr Metric kPreallocationLeft{
     "volume_preallocation_left_bytes",
     "Part of a preallocated volume whose blocks are not mapped yet."};
 constexpr Metric kFlattenLeft{"volume_flatten_left_bytes",
-                              "Part of a clone that is not yet copied to its new legs."};
+                              "Part of a volume that is not yet copied to its new legs."};
+constexpr Metric kMigrationInSync{"volume_migration_in_sync",
+                                  "1 if both clusters of a migration have every write, else 0."};
 constexpr Metric kMembers{"volume_members", "Number of members of the volume, by sync state."};
 constexpr Metric kEpoch{"volume_epoch", "Epoch of the volume; increases with each owner change."};
 constexpr Metric kFailoverStep{
@@ -284,6 +286,9 @@ void add_volume(const v1::VolumeView& view, Samples& out) {
     }
     if (view.has_flattened_bytes()) {
         out.add(kFlattenLeft, labels, size - std::min(size, view.flattened_bytes()));
+    }
+    if (view.has_migration()) {
+        out.add(kMigrationInSync, labels, view.migration().in_sync() ? 1 : 0);
     }
     if (view.has_scrub()) {
         out.add(kScrubMismatch, labels, view.scrub().mismatch_bytes());

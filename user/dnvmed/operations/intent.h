@@ -168,6 +168,7 @@ Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest
 Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request);
 Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeRequest& request);
 Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeRequest& request);
+Result<Intent> import_volume(const Context& context, const v1::ImportVolumeRequest& request);
 
 Result<Intent> create_snapshot(const Context& context, const v1::CreateSnapshotRequest& request);
 Result<Intent> delete_snapshot(const Context& context, const v1::DeleteRequest& request);

@@ -35,11 +35,22 @@ Result<bool> rewrap(const model::Cluster& cluster, const std::string& id, v1::Ho
 }
 
 Result<bool> rewrap(const model::Cluster& cluster, const std::string& id, v1::Volume& volume) {
-    bool has_changed = false;
+    std::vector<std::pair<std::string, v1::WrappedKey*>> secrets;
     for (v1::Leg& leg : *volume.mutable_legs()) {
-        auto changed = model::is_base(volume) && leg.has_key()
-                           ? rewrap(cluster, id, leg.uuid(), *leg.mutable_key())
-                           : false;
+        if (model::is_base(volume) && leg.has_key()) {
+            secrets.emplace_back(leg.uuid(), leg.mutable_key());
+        }
+    }
+    if (volume.has_migration()) {
+        v1::Migration& migration = *volume.mutable_migration();
+        secrets.emplace_back(migration.uuid(), migration.mutable_secret());
+        if (migration.has_credential()) {
+            secrets.emplace_back(migration.uuid(), migration.mutable_credential());
+        }
+    }
+    bool has_changed = false;
+    for (const auto& [bound_to, wrapped] : secrets) {
+        auto changed = rewrap(cluster, id, bound_to, *wrapped);
         if (!changed) {
             return changed;
         }

@@ -67,7 +67,8 @@ void add_strings(const google::protobuf::Message& message, std::set<std::string>
 
 store::Scope scope_of_request(std::string_view method, const google::protobuf::Message& request) {
     const std::string_view noun = noun_of_method(method);
-    if ((noun == "Node" || noun == "Disk") && method != "CreateDisk") {
+    if (((noun == "Node" || noun == "Disk") && method != "CreateDisk") ||
+        method == "ImportVolume") {
         return {.is_everything = true};
     }
     store::Scope scope{.places = method == "CreateVolume" || method == "SetVolume" ||

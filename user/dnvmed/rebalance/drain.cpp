@@ -76,8 +76,9 @@ class Drain {
     Result<Step> move_standby(v1::Volume volume, std::uint32_t number);
     Result<Step> move_members(v1::Volume volume);
     [[nodiscard]] bool has_only_copy_here(const v1::Volume& volume) const;
-    [[nodiscard]] Status check_rebuild(const v1::Volume& volume, plan::MemberNumber number) const;
-    [[nodiscard]] Status check_copy(const v1::Volume& volume, int number) const;
+    [[nodiscard]] bool is_copied(const v1::Volume& volume, plan::MemberNumber number) const;
+    [[nodiscard]] Status check_move(const v1::Volume& volume, plan::MemberNumber number) const;
+    [[nodiscard]] Status check_readable(const v1::LogicalDisk& member) const;
     [[nodiscard]] Status check_apart(const v1::Volume& volume, plan::MemberNumber number,
                                      const std::string& to) const;
     Result<std::string> move_member(v1::Volume& volume, plan::MemberNumber number);
@@ -217,14 +218,21 @@ Result<Step> Drain::move_standby(v1::Volume volume, std::uint32_t number) {
 bool Drain::has_only_copy_here(const v1::Volume& volume) const {
     return volume.redundancy() == v1::REDUNDANCY_NONE &&
            std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-               return std::ranges::any_of(leg.members(), [&](const auto& m) { return is_here(m); });
+               return std::ranges::any_of(model::LogicalDisks(leg),
+                                          [&](const auto& m) { return is_here(m); });
            });
 }
 
-/// Checks that leg @p number, which has no redundancy, can be copied.
-Status Drain::check_copy(const v1::Volume& volume, int number) const {
-    const v1::Leg& leg = volume.legs(number);
-    for (const std::string& uuid : model::disks_of(leg.members(0))) {
+/// Whether the member stays in use until it has been copied. Otherwise it is dropped and rebuilt.
+bool Drain::is_copied(const v1::Volume& volume, plan::MemberNumber number) const {
+    const v1::LogicalDisk& member = volume.legs(number.leg).members(number.member);
+    return volume.redundancy() == v1::REDUNDANCY_NONE ||
+           (member.sync() == v1::LogicalDisk::IN_SYNC && is_there(member));
+}
+
+/// Checks that the only member of a leg can be copied.
+Status Drain::check_readable(const v1::LogicalDisk& member) const {
+    for (const std::string& uuid : model::disks_of(member)) {
         // A faulty disk may still be readable.
         if (const auto* reported = find_disk(statuses_, topology_.disk(uuid));
             reported == nullptr || reported->path().empty()) {
@@ -235,25 +243,29 @@ Status Drain::check_copy(const v1::Volume& volume, int number) const {
                     topology_.disk_name(uuid)));
         }
     }
-    if (const auto may = plan::check_may_move(volume, leg); !may) {
-        return fail(Code::conflict, fmt::format("its leg {} {}", number, may.error().message()));
-    }
     return {};
 }
 
-/// Moves one member of a leg at a time, and only while the others are in sync. This keeps the loss
-/// of redundancy to a minimum.
-Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number) const {
+/// Moves one member of a leg at a time, and only while the others are in sync. A move gets a new
+/// destination if its present one is on this node or is not usable.
+Status Drain::check_move(const v1::Volume& volume, plan::MemberNumber number) const {
     if (volume.placement().pinned()) {
         return fail(
             Code::precondition,
             "its disks were chosen manually: move its members with 'dnvmectl disk replace'");
     }
-    if (plan::is_only_copy(volume, number)) {
-        return check_copy(volume, number.leg);
-    }
     const v1::Leg& leg = volume.legs(number.leg);
     const v1::LogicalDisk& member = leg.members(number.member);
+    if (!leg.formatted()) {
+        return fail(Code::conflict, fmt::format("its leg {} is still being created", number.leg));
+    }
+    if (member.has_successor() && !is_here(member.successor()) && is_there(member.successor())) {
+        return fail(Code::conflict,
+                    fmt::format("its leg {} is being copied to another disk", number.leg));
+    }
+    if (volume.redundancy() == v1::REDUNDANCY_NONE) {
+        return check_readable(member);
+    }
     const bool others = std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& other) {
         return is_here(other) || (other.sync() == v1::LogicalDisk::IN_SYNC && is_there(other));
     });
@@ -261,8 +273,7 @@ Status Drain::check_rebuild(const v1::Volume& volume, plan::MemberNumber number)
     if (!others || !plan::can_do_without(volume, leg, member.disk_uuid(), there)) {
         return fail(Code::conflict, "its members on other nodes are not all in sync and available");
     }
-    if (plan::has_scrub_findings(volume) && member.sync() == v1::LogicalDisk::IN_SYNC &&
-        is_there(member)) {
+    if (plan::has_scrub_findings(volume) && is_copied(volume, number)) {
         return fail(Code::precondition,
                     "a scrub has found problems, so this may be the only good copy: run 'dnvmectl "
                     "volume repair' first");
@@ -305,30 +316,28 @@ Result<std::string> Drain::move_member(v1::Volume& volume, plan::MemberNumber nu
     if (auto apart = check_apart(volume, number, disk.node()); !apart) {
         return pass(apart.error(), name);
     }
-    plan::replace_member(volume, number, *placed);
+    (is_copied(volume, number) ? plan::move_member : plan::replace_member)(volume, number, *placed);
     // Apply the move at once, so that the placement of the next member accounts for it.
     model::settle(cluster_, volume, topology_.node_of(volume, 0));
     return fmt::format("{} of volume {} moves to disk {} of node {}", name, volume.name(),
                        topology_.disk_names(*placed), disk.node());
 }
 
-/// Moves the first member on this node of each leg. If a move is copying to this node, its target
-/// is replaced instead.
+/// Moves the first member of each leg that is on this node, or is being copied to it.
 Result<Step> Drain::move_members(v1::Volume volume) {
     Step step{.volume = {}, .words = {}, .rebuilds = true};
     Status last;
     for (int leg = 0; leg < volume.legs_size(); ++leg) {
         const auto& members = volume.legs(leg).members();
-        const auto here = std::ranges::find_if(members, [&](const auto& m) { return is_here(m); });
+        const auto here = std::ranges::find_if(members, [&](const v1::LogicalDisk& member) {
+            return is_here(member) || (member.has_successor() && is_here(member.successor()));
+        });
         if (here == members.end()) {
             continue;
         }
-        const bool leaves_too =
-            model::is_moving(volume, volume.legs(leg)) && is_here(members[model::kSuccessor]);
-        const plan::MemberNumber number{
-            .leg = leg,
-            .member = leaves_too ? model::kSuccessor : static_cast<int>(here - members.begin())};
-        if (auto can = check_rebuild(volume, number); !can) {
+        const plan::MemberNumber number{.leg = leg,
+                                        .member = static_cast<int>(here - members.begin())};
+        if (auto can = check_move(volume, number); !can) {
             last = can;
             continue;
         }
@@ -351,13 +360,12 @@ v1::Volume finished(v1::Volume volume) {
     volume.clear_owner_change();
     for (v1::Leg& leg : *volume.mutable_legs()) {
         for (v1::LogicalDisk& member : *leg.mutable_members()) {
-            if (member.fault_reason() == v1::LogicalDisk::FAULT_REASON_UNSPECIFIED) {
+            if (member.has_successor() &&
+                member.successor().fault_reason() == v1::LogicalDisk::FAULT_REASON_UNSPECIFIED) {
+                model::end_move(member);
+            } else if (member.fault_reason() == v1::LogicalDisk::FAULT_REASON_UNSPECIFIED) {
                 member.set_sync(v1::LogicalDisk::IN_SYNC);
             }
-        }
-        if (model::is_moving(volume, leg) &&
-            leg.members(model::kSuccessor).sync() == v1::LogicalDisk::IN_SYNC) {
-            model::end_move(leg);
         }
     }
     return volume;
@@ -399,7 +407,8 @@ std::uint32_t count_parts(const model::Topology& topology, const v1::Volume& vol
     std::uint32_t parts = topology.has_controller_on(volume, node) ? 1 : 0;
     for (const v1::Leg& leg : volume.legs()) {
         parts += static_cast<std::uint32_t>(std::ranges::count_if(
-            leg.members(), [&](const auto& member) { return topology.node_of(member) == node; }));
+            model::LogicalDisks(leg),
+            [&](const auto& member) { return topology.node_of(member) == node; }));
     }
     return parts;
 }
@@ -482,8 +491,9 @@ Result<std::vector<std::string>> all_steps(model::Cluster cluster, const store::
     });
     for (const std::string& name : names) {
         v1::Volume& volume = cluster.volumes.at(name);
-        if (volume.redundancy() == v1::REDUNDANCY_NONE) {
-            model::put(cluster, finished(volume));  // a copy may be in progress
+        if (volume.redundancy() == v1::REDUNDANCY_NONE ||
+            std::ranges::any_of(volume.legs(), model::is_moving)) {
+            model::put(cluster, finished(volume));
         }
         auto step = drain.next(name);
         while (step && *step) {

@@ -24,11 +24,12 @@ std::string describe(const model::Cluster& cluster, const plan::MemberMove& move
 }
 
 Status carry_out(const model::Cluster& cluster, const plan::MemberMove& move, Step& step) {
-    v1::LogicalDisk& member =
-        *step.volume.mutable_legs(move.number.leg)->mutable_members(move.number.member);
+    const std::uint64_t bytes =
+        step.volume.legs(move.number.leg).members(move.number.member).size_bytes();
     const std::string node = model::Topology(cluster).node_of(step.volume, 0);
-    member = plan::new_member(cluster.disks.at(move.to), move.offset_bytes, member.size_bytes(),
-                              unix_now());
+    plan::move_member(
+        step.volume, move.number,
+        plan::new_member(cluster.disks.at(move.to), move.offset_bytes, bytes, unix_now()));
     step.words.push_back(describe(cluster, move));
     model::settle(cluster, step.volume, node);
     return {};

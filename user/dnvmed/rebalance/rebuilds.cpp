@@ -5,6 +5,7 @@
 
 #include "health/node_status.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/slices.h"
 #include "model/topology.h"
 
@@ -47,7 +48,7 @@ int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuse
             continue;
         }
         for (const auto& leg : volume.legs()) {
-            count += static_cast<int>(std::ranges::count_if(leg.members(), is_rebuilt));
+            count += static_cast<int>(std::ranges::count_if(model::LogicalDisks(leg), is_rebuilt));
         }
     }
     return count;
@@ -56,7 +57,7 @@ int count_rebuilds(const model::Cluster& cluster, const store::Statuses& statuse
 bool is_rebuild_due(const model::Cluster& cluster) {
     return std::ranges::any_of(cluster.volumes, [](const auto& entry) {
         return std::ranges::any_of(entry.second.legs(), [](const v1::Leg& leg) {
-            return std::ranges::any_of(leg.members(), is_due);
+            return std::ranges::any_of(model::LogicalDisks(leg), is_due);
         });
     });
 }

@@ -52,6 +52,7 @@ struct Config {
     std::uint32_t offline_s = 0;            ///< offline time that forces failover; 0: never
     std::uint32_t liveness_probe_ms = 500;  ///< timeout of LivenessProbe; 0: disabled
     std::optional<bool> confirm_reads{};    ///< default: Identity::can_be_paused
+    bool copies_records = true;             ///< false only in tests
     bool authenticate_nodes = true;         ///< see plan::Settings::authenticates_nodes
     std::optional<bool> discovery{};        ///< default: true, unless the node is simulated
     std::string log_level = "info";

@@ -48,6 +48,8 @@ std::optional<int> parse_options(int argc, char** argv, Options& options) {
         ->type_name("DIR")
         ->check(CLI::ExistingDirectory.description(""))
         ->needs("--sim");
+    app.add_flag("--no-record-copies", options.no_record_copies,
+                 "Do not copy the records to the disks; for tests that hold the next write");
     app.add_flag("--check-config", options.check_config, "Check the configuration and exit");
     app.add_flag("--halt", options.halt,
                  "Stop all I/O until the next reboot, and exit; used at system shutdown")
@@ -76,6 +78,7 @@ Result<Config> effective_config(const Options& options) {
         config->store = {.kind = "sqlite", .path = *options.store};
     }
     config->sim_network = options.sim_network;
+    config->copies_records = !options.no_record_copies;
     overlay(options.socket, config->socket);
     overlay(options.node, config->node);
     overlay(options.log_level, config->log_level);

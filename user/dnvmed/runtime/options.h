@@ -18,6 +18,7 @@ struct Options {
     std::string sim_network;
     bool simulate = false;
     bool simulate_on_configured_store = false;
+    bool no_record_copies = false;
     bool check_config = false;
     bool halt = false;
 };

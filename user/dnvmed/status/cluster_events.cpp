@@ -14,7 +14,10 @@
 
 #include "health/node_status.h"
 #include "model/controllers.h"
+#include "model/flatten.h"
 #include "model/leg_sets.h"
+#include "model/migration.h"
+#include "model/moves.h"
 #include "model/portal_list.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -184,6 +187,7 @@ class Comparison {
     void compare_records(const v1::Node& old, const v1::Node& record);
     void compare_records(const v1::Volume& old, const v1::Volume& record);
     void compare_members(const v1::Volume& old, const v1::Volume& record);
+    void compare_migrations(const v1::Volume& old, const v1::Volume& record);
     void compare_flattens(const v1::Volume& old, const v1::Volume& record);
     void compare_owner_changes(const v1::Volume& old, const v1::Volume& record);
     void compare_registrations();
@@ -267,6 +271,7 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
                         reason));
     }
     compare_flattens(old, record);
+    compare_migrations(old, record);
     if (old.size_bytes() != record.size_bytes()) {
         add("volume", record.name(),
             fmt::format("was resized to {} bytes (was {})", record.size_bytes(), old.size_bytes()));
@@ -311,24 +316,43 @@ void Comparison::compare_owner_changes(const v1::Volume& old, const v1::Volume& 
 
 void Comparison::compare_flattens(const v1::Volume& old, const v1::Volume& record) {
     if (old.has_flatten() && !record.has_flatten()) {
+        const bool has_moved = !record.legs().empty() && !old.legs().empty() &&
+                               record.legs(0).uuid() != old.legs(0).uuid();
         add("volume", record.name(),
-            model::is_base(record) ? "has legs of its own" : "is no longer being flattened");
+            has_moved ? "has new legs of its own" : "is no longer being copied to new legs");
     } else if (record.flatten().failures() > old.flatten().failures()) {
         add("volume", record.name(), "must be copied again: " + record.flatten().failure());
     } else if (record.has_flatten() && !old.has_flatten()) {
-        add("volume", record.name(), "is being flattened");
+        add("volume", record.name(), model::flatten_words(record));
+    }
+}
+
+void Comparison::compare_migrations(const v1::Volume& old, const v1::Volume& record) {
+    const v1::MigrationSide& before = old.migration().own();
+    const v1::MigrationSide& now = record.migration().own();
+    if (old.has_migration() != record.has_migration()) {
+        add("volume", record.name(),
+            record.has_migration() ? "is being migrated" : "is no longer being migrated");
+    } else if (model::has_term(old) != model::has_term(record)) {
+        add("volume", record.name(),
+            model::has_term(record) ? "is served by this cluster"
+                                    : "is served by the other cluster");
+    } else if (before.in_sync() != now.in_sync()) {
+        add("volume", record.name(),
+            now.in_sync() ? "its copy in the other cluster is in sync"
+                          : "its copy in the other cluster is stale: " + now.failure());
     }
 }
 
 void Comparison::compare_members(const v1::Volume& old, const v1::Volume& record) {
     std::map<std::string, v1::LogicalDisk::Sync> was;
     for (const v1::Leg& leg : old.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             was[member.uuid()] = member.sync();
         }
     }
     for (const v1::Leg& leg : record.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             const auto sync = was.find(member.uuid());
             const std::string disk = topology_.disk_names(member);
             if (sync == was.end()) {

@@ -138,6 +138,9 @@ void StatusBuilder::check_volume(const v1::VolumeView& view) {
     } else if (view.health() != v1::HEALTH_OK) {
         report(health::kVolumeUnknown);
     }
+    if (!view.migration().problem().empty()) {
+        add(health::kMigrationStalled, view.volume().name(), view.migration().problem());
+    }
     if (view.replicas().empty()) {
         add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
     }

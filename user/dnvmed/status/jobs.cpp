@@ -9,10 +9,13 @@
 #include "base/size.h"
 #include "ha/evacuation.h"
 #include "model/controllers.h"
+#include "model/flatten.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/transfers.h"
 #include "model/validity.h"
@@ -20,6 +23,7 @@
 #include "rebalance/node_rebalance.h"
 #include "scrub/findings.h"
 #include "status/flatten_progress.h"
+#include "status/migration_view.h"
 #include "status/remote_status.h"
 
 namespace dnvme::daemon {
@@ -94,6 +98,7 @@ class JobFinder {
     void add_preallocation(const v1::Volume& volume, const VolumeState& state);
     void add_scrub(const v1::Volume& volume);
     void add_flatten(const v1::Volume& volume);
+    void add_migration(const v1::Volume& volume);
 
     const Observation& seen_;
     const IndexedObservation index_;
@@ -123,10 +128,11 @@ std::size_t JobFinder::count_not_in_sync(const v1::Node& node) const {
     std::ptrdiff_t count = 0;
     for (const auto& [name, volume] : model::base_volumes(seen_.cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
-            count += std::ranges::count_if(leg.members(), [&](const v1::LogicalDisk& member) {
-                return member.sync() != v1::LogicalDisk::IN_SYNC &&
-                       topology_.node_of(member) == node.name();
-            });
+            count +=
+                std::ranges::count_if(model::LogicalDisks(leg), [&](const v1::LogicalDisk& member) {
+                    return member.sync() != v1::LogicalDisk::IN_SYNC &&
+                           topology_.node_of(member) == node.name();
+                });
         }
     }
     return static_cast<std::size_t>(count);
@@ -158,6 +164,7 @@ void JobFinder::add(const v1::Volume& volume) {
         return;
     }
     add_flatten(volume);
+    add_migration(volume);
     if (model::is_transfer_name(volume.source())) {
         add(v1::Job::CREATE, "volume", volume.name(), "is being imported").set_node(owner);
     }
@@ -203,11 +210,30 @@ void JobFinder::add_flatten(const v1::Volume& volume) {
     }
     const std::uint64_t left =
         volume.size_bytes() - std::min(volume.size_bytes(), progress->copied_bytes);
-    v1::Job& job = add(v1::Job::FLATTEN, "volume", volume.name(),
-                       progress->problem.empty() ? format_size(left) + " left" : progress->problem);
+    const v1::Volume& part = *model::pooled_parts(seen_.cluster, volume).front();
+    v1::Job& job =
+        add(v1::Job::FLATTEN, "volume", volume.name(),
+            fmt::format(
+                "{}{}", model::is_base(part) ? model::flatten_words(part) + std::string("; ") : "",
+                progress->problem.empty() ? format_size(left) + " left" : progress->problem));
     job.set_node(topology_.node_of(volume));
     job.set_since_unix_s(progress->since_unix_s);
     set_share_done(job, volume.size_bytes(), left);
+}
+
+void JobFinder::add_migration(const v1::Volume& volume) {
+    if (!volume.has_migration()) {
+        return;
+    }
+    const v1::MigrationView view = view_migration(index_, volume);
+    const char* progress = view.in_sync() ? "in sync; waits for a decision" : "copying";
+    v1::Job& job = add(v1::Job::MIGRATION, "volume", volume.name(),
+                       view.problem().empty() ? progress : view.problem());
+    job.set_node(topology_.node_of(volume));
+    job.set_since_unix_s(view.since_unix_s());
+    if (view.has_copied_bytes()) {
+        set_share_done(job, volume.size_bytes(), volume.size_bytes() - view.copied_bytes());
+    }
 }
 
 void JobFinder::add_scrub(const v1::Volume& volume) {
@@ -239,16 +265,19 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
     for (int leg = 0; leg < volume.legs_size(); ++leg) {
         const auto& members = volume.legs(leg).members();
         for (int i = 0; i < members.size(); ++i) {
-            if (members[i].sync() == v1::LogicalDisk::IN_SYNC) {
+            const bool is_whole = members[i].sync() == v1::LogicalDisk::IN_SYNC;
+            if (is_whole && !members[i].has_successor()) {
                 continue;
             }
-            const auto* progress = progress_of(state, members[i].uuid());
-            v1::Job& job = add(
-                v1::Job::REBUILD, "volume", volume.name(),
-                fmt::format("member {}.{} on disk {}{}", leg, i, topology_.disk_names(members[i]),
-                            progress == nullptr ? "; waiting" : ""));
-            job.set_node(topology_.node_of(members[i]));
-            job.set_since_unix_s(members[i].sync_since_unix_s());
+            const v1::LogicalDisk& filled = is_whole ? members[i].successor() : members[i];
+            const auto* progress = progress_of(state, filled.uuid());
+            v1::Job& job =
+                add(v1::Job::REBUILD, "volume", volume.name(),
+                    fmt::format("member {}.{} on disk {}{}{}", leg, i, topology_.disk_names(filled),
+                                is_whole ? ", from disk " + topology_.disk_names(members[i]) : "",
+                                progress == nullptr ? "; waiting" : ""));
+            job.set_node(topology_.node_of(filled));
+            job.set_since_unix_s(filled.sync_since_unix_s());
             if (progress != nullptr) {
                 job.set_percent(progress->percent());
             }

@@ -23,6 +23,9 @@ v1::MemberInfo member_info(const v1::LogicalDisk& member) {
     *info.mutable_further_slices() = member.further_slices();
     info.set_sync(static_cast<v1::MemberInfo::Sync>(member.sync()));
     info.set_fault_reason(static_cast<v1::MemberInfo::FaultReason>(member.fault_reason()));
+    if (member.has_successor()) {
+        *info.mutable_successor() = member_info(member.successor());
+    }
     return info;
 }
 
@@ -131,6 +134,12 @@ v1::VolumeInfo info_of(const v1::Volume& volume) {
     info.set_mode(volume.mode() == v1::MODE_UNSPECIFIED ? v1::MODE_ACTIVE_STANDBY : volume.mode());
     info.set_automatic_switchovers(volume.own_moves().count());
     info.set_frees_space(!volume.deleted_thin_ids().empty());
+    if (volume.has_origin()) {
+        *info.mutable_origin() = volume.origin().source();
+    }
+    if (volume.has_identity()) {
+        *info.mutable_identity() = volume.identity();
+    }
     if (volume.has_flatten()) {
         *info.mutable_flatten() = flatten_info(volume.flatten());
     }

@@ -71,7 +71,9 @@ Json os_brick_target(const v1::VolumeView& view, const std::string& host_nqn) {
         }
     }
     return {{"target_nqn", view.subsystem_nqn()},
-            {"vol_uuid", model::uuid_in_nqn(view.subsystem_nqn()).value_or("")},
+            {"vol_uuid", view.volume().has_identity()
+                             ? view.volume().identity().uuid()
+                             : model::uuid_in_nqn(view.subsystem_nqn()).value_or("")},
             {"portals", std::move(portals)},
             {"host_nqn", host_nqn}};
 }

@@ -11,6 +11,7 @@
 #include "model/find_uuid.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/slices.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -237,7 +238,7 @@ v1::Space disk_space(const IndexedObservation& index, const v1::Disk& disk) {
             continue;
         }
         for (const v1::Leg& leg : volume.legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
+            for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
                 if (!model::is_on(member, disk.uuid())) {
                     continue;
                 }

@@ -16,6 +16,7 @@
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
 #include "status/flatten_progress.h"
+#include "status/migration_view.h"
 #include "status/object_info.h"
 #include "status/remote_status.h"
 #include "status/scrub_report.h"
@@ -59,6 +60,16 @@ void add_controllers(const IndexedObservation& index, const v1::Volume& volume,
             add_portals(find_node(cluster, node), controller, added);
             ++number;
         }
+    }
+    for (const auto& foreign : volume.migration().peer().controllers()) {
+        const auto number = static_cast<std::uint32_t>(view.controllers_size());
+        v1::ControllerView& added = *view.add_controllers();
+        added.set_number(number);
+        added.set_role(v1::ROLE_STANDBY);
+        added.set_subsystem_nqn(view.controllers(0).subsystem_nqn());
+        added.set_node(foreign.node());
+        *added.mutable_portals() = foreign.portals();
+        added.set_in_other_cluster(true);
     }
 }
 
@@ -228,11 +239,14 @@ v1::VolumeView view_volume(const IndexedObservation& index, const v1::Volume& vo
     }
     add_controllers(index, volume, view);
     add_space(index, volume, view);
+    if (volume.has_migration()) {
+        *view.mutable_migration() = view_migration(index, volume);
+    }
     if (auto progress = flatten_progress(index, volume)) {
         view.set_flattened_bytes(progress->copied_bytes);
         view.set_flatten_problem(std::move(progress->problem));
     }
-    view.set_subsystem_nqn(model::subsystem_nqn(volume.uuid()));
+    view.set_subsystem_nqn(model::exported_nqn(volume, model::controllers_of(volume).front()));
     for (const v1::ControllerView& controller : view.controllers()) {
         if (controller.role() == v1::ROLE_ACTIVE) {
             view.set_subsystem_nqn(controller.subsystem_nqn());

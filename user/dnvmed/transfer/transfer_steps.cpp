@@ -21,6 +21,7 @@
 #include "operations/labels.h"
 #include "operations/snapshot/flatten.h"
 #include "operations/snapshot/snapshots.h"
+#include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/grow_legs.h"
 #include "status/space.h"
@@ -162,7 +163,9 @@ Result<Intent> settle_import_target(const Context& context, const v1::Volume& vo
     if (snapshots.empty()) {
         v1::DeleteRequest request;
         request.set_name(volume.name());
-        return delete_volume(context, request);
+        model::Cluster cluster = context.cluster;
+        cluster.volumes.at(volume.name()).clear_hosts();
+        return delete_volume(context.with(cluster), request);
     }
     model::Cluster cluster = context.cluster;
     cluster.volumes.at(volume.name()).clear_source();
@@ -355,6 +358,46 @@ Result<Intent> commit_import(const Context& context, const Transfer& transfer,
         *event.mutable_snapshots()->add_snapshots() = view_snapshot(seen, made);
         return std::optional(event);
     };
+    return intent;
+}
+
+Result<Intent> begin_image(const Context& context, const v1::CreateVolumeRequest& request,
+                           Transfer& transfer) {
+    if (request.replicas() != 0 || request.mode() == v1::MODE_HOST_MIRRORED ||
+        !request.source().empty() || request.independent()) {
+        return fail(Code::invalid,
+                    "an image cannot be imported into a clone or a host-mirrored volume");
+    }
+    auto design = check_volume_name_free(context.cluster, request.name()).and_then([&] {
+        return design_volume(context, request);
+    });
+    if (!design) {
+        return pass(design.error());
+    }
+    v1::Volume& volume = design->volumes.front();
+    volume.set_source(transfer.host.name());
+    transfer.volume_uuid = volume.uuid();
+    transfer.header.set_size_bytes(volume.size_bytes());
+    auto intent = open_transfer(context, transfer, design->volumes,
+                                fmt::format("create volume '{}'", request.name()));
+    if (intent) {
+        intent->warnings = design->warnings;
+    }
+    return intent;
+}
+
+Result<Intent> commit_image(const Context& context, const Transfer& transfer) {
+    const v1::Volume* written = model::find_uuid(context.cluster.volumes, transfer.volume_uuid);
+    if (written == nullptr || written->deleting()) {
+        return fail(Code::precondition, "the volume was deleted during the import");
+    }
+    v1::Volume volume = *written;
+    volume.clear_source();
+    Intent intent;
+    intent.what = fmt::format("complete the import of volume '{}'", volume.name());
+    intent.edits = {volume};
+    intent.without = offline_nodes(context);
+    intent.finish = show(volume);
     return intent;
 }
 

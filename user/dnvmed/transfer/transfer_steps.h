@@ -52,4 +52,11 @@ std::vector<std::string> transfers_of(const model::Cluster& cluster, const std::
 /// transfers_of() no longer lists it.
 Result<Intent> end_transfer(const Context& context, const std::string& name);
 
+/// Creates the volume that receives an image, attached to the host of @p transfer. Errors: those of
+/// create_volume().
+Result<Intent> begin_image(const Context& context, const v1::CreateVolumeRequest& request,
+                           Transfer& transfer);
+/// Releases that volume for use. Precondition: it is detached. Errors: precondition.
+Result<Intent> commit_image(const Context& context, const Transfer& transfer);
+
 }  // namespace dnvme::daemon

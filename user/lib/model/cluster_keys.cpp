@@ -51,6 +51,8 @@ std::set<std::string> wrapping_key_ids(const Cluster& cluster) {
             ids.insert(host.secret().key_id());
     }
     for (const auto& [name, volume] : cluster.volumes) {
+        if (volume.has_migration())
+            ids.insert(volume.migration().secret().key_id());
         for (const v1::Leg& leg : volume.legs()) {
             if (leg.has_key())
                 ids.insert(leg.key().key_id());

@@ -34,6 +34,11 @@ v1::Controller first_controller(const v1::Volume& volume) {
     return first;
 }
 
+/// Whether @p controller is a standby on the node of controller 0.
+bool is_beside_first(const v1::Volume& volume, const v1::Controller& controller) {
+    return controller.node().empty() && controller.uuid() != volume.uuid();
+}
+
 }  // namespace
 
 std::vector<v1::Controller> controllers_of(const v1::Volume& volume) {
@@ -57,13 +62,25 @@ bool is_multi_node(const v1::Volume& volume) {
                        [](const v1::Controller& standby) { return !standby.node().empty(); });
 }
 
-std::string exported_uuid(const v1::Volume& volume, const v1::Controller& controller) {
-    const bool is_beside = controller.node().empty() && controller.uuid() != volume.uuid();
-    return is_beside ? controller.uuid() : namespace_of(volume);
+v1::NamespaceIdentity exported_identity(const v1::Volume& volume,
+                                        const v1::Controller& controller) {
+    const bool is_apart = is_beside_first(volume, controller);
+    if (volume.has_identity() && !is_apart)
+        return volume.identity();
+    v1::NamespaceIdentity identity;
+    identity.set_uuid(is_apart ? controller.uuid() : namespace_of(volume));
+    identity.set_subsystem_nqn(subsystem_nqn(identity.uuid()));
+    identity.set_serial(subsystem_serial(namespace_of(volume)));
+    identity.set_nsid(exported_nsid);
+    identity.set_nguid(is_apart ? std::string(no_nguid) : identity.uuid());
+    return identity;
 }
 
 std::string exported_nqn(const v1::Volume& volume, const v1::Controller& controller) {
-    return subsystem_nqn(exported_uuid(volume, controller));
+    if (is_beside_first(volume, controller))
+        return subsystem_nqn(controller.uuid());
+    return volume.has_identity() ? volume.identity().subsystem_nqn()
+                                 : subsystem_nqn(namespace_of(volume));
 }
 
 std::uint64_t next_epoch(std::uint64_t epoch) {
@@ -101,11 +118,34 @@ void note_own_move(v1::Volume& volume, std::int64_t now_unix_ms) {
 }
 
 ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number) {
-    if (!is_active_active(volume) && volume.standbys().empty())
+    if (!is_active_active(volume) && volume.standbys().empty() && volume.id_range() == 0)
         return {};
     const std::uint32_t range = controllers_of(volume).at(number).id_range() % kIdRanges;
     return {.first = static_cast<std::uint16_t>(range * kIdsInRange + 1),
             .last = static_cast<std::uint16_t>((range + 1) * kIdsInRange)};
+}
+
+std::uint32_t id_range_of(std::uint32_t controller_id) {
+    return controller_id / kIdsInRange;
+}
+
+void avoid_id_ranges(v1::Volume& volume, const std::vector<std::uint32_t>& foreign) {
+    const auto collides = [&](std::uint32_t shift) {
+        return std::ranges::any_of(controllers_of(volume), [&](const v1::Controller& controller) {
+            return std::ranges::any_of(foreign, [&](std::uint32_t range) {
+                return range % kIdRanges == (controller.id_range() + shift) % kIdRanges;
+            });
+        });
+    };
+    const std::uint32_t first =
+        (foreign.empty() ? 0 : std::ranges::max(foreign)) % kIdRanges + kIdRanges / 2;
+    std::uint32_t shift = first;
+    while (collides(shift) && shift < first + kIdRanges)
+        ++shift;
+    volume.set_id_range(volume.id_range() + shift);
+    volume.set_last_id_range(volume.last_id_range() + shift);
+    for (v1::Controller& standby : *volume.mutable_standbys())
+        standby.set_id_range(standby.id_range() + shift);
 }
 
 std::uint32_t take_id_range(v1::Volume& volume, std::vector<const v1::Volume*> frontends) {

@@ -46,9 +46,9 @@ inline const std::string& namespace_of(const v1::Volume& volume) {
     return volume.frontend_of().empty() ? volume.uuid() : volume.frontend_of();
 }
 
-/// Return the namespace uuid that a controller exports, and the subsystem NQN derived from it.
-/// Controllers on different nodes export the same values, so hosts see paths to one namespace.
-std::string exported_uuid(const v1::Volume& volume, const v1::Controller& controller);
+/// Return the identity that a controller exports, and its subsystem NQN. Controllers on different
+/// nodes export the same values, so hosts see paths to one namespace.
+v1::NamespaceIdentity exported_identity(const v1::Volume& volume, const v1::Controller& controller);
 std::string exported_nqn(const v1::Volume& volume, const v1::Controller& controller);
 
 /// Returns the next epoch. Skips epochs whose low 32 bits are 0, because Set Namespace Active
@@ -81,5 +81,10 @@ ControllerIds controller_ids(const v1::Volume& volume, std::uint32_t number);
 /// except for those of the volume's controllers. An active-active volume shares them with its other
 /// @p frontends.
 std::uint32_t take_id_range(v1::Volume& volume, std::vector<const v1::Volume*> frontends = {});
+/// Returns the v1::Controller.id_range that contains a controller ID.
+std::uint32_t id_range_of(std::uint32_t controller_id);
+/// Moves the controller IDs of a new volume far away from the ranges that another system uses in
+/// the same subsystem.
+void avoid_id_ranges(v1::Volume& volume, const std::vector<std::uint32_t>& foreign);
 
 }  // namespace dnvme::model

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/uuid.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
@@ -75,7 +76,7 @@ void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_
 bool is_attempt_due(const Cluster& cluster, const v1::Volume& part, std::int64_t now_unix_s) {
     constexpr std::uint32_t kMostDoublings = 8;
     const v1::Flatten& flatten = part.flatten();
-    return part.has_flatten() && !is_base(part) && !part.deleting() && has_served(part) &&
+    return part.has_flatten() && !part.deleting() && has_served(part) &&
            std::abs(now_unix_s - flatten.failed_unix_s()) >=
                std::int64_t{1} << std::min(flatten.failures(), kMostDoublings) &&
            destinations_of(cluster, part).empty();
@@ -104,6 +105,7 @@ v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     volume.clear_owner_change();
     volume.clear_past_failovers();
     volume.clear_flatten();
+    volume.clear_origin();
     volume.clear_leg_set();
     volume.clear_thin_id();
     volume.clear_last_thin_id();
@@ -127,6 +129,31 @@ v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     volume.set_boot(destination.boot());
     settle(cluster, volume, Topology(cluster).node_of(part, 0));
     return volume;
+}
+
+/// The uuid of the destination cannot be reused, because its frontend is above the new legs.
+v1::Volume former_legs(const Cluster& cluster, const v1::Volume& part) {
+    if (auto base = without_clone(cluster, part))
+        return *std::move(base);
+    v1::Volume former;
+    former.set_uuid(make_uuid());
+    former.set_name(destination_name(former.uuid()));
+    former.set_copy_of(part.uuid());
+    former.set_deleting(true);
+    former.set_size_bytes(part.size_bytes());
+    former.set_chunk_bytes(part.chunk_bytes());
+    former.set_redundancy(part.redundancy());
+    former.set_members(part.members());
+    former.set_epoch(part.epoch());
+    former.set_node(Topology(cluster).node_of(part));
+    *former.mutable_legs() = part.legs();
+    return former;
+}
+
+const char* flatten_words(const v1::Volume& part) {
+    if (part.has_origin())
+        return "is being imported";
+    return is_base(part) ? "is changing its layout" : "is being flattened";
 }
 
 void end_destinations(Cluster& cluster) {

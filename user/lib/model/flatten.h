@@ -8,10 +8,10 @@
 #include "base/result.h"
 #include "model/cluster.h"
 
-/// The records of a clone that moves to legs of its own (v1::Flatten). Pure. See
+/// The records of a volume that moves to new legs of its own (v1::Flatten). Pure. See
 /// Documentation/internals/flatten.md.
 ///
-/// A *part* is a volume with pools: the clone itself, or one of its legs if it is multi-active.
+/// A *part* is a volume with pools: the volume itself, or one of its legs if it is multi-active.
 namespace dnvme::model {
 
 /// Whether the record only receives a copy; see v1::Volume.copy_of.
@@ -52,9 +52,17 @@ std::vector<const v1::Volume*> sibling_parts(const Cluster& cluster, const v1::V
 std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part);
 
 /// Returns @p part as the base volume of the legs of its destination. It keeps its controllers and
-/// its epoch, so hosts notice nothing. The caller erases the destination and applies
-/// without_clone() in the same transaction. Precondition: why_not_switchable() is empty.
+/// its epoch, so hosts notice nothing. The caller erases the destination and writes
+/// former_legs() in the same transaction. Precondition: why_not_switchable() is empty.
 v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part);
+
+/// Returns the record that frees what @p part occupies before on_own_legs(): the changed base
+/// volume of a clone, or else a new record that has its legs and is being deleted.
+v1::Volume former_legs(const Cluster& cluster, const v1::Volume& part);
+
+/// Describes the move of @p part, to follow its name: "is being flattened", "is changing its
+/// layout" or "is being imported".
+const char* flatten_words(const v1::Volume& part);
 
 /// Marks the destinations of ended attempts for deletion.
 void end_destinations(Cluster& cluster);

@@ -82,6 +82,12 @@ void copy_settings(const From& from, To& to) {
     to.set_tls_hosts(from.tls_hosts());
     if (from.has_replica())
         *to.mutable_replica() = from.replica();
+    if (from.has_origin())
+        *to.mutable_origin() = from.origin();
+    if (from.has_identity())
+        *to.mutable_identity() = from.identity();
+    if (from.has_migration())
+        *to.mutable_migration() = from.migration();
 }
 
 /// The inverse of leg_name().

@@ -18,9 +18,9 @@ namespace {
 using namespace std::string_view_literals;
 
 /// By DmKind.
-constexpr std::array kDmKinds = {"slices"sv, "gate"sv,  "rmeta"sv,  "rdata"sv, "zero"sv,
-                                 "raid"sv,   "crypt"sv, "tmeta"sv,  "tdata"sv, "pool"sv,
-                                 "thin"sv,   "leg"sv,   "stripe"sv, "copy"sv,  "frontend"sv};
+constexpr std::array kDmKinds = {"slices"sv, "gate"sv,   "rmeta"sv, "rdata"sv, "raid"sv,
+                                 "crypt"sv,  "tmeta"sv,  "tdata"sv, "pool"sv,  "thin"sv,
+                                 "leg"sv,    "stripe"sv, "link"sv,  "copy"sv,  "frontend"sv};
 constexpr std::string_view kUuidPrefix = "DNVME-";
 constexpr std::string_view kNqnUuidPrefix = "nqn.2014-08.org.nvmexpress:uuid:";
 constexpr std::string_view kHeadPrefix = "dnvme-";

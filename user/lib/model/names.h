@@ -18,7 +18,6 @@ enum class DmKind {
     gate,
     rmeta,
     rdata,
-    zero,
     raid,
     crypt,
     tmeta,
@@ -27,16 +26,18 @@ enum class DmKind {
     thin,
     leg,
     stripe,
+    link,
     copy,
     frontend
 };
 
 std::string_view to_string(DmKind kind);
 
-/// Returns "DNVME-<kind>-<uuid>". slices, gate, rmeta and rdata use the uuid of the logical disk.
-/// zero, raid, crypt, tmeta, tdata, pool, thin and leg use the uuid of the leg. frontend uses the
-/// uuid of the controller, which is the volume's uuid for controller 0. stripe and copy use the
-/// uuid of the volume that receives the copy.
+/// Returns "DNVME-<kind>-<uuid>". slices and gate use the uuid of the logical disk, and rmeta and
+/// rdata its gate_uuid(). raid, crypt, tmeta, tdata, pool, thin and leg use the uuid of the leg.
+/// frontend uses the uuid of the controller, which is the volume's uuid for controller 0. stripe
+/// and copy use the uuid of the volume or the logical disk that receives the copy. During a
+/// migration, they and link use v1::Migration.mirror.
 std::string dm_uuid(DmKind kind, std::string_view uuid);
 /// Returns "dnvme-<kind>-<uuid>", the name under /dev/mapper.
 std::string dm_name(DmKind kind, std::string_view uuid);
@@ -66,8 +67,10 @@ std::string subsystem_serial(std::string_view uuid);
 /// Like subsystem_serial(), for a logical disk. The prefix "ld" makes udev skip probing the device
 /// (see dist/udev).
 std::string logical_disk_serial(std::string_view uuid);
-/// NSID of the only namespace of each subsystem.
+/// NSID of the only namespace of each subsystem, unless its volume has v1::Volume.identity.
 inline constexpr std::uint32_t exported_nsid = 1;
+/// The highest NSID that such an identity may have.
+inline constexpr std::uint32_t kMaxNsid = 999;
 /// The value for a namespace without an NGUID. Only the namespace of controller 0 has an NGUID,
 /// which is the volume's uuid.
 inline constexpr std::string_view no_nguid = "00000000-0000-0000-0000-000000000000";

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/parity.h"
 #include "model/past_failovers.h"
 #include "model/redundancy.h"
@@ -45,7 +46,7 @@ void take_back(v1::Volume& volume) {
     owner_change.set_reason("the owner change was rolled back");
     owner_change.clear_receipts();
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : LogicalDisks(leg)) {
             if (member.sync() == v1::LogicalDisk::STALE)
                 owner_change.add_receipts()->set_member(member.uuid());
         }
@@ -69,7 +70,7 @@ v1::OwnerChange& new_owner_change(v1::Volume& volume) {
 void begin(v1::Volume& volume) {
     v1::OwnerChange& owner_change = new_owner_change(volume);
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members())
+        for (const v1::LogicalDisk& member : LogicalDisks(leg))
             owner_change.add_receipts()->set_member(member.uuid());
     }
 }
@@ -156,7 +157,7 @@ bool is_taken_over(const v1::Volume& volume) {
 bool is_over(const v1::Volume& volume) {
     return is_release_settled(volume) && is_released(volume) && volume.unreleased().empty() &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
-               return std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& member) {
+               return std::ranges::all_of(LogicalDisks(leg), [&](const v1::LogicalDisk& member) {
                    return is_fenced_off(volume, member);
                });
            });
@@ -185,9 +186,16 @@ bool must_release(const v1::Volume& volume, const std::string& node) {
                                            node_of(volume, owner_change.from()) == node);
 }
 
+bool can_reach_origin(const v1::Volume& volume, std::uint32_t controller) {
+    const std::string& node = node_of(volume, controller);
+    return volume.origin().node().empty() || node.empty() || node == volume.origin().node();
+}
+
 bool may_change_owner(const v1::Volume& volume, std::uint32_t owner) {
     if (lacks_lease(volume))
         return owner == volume.owner();
+    if (!can_reach_origin(volume, owner))
+        return false;
     const bool is_awaited = !is_release_settled(volume) && volume.owner_change().from() == owner;
     return is_awaited || !must_release(volume, node_of(volume, owner));
 }

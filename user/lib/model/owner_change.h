@@ -70,6 +70,8 @@ bool is_enough(const v1::Volume& volume, const v1::Leg& leg, const std::vector<b
 bool is_released(const v1::Volume& volume);
 /// Whether @p node is a previous owner that has not yet confirmed that it released the legs.
 bool must_release(const v1::Volume& volume, const std::string& node);
+/// False if the volume is being imported from a block device of another node.
+bool can_reach_origin(const v1::Volume& volume, std::uint32_t controller);
 /// Whether controller @p owner may become the owner. A controller that was replaced by force must
 /// release the legs first, because it would mistake its leftover devices for current ones. No other
 /// controller may become the owner while lacks_lease().

@@ -7,19 +7,24 @@
 #include <fmt/format.h>
 
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/validity.h"
 
 namespace dnvme::model {
 namespace {
 
-/// A controller or a member that listens on a port.
+/// The value of Export::index for the link of a migration.
+constexpr int kLink = -1;
+
+/// A controller, a member or a link that listens on a port.
 struct Export {
     /// A member that is a leg volume is exported by every controller of that leg.
     std::set<std::string> nodes;
     std::uint32_t offset = 0;
-    int leg = -1;   ///< -1 for a controller
-    int index = 0;  ///< number of the member or the controller
+    int leg = -1;          ///< -1 for a controller
+    int index = 0;         ///< number of the controller
+    std::string member{};  ///< uuid of the logical disk
 };
 
 /// Legs and the destinations of copies have no hosts, so their controllers have no ports.
@@ -33,16 +38,19 @@ std::vector<Export> exports_of(const Topology& topology, const v1::Volume& volum
                            .offset = number == 0 ? volume.port_offset()
                                                  : volume.standbys(number - 1).port_offset(),
                            .index = number});
+    if (volume.has_migration())
+        exports.push_back({.nodes = topology.controller_nodes(volume),
+                           .offset = volume.migration().port_offset(),
+                           .index = kLink});
     for (int leg = 0; is_base(volume) && leg < volume.legs_size(); leg++) {
-        for (int index = 0; index < volume.legs(leg).members_size(); index++) {
-            const v1::LogicalDisk& member = volume.legs(leg).members(index);
+        for (const v1::LogicalDisk& member : LogicalDisks(volume.legs(leg))) {
             const v1::Volume* below = topology.leg(member);
             if (member.has_port_offset())
                 exports.push_back({.nodes = below != nullptr ? topology.controller_nodes(*below)
                                                              : std::set{topology.node_of(member)},
                                    .offset = member.port_offset(),
                                    .leg = leg,
-                                   .index = index});
+                                   .member = member.uuid()});
         }
     }
     return exports;
@@ -50,7 +58,12 @@ std::vector<Export> exports_of(const Topology& topology, const v1::Volume& volum
 
 void set_offset(v1::Volume& volume, const Export& which, std::uint32_t offset) {
     if (which.leg >= 0)
-        volume.mutable_legs(which.leg)->mutable_members(which.index)->set_port_offset(offset);
+        change_logical_disks(*volume.mutable_legs(which.leg), [&](v1::LogicalDisk& member) {
+            if (member.uuid() == which.member)
+                member.set_port_offset(offset);
+        });
+    else if (which.index == kLink)
+        volume.mutable_migration()->set_port_offset(offset);
     else if (which.index == 0)
         volume.set_port_offset(offset);
     else
@@ -59,8 +72,7 @@ void set_offset(v1::Volume& volume, const Export& which, std::uint32_t offset) {
 
 /// Stays the same while the export moves, and while a clone gets legs of its own.
 std::string identity_of(const v1::Volume& volume, const Export& one) {
-    return one.leg >= 0 ? volume.legs(one.leg).members(one.index).uuid()
-                        : fmt::format("{}/{}", volume.uuid(), one.index);
+    return one.leg >= 0 ? one.member : fmt::format("{}/{}", volume.uuid(), one.index);
 }
 
 class Allocator {

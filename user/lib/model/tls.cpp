@@ -2,6 +2,7 @@
 #include "model/tls.h"
 
 #include "model/frontends.h"
+#include "model/moves.h"
 
 namespace dnvme::model {
 
@@ -12,7 +13,7 @@ std::set<std::string> nodes_with_tls(const Cluster& cluster, const Topology& top
         return {};
     std::set<std::string> nodes = topology.controller_nodes(volume);
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : LogicalDisks(leg)) {
             if (between_nodes)
                 nodes.insert(topology.node_of(member));
         }

@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
@@ -162,7 +163,7 @@ bool Topology::has_legs_on(const v1::Volume& volume, const std::string& node) co
 std::set<std::string> Topology::nodes_of(const v1::Volume& volume) const {
     std::set<std::string> nodes = controller_nodes(volume);
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members())
+        for (const v1::LogicalDisk& member : LogicalDisks(leg))
             nodes.insert(node_of(member));
     }
     nodes.erase("");
@@ -185,7 +186,7 @@ bool Topology::is_shared(const v1::Volume& volume, const v1::LogicalDisk& member
 std::set<std::string> Topology::remote_members(const v1::Volume& volume) const {
     std::set<std::string> uuids;
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : LogicalDisks(leg)) {
             if (node_of(volume) != node_of(member))
                 uuids.insert(member.uuid());
         }
@@ -204,7 +205,7 @@ Topology::Rack Topology::rack_of(const std::string& node) const {
 }
 
 bool Topology::has_member_on(const v1::Leg& leg, const std::string& node) const {
-    return std::ranges::any_of(leg.members(),
+    return std::ranges::any_of(LogicalDisks(leg),
                                [&](const auto& one) { return node_of(one) == node; });
 }
 
@@ -250,11 +251,11 @@ void settle(const Cluster& cluster, v1::Volume& volume, const std::string& node)
     if (!spans_nodes(topology, volume) && !is_multi_active(volume))
         volume.clear_node();
     for (v1::Leg& leg : *volume.mutable_legs()) {
-        for (v1::LogicalDisk& member : *leg.mutable_members()) {
+        change_logical_disks(leg, [&](v1::LogicalDisk& member) {
             if (!member.has_port_offset() &&
                 (topology.is_shared(volume, member) || is_multi_active(volume)))
                 member.set_port_offset(0);
-        }
+        });
     }
 }
 

@@ -30,15 +30,19 @@ bool do_resizes_agree(const v1::Volume& volume) {
 
 std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1::Leg& leg,
                     int members) {
-    if (leg.members_size() != members && !is_moving(volume, leg))
+    if (leg.members_size() != members)
         return fmt::format("has {} members instead of {}", leg.members_size(), members);
     if (leg.pool_block_bytes() == 0 && !is_multi_active(volume))
         return "has no block size";
     if (leg.has_key() != volume.legs(0).has_key())
         return "is not encrypted like the first leg";
-    for (const v1::LogicalDisk& member : leg.members()) {
+    for (const v1::LogicalDisk& member : LogicalDisks(leg)) {
         if (member.disk_uuid() == volume.uuid())
             return "is stacked on itself";
+        if (member.has_successor() &&
+            (is_multi_active(volume) || member.successor().has_successor() ||
+             member.successor().sync() == v1::LogicalDisk::IN_SYNC))
+            return "has a member with an invalid successor";
         if (!member.further_slices().empty() &&
             slices_of(member).front().size > member.size_bytes())
             return "has a member whose slices exceed its size";
@@ -62,8 +66,12 @@ std::string why_invalid(const Topology& topology, const v1::Volume& volume) {
     if (volume.has_replica() &&
         volume.name() != replica_name(volume.replica().volume_name(), volume.replica().number()))
         return "its record describes a replica, but does not have the name of that replica";
-    if (!volume.leg_of().empty() && volume.legs_size() > 1)
+    if ((!volume.leg_of().empty() || volume.has_origin()) && volume.legs_size() > 1)
         return "its record describes a single leg, but has several";
+    if (volume.has_origin() && volume.origin().size_bytes() == 0)
+        return "its record describes an import without a source";
+    if (volume.has_flatten() && is_multi_active(volume))
+        return "its record describes a copy of the whole volume instead of its legs";
     for (const auto& [controller, role] :
          {std::pair(volume.owner(), "owner"),
           std::pair(volume.owner_change().from(), "the previous owner")}) {

@@ -180,7 +180,6 @@ std::vector<Need> needs_of(Role role) {
             {model::sock_diag_module, ""},
             {"raid10", "striped mirrors"},
             {"raid456", "raid5 and raid6"},
-            {"dm_zero", "moving data without redundancy"},
             {"dm_crypt", "encrypted volumes"},
             {"dm_dnvme", ""},
             {model::command_module, ""},

@@ -9,6 +9,7 @@
 
 #include "base/size.h"
 #include "model/find_uuid.h"
+#include "model/moves.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/slices.h"
@@ -48,7 +49,8 @@ bool Allocator::suits(const v1::Volume& volume, const v1::Leg& leg, const v1::Di
            !cluster_.unusable_disks.contains(disk.uuid()) &&
            model::sector_of(disk) <= model::sector_of(leg) &&
            cluster_.nodes.contains(disk.node()) && is_let_in(cluster_, volume.placement(), disk) &&
-           !(model::has_raid(volume.redundancy()) && std::ranges::any_of(leg.members(), is_there));
+           !(model::has_raid(volume.redundancy()) &&
+             std::ranges::any_of(model::LogicalDisks(leg), is_there));
 }
 
 std::vector<const v1::Disk*> Allocator::disks_for(const v1::Volume& volume, const v1::Leg& leg,

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/sectors.h"
 #include "model/slices.h"
 #include "model/tls.h"
@@ -56,7 +57,7 @@ std::vector<placement::Slice> slices_on(const model::Cluster& cluster, const Nam
     }
     for (const auto& [name, volume] : model::base_volumes(cluster)) {
         for (const v1::Leg& leg : volume.legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
+            for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
                 if (!model::any_disk(member, is_named))
                     continue;
                 // One member counts once, however many slices it has.

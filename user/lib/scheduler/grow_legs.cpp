@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "model/growth.h"
+#include "model/moves.h"
 #include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
@@ -44,6 +45,22 @@ Status extend_members(Allocator& allocator, GrownVolume& grown, std::uint64_t by
     return {};
 }
 
+/// A move is cancelled if its destination lacks the space.
+void extend_successors(Allocator& allocator, GrownVolume& grown, std::uint64_t bytes) {
+    for (int i = 0; i < grown.volume.legs_size(); i++) {
+        v1::Leg& leg = *grown.volume.mutable_legs(i);
+        for (int j = 0; j < leg.members_size(); j++) {
+            v1::LogicalDisk& member = *leg.mutable_members(j);
+            if (!member.has_successor() || member.successor().size_bytes() >= bytes ||
+                allocator.extend(grown.volume, leg, *member.mutable_successor(), bytes))
+                continue;
+            member.clear_successor();
+            grown.notes.push_back(fmt::format(
+                "member {}.{} no longer moves, because its new disk lacks the space", i, j));
+        }
+    }
+}
+
 /// The in-sync members get their space first.
 Result<GrownVolume> grow_members(const model::Cluster& cluster, v1::Volume volume,
                                  std::uint64_t bytes, Stale stale) {
@@ -53,16 +70,17 @@ Result<GrownVolume> grow_members(const model::Cluster& cluster, v1::Volume volum
         if (Status extended = extend_members(allocator, grown, bytes, in_sync, stale); !extended)
             return pass(extended.error());
     }
+    extend_successors(allocator, grown, bytes);
     return grown;
 }
 
-/// An array does not change its size in the middle of one: they begin anew when it has.
+/// An array or a copy device cannot grow during a rebuild, so the rebuild restarts afterwards.
 void end_rebuilds(v1::Volume& volume) {
     for (v1::Leg& leg : *volume.mutable_legs()) {
-        for (v1::LogicalDisk& member : *leg.mutable_members()) {
+        model::change_logical_disks(leg, [](v1::LogicalDisk& member) {
             if (member.sync() == v1::LogicalDisk::REBUILDING)
                 member.set_sync(v1::LogicalDisk::STALE);
-        }
+        });
     }
 }
 

@@ -14,23 +14,28 @@
 namespace dnvme::plan {
 namespace {
 
-/// Disks by name; one that the store does not know is nowhere.
+/// Disks by name; one that the store does not know is nowhere. A member that moves counts as being
+/// on its new disk.
 placement::Others others_of(const model::Cluster& cluster, const v1::Volume& volume,
                             MemberNumber number) {
     std::map<std::string, std::string> names;
     for (const auto& [name, disk] : cluster.disks)
         names[disk.uuid()] = name;
     placement::Others others;
-    const auto& members = volume.legs(number.leg).members();
-    for (int i = 0; i < members.size(); i++) {
-        const auto disk = names.find(members[i].disk_uuid());
-        if (i == number.member || disk == names.end())
-            continue;
-        others.disks.push_back(disk->second);
-        for (const std::string& uuid : model::disks_of(members[i])) {
+    const v1::Leg& leg = volume.legs(number.leg);
+    for (const v1::LogicalDisk& one : model::LogicalDisks(leg)) {
+        for (const std::string& uuid : model::disks_of(one)) {
             if (names.contains(uuid))
                 others.absent.insert(names.at(uuid));
         }
+    }
+    for (int i = 0; i < leg.members_size(); i++) {
+        const v1::LogicalDisk& member = leg.members(i);
+        const auto disk =
+            names.find((member.has_successor() ? member.successor() : member).disk_uuid());
+        if (i == number.member || disk == names.end())
+            continue;
+        others.disks.push_back(disk->second);
         if (volume.redundancy() == v1::REDUNDANCY_RAID10 && i == (number.member ^ 1))
             others.mirror = disk->second;
     }
@@ -38,12 +43,12 @@ placement::Others others_of(const model::Cluster& cluster, const v1::Volume& vol
 }
 
 /// Places a member that fits into no single free extent. @p wanted describes the whole member.
-Result<v1::LogicalDisk> place_in_slices(const model::Cluster& cluster, v1::Volume volume,
+Result<v1::LogicalDisk> place_in_slices(const model::Cluster& cluster, const v1::Volume& volume,
                                         MemberNumber number, LegsWanted wanted,
                                         placement::Others others, std::int64_t now_unix_s) {
     const std::uint64_t bytes = std::exchange(wanted.layout.member, placement::kAlignment);
     Allocator allocator(cluster, others.absent);
-    const v1::Leg& leg = vacate(allocator, volume, number);
+    const v1::Leg& leg = volume.legs(number.leg);
     std::map<std::string, std::uint64_t> room;  // by node name
     for (const auto& [name, disk] : cluster.disks) {
         if (allocator.suits(volume, leg, disk))
@@ -74,31 +79,13 @@ bool has_scrub_findings(const v1::Volume& volume) {
     return !volume.scrub().findings().empty() || !volume.scrub().current().findings().empty();
 }
 
-bool is_only_copy(const v1::Volume& volume, MemberNumber number) {
-    return volume.redundancy() == v1::REDUNDANCY_NONE && number.member != model::kSuccessor;
-}
-
 void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member) {
-    v1::Leg& leg = *volume.mutable_legs(number.leg);
-    *(is_only_copy(volume, number) ? leg.add_members() : leg.mutable_members(number.member)) =
-        std::move(member);
+    *volume.mutable_legs(number.leg)->mutable_members(number.member) = std::move(member);
 }
 
-const v1::Leg& vacate(Allocator& allocator, v1::Volume& volume, MemberNumber number) {
-    v1::Leg& leg = *volume.mutable_legs(number.leg);
-    if (!is_only_copy(volume, number)) {
-        allocator.release(leg.members(number.member));
-        leg.mutable_members(number.member)->Clear();
-    }
-    return leg;
-}
-
-Status check_may_move(const v1::Volume& volume, const v1::Leg& leg) {
-    if (model::is_moving(volume, leg))
-        return fail(Code::conflict, "is being copied to another disk");
-    if (!leg.formatted())
-        return fail(Code::conflict, "is still being created");
-    return {};
+void move_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk successor) {
+    *volume.mutable_legs(number.leg)->mutable_members(number.member)->mutable_successor() =
+        std::move(successor);
 }
 
 v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,

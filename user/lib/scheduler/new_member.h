@@ -10,8 +10,8 @@
 #include "model/cluster.h"
 #include "scheduler/allocator.h"
 
-/// Replaces a member of a leg. The new member is rebuilt online from the other members or, if there
-/// are none, copied from the old one (model/moves.h). Pure, except that it generates uuids.
+/// Replaces a member of a leg. The new member is copied from the old one (model/moves.h) or, if
+/// that is not usable, rebuilt from the other members. Pure, except that it generates uuids.
 namespace dnvme::plan {
 
 /// Whether the leg keeps all its data without its members on disk @p disk_uuid. Only members for
@@ -35,17 +35,10 @@ struct MemberNumber {
     int member = 0;
 };
 
-/// Whether the member must stay until its data has been copied to another one.
-bool is_only_copy(const v1::Volume& volume, MemberNumber number);
-/// Checks that the only copy of @p leg can get a successor now. Errors: conflict (the message is
-/// worded to follow the name of the leg).
-Status check_may_move(const v1::Volume& volume, const v1::Leg& leg);
-/// Clears the member @p number and frees its slices for its replacement, unless it is the only
-/// copy. Returns its leg.
-const v1::Leg& vacate(Allocator& allocator, v1::Volume& volume, MemberNumber number);
-/// Replaces the member @p number by @p member immediately. If it is the only copy, @p member
-/// becomes its successor instead.
+/// Replaces the member @p number by @p member immediately, and drops its successor.
 void replace_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk member);
+/// Makes @p successor the successor of the member @p number, in place of any other.
+void move_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk successor);
 
 /// Creates a replacement for the member @p number, placed according to the volume's rules and the
 /// failure domains. It gets several slices if no free extent is large enough. @p cluster must

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
@@ -22,8 +23,24 @@ bool may_give(const v1::Volume& volume, const v1::Leg& leg) {
                          model::is_taken_over(volume) && !has_scrub_findings(volume);
     return is_calm && !volume.placement().pinned() && model::has_raid(volume.redundancy()) &&
            std::ranges::all_of(leg.members(), [](const v1::LogicalDisk& member) {
-               return member.sync() == v1::LogicalDisk::IN_SYNC && member.further_slices().empty();
+               return member.sync() == v1::LogicalDisk::IN_SYNC &&
+                      member.further_slices().empty() && !member.has_successor();
            });
+}
+
+/// Returns @p cluster with the members that are moving at their destinations. Those that leave
+/// @p node stay, because their space is not free yet.
+model::Cluster with_moves_ended(model::Cluster cluster, const std::string& node) {
+    const model::Topology topology(cluster);
+    for (auto& [name, volume] : cluster.volumes) {
+        for (v1::Leg& leg : *volume.mutable_legs()) {
+            for (v1::LogicalDisk& member : *leg.mutable_members()) {
+                if (member.has_successor() && topology.node_of(member) != node)
+                    model::end_move_unfinished(member);
+            }
+        }
+    }
+    return cluster;
 }
 
 /// All legs on disks, under names by which their moves are known again.
@@ -93,10 +110,11 @@ class Legs {
 
 }  // namespace
 
-Result<std::vector<MemberMove>> rebalance_node(const model::Cluster& cluster,
+Result<std::vector<MemberMove>> rebalance_node(const model::Cluster& recorded,
                                                const std::string& node,
                                                const std::set<std::string>& absent,
                                                std::uint32_t max_moves) {
+    const model::Cluster cluster = with_moves_ended(recorded, node);
     const auto inventory = build_inventory(cluster, absent);
     if (!inventory)
         return pass(inventory.error());

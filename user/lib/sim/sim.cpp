@@ -21,6 +21,20 @@
 #include "sys/os/number.h"
 
 namespace dnvme::sys {
+namespace {
+
+/// A failed copy device also fails the writes that a gate retries.
+bool holds_again(const plan::KernelState& kernel, const std::string& uuid) {
+    const auto gate = kernel.dm.find(uuid);
+    return gate != kernel.dm.end() &&
+           model::is_kind(uuid, {model::DmKind::rmeta, model::DmKind::rdata}) &&
+           std::ranges::any_of(plan::dm_devices_below(gate->second), [&](const auto& below) {
+               const auto copy = kernel.dm.find(below);
+               return copy != kernel.dm.end() && copy->second.copy.state == DNVME_COPY_FAILED;
+           });
+}
+
+}  // namespace
 
 Simulator::Simulator() : disks_(kernel_), gates_(kernel_), heads_(kernel_), remotes_(kernel_) {}
 
@@ -161,7 +175,8 @@ void Simulator::apply(const plan::Action& action) {
         apply(*reload);
     if (const auto* fail = std::get_if<plan::FailMember>(&action))
         gates_fenced_[fail->uuid] = DNVME_STATE_DEAD;
-    if (const auto* release = std::get_if<plan::ReleaseMember>(&action))
+    if (const auto* release = std::get_if<plan::ReleaseMember>(&action);
+        release != nullptr && !holds_again(kernel_, release->uuid))
         gates_fenced_.erase(release->uuid);
     if (const auto* remove = std::get_if<plan::RemoveDm>(&action)) {
         failed_.erase(remove->uuid);
@@ -170,8 +185,12 @@ void Simulator::apply(const plan::Action& action) {
         gates_.forget(remove->uuid);
     }
     plan::apply_to(kernel_, action);
-    if (std::holds_alternative<plan::StartCopy>(action) && !has_slow_copies_)
-        end_copies(DNVME_COPY_SYNCED);
+    if (const auto* start = std::get_if<plan::StartCopy>(&action)) {
+        if (start->how == DNVME_COPY_START_OVERWRITE)
+            moving_.insert(start->uuid);
+        else if (!has_slow_copies_)
+            end_copy(kernel_.dm.at(start->uuid), DNVME_COPY_SYNCED);
+    }
     if (const auto* connect = std::get_if<plan::Connect>(&action))
         remotes_.find_device(connect->connection.nqn);
     std::visit(
@@ -218,12 +237,23 @@ Result<v1::PoolSpace> Simulator::space_used(const std::string& dm_uuid) {
     return space;
 }
 
+void Simulator::end_copy(plan::DmDevice& device, char state) {
+    if (device.copy.state == DNVME_COPY_RUNNING || device.copy.state == DNVME_COPY_SYNCED)
+        device.copy = {.state = state,
+                       .copied_sectors = device.sectors(),
+                       .sys_errno = state == DNVME_COPY_FAILED ? EIO : 0};
+}
+
 void Simulator::end_copies(char state) {
-    for (auto& [uuid, device] : kernel_.dm) {
-        if (device.copy.state == DNVME_COPY_RUNNING || device.copy.state == DNVME_COPY_SYNCED)
-            device.copy = {.state = state,
-                           .copied_sectors = device.sectors(),
-                           .sys_errno = state == DNVME_COPY_FAILED ? EIO : 0};
+    for (auto& [uuid, device] : kernel_.dm)
+        end_copy(device, state);
+}
+
+void Simulator::finish_rebuilds() {
+    rebuilding_.clear();
+    for (const std::string& uuid : std::exchange(moving_, {})) {
+        if (const auto copy = kernel_.dm.find(uuid); copy != kernel_.dm.end())
+            end_copy(copy->second, DNVME_COPY_SYNCED);
     }
 }
 
@@ -273,10 +303,25 @@ void Simulator::fail_member(const std::string& raid_uuid, std::size_t index) {
 }
 
 void Simulator::err_member(const std::string& member_uuid) {
-    for (const auto kind : {model::DmKind::rmeta, model::DmKind::rdata}) {
-        const std::string gate = model::dm_uuid(kind, member_uuid);
-        if (kernel_.dm.contains(gate))
-            gates_fenced_.try_emplace(gate, DNVME_STATE_HELD);
+    std::set<std::string> failing{
+        plan::dm_reference(model::dm_uuid(model::DmKind::gate, member_uuid)),
+        plan::nvme_reference(member_uuid)};
+    for (auto& [uuid, device] : kernel_.dm) {
+        if (device.copy.state == 0)
+            continue;
+        const std::vector<std::string> sides = split_words(device.table.at(0).params);
+        if (failing.contains(sides.at(0)) || failing.contains(sides.at(1))) {
+            device.copy.state = DNVME_COPY_FAILED;
+            device.copy.sys_errno = EIO;
+            device.copy.has_source_failed = failing.contains(sides.at(0));
+            failing.insert(plan::dm_reference(uuid));
+        }
+    }
+    for (const auto& [uuid, device] : kernel_.dm) {
+        const auto is_below = [&device = device](const auto& one) { return holds(device, one); };
+        if (model::is_kind(uuid, {model::DmKind::rmeta, model::DmKind::rdata}) &&
+            (uuid.ends_with(member_uuid) || std::ranges::any_of(failing, is_below)))
+            gates_fenced_.try_emplace(uuid, DNVME_STATE_HELD);
     }
 }
 

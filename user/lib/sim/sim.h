@@ -105,8 +105,8 @@ class Simulator final : public Kernel {
     /// Expire or renew the lease of the gate with this dm uuid.
     void expire_lease(const std::string& dm_uuid) { gates_fenced_[dm_uuid] = DNVME_STATE_EXPIRED; }
     void renew_lease(const std::string& dm_uuid) { gates_fenced_.erase(dm_uuid); }
-    /// Completes all rebuilds in all arrays.
-    void finish_rebuilds() { rebuilding_.clear(); }
+    /// Completes all rebuilds in all arrays, and the copies of all members that move.
+    void finish_rebuilds();
     /// Makes copy devices that are started from now on run until end_copies(). By default, they
     /// take no time.
     void slow_copies() { has_slow_copies_ = true; }
@@ -152,6 +152,7 @@ class Simulator final : public Kernel {
     [[nodiscard]] const std::vector<std::string>& history() const { return history_; }
 
   private:
+    static void end_copy(plan::DmDevice& device, char state);
     Status injected_fault(const std::string& description);
     void apply(const plan::Action& action);
     void apply(const plan::ReloadDm& reload);
@@ -177,6 +178,7 @@ class Simulator final : public Kernel {
     std::vector<std::string> history_;
     Fd module_end_;
     bool has_slow_copies_ = false;
+    std::set<std::string> moving_;  ///< dm uuids of the started copy devices of members
     int countdown_ = 0;
     int countdown_errno_ = 0;
     std::string fail_text_;

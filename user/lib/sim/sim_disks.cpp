@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "plan/state/references.h"
+#include "sim/sim_raw_disk.h"
 #include "sys/dm/dm_refs.h"
 #include "sys/os/kernel_error.h"
 
@@ -48,6 +49,8 @@ SimDisks::SimDisks(const plan::KernelState& kernel) : kernel_(kernel) {
     BlockDevice ext4 = make_disk("/dev/simext4", kTiB);
     ext4.signature = "ext4";
     add(ext4);
+    // The source of the import in Documentation/admin-guide/import.md.
+    add(make_disk("/dev/disk/by-id/ata-OLD", kTiB / 16));
 }
 
 void SimDisks::add(BlockDevice disk) {
@@ -72,6 +75,20 @@ Result<BlockDevice> SimDisks::inspect(const std::string& path) {
     BlockDevice disk = found->second;
     disk.in_use = user_of(disk);
     return disk;
+}
+
+Result<ForeignDevice> SimDisks::find_foreign(const v1::ForeignSource& source) {
+    return inspect(source.device()).map([](const BlockDevice& disk) {
+        return ForeignDevice{.path = disk.path,
+                             .size_bytes = disk.size_bytes,
+                             .sector_bytes = disk.sector_bytes,
+                             .wwid = disk.path};
+    });
+}
+
+Result<ForeignDevice> SimDisks::inspect_namespace(const v1::ForeignSource& /*source*/,
+                                                  const std::string& host_nqn) {
+    return refused(ECONNREFUSED, "connect as " + host_nqn);
 }
 
 Result<std::vector<BlockDevice>> SimDisks::labelled() {
@@ -115,12 +132,22 @@ Status SimDisks::clear_label(const std::string& path, const std::string& disk_uu
         return fail(Code::precondition, fmt::format("clear label: {} is disk {}, not disk {}", path,
                                                     (*disk)->label_uuid, disk_uuid));
     }
+    contents_.erase(disk_uuid);
     (*disk)->label_uuid.clear();
     (*disk)->label_cluster.clear();
     return {};
 }
 
+std::shared_ptr<RawDisk> SimDisks::raw(const BlockDevice& disk) {
+    std::shared_ptr<RawDisk>& content = contents_[disk.label_uuid];
+    if (!content)
+        content = std::make_shared<SimRawDisk>();
+    return content;
+}
+
 std::uint64_t SimDisks::size_of(const std::string& reference) const {
+    for (const std::string& path : uuids_in(reference, "dev"))
+        return disks_.contains(path) && present_.at(path) ? disks_.at(path).size_bytes : 0;
     for (const auto& [path, disk] : disks_) {
         if (present_.at(path) && plan::disk_reference(disk.label_uuid) == reference)
             return disk.size_bytes;

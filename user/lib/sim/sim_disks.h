@@ -25,6 +25,11 @@ class SimDisks final : public Disks {
     Status write_label(const std::string& path, const std::string& disk_uuid,
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
+    std::shared_ptr<RawDisk> raw(const BlockDevice& disk) override;
+    Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) override;
+    /// The simulated network has no foreign targets.
+    Result<ForeignDevice> inspect_namespace(const v1::ForeignSource& source,
+                                            const std::string& host_nqn) override;
 
     /// Hides the disk until plug(). Its content is kept.
     void unplug(const std::string& path) { present_.at(path) = false; }
@@ -38,7 +43,7 @@ class SimDisks final : public Disks {
         disks_.at(path).size_bytes = size_bytes;
     }
 
-    /// Returns the size of the disk "{disk:<uuid>}", or 0 if it does not exist.
+    /// Returns the size of the disk "{disk:<uuid>}" or "{dev:<path>}", or 0 if it does not exist.
     [[nodiscard]] std::uint64_t size_of(const std::string& reference) const;
 
   private:
@@ -47,8 +52,9 @@ class SimDisks final : public Disks {
     Result<BlockDevice*> free_disk(const std::string& path);
 
     const plan::KernelState& kernel_;
-    std::map<std::string, BlockDevice> disks_;  ///< by path
-    std::map<std::string, bool> present_;       ///< by path
+    std::map<std::string, BlockDevice> disks_;                  ///< by path
+    std::map<std::string, std::shared_ptr<RawDisk>> contents_;  ///< by the uuid in the label
+    std::map<std::string, bool> present_;                       ///< by path
 };
 
 }  // namespace dnvme::sys

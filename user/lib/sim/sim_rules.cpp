@@ -60,6 +60,7 @@ class Rules {
     Status operator()(const plan::Unpause& a) const;
     Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::StartCopy& a) const { return device_exists(a.uuid); }
+    Status operator()(const plan::DetachCopy& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::CreateNvmetHost& a) const;
     Status operator()(const plan::SetHostSecret& a) const {
         return kernel_.hosts.contains(a.nqn) ? Status() : refused(ENOENT, "host " + a.nqn);
@@ -178,7 +179,7 @@ Status Rules::parts_fit(const plan::DmTarget& target) const {
 
 Status Rules::thin_exists(const plan::DmTarget& target) const {
     const auto words = split_words(target.params);
-    const auto id = words.size() == 2 ? to_number<std::uint32_t>(words[1]) : std::nullopt;
+    const auto id = words.size() >= 2 ? to_number<std::uint32_t>(words[1]) : std::nullopt;
     if (!id)
         return refused(EINVAL, "thin: Invalid argument count");
     if (view_.remotes.has_network())

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/catalog.h"
 
+#include <algorithm>
+
 #include "base/uuid.h"
 #include "store/codec.h"
 #include "store/record_index.h"
@@ -76,6 +78,23 @@ Result<std::int64_t> Catalog::update(Store& store, std::int64_t revision) {
     }
     MutexLock lock(mutex_);
     return index_->check().map([revision = index_->revision()] { return revision; });
+}
+
+Result<Snapshot> Catalog::list(const Scope& scope) const {
+    Selection selection;
+    {
+        MutexLock lock(mutex_);
+        if (auto valid = index_->check(); !valid) {
+            return pass(valid.error());
+        }
+        selection = index_->select(scope);
+    }
+    Snapshot snapshot{.revision = selection.revision, .entries = {}};
+    for (const SharedEntry& entry : selection.entries) {
+        snapshot.entries.push_back(*entry);
+    }
+    std::ranges::sort(snapshot.entries, {}, &Entry::key);
+    return snapshot;
 }
 
 /// Decoding takes most of the time, and needs no lock.

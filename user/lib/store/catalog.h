@@ -41,6 +41,8 @@ class Catalog {
 
     /// These use the state of the last update. Errors: those of load().
     [[nodiscard]] Result<Loaded> load(const Scope& scope) const;
+    /// Returns the encoded records in @p scope, with what total_revision() needs.
+    [[nodiscard]] Result<Snapshot> list(const Scope& scope) const;
     /// Returns the names of up to @p count volumes that satisfy @p selects, in order, beginning
     /// after the name @p after.
     [[nodiscard]] std::vector<std::string> volume_names(

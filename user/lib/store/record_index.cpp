@@ -8,6 +8,7 @@
 
 #include "model/controllers.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
 #include "store/codec.h"
@@ -101,6 +102,7 @@ RecordIndex::Replaced RecordIndex::apply(const Delta& delta) {
     Replaced replaced;
     if (delta.is_complete) {
         notes_.clear();
+        revision_base_.reset();
         std::vector<std::string> gone;
         for (const auto& [key, item] : items_) {
             if (!delta.entries.contains(item->entry->key)) {
@@ -120,6 +122,9 @@ RecordIndex::Replaced RecordIndex::apply(const Delta& delta) {
 }
 
 void RecordIndex::replace(const std::string& key, const SharedEntry& entry, Replaced& replaced) {
+    if (key == kRevisionBaseKey) {
+        revision_base_ = entry;
+    }
     if (is_note(key)) {
         entry ? (void)notes_.insert(key) : (void)notes_.erase(key);
         return;
@@ -208,7 +213,7 @@ void RecordIndex::describe_volume(const v1::VolumeRecord& record, Item& item) co
         const v1::Record leg_set =
             legs == nullptr ? v1::Record() : decode(*legs->entry).value_or(v1::Record());
         for (const v1::Leg& leg : leg_set.leg_set().legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
+            for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
                 for (const std::string& uuid : model::disks_of(member)) {
                     add_term(item.tags, TermKind::disk, uuid);
                     if (const auto disk = disks_.find(uuid); disk != disks_.end()) {
@@ -327,6 +332,9 @@ std::vector<Term> RecordIndex::terms_of(const Scope& scope) const {
 
 Selection RecordIndex::select(const Scope& scope) const {
     Selection selection{.revision = revision_, .entries = {}, .statuses = {}, .omitted = {}};
+    if (revision_base_) {
+        selection.entries.push_back(revision_base_);
+    }
     if (scope.is_everything) {
         for (const auto& [key, item] : items_) {
             add_to(selection, *item);

@@ -91,6 +91,7 @@ class RecordIndex {
     absl::flat_hash_map<Term, std::string> referred_;
     std::map<std::string, Error> damaged_;  ///< by key
     std::set<std::string> notes_;
+    SharedEntry revision_base_;
     TotalUsage usage_;
 };
 

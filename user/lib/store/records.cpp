@@ -15,6 +15,7 @@
 #include "model/controllers.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/ports.h"
 #include "model/slices.h"
@@ -53,7 +54,7 @@ std::set<Claim> claims_of(const model::Topology& topology, const v1::Volume& vol
         claims.emplace(node_lock(node), std::to_string(offset));
     }
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             for (const model::DiskSlice& slice : model::slices_of(member)) {
                 if (const v1::Disk* disk = topology.disk(slice.disk_uuid)) {
                     claims.emplace(node_lock(disk->node()),
@@ -170,6 +171,9 @@ void Scope::add(const Scope& other) {
 }
 
 Status Decoder::add(const Entry& entry) {
+    if (entry.key == kRevisionBaseKey) {
+        loaded_.revision_base = RevisionBase(Snapshot{.revision = 0, .entries = {entry}}).base();
+    }
     if (is_note(entry.key)) {
         return {};
     }

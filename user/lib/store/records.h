@@ -42,6 +42,8 @@ struct Loaded {
     std::map<std::string, std::int64_t> revisions;  ///< record key -> mod_revision
     Statuses statuses;
     Scope scope{.is_everything = true};
+    /// See total_revision(). Unlike `revision`, the sum also rises when the store is replaced.
+    std::int64_t revision_base = 0;
 };
 
 /// Reads the records in @p scope, and creates the cluster record in a new store. @p revision is as

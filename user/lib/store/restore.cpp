@@ -87,6 +87,11 @@ Status check_force(const Known& known, const Backup& backup, Place place, bool f
                                 "volumes and list stale members as in sync",
                                 revision_of(backup), newest_known(known, backup)));
     }
+    if (revision_of(backup) < known.on_disks) {
+        return fail(Code::precondition,
+                    "the disks have newer records than the backup: use 'dnvmectl cluster recover', "
+                    "or --force to overwrite them");
+    }
     return {};
 }
 
@@ -126,9 +131,9 @@ v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
     return safe;
 }
 
-std::vector<Entry> safe_records(const Known& known, const Backup& backup) {
+std::vector<Entry> safe_records(const Known& known, const Backup& backup, bool is_from_disks) {
     std::vector<Entry> records = backup.records;
-    if (is_newest(known, backup)) {
+    if (!is_from_disks && is_newest(known, backup)) {
         return records;
     }
     for (Entry& entry : records) {
@@ -190,7 +195,8 @@ struct Contents {
 };
 
 void write_base(const Known& known, const Backup& backup, Restoration& restoration) {
-    const std::int64_t base = std::max(revision_of(backup), newest_known(known, backup));
+    const std::int64_t base =
+        std::max({revision_of(backup), newest_known(known, backup), known.on_disks});
     const Step step{.write = {.key = kRevisionBaseKey, .value = std::to_string(base)},
                     .mod_revision = revision_in(known.now, kRevisionBaseKey)};
     restoration.steps.insert(restoration.steps.end() - 1, step);
@@ -349,14 +355,19 @@ Result<Restoration> plan_restore(const Known& known, const Backup& backup,
     if (auto same = check_cluster(known, backup, place == Place::live); !same) {
         return pass(same.error());
     }
+    if (options.is_from_disks && place == Place::live) {
+        return fail(Code::precondition,
+                    "the store already has records: a recovery needs an empty store");
+    }
     if (auto newest = check_not_put_back(known, place); !newest) {
         return pass(newest.error());
     }
-    if (auto wanted = check_force(known, backup, place, options.force); !wanted) {
+    if (auto wanted = check_force(known, backup, place, options.force || options.is_from_disks);
+        !wanted) {
         return pass(wanted.error());
     }
     Snapshot safe;
-    safe.entries = safe_records(known, backup);
+    safe.entries = safe_records(known, backup, options.is_from_disks);
     auto described = decode_all(safe);
     if (!described) {
         return pass(described.error());

@@ -27,10 +27,16 @@ struct Restoration {
 struct Known {
     Snapshot now;  ///< unchecked listing of all records
     RollbackGuard seen;
+    /// The revision of the newest copy of the backup's cluster on the local disks; 0: none. A
+    /// restore overwrites these copies.
+    std::int64_t on_disks = 0;
 };
 
 struct RestoreOptions {
     bool force = false;
+    /// The backup was assembled from the disks. It is treated as out of date, whatever this node
+    /// has seen. The store must be empty.
+    bool is_from_disks = false;
     Limits limits = kEtcdLimits;  ///< transaction limits of the target store
 };
 

@@ -8,6 +8,7 @@
 #include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/ports.h"
 #include "model/redundancy.h"
 #include "model/replicas.h"
@@ -61,7 +62,7 @@ bool overlap(const v1::LogicalDisk& a, const v1::LogicalDisk& b) {
 template <class Visit>
 void for_each_member(const v1::Volume& volume, Visit visit) {
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             visit(member);
         }
     }

@@ -2,6 +2,7 @@
 #include "store/usage.h"
 
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/ports.h"
 #include "model/slices.h"
 
@@ -40,6 +41,9 @@ void Usage::add(const model::Topology& topology, const v1::Volume& volume) {
     for (const model::NodePort& port : model::ports_of(topology, volume)) {
         ports.push_back(port);
     }
+    if (volume.has_migration()) {
+        key_ids.push_back(volume.migration().secret().key_id());
+    }
     if (!model::is_base(volume)) {
         return;
     }
@@ -50,7 +54,7 @@ void Usage::add(const model::Topology& topology, const v1::Volume& volume) {
         if (leg.has_key()) {
             key_ids.push_back(leg.key().key_id());
         }
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             for (const model::DiskSlice& slice : model::slices_of(member)) {
                 if (topology.disk(slice.disk_uuid) != nullptr &&
                     slice.offset < slice.offset + slice.size) {

@@ -57,7 +57,10 @@ class StorageNode:
     def launch_daemon(self) -> Command:
         """Start dnvmed and wait for nothing."""
         self.apply_sysctls()
-        self.daemon = self.machine.start([f"{BIN}/{self.program}"], env=SETTINGS)
+        # hold_next_write() must catch the write of the test.
+        holds = any(disk.can_hold for disk in self.machine.hardware.disks)
+        options = ["--no-record-copies"] if holds else []
+        self.daemon = self.machine.start([f"{BIN}/{self.program}", *options], env=SETTINGS)
         return self.daemon
 
     def start_daemon(self) -> None:

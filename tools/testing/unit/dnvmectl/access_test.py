@@ -23,12 +23,13 @@ VIEWER = EVERY_ROLE | set("""GetCluster GetMembership GetStatus ListDisks ListHe
 OPERATOR = VIEWER | set("""ActivateVolume AttachVolume CreateHost CreateSnapshot CreateVolume
     DeleteHost DeleteSnapshot DeleteVolume DetachVolume ExportSnapshot FlattenVolume ImportSnapshot
     RenameVolume ResizeVolume RevertVolume SetVolume SetHost GetHostSecret
-    GetConnectionProperties ExamineReplicas ReportReplicas""".split())
+    GetConnectionProperties ExamineReplicas ReportReplicas ImportImage SyncMigration""".split())
 ADMIN = OPERATOR | set("""ActivatePath BackupCluster CheckPools CreateCredential CreateDisk
     CreateHead CreateNode CreatePath CreateToken DeleteDisk DeleteHead DeleteNode DeletePath
     DrainNode ListCredentials MigrateStore RebalanceNode RepairVolume ReplaceDisk RestoreCluster
     RevokeCredential ScrubVolume SetDisk SetHead SetMaintenance SetNode SetPath
-    RotateClusterKey""".split())
+    RotateClusterKey ImportVolume StartMigration DecideMigration ScanDisks
+    RecoverCluster""".split())
 JOIN = {"AdmitNode"}
 UNIX_SOCKET_ONLY = {"InitCluster", "JoinCluster"}
 
@@ -206,7 +207,8 @@ class PublicMessagesTest(unittest.TestCase):
 
     def test_api_uses_no_stored_record(self) -> None:
         self.assertEqual({name.removesuffix(".proto") for name in self.public_files()},
-                         {"access", "api", "backup", "monitoring", "objects", "transfer", "types"})
+                         {"access", "api", "backup", "migration", "monitoring", "objects",
+                          "transfer", "types"})
 
     def test_only_known_messages_have_secrets(self) -> None:
         field = r"(?m)^ +(?:repeated )?(?:string|bytes) \w*(secret|private_key|psk|_keys?) = "

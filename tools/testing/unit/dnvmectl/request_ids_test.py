@@ -161,6 +161,9 @@ class OneNodeTest(RepeatCase):
         client.delete_volume("repaired")
         client.create_volume("flat", source="v1@s")
         self.repeated("FlattenVolume", name="flat", bytes_per_s=2**20)
+        self.repeated("ImportVolume", source={"device": "/dev/sim5"},
+                      volume={"name": "imported", "thin": True})
+        client.delete_volume("imported")
         client.change("CreateDisk", path="/dev/sim4")
         self.repeated("ReplaceDisk", name="sim1", **{"with": "sim4"})
         service = dnvme.api.DESCRIPTOR.services_by_name["Dnvme"]

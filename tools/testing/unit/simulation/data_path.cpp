@@ -37,6 +37,11 @@ bool has_option(const plan::DmDevice& gate, const std::string& option) {
     return std::ranges::find(words, option) != words.end();
 }
 
+/// Whether @p copy moves a member, and not a whole volume.
+bool is_move(const plan::DmDevice& copy) {
+    return !logical_disk_at(copy, 1).empty();
+}
+
 ThinLedger::Thin thin_of(const plan::DmDevice& thin) {
     return {model::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid,
             static_cast<std::uint32_t>(std::stoul(split_words(thin.table[0].params).at(1)))};
@@ -165,6 +170,8 @@ DataPath::Fate DataPath::through_frontend(Machine& machine, plan::DmDevice& fron
 DataPath::Fate DataPath::through_copy(Machine& machine, plan::DmDevice& copy) {
     if (copy.copy.state == DNVME_COPY_FAILED)
         return Fate::fails;
+    if (is_move(copy))
+        return through_move(machine, copy);
     const Fate fate = network_.protections.mirrors
                           ? send_below(machine, copy)
                           : send(machine, model::dm_uuid(DmKind::stripe, id_of(copy)));
@@ -173,11 +180,34 @@ DataPath::Fate DataPath::through_copy(Machine& machine, plan::DmDevice& copy) {
     return fate;
 }
 
+/// Reads come from the member alone, but count as if from both sides once the pass has ended.
+DataPath::Fate DataPath::through_move(Machine& machine, plan::DmDevice& copy) {
+    const auto to_side = [&](std::size_t side) {
+        sent_.member = logical_disk_at(copy, side);
+        const std::string gate = model::dm_uuid(DmKind::gate, sent_.member);
+        return plan::dm_devices_below(copy).contains(gate) ? send(machine, gate)
+                                                           : to_remote(machine, sent_.member);
+    };
+    const Fate successor = to_side(1);
+    if (successor == Fate::done && is_of_host_)
+        network_.ledger.land(sent_.member, sent_.sender);
+    if (copy.copy.state != DNVME_COPY_SYNCED)
+        rebuilt_.insert(sent_.member);
+    const Fate member = to_side(0);
+    const Fate fate = std::max(member, successor);
+    if (fate == Fate::fails) {
+        copy.copy.state = DNVME_COPY_FAILED;
+        copy.copy.sys_errno = EIO;
+        copy.copy.has_source_failed = successor != Fate::fails;
+    }
+    return fate;
+}
+
 DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& gate) {
     if (gate.leg == DNVME_STATE_HELD)
         return Fate::waits;
     const Sender sender{.epoch = std::stoull(gate.table[0].params), .boots = machine.boots};
-    const Write above = std::exchange(sent_, {id_of(gate), sender});
+    const Write above = std::exchange(sent_, {machine.member_behind(id_of(gate)), sender});
     const Fate fate = send_below(machine, gate);
     if (fate == Fate::done && is_of_host_)
         network_.ledger.land(sent_.member, sent_.sender);
@@ -205,10 +235,10 @@ DataPath::Fate DataPath::through_array(Machine& machine, plan::DmDevice& array) 
         waits |= fate == Fate::waits;
         if (fate == Fate::fails) {
             letters[i] = kFailed;
-            took_.erase(members[i]);
+            took_.erase(machine.member_behind(members[i]));
         }
         if (letters[i] == kRebuilds)
-            rebuilt_.insert(members[i]);
+            rebuilt_.insert(machine.member_behind(members[i]));
         sound.push_back(letters[i] == kInSync);
     }
     const bool survives = model::survives(redundancy_of(array), sound);
@@ -314,6 +344,9 @@ void DataPath::renew_leases(Machine& machine) {
 void DataPath::finish_copy(Machine& machine, plan::DmDevice& copy) {
     if (!touch(machine, copy.uuid))
         return;
+    copy.copy = {.state = DNVME_COPY_SYNCED, .copied_sectors = copy.sectors()};
+    if (is_move(copy))
+        return network_.ledger.copy(logical_disk_at(copy, 0), logical_disk_at(copy, 1));
     const auto thins_below = [&](DmKind kind) {
         std::vector<ThinLedger::Thin> thins;
         const auto& legs = machine.kernel.dm.at(model::dm_uuid(kind, id_of(copy)));
@@ -325,7 +358,6 @@ void DataPath::finish_copy(Machine& machine, plan::DmDevice& copy) {
     };
     for (const ThinLedger::Thin& destination : thins_below(DmKind::frontend))
         network_.thin_ledger.flatten(thins_below(DmKind::stripe).front(), destination);
-    copy.copy = {.state = DNVME_COPY_SYNCED, .copied_sectors = copy.sectors()};
 }
 
 void DataPath::finish_rebuilds(Machine& machine) {
@@ -340,7 +372,7 @@ void DataPath::finish_rebuilds(Machine& machine) {
         for (std::size_t i = 0; i < members.size(); i++) {
             if (letters[i] != kRebuilds)
                 continue;
-            network_.ledger.copy(source, members[i]);
+            network_.ledger.copy(machine.member_behind(source), machine.member_behind(members[i]));
             letters[i] = kInSync;
         }
         device.raid->idle = true;

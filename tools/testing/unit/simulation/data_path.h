@@ -45,6 +45,7 @@ class DataPath {
                                 Machine::Choice& choice);
     Fate through_frontend(Machine& machine, plan::DmDevice& frontend);
     Fate through_copy(Machine& machine, plan::DmDevice& copy);
+    Fate through_move(Machine& machine, plan::DmDevice& copy);
     void finish_copy(Machine& machine, plan::DmDevice& copy);
     Fate through_member_gate(Machine& machine, plan::DmDevice& gate);
     Fate through_array(Machine& machine, plan::DmDevice& array);

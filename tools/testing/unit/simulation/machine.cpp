@@ -69,8 +69,36 @@ std::vector<std::string> members_of(const plan::DmDevice& array) {
     return members;
 }
 
+std::string logical_disk_at(const plan::DmDevice& device, std::size_t index) {
+    const std::string word = split_words(device.table.at(0).params).at(index);
+    if (const auto remote = sys::uuids_in(word, "nvme"); !remote.empty())
+        return *remote.begin();
+    const auto local = sys::uuids_in(word, "dm");
+    return local.empty() || !model::is_kind(*local.begin(), {DmKind::gate})
+               ? ""
+               : model::parse_dm_uuid(*local.begin())->uuid;
+}
+
+std::string Machine::member_behind(const std::string& id) const {
+    for (const DmKind kind : {DmKind::rdata, DmKind::rmeta}) {
+        const auto gate = kernel.dm.find(model::dm_uuid(kind, id));
+        if (gate == kernel.dm.end())
+            continue;
+        std::string member = logical_disk_at(gate->second, 3);
+        for (const std::string& below : plan::dm_devices_below(gate->second)) {
+            if (model::is_kind(below, {DmKind::copy}))
+                member = logical_disk_at(kernel.dm.at(below), 0);
+        }
+        return network_.successors.contains(member) ? member : id;
+    }
+    return id;
+}
+
 const plan::NvmetSubsystem* Machine::subsystem_behind(const plan::Connection& connection) const {
-    const Machine& other = *network_.machines.at(connection.address);
+    const auto found = network_.machines.find(connection.address);
+    if (found == network_.machines.end())
+        return nullptr;
+    const Machine& other = *found->second;
     const auto subsystem = other.kernel.subsystems.find(connection.nqn);
     const auto listens = [&](const auto& entry) {
         return entry.second.service == connection.service &&
@@ -228,7 +256,9 @@ void Machine::apply(const plan::Action& action) {
     const auto* create = std::get_if<plan::CreateDm>(&action);
     const auto* reload = std::get_if<plan::ReloadDm>(&action);
     if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
-        network_.ledger.wipe(model::parse_dm_uuid(wipe->uuid)->uuid);
+        network_.ledger.wipe(member_behind(model::parse_dm_uuid(wipe->uuid)->uuid));
+    if (create != nullptr && model::is_kind(create->device.uuid, {DmKind::copy}))
+        network_.successors.insert(logical_disk_at(create->device, 1));
     if (const auto* thin = std::get_if<plan::CreateThin>(&action))
         create_thin(*thin);
     if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
@@ -292,7 +322,7 @@ void Machine::load_array(const plan::DmDevice& array, const plan::ReloadDm* relo
     for (std::size_t i = 0; i < members.size(); i++) {
         const bool returns = reload != nullptr && reload->returning.contains(static_cast<int>(i));
         if (returns)
-            network_.ledger.take_back(members[i]);
+            network_.ledger.take_back(member_behind(members[i]));
         if (members[i].empty())
             letters[i] = '-';
         else if (returns ||

@@ -35,6 +35,7 @@ struct Network {
     sys::Simulator::Thins thins;
     Ledger ledger;
     ThinLedger thin_ledger{ledger, thins};
+    std::set<std::string> successors;  ///< uuids of all logical disks that members have moved to
     Protections protections;
     bool takes_heads = false;  ///< as plan::KernelState::takes_heads
     /// The cluster keys of every node. If they are set, new volumes are encrypted.
@@ -54,6 +55,8 @@ inline constexpr char kFailed = 'D';
 
 /// Uuids of the members of an array by position; "" for one that it does without.
 std::vector<std::string> members_of(const plan::DmDevice& array);
+/// The uuid of the logical disk that word @p index of the table of @p device refers to; or "".
+std::string logical_disk_at(const plan::DmDevice& device, std::size_t index);
 
 /// A kernel in memory with the rules of sys::Simulator, and with I/O going on (data_path.h): a step
 /// that would wait for what a gate holds fails, as it does when the daemon has left it alone.
@@ -87,6 +90,9 @@ class Machine final : public sys::Kernel {
     /// Of all thin pools that are to grow no more is free than their low-water mark.
     void fill_pools();
     [[nodiscard]] bool is_fenced(const std::string& uuid);
+    /// The uuid of the member that the gates named @p id read from. Gates keep their names when a
+    /// member moves.
+    [[nodiscard]] std::string member_behind(const std::string& id) const;
     /// What @p connection of this machine leads to, and on which machine; null if it is not let in.
     [[nodiscard]] std::pair<Machine*, const plan::NvmetNamespace*> other_end(
         const plan::Connection& connection) const;

@@ -78,6 +78,9 @@ class Spoiler {
         report(" has its last twice");
     }
     void descend(const Words& words) {
+        if (field_.message_type() == message_.GetDescriptor() && !field_.is_repeated() &&
+            !reflection().HasField(message_, &field_))
+            return;  // it would never end
         spoil(inner(), words, [&](const std::string& how) { use_(field_.name() + "." + how); });
         message_.CopyFrom(*before_);
     }

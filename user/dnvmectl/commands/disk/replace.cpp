@@ -15,10 +15,9 @@ Status replace(Session& session, const v1::ReplaceDiskRequest& request) {
 }
 
 constexpr auto kDiskReplaceHelp =
-    R"(Volumes stay online. Redundant members are dropped from the old disk immediately
-and rebuilt from the rest of their leg, which has one copy fewer until the
-rebuild ends. Members without redundancy are copied, so the old disk must stay
-available until the copy ends. Swap the arguments to reverse a replacement.
+    R"(Volumes stay online. A healthy member stays in use until it has been copied, so
+its leg keeps its redundancy. Until then, swap the arguments to cancel the move.
+A failed member is dropped at once, and rebuilt from the rest of its leg.
 
 The command is rejected if the remaining members lack data, or if the new disk
 violates a volume's sector size or placement rules. The new disk's node and the
@@ -34,14 +33,16 @@ Example:
 
 void add_disk_replace(CLI::App& disk, CommandLine& line) {
     const auto request = std::make_shared<v1::ReplaceDiskRequest>();
-    CLI::App* verb =
-        add_verb(disk, line, "replace", "Rebuild the members of a disk on another disk",
-                 [request](Session& session) { return replace(session, *request); });
+    CLI::App* verb = add_verb(disk, line, "replace", "Move the members of a disk to another disk",
+                              [request](Session& session) { return replace(session, *request); });
     verb->footer(kDiskReplaceHelp);
     add_name(*verb, *request->mutable_name(), "Disk to replace; it may be failed or missing");
     verb->add_option("WITH", *request->mutable_with(), "Replacement disk")
         ->type_name("")
         ->required();
+    verb->add_flag_callback(
+        "--rebuild", [request] { request->set_rebuild(true); },
+        "Drop healthy members too and rebuild them, with one copy fewer meanwhile");
     add_dry_run(*verb, *request);
 }
 

@@ -1,179 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // Exports and imports snapshots. See Documentation/internals/transfer.md.
 #include <algorithm>
-#include <csignal>
 #include <optional>
-#include <thread>
 
 #include "base/size.h"
-#include "dnvme/v1/transfer.grpc.pb.h"
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
-#include "dnvmectl/host/initiator.h"
-#include "dnvmectl/output/text.h"
+#include "dnvmectl/commands/transfer_call.h"
 #include "stream/files.h"
 
 namespace dnvme::ctl {
 
 namespace {
 
-volatile std::sig_atomic_t is_interrupted = 0;
-
-/// The first signal ends the transfer in order, so that no connection stays behind. The second one
-/// ends the process.
-void catch_interrupts() {
-    struct sigaction action {};
-    action.sa_handler = [](int /*signal*/) { is_interrupted = 1; };
-    action.sa_flags = static_cast<int>(SA_RESETHAND);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-        struct sigaction before {};
-        if (sigaction(signal, nullptr, &before) == 0 && before.sa_handler != SIG_IGN) {
-            sigaction(signal, &action, nullptr);
-        }
-    }
-    action.sa_handler = SIG_IGN;
-    action.sa_flags = 0;
-    sigaction(SIGPIPE, &action, nullptr);
-}
-
-Status check_not_interrupted() {
-    return is_interrupted == 0 ? Status() : fail(Code::internal, "interrupted by a signal");
-}
-
-/// Shows a bar on a terminal, and otherwise a line from time to time with --verbose.
-class ByteProgress {
-  public:
-    ByteProgress(const Session& session, std::uint64_t total) : session_(session), total_(total) {}
-    ByteProgress(const ByteProgress&) = delete;
-    ByteProgress& operator=(const ByteProgress&) = delete;
-    ~ByteProgress() {
-        if (is_drawn_) {
-            session_.streams.err << "\r\033[K" << std::flush;
-        }
-    }
-
-    void show(std::uint64_t done) {
-        constexpr std::uint32_t kPercent = 100;
-        const bool is_bar = session_.streams.err_is_terminal;
-        const auto now = std::chrono::steady_clock::now();
-        if (session_.options.quiet || !(is_bar || session_.options.verbose) || now < next_) {
-            return;
-        }
-        next_ = now + std::chrono::milliseconds(is_bar ? 250 : 10000);
-        const std::string text = fmt::format("{} of {}", format_size(done), format_size(total_));
-        const auto share = static_cast<std::uint32_t>(done / (total_ / kPercent + 1));
-        session_.streams.err << (is_bar ? "\r\033[K" +
-                                              progress_line(std::min(share, kPercent), kPercent,
-                                                            text, session_.streams.err_columns - 1)
-                                        : text + "\n")
-                             << std::flush;
-        is_drawn_ = is_bar;
-    }
-
-  private:
-    const Session& session_;
-    const std::uint64_t total_;
-    std::chrono::steady_clock::time_point next_{};
-    bool is_drawn_ = false;
-};
-
-/// A call of the service Transfers. It has no deadline, because it lasts as long as the copy.
-template <class Request>
-class TransferRpc {
-  public:
-    using Stream = grpc::ClientReaderWriter<Request, v1::TransferEvent>;
-    using Method = std::unique_ptr<Stream> (v1::Transfers::Stub::*)(grpc::ClientContext*);
-
-    TransferRpc(Session& session, Method method)
-        : session_(session),
-          stub_(v1::Transfers::NewStub(session.client.channel())),
-          stream_((stub_.get()->*method)(&context_)) {}
-
-    /// A failure shows in the next receive() or in finish().
-    void send(const Request& request) { stream_->Write(request); }
-
-    /// Prints warnings instead of returning them.
-    Result<v1::TransferEvent> receive() {
-        v1::TransferEvent event;
-        while (stream_->Read(&event)) {
-            if (!event.has_warning()) {
-                return event;
-            }
-            session_.streams.err << "dnvmectl: warning: " << printable(event.warning()) << '\n';
-        }
-        return fail(Code::internal, "dnvmed has ended the transfer");
-    }
-
-    /// Waits until the daemon has cleaned up. Its error takes precedence over @p own.
-    Status finish(const Status& own) {
-        stream_->WritesDone();
-        while (receive()) {
-        }
-        const grpc::Status status = stream_->Finish();
-        return status.ok() ? own : pass(session_.client.error_of(status));
-    }
-
-  private:
-    Session& session_;
-    const std::unique_ptr<v1::Transfers::Stub> stub_;
-    grpc::ClientContext context_;
-    const std::unique_ptr<Stream> stream_;
-};
-
-/// Calls @p abort if the connection to dnvmed is lost before this object is destroyed. The next
-/// daemon deletes the temporary volume, and the kernel would hold the I/O to it for minutes.
-std::jthread watch_daemon(Session& session, std::function<void()> abort) {
-    return std::jthread([channel = session.client.channel(),
-                         abort = std::move(abort)](const std::stop_token& stop) {
-        constexpr std::chrono::milliseconds kPoll{100};
-        while (!stop.stop_requested()) {
-            if (channel->WaitForStateChange(GRPC_CHANNEL_READY,
-                                            std::chrono::system_clock::now() + kPoll)) {
-                return abort();
-            }
-        }
-    });
-}
-
-/// Connects to all controllers of the temporary volume for the duration of @p use. A portal that
-/// cannot be reached is skipped.
 Status with_transfer_device(Session& session, const v1::TransferEvent::Opened& opened,
                             bool is_writable, const std::function<Status(stream::Device&)>& use) {
-    const auto initiator = open_temporary_initiator(opened.host().nqn(), opened.host().uuid());
-    const std::string& nqn = opened.volume().subsystem_nqn();
-    std::vector<Connection> connected;
-    Status done = fail(Code::precondition, "the volume has no portal");
-    for (const v1::ControllerView& controller : opened.volume().controllers()) {
-        for (const v1::Portal& portal : controller.portals()) {
-            const Connection connection{.volume = opened.volume().volume().name(),
-                                        .controller = controller.number(),
-                                        .address = portal.address(),
-                                        .port = portal.port(),
-                                        .subsystem_nqn = controller.subsystem_nqn(),
-                                        .tls = opened.volume().volume().tls_hosts()};
-            done = initiator->connect(connection, keys::Secret(opened.dhchap_secret()));
-            if (done) {
-                connected.push_back(connection);
-            }
-        }
-    }
-    if (!connected.empty()) {
-        const std::jthread watch = watch_daemon(session, [&] {
-            for (const Connection& connection : connected) {
-                (void)initiator->disconnect(connection);
-            }
-        });
-        done = wait_for_device(nqn)
-                   .and_then([&](const std::string& path) {
-                       return stream::Device::open(path, opened.header().size_bytes(), is_writable);
-                   })
-                   .and_then([&](stream::Device device) { return use(device); });
-    }
-    for (const Connection& connection : connected) {
-        const Status disconnected = initiator->disconnect(connection);
-        done = done ? disconnected : done;
-    }
-    return done;
+    return with_transfer_path(session, opened, [&](const std::string& path) {
+        return stream::Device::open(path, opened.header().size_bytes(), is_writable)
+            .and_then([&](stream::Device device) { return use(device); });
+    });
 }
 
 /// @p done counts the bytes that were read.

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "dnvmectl/commands/volume/flatten.h"
+
 #include "dnvmectl/commands/commands.h"
-#include "dnvmectl/commands/volume/leg_options.h"
 #include "dnvmectl/commands/volume/wait.h"
 
 namespace dnvme::ctl {
 
 namespace {
-
-struct FlattenOptions {
-    v1::FlattenVolumeRequest request;
-    LegOptions legs;
-    std::uint64_t bytes_per_s = 0;
-    bool wait = false;
-};
 
 Status show_flatten(Session& session, const v1::VolumeView& first, bool wait) {
     const auto view = wait ? wait_for_flatten(session, first) : first;
@@ -22,26 +16,6 @@ Status show_flatten(Session& session, const v1::VolumeView& first, bool wait) {
 bool has_only_name(v1::FlattenVolumeRequest request) {
     request.clear_name();
     return request.ByteSizeLong() == 0;
-}
-
-Status flatten(Session& session, const FlattenOptions& options) {
-    v1::FlattenVolumeRequest request = options.request;
-    options.legs.copy_to(request);
-    request.set_bytes_per_s(options.bytes_per_s);
-    if (options.wait && has_only_name(request)) {
-        const auto view = ask_volume(session, request.name());
-        if (!view) {
-            return pass(view.error());
-        }
-        // The flatten that the caller wants to wait for may have just completed.
-        if (view->has_flattened_bytes() || has_own_legs(*view)) {
-            return show_flatten(session, *view, true);
-        }
-    }
-    return run_and_show(session, &Client::Stub::FlattenVolume, request,
-                        [&](const Outcome& outcome) {
-                            return show_flatten(session, outcome.object.volume(), options.wait);
-                        });
 }
 
 constexpr auto kVolumeFlattenHelp =
@@ -63,6 +37,45 @@ Examples:
 
 }  // namespace
 
+Status flatten(Session& session, const FlattenOptions& options) {
+    v1::FlattenVolumeRequest request = options.request;
+    options.legs.copy_to(request);
+    request.set_bytes_per_s(options.bytes_per_s);
+    if (options.wait && has_only_name(request)) {
+        const auto view = ask_volume(session, request.name());
+        if (!view) {
+            return pass(view.error());
+        }
+        // The flatten that the caller wants to wait for may have just completed.
+        if (view->has_flattened_bytes() || has_own_legs(*view)) {
+            return show_flatten(session, *view, true);
+        }
+    }
+    return run_and_show(session, &Client::Stub::FlattenVolume, request,
+                        [&](const Outcome& outcome) {
+                            return show_flatten(session, outcome.object.volume(), options.wait);
+                        });
+}
+
+std::vector<CLI::Option*> add_new_legs(CLI::App& verb, FlattenOptions& options) {
+    const std::size_t before = verb.get_options().size();
+    add_layout(verb, options.legs,
+               {.legs = "unchanged", .redundancy = "unchanged", .chunk = "unchanged"});
+    CLI::Option* thin = verb.add_flag_callback(
+        "--thin", [&options] { options.request.set_thin(true); },
+        "Reserve disk space on demand (default: unchanged)");
+    verb.add_flag_callback(
+            "--no-thin", [&options] { options.request.set_thin(false); },
+            "Reserve all disk space at once")
+        ->excludes(thin);
+    add_placement(verb, options.legs);
+    add_size(verb, "--rate", options.bytes_per_s,
+             "Data to copy per second, 1M-1T (default: no limit)");
+    verb.add_flag("--wait", options.wait, "Wait until the volume has its new legs");
+    const std::vector<CLI::Option*> all = verb.get_options();
+    return {all.begin() + static_cast<std::ptrdiff_t>(before), all.end()};
+}
+
 void add_volume_flatten(CLI::App& volume, CommandLine& line) {
     const auto options = std::make_shared<FlattenOptions>();
     v1::FlattenVolumeRequest& request = options->request;
@@ -70,22 +83,11 @@ void add_volume_flatten(CLI::App& volume, CommandLine& line) {
                               [options](Session& session) { return flatten(session, *options); });
     verb->footer(kVolumeFlattenHelp);
     add_name(*verb, *request.mutable_name(), "Name of the clone");
-    add_layout(*verb, options->legs,
-               {.legs = "unchanged", .redundancy = "unchanged", .chunk = "unchanged"});
-    CLI::Option* thin = verb->add_flag_callback(
-        "--thin", [&request] { request.set_thin(true); },
-        "Reserve disk space on demand (default: unchanged)");
+    CLI::Option* wait = add_new_legs(*verb, *options).back();
     verb->add_flag_callback(
-            "--no-thin", [&request] { request.set_thin(false); }, "Reserve all disk space at once")
-        ->excludes(thin);
-    add_placement(*verb, options->legs);
-    add_size(*verb, "--rate", options->bytes_per_s,
-             "Data to copy per second, 1M-1T (default: no limit)");
-    CLI::Option* cancel = verb->add_flag_callback(
-        "--cancel", [&request] { request.set_cancel(true); },
-        "Stop the copy and delete the new legs");
-    verb->add_flag("--wait", options->wait, "Wait until the volume has legs of its own")
-        ->excludes(cancel);
+            "--cancel", [&request] { request.set_cancel(true); },
+            "Stop the copy and delete the new legs")
+        ->excludes(wait);
     add_dry_run(*verb, request);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/cli/arguments.h"
 #include "dnvmectl/commands/commands.h"
+#include "dnvmectl/commands/volume/flatten.h"
 #include "dnvmectl/output/words.h"
 
 namespace dnvme::ctl {
@@ -18,6 +19,9 @@ struct VolumeSetOptions {
     std::optional<v1::Tls> tls;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
+    FlattenOptions layout;
+    std::vector<CLI::Option*> layout_options;
+    std::vector<CLI::Option*> other_options;
     bool dry_run = false;
 };
 
@@ -47,8 +51,20 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     return request;
 }
 
-Status set(Session& session, const v1::SetVolumeRequest& request) {
-    return run_and_show(session, &Client::Stub::SetVolume, request,
+Status set(Session& session, VolumeSetOptions arguments) {
+    const auto is_given = [](const CLI::Option* option) { return option->count() != 0; };
+    if (std::ranges::any_of(arguments.layout_options, is_given)) {
+        if (const auto other = std::ranges::find_if(arguments.other_options, is_given);
+            other != arguments.other_options.end()) {
+            return fail(Code::invalid,
+                        (*other)->get_name() +
+                            " cannot be combined with a layout change: run two commands");
+        }
+        arguments.layout.request.set_name(arguments.name);
+        arguments.layout.request.set_dry_run(arguments.dry_run);
+        return flatten(session, arguments.layout);
+    }
+    return run_and_show(session, &Client::Stub::SetVolume, make_request(arguments),
                         [&](const Outcome& outcome) -> Status {
                             session.formatter.changed(outcome.object.volume());
                             return {};
@@ -93,13 +109,20 @@ A preferred site must already contain a controller of the volume. The volume
 moves there after a minute.
 
 Changing the rebuild rate pauses I/O briefly. It turns the rest of a partial
-resynchronisation into a full one, and restarts the copy of a leg without
-redundancy.
+resynchronisation into a full one, and restarts the move of a member.
+
+--redundancy, --legs and the other layout and placement options copy the volume
+to new legs in the background, while hosts keep using it. The disks need space
+for both layouts until then. The volume must have no snapshots and no clones.
+During the copy, it ignores discards and cannot be resized, snapshotted or
+cloned. A failover restarts the copy. A multi-active volume keeps its number of
+legs and its chunk size.
 
 --tls can change only the part for hosts, and only while no host is attached.
 
 Examples:
   dnvmectl volume set v1 --standbys 2
+  dnvmectl volume set v1 --redundancy raid5:4 --legs 2 --wait
   dnvmectl volume set v1 --preferred-site a --rebuild-rate 50M)";
 
 }  // namespace
@@ -107,8 +130,8 @@ Examples:
 void add_volume_set(CLI::App& volume, CommandLine& line) {
     const auto arguments = std::make_shared<VolumeSetOptions>();
     CLI::App* verb =
-        add_verb(volume, line, "set", "Change controllers, labels, site, rebuild rate or TLS",
-                 [arguments](Session& session) { return set(session, make_request(*arguments)); });
+        add_verb(volume, line, "set", "Change the layout, controllers, labels or other settings",
+                 [arguments](Session& session) { return set(session, *arguments); });
     verb->footer(kVolumeSetHelp);
     add_name(*verb, arguments->name, "Name of the volume");
     CLI::Option* standbys = add_standbys(*verb, *arguments);
@@ -132,7 +155,14 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
             *verb, "--tls", parse_tls, [arguments](v1::Tls value) { arguments->tls = value; },
             "Connections that use TLS: hosts, nodes, all or none")
             ->type_name("WORD");
-    require_any(*verb, {standbys, controllers, labels, remove, site, none, rate, no_rate, tls});
+    std::vector options{standbys, controllers, labels, remove, site, none, rate, no_rate, tls};
+    arguments->other_options = options;
+    arguments->layout_options = add_new_legs(*verb, arguments->layout);
+    arguments->layout_options.push_back(verb->add_flag_callback(
+        "--cancel-layout", [arguments] { arguments->layout.request.set_cancel(true); },
+        "Stop a layout change and delete the new legs"));
+    std::ranges::copy(arguments->layout_options, std::back_inserter(options));
+    require_any(*verb, options);
     add_dry_run(*verb, arguments->dry_run);
 }
 

@@ -11,6 +11,16 @@
 
 namespace dnvme::ctl {
 
+namespace {
+
+/// The uuid of the first leg on disks, which changes when a volume gets new legs.
+std::string first_leg(const v1::VolumeView& view) {
+    const auto& legs = (view.legs().empty() ? view : view.legs(0)).volume().legs();
+    return legs.empty() ? "" : legs[0].uuid();
+}
+
+}  // namespace
+
 Result<v1::VolumeView> ask_volume(Session& session, const std::string& name) {
     v1::ListRequest request;
     request.add_names(name);
@@ -49,7 +59,7 @@ Result<v1::VolumeView> wait_for_flatten(Session& session, const v1::VolumeView& 
         if (now.flatten_problem() != problem && !now.flatten_problem().empty() &&
             !session.options.quiet) {
             progress.finish();
-            session.streams.err << "flatten is waiting: " << printable(now.flatten_problem())
+            session.streams.err << "the copy is waiting: " << printable(now.flatten_problem())
                                 << std::endl;
         }
         problem = now.flatten_problem();
@@ -61,10 +71,9 @@ Result<v1::VolumeView> wait_for_flatten(Session& session, const v1::VolumeView& 
         }
         return now.has_flattened_bytes();
     };
-    auto last = wait_for_job(session, view, "flatten", is_running);
-    if (last && !has_own_legs(*last)) {
-        return fail(Code::precondition,
-                    "the flatten was cancelled: the volume still shares the pools of its source");
+    auto last = wait_for_job(session, view, "copy", is_running);
+    if (last && view.has_flattened_bytes() && first_leg(*last) == first_leg(view)) {
+        return fail(Code::precondition, "the copy was cancelled: the volume keeps its legs");
     }
     return last;
 }

@@ -16,8 +16,8 @@ Result<v1::VolumeView> ask_volume(Session& session, const std::string& name);
 Result<v1::VolumeView> wait_for_job(Session& session, v1::VolumeView view, const std::string& job,
                                     const std::function<bool(const v1::VolumeView&)>& is_running);
 
-/// Waits until a volume has legs of its own, and displays the progress. Errors: precondition (the
-/// flatten was cancelled), and those of wait_for_job().
+/// Waits until a volume has its new legs, and displays the progress. Errors: precondition (the copy
+/// was cancelled), and those of wait_for_job().
 Result<v1::VolumeView> wait_for_flatten(Session& session, const v1::VolumeView& view);
 
 }  // namespace dnvme::ctl

@@ -10,6 +10,7 @@
 
 #include "model/find_uuid.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/sectors.h"
 #include "model/slices.h"
 #include "status/remote_status.h"
@@ -105,7 +106,7 @@ bool has_unrecorded_label(const model::Cluster& cluster, const sys::BlockDevice&
 
 bool has_member_on(const v1::Volume& volume, const v1::Disk& disk) {
     return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& member) {
+        return std::ranges::any_of(model::LogicalDisks(leg), [&](const v1::LogicalDisk& member) {
             return model::is_on(member, disk.uuid());
         });
     });

@@ -33,11 +33,12 @@ namespace {
 class Replacement {
   public:
     Replacement(const model::Cluster& cluster, const v1::Disk& from, const v1::Disk& to,
-                std::set<std::string> present)
+                std::set<std::string> present, bool may_copy)
         : cluster_(cluster),
           from_(from),
           to_(to),
           present_(std::move(present)),
+          may_copy_(may_copy),
           allocator_(cluster, unusable(cluster)) {}
 
     Status replace_all() {
@@ -90,28 +91,43 @@ class Replacement {
         return names;
     }
 
-    Status replace_in(v1::Volume& volume, int number) {
-        v1::Leg& leg = *volume.mutable_legs(number);
-        if (model::is_moving(volume, leg) && is_on(leg.members(0), to_) &&
-            is_on(leg.members(model::kSuccessor), from_)) {
-            leg.mutable_members()->RemoveLast();
-            notes.push_back(fmt::format("member {}.0 of volume {} stays on disk {} of node {}",
-                                        number, volume.name(), to_.name(), to_.node()));
-            return {};
+    /// Whether the member stays in use until it has been copied. Otherwise it is dropped at once,
+    /// and rebuilt from the others. A member in which a scrub has found problems is not copied.
+    [[nodiscard]] bool is_copied(const v1::Volume& volume, plan::MemberNumber number) const {
+        const v1::LogicalDisk& old = volume.legs(number.leg).members(number.member);
+        const auto is_blamed = [&](const v1::ScrubFinding& finding) {
+            return std::cmp_equal(finding.leg(), number.leg) &&
+                   model::any_disk(old, [&](const std::string& uuid) {
+                       return scrub::blames(finding, model::Topology(cluster_).disk_name(uuid));
+                   });
+        };
+        if (!is_on(old, from_) || !model::has_raid(volume.redundancy())) {
+            return model::is_within(old, present_);
         }
-        if (model::is_moving(volume, leg) && is_on(leg.members(0), from_) &&
-            is_on(leg.members(model::kSuccessor), to_)) {
-            ++in_progress;
-            return {};
-        }
-        for (int i = 0; i < leg.members_size(); ++i) {
-            if (!is_on(leg.members(i), from_)) {
-                continue;
-            }
-            const plan::MemberNumber member{.leg = number, .member = i};
-            if (auto moved = check(volume, member).and_then([&] { return move(volume, member); });
-                !moved) {
-                return moved;
+        return may_copy_ && old.sync() == v1::LogicalDisk::IN_SYNC &&
+               model::is_within(old, present_) &&
+               std::ranges::none_of(scrub::known_findings(volume.scrub()), is_blamed);
+    }
+
+    Status replace_in(v1::Volume& volume, int leg) {
+        for (int i = 0; i < volume.legs(leg).members_size(); ++i) {
+            const plan::MemberNumber number{.leg = leg, .member = i};
+            v1::LogicalDisk& member = *volume.mutable_legs(leg)->mutable_members(i);
+            const auto moves_to = [&](const v1::Disk& disk) {
+                return member.has_successor() && is_on(member.successor(), disk);
+            };
+            if (is_on(member, to_) && moves_to(from_)) {
+                member.clear_successor();
+                notes.push_back(fmt::format("member {}.{} of volume {} stays on disk {} of node {}",
+                                            leg, i, volume.name(), to_.name(), to_.node()));
+            } else if (is_on(member, from_) && moves_to(to_) && is_copied(volume, number)) {
+                ++in_progress;
+            } else if (is_on(member, from_) || moves_to(from_)) {
+                if (auto moved =
+                        check(volume, number).and_then([&] { return move(volume, number); });
+                    !moved) {
+                    return moved;
+                }
             }
         }
         return {};
@@ -139,23 +155,38 @@ class Replacement {
                 fmt::format("its placement rules ({}) exclude disk '{}': choose another disk",
                             fmt::join(volume.placement().rules(), ", "), to_.name()));
         }
-        const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
         const v1::LogicalDisk& old = leg.members(number.member);
-        const bool is_present = model::is_within(old, present_);
-        const bool is_copied = is_present && plan::is_only_copy(volume, number);
-        if (const auto may = is_copied ? plan::check_may_move(volume, leg) : Status(); !may) {
-            return fail(Code::conflict, fmt::format("leg {} {}: see 'dnvmectl job list'",
-                                                    number.leg, may.error().message()));
-        }
-        for (const v1::LogicalDisk& member : leg.members()) {
-            if (&member != &old && is_on(member, to_)) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
+            if (&member != &old && &member != &old.successor() && is_on(member, to_)) {
                 return fail(
                     Code::invalid,
                     fmt::format("leg {} already has a member on disk '{}': choose another disk",
                                 number.leg, to_.name()));
             }
         }
-        if (!is_copied && !plan::can_do_without(volume, leg, from_.uuid(), is_there)) {
+        return is_copied(volume, number) ? check_copy(volume, number) : check_drop(volume, number);
+    }
+
+    [[nodiscard]] Status check_copy(const v1::Volume& volume, plan::MemberNumber number) const {
+        const v1::Leg& leg = volume.legs(number.leg);
+        const v1::LogicalDisk& old = leg.members(number.member);
+        const bool is_moving = old.has_successor() && !is_on(old.successor(), from_);
+        if (is_moving || !leg.formatted()) {
+            return fail(
+                Code::conflict,
+                fmt::format("leg {} is {}: see 'dnvmectl job list'", number.leg,
+                            is_moving ? "being copied to another disk" : "still being created"));
+        }
+        // Findings name disks, so they would not protect the copy.
+        return check_keeps_good_copy(volume, number);
+    }
+
+    [[nodiscard]] Status check_drop(const v1::Volume& volume, plan::MemberNumber number) const {
+        const auto is_there = [this](const std::string& disk) { return present_.contains(disk); };
+        const v1::Leg& leg = volume.legs(number.leg);
+        const v1::LogicalDisk& old = leg.members(number.member);
+        const bool is_present = model::is_within(old, present_);
+        if (!plan::can_do_without(volume, leg, old.disk_uuid(), is_there)) {
             return fail(Code::precondition,
                         fmt::format("leg {} has no complete copy of its data without disk '{}': a "
                                     "rebuild needs enough members that are in sync and available",
@@ -188,9 +219,18 @@ class Replacement {
             if (std::cmp_not_equal(finding.leg(), number.leg) || !model::all_disks(old, is_good)) {
                 continue;
             }
-            const bool is_undecided = model::any_disk(old, [&](const std::string& uuid) {
-                return std::ranges::count(finding.disks(), topology.disk_name(uuid)) != 0;
-            });
+            const auto is_named = [&](const v1::LogicalDisk& member) {
+                return model::any_disk(member, [&](const std::string& uuid) {
+                    return std::ranges::count(finding.disks(), topology.disk_name(uuid)) != 0;
+                });
+            };
+            // A member that has moved since the finding may have taken the damage along.
+            const bool has_moved =
+                std::ranges::none_of(leg.members(), is_named) &&
+                std::ranges::any_of(leg.members(), [&](const v1::LogicalDisk& other) {
+                    return &other != &old && !other.gate_uuid().empty();
+                });
+            const bool is_undecided = is_named(old) || has_moved;
             if (is_undecided || !plan::can_do_without(volume, leg, from_.uuid(), is_good)) {
                 return fail(Code::precondition,
                             fmt::format("disk '{}' {} needed, because {}: run 'dnvmectl volume "
@@ -209,7 +249,8 @@ class Replacement {
             from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
             model::Topology(cluster_).has_member_on(volume.legs(number.leg), to_.node());
         v1::LogicalDisk member = plan::new_member(to_, 0, 0, unix_now());
-        const v1::Leg& leg = plan::vacate(allocator_, volume, number);
+        const bool copies = is_copied(volume, number);
+        const v1::Leg& leg = vacate(volume, number, copies);
         if (const auto taken = allocator_.allocate(volume, leg, member, bytes); !taken) {
             return fail(
                 taken.error().code(),
@@ -217,19 +258,34 @@ class Replacement {
                             "disks of node {}: choose another disk, or add one",
                             name, format_size(bytes), to_.name(), to_.node()));
         }
-        notes.push_back(fmt::format("{} of volume {} moves to disk {} of node {}, at offset {}{}",
-                                    name, volume.name(),
+        notes.push_back(fmt::format("{} of volume {} {} disk {} of node {}, at offset {}{}", name,
+                                    volume.name(), copies ? "moves to" : "is rebuilt on",
                                     model::Topology(cluster_).disk_names(member), to_.node(),
                                     format_size(member.offset_bytes()),
                                     shares ? ": it shares that node with another member" : ""));
-        plan::replace_member(volume, number, std::move(member));
+        (copies ? plan::move_member : plan::replace_member)(volume, number, std::move(member));
         return {};
+    }
+
+    /// Frees the slices of the member's successor, and its own unless it @p stays. Returns its leg.
+    const v1::Leg& vacate(v1::Volume& volume, plan::MemberNumber number, bool stays) {
+        v1::LogicalDisk& member = *volume.mutable_legs(number.leg)->mutable_members(number.member);
+        if (member.has_successor()) {
+            allocator_.release(member.successor());
+            member.clear_successor();
+        }
+        if (!stays) {
+            allocator_.release(member);
+            member.Clear();
+        }
+        return volume.legs(number.leg);
     }
 
     const model::Cluster& cluster_;
     const v1::Disk& from_;
     const v1::Disk& to_;
     const std::set<std::string> present_;  ///< uuids of the readable disks
+    const bool may_copy_;                  ///< also if the other members could rebuild a member
     plan::Allocator allocator_;
     model::Cluster edited_ = cluster_;
 };
@@ -267,7 +323,7 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
         return fail(Code::precondition,
                     fmt::format("disk '{}': {}", to->name(), reported->problem()));
     }
-    Replacement replacement(context.cluster, *from, *to, *present);
+    Replacement replacement(context.cluster, *from, *to, *present, !request.rebuild());
     if (auto replaced = replacement.replace_all(); !replaced) {
         return pass(replaced.error());
     }

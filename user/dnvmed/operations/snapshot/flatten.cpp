@@ -21,8 +21,10 @@
 #include "model/transfers.h"
 #include "model/validity.h"
 #include "operations/completion.h"
+#include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
+#include "scheduler/new_member.h"
 #include "scheduler/place_legs.h"
 
 namespace dnvme::daemon {
@@ -34,10 +36,8 @@ constexpr std::uint64_t kMinRate = model::kMiB;
 constexpr std::uint64_t kMaxRate = 1024 * model::kGiB;
 
 Status check_request(const v1::FlattenVolumeRequest& request, const v1::Volume& volume) {
-    if (const auto rate = request.bytes_per_s();
-        rate != 0 && (rate < kMinRate || rate > kMaxRate)) {
-        return fail(Code::invalid,
-                    fmt::format("a rate of {}/s is out of range: use 1M to 1T", format_size(rate)));
+    if (auto possible = check_copy_rate(request.bytes_per_s()); !possible) {
+        return possible;
     }
     if (!request.placement().preferred_site().empty()) {
         return fail(Code::invalid,
@@ -73,6 +73,7 @@ v1::Flatten settings_for(const v1::FlattenVolumeRequest& request, const v1::Volu
     flatten.set_members(keeps_redundancy && request.members() == 0 ? part.members()
                                                                    : request.members());
     flatten.set_thin(request.has_thin() ? request.thin() : model::is_thin(part));
+    flatten.set_preallocate(!flatten.thin() && part.legs(0).preallocate());
     v1::PlacementRules& rules = *flatten.mutable_placement();
     const bool keeps_rules = request.placement().rules().empty() && request.pins().empty();
     *rules.mutable_rules() = (keeps_rules ? part.placement() : request.placement()).rules();
@@ -119,6 +120,7 @@ v1::CreateVolumeRequest request_for_destination(const model::Cluster& cluster,
     request.set_redundancy(flatten.redundancy());
     request.set_members(flatten.members());
     request.set_thin(flatten.thin());
+    request.set_preallocate(flatten.preallocate());
     request.set_encrypt(model::is_encrypted(part));
     *request.mutable_placement() = flatten.placement();
     request.mutable_placement()->set_needs_tls(part.placement().needs_tls());
@@ -147,6 +149,12 @@ Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume p
                                 "first resize it to a valid size, such as {}",
                                 destination.legs_size(), format_size(destination.size_bytes())));
     }
+    if (model::has_parity(destination.redundancy()) && !model::has_parity(part.redundancy()) &&
+        model::has_lease(part)) {
+        intent.warnings.push_back(fmt::format(
+            "with parity, {} fails over automatically only while all its members are available",
+            part.name()));
+    }
     destination.set_name(model::destination_name(destination.uuid()));
     destination.set_copy_of(part.uuid());
     for (v1::Leg& leg : *destination.mutable_legs()) {
@@ -165,15 +173,27 @@ Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume p
     return {};
 }
 
-Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume) {
+bool names_a_layout(v1::FlattenVolumeRequest request) {
+    request.clear_name();
+    request.clear_dry_run();
+    request.clear_request_id();
+    request.clear_cancel();
+    request.clear_bytes_per_s();
+    return request.ByteSizeLong() != 0;
+}
+
+Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume,
+                         const v1::FlattenVolumeRequest& request) {
     if (auto rests = check_not_flattening(cluster, volume); !rests) {
         return rests;
     }
     const auto parts = model::pooled_parts(cluster, volume);
-    if (std::ranges::any_of(parts, [](const auto* part) { return model::is_base(*part); })) {
+    const bool has_own_legs =
+        std::ranges::any_of(parts, [](const auto* part) { return model::is_base(*part); });
+    if (has_own_legs && !names_a_layout(request)) {
         return fail(Code::precondition,
-                    fmt::format("volume '{}' already has legs of its own: only a clone can be "
-                                "flattened",
+                    fmt::format("volume '{}' already has legs of its own: to change them, use "
+                                "'dnvmectl volume set' with --redundancy or --legs",
                                 volume.name()));
     }
     if (const auto snapshots = model::snapshots_of(cluster, volume); !snapshots.empty()) {
@@ -182,13 +202,22 @@ Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume
                                 "create a new clone with --independent",
                                 volume.name(), snapshots.front()->name()));
     }
+    if (has_own_legs && model::has_dependents(cluster, volume)) {
+        return fail(
+            Code::precondition,
+            fmt::format("clones share the legs of volume '{}': flatten or delete them first",
+                        volume.name()));
+    }
+    if (auto rests = has_own_legs ? check_thins_at_rest(cluster, volume) : Status(); !rests) {
+        return rests;
+    }
     if (model::is_transfer_name(volume.name()) ||
         std::ranges::any_of(parts, &v1::Volume::has_growth)) {
         return fail(Code::conflict, fmt::format("volume '{}' is being resized or transferred: try "
                                                 "again when that has ended",
                                                 volume.name()));
     }
-    return {};
+    return check_no_findings(cluster, volume);
 }
 
 std::vector<Edit> without_flatten(const model::Cluster& cluster, const v1::Volume& volume) {
@@ -201,17 +230,21 @@ std::vector<Edit> without_flatten(const model::Cluster& cluster, const v1::Volum
     return edits;
 }
 
-Result<Intent> cancel_flatten(const Context& context, v1::FlattenVolumeRequest request,
+Result<Intent> cancel_flatten(const Context& context, const v1::FlattenVolumeRequest& request,
                               const v1::Volume& volume) {
-    request.clear_name();
-    request.clear_dry_run();
-    request.clear_cancel();
-    if (request.ByteSizeLong() != 0) {
+    if (names_a_layout(request) || request.bytes_per_s() != 0) {
         return fail(Code::invalid, "--cancel cannot be combined with settings for the new legs");
     }
-    if (!model::is_flattening(context.cluster, volume)) {
+    if (volume.has_origin()) {
         return fail(Code::precondition,
-                    fmt::format("volume '{}' is not being flattened", volume.name()));
+                    fmt::format("volume '{}' is being imported: to cancel that, delete the volume",
+                                volume.name()));
+    }
+    if (!model::is_flattening(context.cluster, volume)) {
+        return fail(
+            Code::precondition,
+            fmt::format("volume '{}' is not being flattened, and is not changing its layout",
+                        volume.name()));
     }
     Intent intent;
     intent.what = fmt::format("stop flattening volume '{}'", volume.name());
@@ -223,14 +256,38 @@ Result<Intent> cancel_flatten(const Context& context, v1::FlattenVolumeRequest r
 
 }  // namespace
 
+Status check_no_findings(const model::Cluster& cluster, const v1::Volume& volume) {
+    for (const v1::Volume* part : model::pooled_parts(cluster, volume)) {
+        if (plan::has_scrub_findings(model::base_of(cluster, *part))) {
+            return fail(Code::precondition,
+                        fmt::format("a scrub has found damage in the legs of volume '{}', which a "
+                                    "copy would make permanent: run 'dnvmectl volume repair' first",
+                                    volume.name()));
+        }
+    }
+    return {};
+}
+
+Status check_copy_rate(std::uint64_t bytes_per_s) {
+    if (bytes_per_s != 0 && (bytes_per_s < kMinRate || bytes_per_s > kMaxRate)) {
+        return fail(Code::invalid, fmt::format("a rate of {}/s is out of range: use 1M to 1T",
+                                               format_size(bytes_per_s)));
+    }
+    return {};
+}
+
 Status check_not_flattening(const model::Cluster& cluster, const v1::Volume& volume) {
     if (!model::is_flattening(cluster, volume)) {
-        return {};
+        return check_not_migrating(volume);
     }
-    return fail(Code::conflict,
-                fmt::format("volume '{0}' is being flattened: wait for that, or run "
-                            "'dnvmectl volume flatten {0} --cancel'",
-                            volume.name()));
+    const v1::Volume& part = *model::pooled_parts(cluster, volume).front();
+    const std::string cancel = model::is_base(part)
+                                   ? fmt::format("set {} --cancel-layout", volume.name())
+                                   : fmt::format("flatten {} --cancel", volume.name());
+    return fail(
+        Code::conflict,
+        fmt::format("volume '{}' {}: wait for that{}", volume.name(), model::flatten_words(part),
+                    part.has_origin() ? "" : ", or run 'dnvmectl volume " + cancel + "'"));
 }
 
 Status begin_flatten(const Context& context, model::Cluster& cluster,
@@ -262,11 +319,13 @@ Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeReq
     if (request.cancel()) {
         return cancel_flatten(context, request, *volume);
     }
-    if (auto possible = check_can_flatten(context.cluster, *volume); !possible) {
+    if (auto possible = check_can_flatten(context.cluster, *volume, request); !possible) {
         return pass(possible.error());
     }
     Intent intent;
-    intent.what = fmt::format("flatten volume '{}'", volume->name());
+    const bool is_clone = !model::is_base(*model::pooled_parts(context.cluster, *volume).front());
+    intent.what = fmt::format("{} volume '{}'", is_clone ? "flatten" : "change the layout of",
+                              volume->name());
     model::Cluster cluster = context.cluster;
     if (auto begun = begin_flatten(context, cluster, request, intent); !begun) {
         return pass(begun.error(), intent.what);

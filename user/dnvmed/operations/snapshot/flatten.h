@@ -5,7 +5,7 @@
 
 #include "operations/intent.h"
 
-/// Requests that move a clone to legs of its own. See Documentation/internals/flatten.md.
+/// Requests that move a volume to new legs of its own. See Documentation/internals/flatten.md.
 namespace dnvme::daemon {
 
 /// Adds the request and the first destinations for the volume @p request names to @p cluster, which
@@ -14,11 +14,18 @@ namespace dnvme::daemon {
 Status begin_flatten(const Context& context, model::Cluster& cluster,
                      const v1::FlattenVolumeRequest& request, Intent& intent);
 
+/// Checks that a copy of @p volume cannot read blocks that are known to be damaged. Errors:
+/// precondition.
+Status check_no_findings(const model::Cluster& cluster, const v1::Volume& volume);
+
+/// Checks the rate limit of a copy. Errors: invalid.
+Status check_copy_rate(std::uint64_t bytes_per_s);
+
 /// Creates the next attempt for the part with this uuid, or records why that is not possible.
 /// Errors: conflict (no attempt is due).
 Result<Intent> retry_flatten(const Context& context, const std::string& part_uuid);
 
-/// Checks that @p volume is not being flattened. Errors: conflict.
+/// Checks that @p volume is not being flattened or migrated. Errors: conflict.
 Status check_not_flattening(const model::Cluster& cluster, const v1::Volume& volume);
 
 }  // namespace dnvme::daemon

@@ -247,6 +247,7 @@ Result<Intent> retain_volume(const Context& context, const v1::Volume& volume) {
     emptied.clear_hosts();
     emptied.clear_detaching_hosts();
     emptied.clear_labels();
+    emptied.clear_identity();
     Intent intent;
     intent.what = fmt::format("delete volume '{}'", volume.name());
     intent.notes.push_back(

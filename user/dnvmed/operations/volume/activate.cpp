@@ -136,6 +136,12 @@ Status check_owner_change(const Context& context, const v1::Volume& volume,
                                 "lease stops its owner from answering reads; {}",
                                 volume.name(), model::how_to_rescue(volume)));
     }
+    if (!model::can_reach_origin(volume, request.controller())) {
+        return fail(Code::precondition,
+                    fmt::format("volume '{}' is being imported from a device of node '{}', and "
+                                "cannot leave that node: try again when the import has ended",
+                                volume.name(), volume.origin().node()));
+    }
     if (!model::lacks_lease(volume) && !model::may_change_owner(volume, request.controller())) {
         return fail(Code::precondition,
                     fmt::format("node '{}', the previous owner of volume '{}', has not released it "
@@ -454,6 +460,12 @@ Result<Intent> activate_volume(const Context& context, const v1::ActivateVolumeR
     }
     if (auto valid = model::check_valid(context.cluster, *volume); !valid) {
         return pass(valid.error());
+    }
+    // The other cluster would not notice that the copies differ.
+    for (const v1::Volume* user : model::volumes_on(context.cluster, model::leg_set_of(*volume))) {
+        if (auto stays = request.force_stale() ? check_not_migrating(*user) : Status(); !stays) {
+            return pass(stays.error());
+        }
     }
     if (request.force() && model::is_active_active(*volume)) {
         return fence_by_force(context, *volume);

@@ -27,6 +27,9 @@ Status check_unused(const Context& context, const v1::Volume& part, Intent& inte
                                     "first from {}",
                                     whole->first, fmt::join(whole->second.hosts(), ", ")));
         }
+        if (auto stays = check_not_migrating(*user); !stays) {
+            return stays;
+        }
         if (user->has_flatten()) {
             return fail(Code::precondition,
                         fmt::format("volume '{0}' is being copied out of the pools: run 'dnvmectl "

@@ -256,7 +256,8 @@ Result<Attachment> find_both(const model::Cluster& cluster, const v1::AttachRequ
     if (!host) {
         return pass(host.error());
     }
-    return Attachment{.volume = *volume, .host = *host};
+    return check_hosts_may_change(*volume).map(
+        [&] { return Attachment{.volume = *volume, .host = *host}; });
 }
 
 /// Records a change of v1::Volume::detaching_hosts, which changes nothing in any kernel.
@@ -391,6 +392,9 @@ Result<Intent> delete_volume(const Context& context, const v1::DeleteRequest& re
     // A part can be deleted directly if its deletion has begun, because its owner may be lost.
     if (auto own = check_own(*volume); !own && !volume->deleting()) {
         return pass(own.error());
+    }
+    if (auto stays = check_not_migrating(*volume); !stays) {
+        return pass(stays.error());
     }
     const bool cannot_detach = request.force() && !is_served(context, *volume);
     if (!volume->hosts().empty() && !cannot_detach) {

@@ -5,6 +5,7 @@
 
 #include "model/find_uuid.h"
 #include "model/frontends.h"
+#include "model/migration.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/replicas.h"
@@ -31,6 +32,24 @@ Status check_own(const v1::Volume& volume) {
     return fail(Code::precondition,
                 fmt::format("volume '{}' is a {} of another volume: run the command on that volume",
                             volume.name(), kind));
+}
+
+Status check_not_migrating(const v1::Volume& volume) {
+    if (!volume.has_migration()) {
+        return {};
+    }
+    return fail(Code::conflict,
+                fmt::format("volume '{0}' is being migrated: commit or abort that first; see "
+                            "'dnvmectl migration show {0}'",
+                            volume.name()));
+}
+
+/// A detach must fence the host where it is served, and only the source records the hosts.
+Status check_hosts_may_change(const v1::Volume& volume) {
+    const v1::Migration& migration = volume.migration();
+    const bool is_served_by_source =
+        migration.is_source() && model::has_term(migration) && !model::has_open_request(migration);
+    return is_served_by_source ? Status() : check_not_migrating(volume);
 }
 
 Status check_not_replicated(const model::Cluster& cluster, const std::string& name) {

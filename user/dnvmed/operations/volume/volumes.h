@@ -43,4 +43,9 @@ Status check_no_other_host(const v1::Volume& volume, const std::string& host);
 /// Checks that the name @p part is free for a leg or a frontend. Errors: precondition.
 Status check_free_part(const model::Cluster& cluster, const std::string& part);
 
+/// Errors: conflict.
+Status check_not_migrating(const v1::Volume& volume);
+/// Checks that no migration prevents an attach or a detach. Errors: conflict.
+Status check_hosts_may_change(const v1::Volume& volume);
+
 }  // namespace dnvme::daemon

@@ -19,7 +19,9 @@ DmDevice as_probed(DmDevice device) {
     device.leg = 0;
     device.raid.reset();
     if (model::is_kind(device.uuid, {model::DmKind::copy}))
-        device.copy = {.state = DNVME_COPY_IDLE};
+        device.copy = {.state = device.table.at(0).params.ends_with(DNVME_COPY_OPT_TRACKED)
+                                    ? DNVME_COPY_DETACHED
+                                    : DNVME_COPY_IDLE};
     return device;
 }
 
@@ -56,6 +58,9 @@ class Applier {
                 a.is_complete ? DNVME_PREALLOCATION_COMPLETE : DNVME_PREALLOCATION_RUNNING;
     }
     void operator()(const StartCopy& a) const { state_.dm[a.uuid].copy.state = DNVME_COPY_RUNNING; }
+    void operator()(const DetachCopy& a) const {
+        state_.dm[a.uuid].copy.state = DNVME_COPY_DETACHED;
+    }
     void operator()(const CreateNvmetHost& a) const { state_.hosts.insert(a.nqn); }
     void operator()(const SetHostSecret& a) const {
         if (a.secret.empty())

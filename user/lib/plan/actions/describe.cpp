@@ -112,6 +112,30 @@ std::string sentence(const StartCopy& a) {
     return fmt::format("start copying the data through {}", name_of(a.uuid));
 }
 
+std::string sentence(const DetachCopy& a) {
+    return fmt::format("continue without the destination of {}", name_of(a.uuid));
+}
+
+std::string sentence(const RecordMigration& a) {
+    switch (a.step) {
+        case RecordMigration::Step::begin:
+            return fmt::format("record that the writes to volume {} are tracked", a.volume);
+        case RecordMigration::Step::reset:
+            return fmt::format("record that volume {} must be compared with its other copy: {}",
+                               a.volume, a.reason);
+        case RecordMigration::Step::open_link:
+            return fmt::format("ask the other cluster to export its copy of volume {}", a.volume);
+        case RecordMigration::Step::close_link:
+            return fmt::format("record that the other copy of volume {} is stale: {}", a.volume,
+                               a.reason);
+        case RecordMigration::Step::synced:
+            return fmt::format("record that the other copy of volume {} is in sync", a.volume);
+        case RecordMigration::Step::release:
+            break;
+    }
+    return fmt::format("record that the other cluster may serve volume {}", a.volume);
+}
+
 std::string sentence(const RecordFlatten& a) {
     switch (a.step) {
         case RecordFlatten::Step::begin:

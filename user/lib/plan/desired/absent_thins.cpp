@@ -37,7 +37,7 @@ std::optional<ThinId> thin_needed_by(const Action& action) {
     const DmDevice* device = device_of(action);
     if (device == nullptr || device->table.empty() || device->table[0].type != "thin")
         return std::nullopt;
-    return ThinId(*dm_devices_below(*device).begin(),
+    return ThinId(*dm_devices_below(*device).begin(),  // "pool" sorts before the gate of an origin
                   std::stoul(split_words(device->table[0].params).at(1)));
 }
 

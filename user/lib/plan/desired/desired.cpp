@@ -9,6 +9,7 @@
 
 #include "model/growth.h"
 #include "model/layout.h"
+#include "model/migration.h"
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/owner_change.h"
@@ -17,12 +18,16 @@
 #include "model/validity.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/stack.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 
 void DesiredBuilder::build(const v1::Volume& volume) {
     std::string flaw = volume.deleting() ? "" : model::why_invalid(topology(), volume);
     const bool is_fenced_frontend = volume.fenced() && !volume.deleting();
+    // The export of a link also stays while its volume is down.
+    if (const std::string link = model::link_to_export(volume.migration()); !link.empty())
+        secrets_.add_link(model::logical_disk_nqn(link), volume.migration());
     if (!flaw.empty())
         desired_.down[volume.uuid()] = std::move(flaw);
     else if (!model::is_base(volume))
@@ -52,6 +57,7 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     add_fences(volume);
     add_connections(volume);
     accept_invitations(volume);
+    add_origin(volume);
     report_absent(volume);
     std::string why = why_down(volume);
     if (!why.empty() && may_build_while_connecting(volume)) {
@@ -86,7 +92,7 @@ void DesiredBuilder::build_clone(const v1::Volume& volume) {
         return;
     }
     if (is_owner && has_lost_copy(volume)) {
-        desired_.down[volume.uuid()] = "waits until the interruption of its copy is recorded";
+        desired_.down[volume.uuid()] = kCopyLost;
         return;
     }
     for (auto* reasons : {&desired_.down, &desired_.lacking}) {
@@ -107,6 +113,7 @@ void DesiredBuilder::serve(const v1::Volume& volume, const v1::Volume& grown) {
         add(grown, leg, remote);
     add_controllers(volume, grown.size_bytes());
     add_copy(volume);
+    add_migration(volume);
     keep_grown(volume);
     desired_.built.insert(volume.uuid());
     if (!volume.leg_of().empty())
@@ -128,15 +135,15 @@ void DesiredBuilder::keep_grown(const v1::Volume& volume) {
         }
         if (model::is_base(volume)) {
             add_entering_whole(volume, leg, remote);
-            add_whole_slices(volume, leg);
+            add_whole_slices(leg);
         }
     }
 }
 
 /// The device below a gate is never truncated, so it suits a gate of any size.
-void DesiredBuilder::add_whole_slices(const v1::Volume& volume, const v1::Leg& leg) {
-    const LeftOut without = left_out(volume, leg);
-    for (const v1::LogicalDisk& member : leg.members()) {
+void DesiredBuilder::add_whole_slices(const v1::Leg& leg) {
+    const LeftOut without = left_out(leg);
+    for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
         if (reach_.has(member) && reach_.is_there(member) && !without.contains(member.uuid()))
             add_slices(member);
     }
@@ -150,7 +157,7 @@ void DesiredBuilder::add_slices(const v1::LogicalDisk& member) {
 /// The array that takes them in may have grown already.
 void DesiredBuilder::add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
                                         const RemoteMembers& remote) {
-    const LeftOut without = left_out(volume, leg);
+    const LeftOut without = left_out(leg);
     for (const v1::LogicalDisk& member : leg.members()) {
         if (!model::has_parity(volume.redundancy()) ||
             member.sync() != v1::LogicalDisk::REBUILDING || without.contains(member.uuid()) ||
@@ -216,7 +223,13 @@ void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
         std::uint64_t in_use = 0;
         for (const std::string& gate : member_gates(member))
             in_use += sectors_there(gate);
-        for (DmDevice& device : devices_on(volume, leg, member, remote)) {
+        std::vector<DmDevice> devices = devices_on(volume, leg, member, remote);
+        // The gate of a move that has ended must complete its I/O before it can be removed.
+        DmDevice gate = only_member_gate(leg, member, member_reference(member, remote));
+        if (reach_.has_gate(member, DNVME_STATE_HELD) &&
+            std::ranges::count(devices, gate.uuid, &DmDevice::uuid) == 0)
+            devices.push_back(std::move(gate));
+        for (DmDevice& device : devices) {
             const std::uint64_t sectors = sectors_there(device.uuid);
             add(cut_to(std::move(device), sectors != 0 ? sectors : in_use));
         }
@@ -230,9 +243,12 @@ std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const
                                                  const v1::LogicalDisk& member,
                                                  const RemoteMembers& remote) const {
     if (!model::is_multi_active(volume))
-        return member_devices(
-            {.volume = volume, .leg = leg, .remote = remote, .drain_ms = settings_.drain_ms},
-            member);
+        return member_devices({.volume = volume,
+                               .leg = leg,
+                               .remote = remote,
+                               .left_out = left_out(leg),
+                               .drain_ms = settings_.drain_ms},
+                              member);
     if (const auto paths = reach_.paths_to(member))
         return {only_member_gate(leg, member, paths->reference())};
     return {only_member_gate(leg, member, member_reference(member, remote)), offered(leg, member)};
@@ -279,7 +295,7 @@ void DesiredBuilder::add_fences(const v1::Volume& volume) {
 std::vector<RecordReceipt> DesiredBuilder::pending_receipts(const v1::Volume& volume) const {
     std::vector<RecordReceipt> receipts;
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             if (topology().node_of(member) != settings_.node ||
                 model::is_fenced_off(volume, member) || !reach_.has(member))
                 continue;
@@ -382,7 +398,7 @@ void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
     for (const char* module : modules_of(volume))
         need({module});
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             if (topology().node_of(member) != settings_.node)
                 need({model::initiator_module});
         }
@@ -395,10 +411,12 @@ void DesiredBuilder::add(const v1::Volume& volume, const v1::Leg& leg,
         desired_.unformatted[leg.uuid()] = volume.uuid();
     for (DmDevice& device : devices_of(volume, leg, remote))
         add(std::move(device));
-    const LeftOut without = left_out(volume, leg);
+    const LeftOut without = left_out(leg);
     for (const v1::LogicalDisk& member : leg.members()) {
         if (model::is_base(volume) && !without.contains(member.uuid()) && !reach_.is_there(member))
             keep(member);
+        else if (model::is_base(volume) && model::is_copying(member))
+            start_move(leg, member);
     }
 }
 
@@ -410,21 +428,17 @@ std::vector<DmDevice> DesiredBuilder::devices_of(const v1::Volume& volume, const
     return leg_devices({.volume = volume,
                         .leg = leg,
                         .remote = remote,
-                        .left_out = left_out(volume, leg),
+                        .left_out = left_out(leg),
                         .drain_ms = settings_.drain_ms,
                         .confirm_reads = settings_.confirm_reads,
                         .key = key_of(volume, leg)});
 }
 
-/// One that is being rebuilt is trusted with nothing: a leg starts without it. Nor is anything
-/// copied to it while writes may still go past the array.
-LeftOut DesiredBuilder::left_out(const v1::Volume& volume, const v1::Leg& leg) const {
+/// A leg starts without the members that are being rebuilt, and without successors.
+LeftOut DesiredBuilder::left_out(const v1::Leg& leg) const {
     LeftOut uuids;
-    if (!model::has_raid(volume.redundancy()) && !model::is_moving(volume, leg))
-        return uuids;
-    for (const v1::LogicalDisk& member : leg.members()) {
-        const bool rebuilds = member.sync() == v1::LogicalDisk::REBUILDING && reach_.runs(leg) &&
-                              reach_.stands_on_array(leg);
+    for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
+        const bool rebuilds = member.sync() == v1::LogicalDisk::REBUILDING && reach_.runs(leg);
         if (member.sync() != v1::LogicalDisk::IN_SYNC && !rebuilds)
             uuids.insert(member.uuid());
     }
@@ -437,11 +451,21 @@ void DesiredBuilder::keep(const v1::LogicalDisk& member) {
     std::vector<std::string> parts = member_parts(member);
     for (std::string& gate : member_gates(member))
         parts.push_back(std::move(gate));
-    for (const std::string& uuid : parts) {
-        if (const auto there = reach_.actual().dm.find(uuid); there != reach_.actual().dm.end()) {
-            add(there->second);
-            desired_.kernel.dm.at(uuid).suspended = false;
-        }
+    for (const std::string& uuid : parts)
+        keep_device(uuid);
+}
+
+/// Includes the devices of a move that are below it.
+void DesiredBuilder::keep_device(const std::string& uuid) {
+    const auto there = reach_.actual().dm.find(uuid);
+    if (there == reach_.actual().dm.end())
+        return;
+    add(there->second);
+    desired_.kernel.dm.at(uuid).suspended = false;
+    for (const std::string& below : dm_devices_below(there->second)) {
+        if (model::is_kind(below,
+                           {model::DmKind::copy, model::DmKind::gate, model::DmKind::slices}))
+            keep_device(below);
     }
 }
 

@@ -77,6 +77,8 @@ struct Desired {
     std::vector<GrowPools> filling;
     /// Progress of the volumes that are being flattened, which is not recorded yet.
     std::vector<RecordFlatten> flattening;
+    /// The steps of migrations that precede all others, in order. Hosts may be waiting for them.
+    std::vector<Action> migrating;
     /// Copy devices that are in the path of all writes and have not been started.
     std::vector<StartCopy> copies;
     /// Uuids of the volumes whose thin devices are desired on this node.

@@ -33,6 +33,7 @@ struct Export {
     std::uint64_t size_bytes = 0;
     bool grows = false;
     bool needs_rescan = false;
+    std::uint32_t nsid = model::exported_nsid;
     bool tls = false;  ///< only hosts with a secret are admitted
 };
 
@@ -57,6 +58,7 @@ class DesiredBuilder {
     }
 
     Desired build() {
+        find_link_gates();
         for (const v1::Volume* volume : model::bottom_up(cluster_))
             build(*volume);
         advance_copies();
@@ -65,6 +67,8 @@ class DesiredBuilder {
     }
 
   private:
+    static constexpr const char* kCopyLost = "waits until the interruption of its copy is recorded";
+
     void build(const v1::Volume& volume);
     void build_whole(const v1::Volume& volume);
     void build_part(const v1::Volume& volume);
@@ -77,6 +81,21 @@ class DesiredBuilder {
     std::optional<RecordFlatten::Step> next_copy_step(const v1::Volume& volume,
                                                       const v1::Volume& destination);
     void advance_copies();
+    void find_link_gates();
+    [[nodiscard]] bool has_link_gate(const v1::Volume& volume,
+                                     const std::string& except = "") const;
+    void add_migration(const v1::Volume& volume);
+    [[nodiscard]] bool may_serve_hosts(const v1::Volume& volume) const;
+    void export_link(const v1::Volume& volume);
+    void release_term(const v1::Volume& volume);
+    void add_mirror(const v1::Volume& volume);
+    void steer_mirror(const v1::Volume& volume, const DmDevice& copy);
+    [[nodiscard]] bool connect_link(const v1::Volume& volume);
+    void record_migration(const v1::Volume& volume, RecordMigration::Step step,
+                          std::string reason = "", bool is_identical = false);
+    void add_origin(const v1::Volume& volume);
+    [[nodiscard]] std::string why_no_origin(const v1::Volume& volume) const;
+    void start_move(const v1::Leg& leg, const v1::LogicalDisk& member);
     void build_exports(const v1::Volume& volume, const std::string& node);
     void add_fences(const v1::Volume& volume);
     [[nodiscard]] std::vector<RecordReceipt> pending_receipts(const v1::Volume& volume) const;
@@ -101,11 +120,11 @@ class DesiredBuilder {
                                                          const v1::Leg& leg) const;
     [[nodiscard]] std::set<std::string> missing_to_go_on(const v1::Volume& volume,
                                                          const v1::Leg& leg) const;
-    [[nodiscard]] LeftOut left_out(const v1::Volume& volume, const v1::Leg& leg) const;
+    [[nodiscard]] LeftOut left_out(const v1::Leg& leg) const;
     [[nodiscard]] std::vector<DmDevice> devices_on(const v1::Volume& volume, const v1::Leg& leg,
                                                    const v1::LogicalDisk& member,
                                                    const RemoteMembers& remote) const;
-    void add_whole_slices(const v1::Volume& volume, const v1::Leg& leg);
+    void add_whole_slices(const v1::Leg& leg);
     void add_slices(const v1::LogicalDisk& member);
     [[nodiscard]] DmDevice offered(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
@@ -126,6 +145,7 @@ class DesiredBuilder {
     void add(const v1::Volume& volume, const v1::Leg& leg, const RemoteMembers& remote);
     void add(DmDevice device) { desired_.kernel.dm[device.uuid] = std::move(device); }
     void keep(const v1::LogicalDisk& member);
+    void keep_device(const std::string& uuid);
     void lead_back(const v1::Volume& volume, const v1::Leg& leg);
     void add_controller(const v1::Volume& recorded, std::uint32_t number, std::uint64_t most);
     void add_member(const v1::Volume& volume, const v1::Leg& leg, const v1::LogicalDisk& recorded,
@@ -158,6 +178,8 @@ class DesiredBuilder {
     const Settings& settings_;
     const std::set<std::string>& leased_;  ///< see MemberDecisions::leased
     std::vector<v1::Portal> portals_;      ///< this node's portals
+    /// The existing gates of the kind DmKind::gate, by the dm uuid of the device below them.
+    std::map<std::string, std::set<std::string>> gates_above_;
     Secrets secrets_;
     Desired desired_;
 };

@@ -11,6 +11,7 @@
 
 #include "model/find_uuid.h"
 #include "model/flatten.h"
+#include "model/origins.h"
 #include "model/owner_change.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/copy/copy.h"
@@ -94,6 +95,38 @@ std::optional<Step> DesiredBuilder::next_copy_step(const v1::Volume& volume,
     return std::ranges::all_of(model::sibling_parts(cluster_, volume), is_switchable)
                ? std::optional(Step::commit)
                : std::nullopt;
+}
+
+void DesiredBuilder::start_move(const v1::Leg& leg, const v1::LogicalDisk& member) {
+    const DmDevice* copy = find_copy_to(reach_.actual(), member.successor());
+    if (copy != nullptr && copy->copy.state == DNVME_COPY_IDLE && reach_.is_mirrored(leg, member))
+        desired_.copies.push_back({.uuid = copy->uuid, .how = DNVME_COPY_START_OVERWRITE});
+}
+
+/// Also while the volume is down, because held reads may wait for a device that has returned. An
+/// origin is only read, so it needs no fence.
+void DesiredBuilder::add_origin(const v1::Volume& volume) {
+    if (!volume.has_origin())
+        return;
+    const v1::ForeignSource& source = volume.origin().source();
+    if (source.device().empty()) {
+        need({model::initiator_module});
+        desired_.kernel.connections[source.subsystem_nqn()] =
+            foreign_connection(source, desired_.node_nqn);
+    }
+    if (const auto path = reach_.actual().origins.find(volume.origin().uuid());
+        path != reach_.actual().origins.end())
+        add(origin_gate(volume, path->second));
+}
+
+/// Completes "waits for". Empty if the volume has no origin, or can read it.
+std::string DesiredBuilder::why_no_origin(const v1::Volume& volume) const {
+    if (!volume.has_origin())
+        return "";
+    const std::string origin = "its source, " + model::describe(volume.origin());
+    if (!reach_.has_origin(volume))
+        return origin + ", which is missing or has another size or identity";
+    return reach_.holds_origin(volume) ? "a successful read of " + origin : "";
 }
 
 /// Runs after all volumes were built.

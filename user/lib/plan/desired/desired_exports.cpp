@@ -7,6 +7,8 @@
 
 #include "model/frontends.h"
 #include "model/growth.h"
+#include "model/migration.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
@@ -53,7 +55,7 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
         return;
     std::set<std::string> missing;
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             const bool is_path = node != settings_.node && has_path_here(member);
             if (!is_path && topology().node_of(member) != settings_.node)
                 continue;
@@ -105,20 +107,24 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
     const v1::Volume volume = as_far_as_shown(recorded, number, most);
     report_growth(recorded, number, volume.size_bytes());
     need_for_legs(volume);
+    if (number == volume.owner() && volume.has_migration() &&
+        model::must_release_term(volume.migration()))
+        return;
     add(frontend_device(volume, number, settings_.drain_ms));
     // A gate is stacked on the frontend of a leg, and a copy device on that of a destination.
     if (!volume.leg_of().empty() || !volume.copy_of().empty())
         return;
     const v1::Controller controller = model::controllers_of(volume)[number];
-    const std::string uuid = model::exported_uuid(volume, controller);
-    const bool is_inaccessible = number != volume.owner() || volume.fenced();
+    const v1::NamespaceIdentity identity = model::exported_identity(volume, controller);
+    const bool is_inaccessible =
+        number != volume.owner() || volume.fenced() || !may_serve_hosts(volume);
     const bool is_shared = model::is_multi_node(recorded) && model::was_resized(recorded);
     const bool grows = is_shared && model::is_growing(cluster_, recorded);
-    add_export({.uuid = uuid,
-                .nqn = model::subsystem_nqn(uuid),
-                .serial = model::subsystem_serial(model::namespace_of(volume)),
+    add_export({.uuid = identity.uuid(),
+                .nqn = identity.subsystem_nqn(),
+                .serial = identity.serial(),
                 .device_uuid = model::dm_uuid(model::DmKind::frontend, controller.uuid()),
-                .nguid = uuid == model::namespace_of(volume) ? uuid : std::string(model::no_nguid),
+                .nguid = identity.nguid(),
                 .hosts = model::attached_hosts(cluster_, volume),
                 .port_offset = controller.port_offset(),
                 .inaccessible = is_inaccessible,
@@ -128,6 +134,7 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
                 .size_bytes = grows && is_inaccessible ? 0 : volume.size_bytes(),
                 .grows = grows,
                 .needs_rescan = is_shared,
+                .nsid = identity.nsid(),
                 .tls = model::first_frontend(cluster_, volume).tls_hosts()});
 }
 
@@ -212,7 +219,7 @@ void DesiredBuilder::add_export(const Export& wanted) {
     desired_.kernel.subsystems[wanted.nqn] = {
         .nqn = wanted.nqn,
         .serial = wanted.serial,
-        .namespaces = {{model::exported_nsid,
+        .namespaces = {{wanted.nsid,
                         {.device_uuid = wanted.device_uuid,
                          .uuid = wanted.uuid,
                          .nguid = wanted.nguid,
@@ -269,12 +276,14 @@ void DesiredBuilder::keep_ports(const v1::Volume& volume) {
     if (reach_.actual().ports.empty())
         return;
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             if (member.has_port_offset() &&
                 (topology().node_of(member) == settings_.node || has_path_here(member)))
                 keep_port(member.port_offset(), std::min<std::size_t>(1, portals_.size()));
         }
     }
+    if (volume.has_migration() && topology().has_controller_on(volume, settings_.node))
+        keep_port(volume.migration().port_offset(), std::min<std::size_t>(1, portals_.size()));
     if (!topology().has_controller_on(volume, settings_.node) ||
         model::attached_hosts(cluster_, volume).empty())
         return;
@@ -298,7 +307,7 @@ void DesiredBuilder::keep_port(std::uint32_t port_offset, std::size_t portals) {
 /// Also while the volume is down: it waits for them.
 void DesiredBuilder::add_connections(const v1::Volume& volume) {
     for (const v1::Leg& leg : volume.legs()) {
-        for (const v1::LogicalDisk& member : leg.members()) {
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             const std::string node = topology().node_of(member);
             if (node == settings_.node || !model::is_fenced_off(volume, member))
                 continue;

@@ -6,7 +6,6 @@
 #include <fmt/ranges.h>
 #include <linux/dm-dnvme.h>
 
-#include "model/moves.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
@@ -36,8 +35,7 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
         if (in_sync.back())
             absent.insert(reach_.why_absent(member));
     }
-    const bool may_lack =
-        leg.formatted() && (model::may_start_degraded(volume) || model::is_moving(volume, leg));
+    const bool may_lack = leg.formatted() && model::may_start_degraded(volume);
     return may_lack && model::survives(volume.redundancy(), in_sync) ? absent : all;
 }
 
@@ -82,12 +80,13 @@ std::string DesiredBuilder::why_down(const v1::Volume& volume) const {
     std::set<std::string> all;
     for (const v1::Leg& leg : volume.legs())
         all.merge(missing(volume, leg));
+    all.insert(why_no_origin(volume));
     all.erase("");
     if (!all.empty())
         return fmt::format("waits for {}", fmt::join(all, ", "));
     if (leased_.contains(volume.uuid()))
         return "waits until the lease of a previous owner has expired";
-    return why_unreachable(volume);
+    return has_lost_copy(volume) ? kCopyLost : why_unreachable(volume);
 }
 
 /// Only where nothing can be lost, and nothing else stands on it. Once a part of it is built an
@@ -104,8 +103,9 @@ bool DesiredBuilder::may_build_while_connecting(const v1::Volume& volume) const 
                std::ranges::all_of(leg.members(), will_be_there);
     };
     return volume.hosts().empty() && volume.leg_of().empty() && !model::is_multi_active(volume) &&
-           !volume.has_owner_change() && !volume.has_growth() && why_unreachable(volume).empty() &&
-           std::ranges::all_of(volume.legs(), is_new) && why_locked(volume).empty();
+           !volume.has_origin() && !volume.has_owner_change() && !volume.has_growth() &&
+           why_unreachable(volume).empty() && std::ranges::all_of(volume.legs(), is_new) &&
+           why_locked(volume).empty();
 }
 
 std::string DesiredBuilder::why_not_served(std::uint32_t port_offset) const {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/cluster_keys.h"
+#include "model/migration.h"
 #include "model/names.h"
 
 namespace dnvme::plan {
@@ -79,6 +80,13 @@ keys::Secret Secrets::for_connection(const std::string& target, const std::strin
     if (const auto there = actual_.connections.find(nqn); there != actual_.connections.end())
         return there->second.secret;
     return cluster_.key_ring->node_secret(key_id_, own_nqn_).value_or(keys::Secret());
+}
+
+std::optional<keys::Secret> Secrets::of_links(const v1::Migration& migration) const {
+    if (!model::authenticates_links(migration))
+        return keys::Secret();
+    const auto key = model::unwrap_key(cluster_, migration.secret(), migration.uuid());
+    return key && !lacks_dhchap_ ? std::optional(keys::dhchap_secret(*key)) : std::nullopt;
 }
 
 void Secrets::add_to(KernelState& desired) {

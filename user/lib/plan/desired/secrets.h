@@ -23,6 +23,12 @@ class Secrets {
     /// The secret for the connection to the subsystem @p nqn on the node @p target.
     [[nodiscard]] keys::Secret for_connection(const std::string& target,
                                               const std::string& nqn) const;
+    /// The secret of the links of @p migration, for both ends. nullopt: as for of_host().
+    [[nodiscard]] std::optional<keys::Secret> of_links(const v1::Migration& migration) const;
+    /// Makes of_host() return of_links() for @p nqn.
+    void add_link(const std::string& nqn, const v1::Migration& migration) {
+        chosen_[nqn] = of_links(migration);
+    }
     /// Sets the secrets of the desired hosts, and of the existing ones, which may have to stay.
     void add_to(KernelState& desired);
 

@@ -10,6 +10,7 @@
 
 #include "dnvme/v1/records.pb.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "plan/layers/device_plan.h"
 
@@ -17,7 +18,7 @@ namespace dnvme::plan {
 
 /// Uuids of the members of a leg that are on other nodes.
 using RemoteMembers = std::set<std::string>;
-/// Uuids of the members that a leg runs without.
+/// Uuids of the members that a leg runs without, and of the successors to which it does not copy.
 using LeftOut = std::set<std::string>;
 
 /// One leg as one node builds it.
@@ -31,6 +32,11 @@ struct LegSpec {
     bool is_unformatted = false;  ///< it is assembled for the first time
     bool is_pending = false;      ///< this plan creates the v1::Volume.pending_thin
     keys::Secret key{};           ///< see DmDevice::key
+
+    /// Whether the gates of @p member are stacked on a copy to its successor.
+    [[nodiscard]] bool copies(const v1::LogicalDisk& member) const {
+        return model::is_copying(member) && !left_out.contains(member.successor().uuid());
+    }
 };
 
 /// The uuid of a volume's devices of the scope thin.

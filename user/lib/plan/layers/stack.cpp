@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/words.h"
+#include "model/moves.h"
 #include "plan/layers/crypt/crypt.h"
 #include "plan/layers/thin/thin.h"
 
@@ -79,7 +80,7 @@ std::vector<std::string> member_parts(const v1::LogicalDisk& member) {
 std::vector<std::string> leg_parts(const v1::Leg& leg) {
     std::vector<std::string> parts;
     for (const v1::LogicalDisk& member : leg.members())
-        add_parts(Scope::member, member.uuid(), parts);
+        add_parts(Scope::member, model::gate_uuid(member), parts);
     add_parts(Scope::leg, leg.uuid(), parts);
     add_parts(Scope::thin, leg.uuid(), parts);
     return parts;
@@ -92,10 +93,12 @@ std::vector<std::string> all_parts(const v1::Volume& volume) {
             add_parts(Scope::thin, thin_uuid(volume, leg), parts);
             continue;
         }
-        for (const v1::LogicalDisk& member : leg.members())
+        for (const v1::LogicalDisk& member : model::LogicalDisks(leg))
             add_parts(Scope::disk, member.uuid(), parts);
         std::ranges::move(leg_parts(leg), std::back_inserter(parts));
     }
+    if (volume.has_origin())
+        parts.push_back(origin_gate_uuid(volume));
     std::ranges::move(frontend_parts(volume), std::back_inserter(parts));
     return parts;
 }
@@ -150,7 +153,7 @@ void drop_members(DevicePlan& plan, const std::vector<LegSpec>& legs) {
 }
 
 void build_leg(DevicePlan& plan, const LegSpec& spec) {
-    for (const v1::LogicalDisk& member : spec.leg.members()) {
+    for (const v1::LogicalDisk& member : model::LogicalDisks(spec.leg)) {
         for (const std::string& uuid : member_parts(member)) {
             if (model::is_base(spec.volume))
                 plan.build(uuid);

@@ -6,6 +6,8 @@
 
 #include "model/controllers.h"
 #include "model/frontends.h"
+#include "model/migration.h"
+#include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/redundancy.h"
@@ -30,6 +32,10 @@ class Keeper {
             keep_device(uuid);
         if (const DmDevice* copy = find_copy(actual_, volume))
             keep_device(copy->uuid);
+        if (const std::string link = model::link_to_export(volume.migration()); !link.empty()) {
+            keep_device(model::dm_uuid(model::DmKind::gate, link));
+            keep_member(model::logical_disk_nqn(link));
+        }
         for (const v1::Controller& controller : model::controllers_of(volume)) {
             // A standby follows its volume, though a member on its node cannot be exported.
             const std::string nqn = model::exported_nqn(volume, controller);
@@ -39,7 +45,7 @@ class Keeper {
         if (!model::is_base(volume))
             return;
         for (const v1::Leg& leg : volume.legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
+            for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
                 if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))
                     keep_member(model::logical_disk_nqn(member.uuid()));
             }
@@ -67,6 +73,11 @@ class Keeper {
             keep_device(below);
         if (model::is_kind(uuid, {model::DmKind::rdata}))
             keep_member(model::logical_disk_nqn(model::parse_dm_uuid(uuid)->uuid));
+        if (model::is_kind(uuid,
+                           {model::DmKind::rmeta, model::DmKind::link, model::DmKind::copy})) {
+            for (const std::string& member : logical_disks_below(kept->second))
+                keep_member(model::logical_disk_nqn(member));
+        }
         for (const std::string& member : heads_below(kept->second))
             keep_head(model::leg_head_dir(member));
     }

@@ -15,7 +15,9 @@ bool must_go(const KernelState& wanted, const Connection& connection) {
 
 void diff_connections(Diff& diff, const std::string& node_nqn, const KernelState& actual) {
     const auto is_ours = [&](const Connection& connection) {
-        return !node_nqn.empty() && connection.host_nqn == node_nqn;
+        // The link of a migration has one NQN for both ends.
+        return (!node_nqn.empty() && connection.host_nqn == node_nqn) ||
+               connection.host_nqn == connection.nqn;
     };
     for (const auto& [nqn, connection] : actual.connections) {
         if (is_ours(connection) && must_go(diff.wanted, connection))

@@ -68,7 +68,8 @@ bool must_go(const Diff& diff, const std::set<std::string>& half_built, const Dm
     const auto wanted = diff.wanted.dm.find(device.uuid);
     return wanted == diff.wanted.dm.end() || wanted->second.name != device.name ||
            half_built.contains(device.uuid) ||
-           is_absent_thin(device) != is_absent_thin(wanted->second) ||
+           (is_absent_thin(device) != is_absent_thin(wanted->second) &&
+            model::is_kind(device.uuid, {model::DmKind::thin})) ||
            becomes_standby_gate(device, wanted->second);
 }
 
@@ -93,8 +94,8 @@ std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const K
                                           const KernelState& wanted) {
     std::set<std::string> frontends;
     for (const auto& [uuid, device] : actual.dm) {
-        if (stands_on_copy(device) && wanted.dm.contains(uuid) &&
-            leaves_copy(device, wanted.dm.at(uuid)))
+        if (model::is_kind(uuid, {model::DmKind::frontend}) && stands_on_copy(device) &&
+            wanted.dm.contains(uuid) && leaves_copy(device, wanted.dm.at(uuid)))
             frontends.insert(uuid);
     }
     for (const auto& [name, volume] : cluster.volumes) {
@@ -111,9 +112,9 @@ std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const K
 bool is_releasing(const Diff& diff, const std::set<std::string>& frontends,
                   const std::string& holder, const std::string& uuid) {
     const auto wanted = diff.wanted.dm.find(holder);
-    const bool goes_on =
-        frontends.contains(holder) ||
-        model::is_kind(holder, {model::DmKind::raid, model::DmKind::leg, model::DmKind::rdata});
+    const bool goes_on = frontends.contains(holder) ||
+                         model::is_kind(holder, {model::DmKind::raid, model::DmKind::leg,
+                                                 model::DmKind::rmeta, model::DmKind::rdata});
     return goes_on && wanted != diff.wanted.dm.end() &&
            !dm_devices_below(wanted->second).contains(uuid);
 }
@@ -170,6 +171,11 @@ void remove_gates_of_frontends(Diff& diff, const KernelState& actual) {
 /// It was failed for a change of owner that was taken back. With a new table it begins anew.
 bool is_dead_lease(const DmDevice& device) {
     return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
+}
+
+bool is_tracked_copy(const DmDevice& device) {
+    return model::is_kind(device.uuid, {model::DmKind::copy}) &&
+           device.table.at(0).params.ends_with(DNVME_COPY_OPT_TRACKED);
 }
 
 /// Whether a reload leaves a frontend with the same data under the same epoch, such as for a
@@ -234,6 +240,9 @@ void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
     }
     for (const auto& [uuid, wanted] : diff.wanted.dm) {
         const auto device = actual.dm.find(uuid);
+        // A new device would lack the marks of the old one. The next run records that loss.
+        if (diff.remove_dm.contains(uuid) && is_tracked_copy(wanted))
+            continue;
         if (device == actual.dm.end() || diff.remove_dm.contains(uuid))
             diff.create_dm.insert(uuid);
         else if (!same_table(device->second.table, wanted.table) || is_dead_lease(device->second))

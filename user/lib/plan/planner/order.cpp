@@ -12,6 +12,7 @@
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "plan/desired/secrets.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/orderer.h"
@@ -62,6 +63,7 @@ void Orderer::record() {
         add(change);
     for (const RecordFlatten& step : desired_.flattening)
         add(step);
+    std::ranges::copy(desired_.migrating, std::back_inserter(plan_));
 }
 
 void Orderer::load_modules() {
@@ -144,7 +146,8 @@ void Orderer::relocate() {
                            .is_below_gate = true});
     }
     for (const std::string& gate : diff_.reload_dm) {
-        if (!model::is_kind(gate, {DmKind::rdata}) || !devices_.loses_base(gate))
+        if (!model::is_kind(gate, {DmKind::rdata}) || !devices_.loses_base(gate) ||
+            stands_on_copy(actual_.dm.at(gate)))
             continue;
         add(ReloadDm{.device = diff_.wanted.dm.at(gate)});
         devices_.moved.insert(gate);
@@ -339,6 +342,8 @@ std::set<std::string> Orderer::gates_taken() const {
         if ((volume.deleting() && model::is_base(volume)) || !volume.has_owner_change() ||
             !model::is_release_settled(volume))
             continue;
+        if (volume.has_origin())
+            gates.insert(origin_gate_uuid(volume));
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 for (std::string& gate : member_gates(member))

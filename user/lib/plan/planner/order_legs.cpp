@@ -6,6 +6,7 @@
 
 #include "model/controllers.h"
 #include "model/leg_sets.h"
+#include "model/migration.h"
 #include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
 #include "plan/planner/orderer.h"
@@ -37,6 +38,8 @@ void Orderer::drop_members() {
 /// Retries held I/O. This also precedes every step that waits for I/O.
 void Orderer::release() {
     for (const auto& [name, volume] : model::base_volumes(cluster_)) {
+        if (decisions_.release.contains(volume.origin().uuid()))
+            release(origin_gate_uuid(volume));
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 // The I/O held for a leg volume is failed instead if its gate is removed.
@@ -47,7 +50,8 @@ void Orderer::release() {
                     continue;
                 if (!model::is_multi_active(volume))
                     follow_disk(leg, member);
-                release(member);
+                for (const std::string& gate : member_gates(member))
+                    release(gate);
             }
         }
     }
@@ -82,15 +86,13 @@ void Orderer::follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member) {
 }
 
 /// The I/O goes to the member's current device. A gate that gets a new table retries by itself.
-void Orderer::release(const v1::LogicalDisk& member) {
-    for (const std::string& gate : member_gates(member)) {
-        const auto there = actual_.dm.find(gate);
-        if (there == actual_.dm.end() || diff_.reload_dm.contains(gate))
-            continue;
-        if (there->second.leg == DNVME_STATE_HELD || there->second.leg == DNVME_STATE_DEAD) {
-            add(ReleaseMember{.uuid = gate});
-            devices_.decided.insert(gate);
-        }
+void Orderer::release(const std::string& gate) {
+    const auto there = actual_.dm.find(gate);
+    if (there == actual_.dm.end() || diff_.reload_dm.contains(gate))
+        return;
+    if (there->second.leg == DNVME_STATE_HELD || there->second.leg == DNVME_STATE_DEAD) {
+        add(ReleaseMember{.uuid = gate});
+        devices_.decided.insert(gate);
     }
 }
 
@@ -98,7 +100,8 @@ void Orderer::release(const v1::LogicalDisk& member) {
 /// held I/O on the other side have been failed.
 void Orderer::leave_copies() {
     for (const std::string& uuid : diff_.reload_dm) {
-        if (leaves_copy(actual_.dm.at(uuid), diff_.wanted.dm.at(uuid))) {
+        if (model::is_kind(uuid, {DmKind::frontend}) &&
+            leaves_copy(actual_.dm.at(uuid), diff_.wanted.dm.at(uuid))) {
             add(ReloadDm{.device = diff_.wanted.dm.at(uuid)});
             devices_.moved.insert(uuid);
         }
@@ -121,15 +124,15 @@ void Orderer::build(const v1::Volume& volume) {
         }))
         add(MarkFormatted{
             .volume_uuid = volume.uuid(), .volume = volume.name(), .epoch = volume.epoch()});
-    if (volume.flatten().has_attempt()) {
-        for (const std::string& uuid : copy_parts(volume.flatten().attempt().destination()))
-            devices_.build(uuid);
-    }
+    for (const std::string& uuid : copy_parts(volume))
+        devices_.build(uuid);
     for (const std::string& frontend : frontend_parts(volume)) {
         devices_.build(frontend);
         if (volume.has_owner_change())
             open_early(frontend);
     }
+    if (volume.has_migration())
+        devices_.build(model::dm_uuid(DmKind::gate, model::link_to_export(volume.migration())));
     finish_thins(volume);
 }
 

@@ -118,7 +118,7 @@ class Orderer {
     void remove(const std::string& uuid);
     void build(const v1::Volume& volume);
     void follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member);
-    void release(const v1::LogicalDisk& member);
+    void release(const std::string& gate);
     [[nodiscard]] bool leads_to_a_standby(const std::string& uuid) const;
     [[nodiscard]] bool is_left_below(const std::string& nqn) const;
     void fail_late();

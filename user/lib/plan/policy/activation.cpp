@@ -10,6 +10,7 @@
 #include "model/controllers.h"
 #include "model/failover_timers.h"
 #include "model/frontends.h"
+#include "model/migration.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
@@ -240,6 +241,8 @@ std::optional<ActivationAnswer> refuse(const ActivationCommand& command,
     if (!place || command.nsid != model::exported_nsid)
         return ActivationAnswer{.status = final(kInvalidNamespace)};
     if (!model::attached_hosts(cluster, place->volume).contains(command.host_nqn))
+        return ActivationAnswer{.status = final(NVME_MPATH_EXT_SC_REFUSED)};
+    if (!model::has_term(place->volume))
         return ActivationAnswer{.status = final(NVME_MPATH_EXT_SC_REFUSED)};
     return std::nullopt;
 }

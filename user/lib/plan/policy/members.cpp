@@ -9,6 +9,7 @@
 
 #include "model/controllers.h"
 #include "model/failover_timers.h"
+#include "model/layout.h"
 #include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
@@ -16,6 +17,8 @@
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
 #include "model/validity.h"
+#include "plan/layers/copy/copy.h"
+#include "plan/layers/gate/gate.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
@@ -24,7 +27,7 @@ namespace {
 
 using v1::LogicalDisk;
 
-/// One leg with redundancy, or one that moves, of a volume that this node serves.
+/// One leg of a volume that this node serves.
 class LegJudge {
   public:
     LegJudge(const v1::Volume& volume, const v1::Leg& leg, const Reach& reach,
@@ -39,12 +42,16 @@ class LegJudge {
     void judge() {
         for (int i = 0; i < leg_.members_size(); i++)
             sound_[static_cast<std::size_t>(i)] = is_sound(i);
-        for (int i = 0; i < leg_.members_size(); i++)
-            judge(i);
+        for (int i = 0; i < leg_.members_size(); i++) {
+            const bool is_decided = leg_.members(i).has_successor() && judge_move(i);
+            if (!is_decided && model::has_raid(volume_.redundancy()))
+                judge(i);
+        }
     }
-    void judge_move();
 
   private:
+    [[nodiscard]] bool judge_move(int index);
+    [[nodiscard]] bool judge_copy(int index);
     void judge(int index);
     void judge_in_sync(int index);
     void judge_rebuilding(int index);
@@ -90,7 +97,7 @@ char LegJudge::letter(int index) const {
 /// dm-raid goes on without it already, or would if its gates let it.
 bool LegJudge::is_failed(int index) const {
     const LogicalDisk& member = leg_.members(index);
-    if (reach_.runs(leg_) && !reach_.is_in_array(leg_, member))
+    if (reach_.runs(leg_) && reach_.has_array(leg_) && !reach_.is_in_array(leg_, member))
         return true;
     return reach_.has_failed(leg_, index) || is_dead(member);
 }
@@ -253,7 +260,7 @@ bool LegJudge::may_take_back(const LogicalDisk& member) const {
                         member.sync_since_unix_s() <= history_.rested_unix_s;
     return rested && !history_.flapping.contains(member.uuid()) && reach_.runs(leg_) &&
            reach_.is_there(member) && !reach_.is_incomplete(member) && reach_.has_grown(member) &&
-           !reach_.is_in_array(leg_, member);
+           !reach_.is_in_array(leg_, member) && find_copy_to(reach_.actual(), member) == nullptr;
 }
 
 /// One after the other, and only when what the array itself has to synchronise is done: a rebuild
@@ -274,24 +281,59 @@ void LegJudge::judge_stale(int index) {
         record(member, LogicalDisk::REBUILDING, member.fault_reason());
 }
 
-/// A copy restarts only when nothing is left of the previous one. It is aborted if the source
-/// member keeps returning errors: without the mirror, a media error goes to the reader of that
-/// sector.
-void LegJudge::judge_move() {
-    const LogicalDisk& member = leg_.members(0);
-    const LogicalDisk& successor = leg_.members(model::kSuccessor);
+/// Starts the copy of a member to its successor, or lets judge_copy() end it. Returns whether the
+/// member must not be judged in this run.
+bool LegJudge::judge_move(int index) {
+    const LogicalDisk& member = leg_.members(index);
     decisions_.degraded = true;
-    if (successor.sync() != LogicalDisk::REBUILDING) {
-        if (model::is_release_settled(volume_) && !reach_.has_array(leg_) &&
-            reach_.is_there(member) && !holds(member) && may_take_back(successor))
-            record(successor, LogicalDisk::REBUILDING, successor.fault_reason());
-        return;
+    if (model::is_copying(member))
+        return judge_copy(index);
+    // The gates cannot go directly from one copy device to the next.
+    const bool has_old_copy = std::ranges::any_of(member_gates(member), [this](const auto& uuid) {
+        const auto gate = reach_.actual().dm.find(uuid);
+        return gate != reach_.actual().dm.end() && stands_on_copy(gate->second);
+    });
+    if (model::is_release_settled(volume_) && sound_[static_cast<std::size_t>(index)] &&
+        !has_old_copy && reach_.has_grown(member) && !reach_.passes_errors(member) &&
+        may_take_back(member.successor()))
+        record(member.successor(), LogicalDisk::REBUILDING, member.successor().fault_reason());
+    return false;
+}
+
+/// A copy device fails all writes after an error, so the gates above it then hold I/O whichever
+/// side is at fault. Once the pass has ended, the successor has every acknowledged write even if
+/// the member fails.
+///
+/// A leg that does not run records the end of the copy before it starts. A delayed request to
+/// replace the member therefore cannot succeed after writes to one side only.
+bool LegJudge::judge_copy(int index) {
+    const LogicalDisk& member = leg_.members(index);
+    const LogicalDisk& successor = member.successor();
+    const DmDevice* device = find_copy_to(reach_.actual(), successor);
+    const CopyStatus copy = device == nullptr ? CopyStatus() : device->copy;
+    const bool is_usable = reach_.is_there(successor) && !reach_.is_incomplete(successor);
+    const bool has_failed = copy.state == DNVME_COPY_FAILED;
+    if (!reach_.runs(leg_) || member.sync() != LogicalDisk::IN_SYNC || is_failed(index)) {
+        record(successor, LogicalDisk::STALE, LogicalDisk::FAULT_REASON_UNSPECIFIED);
+        return false;
     }
-    const bool errs =
-        holds(member) && reach_.is_there(member) && history_.released.contains(member.uuid());
-    if (errs && letter(model::kSuccessor) != RaidHealth::kInSync)
-        return record(successor, LogicalDisk::STALE, LogicalDisk::ERRORS);
-    judge_rebuilding(model::kSuccessor);
+    if (!is_usable || (has_failed && !copy.has_source_failed)) {
+        record(successor, LogicalDisk::STALE, fault_reason_of(successor));
+    } else if (copy.copied_sectors * model::kSector == member.size_bytes() &&
+               reach_.is_mirrored(leg_, member)) {
+        record(successor, LogicalDisk::IN_SYNC, LogicalDisk::FAULT_REASON_UNSPECIFIED);
+    } else if (has_failed && reach_.is_there(member) && goes_on_without(index)) {
+        record(member, LogicalDisk::STALE, LogicalDisk::ERRORS);
+        sound_[static_cast<std::size_t>(index)] = false;
+    } else if (has_failed || !reach_.is_there(member)) {
+        record(
+            successor, LogicalDisk::STALE,
+            reach_.is_there(member) ? LogicalDisk::ERRORS : LogicalDisk::FAULT_REASON_UNSPECIFIED);
+    } else {
+        return false;
+    }
+    decisions_.holds = true;
+    return true;
 }
 
 v1::Leg* leg_of(v1::Volume& volume, const std::string& uuid) {
@@ -299,6 +341,15 @@ v1::Leg* leg_of(v1::Volume& volume, const std::string& uuid) {
     const auto leg =
         std::find_if(legs.begin(), legs.end(), [&](const auto& l) { return l.uuid() == uuid; });
     return leg == legs.end() ? nullptr : &*leg;
+}
+
+void record_successor(LogicalDisk& member, const RecordMember& change, std::int64_t now_unix_s) {
+    LogicalDisk& successor = *member.mutable_successor();
+    successor.set_sync(change.to);
+    successor.set_fault_reason(change.fault_reason);
+    successor.set_sync_since_unix_s(now_unix_s);
+    if (change.to == LogicalDisk::IN_SYNC)
+        model::end_move(member);
 }
 
 /// Some member gets everything, whatever is marked.
@@ -387,6 +438,15 @@ void judge_only_members(const v1::Volume& volume, const Reach& reach, const Memb
     }
 }
 
+/// An origin is retried like an only member. No event reports that its connection is live again.
+void judge_origin(const v1::Volume& volume, const Reach& reach, const MemberHistory& history,
+                  MemberDecisions& decisions) {
+    decisions.holds |= !reach.has_origin(volume) || reach.holds_origin(volume);
+    if (reach.has_origin(volume) && reach.holds_origin(volume) &&
+        !history.released.contains(volume.origin().uuid()))
+        decisions.release.insert(volume.origin().uuid());
+}
+
 }  // namespace
 
 MemberDecisions decide_members(const model::Cluster& cluster, const std::string& node,
@@ -399,6 +459,8 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
         const bool has_raid = model::has_raid(volume.redundancy());
         if (!has_raid)
             judge_only_members(volume, reach, history, decisions);
+        if (volume.has_origin())
+            judge_origin(volume, reach, history, decisions);
         judge_leases(volume, reach, history, decisions);
         const bool is_releasing = !model::is_release_settled(volume);
         if (!is_releasing && !may_judge(volume)) {
@@ -408,10 +470,8 @@ MemberDecisions decide_members(const model::Cluster& cluster, const std::string&
         for (const v1::Leg& leg : volume.legs()) {
             if (!leg.formatted() || (is_releasing && !reach.runs(leg)))
                 continue;
-            if (has_raid)
+            if (has_raid || model::is_moving(leg))
                 LegJudge(volume, leg, reach, history, decisions).judge();
-            else if (model::is_moving(volume, leg))
-                LegJudge(volume, leg, reach, history, decisions).judge_move();
         }
     }
     return decisions;
@@ -450,6 +510,9 @@ bool may_record(const v1::Volume& volume, const RecordMember& change) {
         bool found = false;
         std::vector<bool> rest;
         for (const LogicalDisk& member : leg.members()) {
+            if (member.has_successor() && member.successor().uuid() == change.member_uuid)
+                return member.successor().sync() == change.from &&
+                       (change.to == LogicalDisk::STALE || member.sync() == LogicalDisk::IN_SYNC);
             const bool self = member.uuid() == change.member_uuid;
             found |= self && member.sync() == change.from;
             rest.push_back(!self && member.sync() == LogicalDisk::IN_SYNC);
@@ -463,6 +526,10 @@ bool may_record(const v1::Volume& volume, const RecordMember& change) {
 void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t now_unix_s) {
     v1::Leg& leg = *leg_of(volume, change.leg_uuid);
     for (LogicalDisk& member : *leg.mutable_members()) {
+        if (member.has_successor() && member.successor().uuid() == change.member_uuid) {
+            record_successor(member, change, now_unix_s);
+            continue;
+        }
         if (member.uuid() != change.member_uuid)
             continue;
         // A sector that cannot be read is marked nowhere: it becomes well when it is written.
@@ -474,13 +541,13 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
         member.set_fault_reason(change.fault_reason);
         member.set_partial(change.to != LogicalDisk::IN_SYNC &&
                            (member.partial() || change.to == LogicalDisk::REBUILDING));
+        if (member.has_successor() && change.to == LogicalDisk::STALE)
+            model::end_move_unfinished(member);
         member.set_sync_since_unix_s(now_unix_s);
     }
     // dm-raid erases the bitmap when it gets the table for that, which may be yet to come.
     if (is_rebuilding_all(leg))
         model::forget_bitmaps(leg);
-    if (model::is_moving(volume, leg) && change.to == LogicalDisk::IN_SYNC)
-        model::end_move(leg);
 }
 
 model::Cluster with_records(model::Cluster cluster, const std::vector<RecordMember>& records,

@@ -96,7 +96,8 @@ MemberSigns member_signs(const KernelState& actual);
 /// Whether @p change may be recorded. The owner and the member must be unchanged. If the member
 /// becomes stale, the remaining in-sync members must hold all data of the leg.
 bool may_record(const v1::Volume& volume, const RecordMember& change);
-/// Applies @p change to @p volume. A successor that becomes in-sync becomes the only member.
+/// Applies @p change to @p volume. A successor replaces its member when it becomes in-sync, or when
+/// that member becomes stale.
 /// Precondition: may_record().
 void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t now_unix_s);
 /// Returns @p cluster with @p records applied. Skips those that fail may_record().

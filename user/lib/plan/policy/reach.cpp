@@ -8,6 +8,7 @@
 
 #include "model/controllers.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "plan/layers/crypt/crypt.h"
@@ -87,7 +88,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
         if (!model::is_release_settled(volume) && topology_.has_legs_on(volume, node_))
             continue;
         for (const v1::Leg& leg : volume.legs()) {
-            for (const v1::LogicalDisk& member : leg.members()) {
+            for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
                 if (!model::is_fenced_off(volume, member))
                     unfenced_.insert(member.uuid());
             }
@@ -119,7 +120,8 @@ std::uint64_t Reach::size_seen(const v1::LogicalDisk& member) const {
 
 /// Nothing that stands on a member which is away can grow.
 std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
-    if (!is_there(member) && actual_.dm.contains(dm_uuid(DmKind::rdata, member.uuid()))) {
+    if (!is_there(member) &&
+        actual_.dm.contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)))) {
         std::uint64_t sectors = 0;
         for (const std::string& uuid : member_gates(member)) {
             if (const auto gate = actual_.dm.find(uuid); gate != actual_.dm.end())
@@ -163,24 +165,42 @@ std::string Reach::why_absent(const v1::LogicalDisk& member) const {
     return "";
 }
 
+bool Reach::has_origin(const v1::Volume& volume) const {
+    const auto connection = actual_.connections.find(volume.origin().source().subsystem_nqn());
+    return actual_.origins.contains(volume.origin().uuid()) &&
+           (connection == actual_.connections.end() || connection->second.live);
+}
+
+bool Reach::holds_origin(const v1::Volume& volume) const {
+    const auto gate = actual_.dm.find(origin_gate_uuid(volume));
+    return gate != actual_.dm.end() &&
+           (gate->second.leg == DNVME_STATE_HELD || gate->second.leg == DNVME_STATE_DEAD);
+}
+
 bool Reach::runs(const v1::Leg& leg) const {
     const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
     if (has_array(leg) || leg.members().empty())
         return has_thin;
     return (has_thin || topology_.below(leg) != nullptr) &&
-           actual_.dm.contains(dm_uuid(DmKind::rdata, leg.members(0).uuid()));
+           actual_.dm.contains(dm_uuid(DmKind::rdata, model::gate_uuid(leg.members(0))));
 }
 
 bool Reach::has_array(const v1::Leg& leg) const {
     return actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
 }
 
-bool Reach::stands_on_array(const v1::Leg& leg) const {
-    return std::ranges::all_of(array_holders(leg), [&](const std::string& uuid) {
-        const auto part = actual_.dm.find(uuid);
-        return part != actual_.dm.end() &&
-               dm_devices_below(part->second).contains(dm_uuid(DmKind::raid, leg.uuid()));
-    });
+bool Reach::is_mirrored(const v1::Leg& leg, const v1::LogicalDisk& member) const {
+    const auto all_on = [this](const std::vector<std::string>& uuids, const std::string& below) {
+        return std::ranges::all_of(uuids, [&](const std::string& uuid) {
+            const auto part = actual_.dm.find(uuid);
+            return part != actual_.dm.end() && !part->second.is_busy &&
+                   dm_devices_below(part->second).contains(below);
+        });
+    };
+    const std::string copy = dm_uuid(DmKind::copy, member.successor().uuid());
+    const std::string gate = dm_uuid(DmKind::rdata, model::gate_uuid(member));
+    return has_array(leg) ? all_on(member_gates(member), copy)
+                          : all_on({gate}, copy) && all_on(array_holders(leg), gate);
 }
 
 bool Reach::has_part(const v1::Leg& leg) const {
@@ -192,7 +212,8 @@ bool Reach::has_part(const v1::Leg& leg) const {
 bool Reach::is_below(DmKind kind, const v1::Leg& leg, const v1::LogicalDisk& member) const {
     const auto device = actual_.dm.find(dm_uuid(kind, leg.uuid()));
     return device != actual_.dm.end() &&
-           dm_devices_below(device->second).contains(dm_uuid(DmKind::rdata, member.uuid()));
+           dm_devices_below(device->second)
+               .contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)));
 }
 
 bool Reach::is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const {
@@ -201,7 +222,7 @@ bool Reach::is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const {
                const auto gate = actual_.dm.find(entry.second);
                return gate == actual_.dm.end() ||
                       dm_devices_below(gate->second)
-                          .contains(dm_uuid(DmKind::rdata, member.uuid()));
+                          .contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)));
            });
 }
 

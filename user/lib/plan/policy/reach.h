@@ -66,15 +66,17 @@ class Reach {
         return topology_.where(member);
     }
 
+    /// Whether this node can read the origin of @p volume, and whether its gate holds failed reads.
+    [[nodiscard]] bool has_origin(const v1::Volume& volume) const;
+    [[nodiscard]] bool holds_origin(const v1::Volume& volume) const;
+
     /// Whether a leg with member gates is completely assembled, so that it may be serving.
     [[nodiscard]] bool runs(const v1::Leg& leg) const;
     /// Whether any device of the leg exists, which means that this kernel uses its members.
     [[nodiscard]] bool has_part(const v1::Leg& leg) const;
-    /// Whether the leg has an array. A leg without redundancy has one only while it moves
-    /// (model/moves.h).
     [[nodiscard]] bool has_array(const v1::Leg& leg) const;
-    /// Whether all I/O of the leg's pool goes through the array.
-    [[nodiscard]] bool stands_on_array(const v1::Leg& leg) const;
+    /// Whether all writes to @p member pass through the device that copies it to its successor.
+    [[nodiscard]] bool is_mirrored(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     /// Whether the member is in the table of the leg's array, even if the array is not in use yet.
     [[nodiscard]] bool is_in_array(const v1::Leg& leg, const v1::LogicalDisk& member) const {
         return is_below(model::DmKind::raid, leg, member);

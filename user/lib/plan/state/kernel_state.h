@@ -22,6 +22,7 @@ namespace dnvme::plan {
 /// - `{disk:<disk uuid>}`: a disk, found by its label
 /// - `{nvme:<logical disk uuid>}`: a remote logical disk, or a path to a remote leg
 /// - `{head:<member uuid>}`: the head over all paths to a remote leg
+/// - `{dev:<canonical path>}`: the origin of an imported volume
 ///
 /// The backend (sys) translates between references and major:minor. Other devices stay
 /// "major:minor".
@@ -52,7 +53,8 @@ struct RaidHealth {
 struct CopyStatus {
     char state = 0;  ///< a DNVME_COPY_* letter
     std::uint64_t copied_sectors = 0;
-    int sys_errno = 0;  ///< of the first failure
+    int sys_errno = 0;               ///< of the first failure
+    bool has_source_failed = false;  ///< that failure was not one of the destination
 };
 
 /// A dnvme device-mapper device, identified by its uuid "DNVME-<kind>-<uuid>".
@@ -171,6 +173,15 @@ struct Connection {
     }
 };
 
+/// The connection of a node with @p host_nqn to the subsystem of @p source.
+inline Connection foreign_connection(const v1::ForeignSource& source, const std::string& host_nqn) {
+    return {.nqn = source.subsystem_nqn(),
+            .address = source.portal().address(),
+            .service = static_cast<std::uint16_t>(source.portal().port()),
+            .host_nqn = host_nqn,
+            .device = ""};
+}
+
 /// A local address and TCP port.
 struct Endpoint {
     std::string address;  ///< in the form of model::canonical_address()
@@ -210,6 +221,8 @@ struct KernelState {
     std::set<Endpoint> foreign_listeners{};
     /// Actual state only: the nvmet ports of other software, by port id.
     std::map<std::uint16_t, NvmetPort> foreign_ports{};
+    /// Actual state only: the canonical paths of the origins that are usable, by v1::Origin.uuid.
+    std::map<std::string, std::string> origins{};
     /// Actual state only: native NVMe multipath is off, so heads can use individual controllers.
     bool takes_heads = false;
     /// Actual state only. Not set if nvmet-mpath-ext is unavailable; then hosts can be neither

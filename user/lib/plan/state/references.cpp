@@ -74,6 +74,10 @@ std::string head_reference(std::string_view member_uuid) {
     return concat({kHeadPrefix, member_uuid, "}"});
 }
 
+std::string device_reference(std::string_view path) {
+    return concat({"{dev:", path, "}"});
+}
+
 bool is_disk_reference(std::string_view word) {
     return word.starts_with(kDiskPrefix);
 }

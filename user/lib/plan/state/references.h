@@ -23,6 +23,8 @@ std::string disk_reference(std::string_view disk_uuid);
 std::string nvme_reference(std::string_view logical_disk_uuid);
 /// Returns "{head:<member uuid>}".
 std::string head_reference(std::string_view member_uuid);
+/// Returns "{dev:<canonical path>}".
+std::string device_reference(std::string_view path);
 /// Whether @p word has the form that disk_reference() returns.
 bool is_disk_reference(std::string_view word);
 

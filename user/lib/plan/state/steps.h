@@ -147,6 +147,11 @@ struct Preallocate {
 /// Starts the background pass of a copy device. All writes must already go through that device.
 struct StartCopy {
     std::string uuid;
+    std::string how{};  ///< a DNVME_COPY_START_* word; empty if the destination reads as zeroes
+};
+/// Makes a tracked copy device continue without its destination.
+struct DetachCopy {
+    std::string uuid;
 };
 
 struct CreateNvmetHost {
@@ -450,6 +455,26 @@ struct RecordFlatten {
     std::string reason{};     ///< why the attempt has failed
 };
 
+/// Store: a step of the cluster that serves a volume during its migration. Rejected like
+/// RecordReceipt. See model/migration.h.
+struct RecordMigration {
+    enum class Step {
+        begin,       ///< the copy device exists, and gets all writes from now on
+        reset,       ///< that device is lost
+        open_link,   ///< asks the other cluster for a new export
+        close_link,  ///< the other copy misses writes from now on
+        synced,      ///< the other copy has all data
+        release,     ///< the frontend is gone, and the other cluster may serve
+    };
+    Step step = Step::begin;
+    std::string volume_uuid;
+    std::uint64_t epoch = 0;
+    std::string volume;         ///< name
+    std::string mirror;         ///< the step is rejected unless v1::Migration.mirror is this
+    std::string reason{};       ///< for reset and close_link
+    bool is_identical = false;  ///< for release: no write has reached one side only
+};
+
 /// Store: records that boot @ref boot of this node uses the volume's legs. Rejected like
 /// RecordReceipt.
 struct RecordBoot {
@@ -475,18 +500,17 @@ struct ForgetHead {
     std::string name;
 };
 
-using Action =
-    std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
-                 WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
-                 CreateThin, DeleteThin, Pause, Unpause, Preallocate, StartCopy, CreateNvmetHost,
-                 SetHostSecret, RemoveNvmetHost, AddPsk, RemovePsk, CreateSubsystem,
-                 RemoveSubsystem, CreateNamespace, AnnounceSize, RemoveNamespace, AllowHost,
-                 DisallowHost, CreatePort, RemovePort, SetAccess, LinkSubsystem, UnlinkSubsystem,
-                 Connect, Disconnect, Reauthenticate, CreateHead, SetHead, EnableHead, DisableHead,
-                 RemoveHead, CreatePath, SetPriority, EnablePath, DisablePath, RemovePath,
-                 MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
-                 RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
-                 RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+using Action = std::variant<
+    LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm, WipeRemote,
+    ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors, CreateThin, DeleteThin, Pause,
+    Unpause, Preallocate, StartCopy, DetachCopy, CreateNvmetHost, SetHostSecret, RemoveNvmetHost,
+    AddPsk, RemovePsk, CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize,
+    RemoveNamespace, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess, LinkSubsystem,
+    UnlinkSubsystem, Connect, Disconnect, Reauthenticate, CreateHead, SetHead, EnableHead,
+    DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath, DisablePath, RemovePath,
+    MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed, RecordGrowth,
+    GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots, RecordFlatten,
+    RecordMigration, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 template <class Step, class... Kinds>
 concept OneOf = (std::same_as<Step, Kinds> || ...);
@@ -496,7 +520,7 @@ template <class Step>
 concept StoreStep =
     OneOf<Step, MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
           RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
-          RecordFlatten, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+          RecordFlatten, RecordMigration, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 /// Returns the dm device as @p action leaves it. Null unless the action loads a table.
 inline const DmDevice* device_of(const Action& action) {

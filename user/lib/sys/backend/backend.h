@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -40,6 +41,33 @@ struct BlockDevice {
     bool operator==(const BlockDevice&) const = default;
 };
 
+/// The source of an import.
+struct ForeignDevice {
+    std::string path;  ///< canonical, such as /dev/nvme3n1
+    std::uint64_t size_bytes = 0;
+    std::uint32_t sector_bytes = 512;  ///< logical block size
+    std::string wwid{};                ///< a persistent identifier of any form; may be empty
+    // The following fields are set only by inspect_namespace().
+    v1::NamespaceIdentity identity{};
+    std::uint32_t controller_id = 0;  ///< of the connection that was made
+    /// Why nvmet cannot present `identity` as further paths, such as "it has an EUI-64"; or empty.
+    std::string why_not_stretchable{};
+};
+
+/// Direct access to one labelled disk. Offsets and lengths are in bytes, and are multiples of
+/// kBlockBytes. Calls block for as long as the disk does. Any thread may make them, also after the
+/// backend has been destroyed. Errors: precondition (the device no longer has that label), and
+/// those of the disk.
+class RawDisk {
+  public:
+    static constexpr std::size_t kBlockBytes = 4096;
+
+    virtual ~RawDisk() = default;
+    virtual Result<std::string> read(std::uint64_t offset, std::size_t length) = 0;
+    /// The data is durable when this returns.
+    virtual Status write(std::uint64_t offset, std::string_view data) = 0;
+};
+
 class Disks {
   public:
     virtual ~Disks() = default;
@@ -52,8 +80,18 @@ class Disks {
     /// use).
     virtual Status write_label(const std::string& path, const std::string& disk_uuid,
                                const std::string& cluster_uuid) = 0;
-    /// Removes the label if it contains @p disk_uuid.
+    /// Removes the label and the copy of the records, if the label contains @p disk_uuid.
     virtual Status clear_label(const std::string& path, const std::string& disk_uuid) = 0;
+    /// @p disk is from labelled(). Performs no I/O.
+    virtual std::shared_ptr<RawDisk> raw(const BlockDevice& disk) = 0;
+    /// Finds a device, or a namespace to which this node is connected, without any I/O to it.
+    /// Errors: not_found.
+    virtual Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) = 0;
+    /// Identifies a namespace. Connects with @p host_nqn for that, unless this node is connected.
+    /// Errors: not_found, invalid (it cannot be imported), precondition (the node is a host of that
+    /// subsystem), and those of a connect.
+    virtual Result<ForeignDevice> inspect_namespace(const v1::ForeignSource& source,
+                                                    const std::string& host_nqn) = 0;
 };
 
 /// The kernel's status of one path of a head.

@@ -16,6 +16,7 @@
 
 #include "model/layout.h"
 #include "sys/blockdev/block_users.h"
+#include "sys/blockdev/raw_disk.h"
 #include "sys/blockdev/signatures.h"
 #include "sys/blockdev/zero.h"
 #include "sys/dm/dm_names.h"
@@ -309,7 +310,11 @@ Status LinuxDisks::clear_label(const std::string& path, const std::string& disk_
     if ((*label)->disk_uuid != disk_uuid)
         return fail(Code::precondition, fmt::format("clear label: {} is disk {}, not disk {}", path,
                                                     (*label)->disk_uuid, disk_uuid));
-    return write_zeroes(device->get(), path, 0, kLabelBytes);
+    return write_zeroes(device->get(), path, 0, model::kDiskDataOffset);
+}
+
+std::shared_ptr<RawDisk> LinuxDisks::raw(const BlockDevice& disk) {
+    return std::make_shared<LinuxRawDisk>(disk.path, disk.label_uuid);
 }
 
 }  // namespace dnvme::sys

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "sys/backend/backend.h"
 #include "sys/blockdev/disk_label.h"
+#include "sys/blockdev/foreign.h"
 #include "sys/dm/dm_client.h"
 
 namespace dnvme::sys {
@@ -40,6 +41,14 @@ class LinuxDisks final : public Disks {
     Status write_label(const std::string& path, const std::string& disk_uuid,
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
+    std::shared_ptr<RawDisk> raw(const BlockDevice& disk) override;
+    Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) override {
+        return find_foreign_device(source);
+    }
+    Result<ForeignDevice> inspect_namespace(const v1::ForeignSource& source,
+                                            const std::string& host_nqn) override {
+        return inspect_foreign_namespace(source, host_nqn);
+    }
     /// Whether labelled() would find the disk with this uuid at @p path. Reads no other device.
     bool is_at(const std::string& disk_uuid, const std::string& path);
 

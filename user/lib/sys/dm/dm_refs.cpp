@@ -10,7 +10,8 @@ namespace {
 
 bool is_reference(std::string_view word) {
     const bool known = word.starts_with("{dm:") || word.starts_with("{disk:") ||
-                       word.starts_with("{nvme:") || word.starts_with("{head:");
+                       word.starts_with("{nvme:") || word.starts_with("{head:") ||
+                       word.starts_with("{dev:");
     return known && word.ends_with('}');
 }
 

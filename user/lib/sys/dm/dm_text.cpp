@@ -77,6 +77,7 @@ Result<plan::CopyStatus> parse_copy_status(std::string_view params) {
     status.copied_sectors = words.number<uint64_t>();
     words.number<uint64_t>();  // the length of the target
     status.sys_errno = words.number<int>();
+    status.has_source_failed = words.word() == DNVME_COPY_SIDE_SOURCE;
     return checked(words, status, "status of dnvme-copy", params);
 }
 

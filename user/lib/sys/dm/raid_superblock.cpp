@@ -156,6 +156,13 @@ Status set_in_sync_up_to(RaidSuperblock& superblock, std::uint64_t sector) {
 
 }  // namespace
 
+RaidHistory history_in(std::string_view block) {
+    if (block.size() < kRaidSuperblockBytes || !block.starts_with(kMagic))
+        return {};
+    const std::span bytes(reinterpret_cast<const std::uint8_t*>(block.data()), block.size());
+    return {.events = number_at(bytes, kEventsAt), .failed = number_at(bytes, kFailedAt)};
+}
+
 Status distrust_sync(RaidSuperblock& superblock) {
     return set_in_sync_up_to(superblock, 0);
 }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -24,6 +25,14 @@ inline constexpr std::size_t kRaidSuperblockBytes = 4096;
 struct alignas(kRaidSuperblockBytes) RaidSuperblock {
     std::array<std::uint8_t, kRaidSuperblockBytes> bytes{};
 };
+
+/// What a member knows about the history of its array.
+struct RaidHistory {
+    std::uint64_t events = 0;  ///< md increases it when the state of the array changes
+    std::uint64_t failed = 0;  ///< the members that have ever been missing, a bit mask by position
+};
+/// Returns zeroes if @p block does not begin with a dm-raid superblock. Pure.
+RaidHistory history_in(std::string_view block);
 
 /// Sets array_resync_offset to 0. Pure. Errors: internal (not a dm-raid superblock).
 Status distrust_sync(RaidSuperblock& superblock);

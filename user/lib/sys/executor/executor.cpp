@@ -111,7 +111,11 @@ struct LinuxKernel::Runner {
         return kernel.dm_.message(a.uuid, fmt::format("{} {} {}", verb, a.leg, a.sector));
     }
     Status operator()(const plan::StartCopy& a) const {
-        return kernel.dm_.message(a.uuid, DNVME_COPY_MSG_START);
+        return kernel.dm_.message(a.uuid,
+                                  DNVME_COPY_MSG_START + (a.how.empty() ? "" : " " + a.how));
+    }
+    Status operator()(const plan::DetachCopy& a) const {
+        return kernel.dm_.message(a.uuid, DNVME_COPY_MSG_DETACH);
     }
     Status operator()(const plan::CreateNvmetHost& a) const {
         return kernel.nvmet_.create_host(a.nqn);
@@ -270,6 +274,8 @@ Result<DeviceMap> LinuxKernel::devices_below(const plan::DmDevice& device) {
             add(plan::nvme_reference(uuid), initiator_.device_of(uuid).and_then(device_number));
         for (const std::string& uuid : uuids_in(target.params, "head"))
             add(plan::head_reference(uuid), number_of_head(uuid));
+        for (const std::string& path : uuids_in(target.params, "dev"))
+            add(plan::device_reference(path), device_number(path));
         for (const std::string& uuid : uuids_in(target.params, "disk")) {
             const auto path = path_of_disk(uuid);
             if (!path)

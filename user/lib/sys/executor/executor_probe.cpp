@@ -8,10 +8,13 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "plan/layers/copy/copy.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 #include "plan/state/references.h"
+#include "sys/blockdev/foreign.h"
 #include "sys/dm/dm_names.h"
 #include "sys/dm/dm_refs.h"
 #include "sys/dm/dm_text.h"
@@ -54,6 +57,17 @@ std::uint64_t low_water_mark(const plan::DmDevice& device) {
         return 0;
     const std::vector<std::string> words = split_words(device.table[0].params);
     return words.size() > kMark ? to_number<std::uint64_t>(words[kMark]).value_or(0) : 0;
+}
+
+/// The device below the gate of an origin, which can be of any type. nullopt for other devices.
+std::optional<DeviceMap> map_origin(const plan::DmDevice& device) {
+    if (!plan::is_origin_gate(device))
+        return std::nullopt;
+    DeviceMap devices;
+    const std::string number(plan::leg_device(device));
+    if (const std::string path = path_of_number(number); !path.empty())
+        devices.add(plan::device_reference(path), number);
+    return devices;
 }
 
 /// Names of the devices that have had one. Never remembered: a write may wait for what it says.
@@ -169,14 +183,17 @@ Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const De
     if (!table)
         return pass(table.error());
     const bool waits = !live && !table->empty();
-    for (plan::DmTarget& target : *table)
-        target.params = plan::normalise_params(target.type, to_references(target.params, devices));
-    return plan::DmDevice{.uuid = info.uuid,
+    plan::DmDevice device{.uuid = info.uuid,
                           .name = info.name,
                           .table = *std::move(table),
                           .suspended = (info.suspended || waits) && !listed.is_busy,
                           .opens = info.opens,
                           .is_busy = listed.is_busy};
+    const std::optional<DeviceMap> origin = map_origin(device);
+    for (plan::DmTarget& target : device.table)
+        target.params = plan::normalise_params(
+            target.type, to_references(target.params, origin ? *origin : devices));
+    return device;
 }
 
 Status LinuxKernel::probe_dm(plan::KernelState& state) {

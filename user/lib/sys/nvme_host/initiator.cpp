@@ -265,9 +265,9 @@ Result<std::map<std::string, plan::Connection>> Initiator::probe() const {
     for (const std::string& name : *controllers) {
         plan::Connection connection = connection_at(sys_ / "class/nvme" / name);
         const auto uuid = model::uuid_in_nqn(connection.nqn);
-        if (!uuid)
+        if (!uuid && !model::uuid_in_nqn(connection.host_nqn))
             continue;
-        if (const auto path = paths->find(*uuid); path != paths->end()) {
+        if (const auto path = paths->find(uuid.value_or("")); path != paths->end()) {
             connection.device = path->second;
             connection.size_bytes = size_of(path->second);
         }
@@ -362,7 +362,9 @@ void Initiator::settle() {
         const auto there = devices();
         if (!there)
             break;
-        std::erase_if(connected_, [&](const std::string& uuid) { return there->contains(uuid); });
+        std::erase_if(connected_, [&](const std::string& uuid) {
+            return uuid.empty() || there->contains(uuid);
+        });
         if (!connected_.empty())
             std::this_thread::sleep_for(kPause);
     }

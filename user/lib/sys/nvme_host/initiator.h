@@ -51,8 +51,8 @@ class Initiator {
     explicit Initiator(Path sys, Fabrics fabrics = connect_by_fabrics, int timeout_s = 10)
         : sys_(std::move(sys)), fabrics_(std::move(fabrics)), timeout_s_(timeout_s) {}
 
-    /// Returns all connections whose NQN has the form of a logical disk's, keyed by NQN. If a
-    /// subsystem has several connections, the live one is returned.
+    /// Returns all connections whose NQN has the form of a logical disk's, or whose host NQN has
+    /// the form of a node's, keyed by NQN. If a subsystem has several, the live one is returned.
     [[nodiscard]] Result<std::map<std::string, plan::Connection>> probe() const;
     /// Maps logical disk uuids to device paths, such as "/dev/nvme1n1". A namespace is included
     /// only if its identity matches the uuid in its subsystem NQN.

@@ -25,8 +25,10 @@ std::string address_of(const Path& controller) {
     return value_in(text_of(controller / "address"), "traddr");
 }
 
+/// The link of a migration has the NQN of its subsystem as host NQN.
 bool is_of(const Path& controller, const std::string& host_nqn) {
-    return text_of(controller / "hostnqn") == host_nqn;
+    const std::string its = text_of(controller / "hostnqn");
+    return its == host_nqn || (!its.empty() && its == text_of(controller / "subsysnqn"));
 }
 
 /// The kernel reads it when the connection breaks, and after each attempt that has failed.

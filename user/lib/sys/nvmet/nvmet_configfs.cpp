@@ -253,8 +253,7 @@ Status NvmetConfigfs::evict_host(const std::string& nqn, const std::string& host
     const auto has_scanned = [&] { return eviction->has_host_scanned(); };
     for (int i = 0; i < kRescans && !has_scanned(); ++i) {
         // If this fails, the host is still disconnected below.
-        (void)remove_passing(nqn).and_then(
-            [&] { return have_hosts_rescan(nqn, model::exported_nsid); });
+        (void)remove_passing(nqn).and_then([&] { return have_hosts_rescan(nqn, nsid_of(nqn)); });
         poll_until(kScanTimeout, has_scanned);
     }
     if (Status closed = eviction->disconnect(); !closed)

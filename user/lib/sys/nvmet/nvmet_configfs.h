@@ -115,6 +115,8 @@ class NvmetConfigfs {
     Status unlink(std::uint16_t port, const std::string& nqn);
 
   private:
+    /// The NSID of the only namespace of a subsystem.
+    [[nodiscard]] std::uint32_t nsid_of(const std::string& nqn) const;
     static constexpr const char* kPorts = "ports";
     static constexpr const char* kSecretAttribute = "dhchap_key";
 

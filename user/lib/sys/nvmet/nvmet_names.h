@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "model/names.h"
 #include "sys/os/config_fs.h"
 
 namespace dnvme::sys {
@@ -23,7 +24,7 @@ inline Path port_access(const Path& port_dir) {
 }
 /// NSID of the temporary namespace that is added and removed to trigger a host rescan. It is
 /// otherwise ignored.
-inline constexpr std::uint32_t kPassingNsid = 1000;
+inline constexpr std::uint32_t kPassingNsid = model::kMaxNsid + 1;
 inline constexpr const char* kOptimized = "optimized";
 inline constexpr const char* kInaccessible = "inaccessible";
 /// The attribute of a port that selects TLS, and its value for that.

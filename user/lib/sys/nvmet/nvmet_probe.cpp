@@ -52,8 +52,17 @@ Result<plan::NvmetNamespace> NvmetConfigfs::read_namespace(const Path& dir) cons
                                 .grows = announced.grows};
 }
 
+std::uint32_t NvmetConfigfs::nsid_of(const std::string& nqn) const {
+    const auto names = ConfigFs::list(subsystem(nqn) / "namespaces");
+    for (const std::string& name : names.value_or(std::vector<std::string>())) {
+        if (const auto nsid = to_number<std::uint32_t>(name); nsid && *nsid != kPassingNsid)
+            return *nsid;
+    }
+    return model::exported_nsid;
+}
+
 Result<std::string> NvmetConfigfs::device_of(const std::string& nqn) const {
-    const Path dir = ns_dir(subsystem(nqn), model::exported_nsid);
+    const Path dir = ns_dir(subsystem(nqn), nsid_of(nqn));
     if (!ConfigFs::exists(dir))
         return std::string();
     return ConfigFs::read(dir / "device_path").map(uuid_of_path);

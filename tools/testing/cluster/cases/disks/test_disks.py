@@ -94,7 +94,7 @@ class DisksTest(NodeCase):
         # Else the disk would be missed before the other is replaced.
         wait_until("the array writes no more", self.is_quiet)
         run("dmsetup load frail && dmsetup resume frail", stdin=broken)
-        self.node.ctl("disk replace d1 d2", check=False)
+        self.node.ctl("disk replace d1 d2 --rebuild", check=False)
         wait_until("the daemon goes on without an answer",
                    lambda: "waits for a member that does not answer" in self.node.log())
         run("dmsetup load frail && dmsetup resume frail", stdin=whole)

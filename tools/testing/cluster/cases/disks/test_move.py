@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A volume without redundancy comes to other disks while a stock host uses it."""
+"""A member moves to other disks while a stock host uses its volume."""
 
 from __future__ import annotations
 
@@ -13,20 +13,21 @@ from cases.faults.test_faults import Fault, Faults, asked
 from cases.failover.test_owner_change import MultiNode
 from stage import StorageNode, wait_until
 from stage.load import Load
-from stage.node import CRAWL, HURRY
 
-CREATE = "volume create v1 --size 16M --node store1 --place 0.0=disk1"
-# In KiB a second.
-WALK = 1500
+CREATE = "volume create v1 --size 16M --node store1 --place 0.0=disk1 --rebuild-rate 1M"
 # Far from the blocks of the load, and written once: only the copy can bring it along.
 AT_REST = "dd bs=1M count=4 iflag=fullblock"
-# The device with the data of the pool.
-DATA = "$(dmsetup ls | grep -o '^dnvme-tdata-[^[:space:]]*')"
-PAST_THE_MIRROR = f"""
-member=$(dmsetup table --target raid | awk '{{ print $(NF - 2) }}')
-dmsetup table {DATA} | awk -v member=$member '{{ $4 = member; print }}' | dmsetup load {DATA} &&
-dmsetup resume {DATA}
+# Loads the gate of the member with the source of the copy device in its place.
+PAST_THE_COPY = """
+read -r name _ _ _ source _ < <(dmsetup table --target dnvme-copy)
+copy=$(dmsetup info -c --noheadings -o major,minor ${name%:})
+gate=$(dmsetup table --target dnvme | grep " $copy " | cut -d : -f 1)
+dmsetup table $gate > /run/gate.table && echo $gate > /run/gate.name &&
+sed "s/ $copy / $source /" /run/gate.table | dmsetup load $gate && dmsetup resume $gate
 """
+# The block layer drops flushes and FUA for a device without a cache.
+DROP_FUA = "echo write through | tee /sys/block/nvme*/queue/write_cache"
+BACK_ONTO_THE_COPY = "g=$(cat /run/gate.name); dmsetup load $g /run/gate.table && dmsetup resume $g"
 
 
 class Moves(MultiNode):
@@ -40,26 +41,21 @@ class Moves(MultiNode):
     def disks(self) -> list[str]:
         return [disk for _, disk in self.members()]
 
-    def mirror(self) -> str:
-        return self.nodes[0].machine.run("dmsetup status --target raid").stdout
+    def copy_state(self) -> str:
+        """The state letter of the copy device, or an empty string."""
+        words = self.nodes[0].machine.run("dmsetup status --target dnvme-copy").stdout.split()
+        return words[4] if len(words) > 4 else ""
 
     def begin_move(self, disk: str) -> None:
-        """It is being copied there, and gets nowhere before end_move()."""
-        self.nodes[0].limit_resync(CRAWL)
-        self.addCleanup(self.nodes[0].limit_resync, HURRY)
+        """The copy takes about twenty seconds."""
         self.nodes[0].ctl(f"disk replace {self.disks()[0]} {disk}")
-        wait_until("it is being copied", lambda: " Aa " in self.mirror())
+        wait_until("it is being copied", lambda: self.copy_state() == "R")
 
     def end_move(self, disk: str) -> None:
-        self.nodes[0].limit_resync(HURRY)
-        wait_until(f"it is on {disk}", lambda: self.disks() == [disk] and not self.is_mirrored())
-
-    def is_mirrored(self) -> bool:
-        return "dnvme-raid-" in self.mirror()
+        wait_until(f"it is on {disk}", lambda: self.disks()[0] == disk and not self.copy_state())
 
     def copy_without_the_daemon(self) -> None:
-        self.nodes[0].limit_resync(HURRY)
-        wait_until("all is copied", lambda: " AA " in self.mirror())
+        wait_until("all is copied", lambda: self.copy_state() == "S")
 
     def put_at_rest(self, device: str) -> str:
         self.host.machine.run(f"{AT_REST} if=/dev/urandom of={device} seek=8 oflag=direct")
@@ -94,29 +90,46 @@ class MoveTest(Moves):
         """The host goes on without it, and the copy begins anew when it is back."""
         owner, other = self.nodes
         self.rig.partition(owner.machine, other.machine)
-        wait_until("the mirror has gone", lambda: not self.is_mirrored())
+        wait_until("the copy has gone", lambda: not self.copy_state())
         load.wait_writes()
         self.assertIn("has stopped, and will restart", owner.ctl("volume show v1").stdout)
         self.rig.heal()
-        wait_until("it is being copied again", lambda: " Aa " in self.mirror())
+        wait_until("it is being copied again", lambda: self.copy_state() == "R")
         load.wait_writes()
 
-    def test_what_is_written_past_the_mirror_is_lost(self) -> None:
-        """Which is why nothing is copied before the pool stands on it."""
+    def test_what_is_written_past_the_copy_is_lost(self) -> None:
+        """Which is why nothing is copied before the gate uses the copy device."""
         owner = self.nodes[0]
         device, nqn = self.created()
         load = Load(self.host, device)
         self.begin_move("disk1b")
         owner.stop_daemon("KILL")
         self.copy_without_the_daemon()
-        table = owner.machine.run(f"dmsetup table {DATA}").stdout
-        owner.machine.run(PAST_THE_MIRROR)
+        owner.machine.run(PAST_THE_COPY)
         load.wait_writes()
         load.end()
-        owner.machine.run(f"dmsetup load {DATA} && dmsetup resume {DATA}", stdin=table.encode())
+        owner.machine.run(BACK_ONTO_THE_COPY)
         owner.start_daemon()
         self.end_move("disk1b")
         load.assert_lost_writes()
+        self.delete_leaves_nothing(nqn)
+
+    def test_mirror_keeps_its_redundancy(self) -> None:
+        """The other member is lost during the move, so the moving one has the only copy."""
+        owner, other = self.nodes
+        owner.ctl(f"{CREATE} --redundancy raid1 --place 0.1=disk2 --standbys 0")
+        device, nqn = self.attached("v1", controllers=1)
+        written = self.put_at_rest(device)
+        load = Load(self.host, device)
+        self.begin_move("disk1b")
+        self.assertEqual(owner.health("v1"), "ok")
+        other.machine.power_cut()
+        self.end_move("disk1b")
+        load.wait_writes()
+        load.assert_verified()
+        self.assertEqual(self.at_rest(device), written)
+        other.boot()
+        self.wait_whole()
         self.delete_leaves_nothing(nqn)
 
 
@@ -131,14 +144,13 @@ class MoveCachesTest(Moves):
         self.assertTrue(self.outlives_the_power(writes_through=True))
 
     def test_what_is_written_afterwards_stays(self) -> None:
-        """The pool has stepped onto a gate that had no cache just then, and drops FUA since."""
         device, nqn = self.created()
         self.begin_move("disk2")
         self.end_move("disk2")
         written = self.put_at_rest(device)
         self.assertEqual(self.after_power_cut(device, nqn), written)
 
-    def test_without_write_through_it_is_lost(self) -> None:
+    def test_without_fua_it_is_lost(self) -> None:
         self.assertFalse(self.outlives_the_power(writes_through=False))
 
     def outlives_the_power(self, writes_through: bool) -> bool:
@@ -149,8 +161,8 @@ class MoveCachesTest(Moves):
         owner.stop_daemon("KILL")
         other.stop_daemon("KILL")
         if not writes_through:
-            for node in self.nodes:
-                node.machine.run(DO_NOT_WRITE_THROUGH.format(kinds="gate rdata"))
+            other.machine.run(DO_NOT_WRITE_THROUGH.format(kinds="gate"))
+            owner.machine.run(DROP_FUA)
         self.copy_without_the_daemon()
         owner.start_daemon()
         self.end_move("disk2")
@@ -182,9 +194,6 @@ class FaultsOfMovesTest(Faults, Moves):
         self.delete_leaves_nothing(nqn)
 
     def hurt(self, numbers: range) -> None:
-        """The copy takes a quarter of a minute, unless a node has been booted since."""
-        for node in self.nodes:
-            node.limit_resync(WALK)
         with self.moves_the_member(self.nodes[0]):
             pass
         super().hurt(numbers)

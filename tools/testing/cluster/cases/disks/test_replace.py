@@ -27,7 +27,7 @@ class ReplaceTest(NodeCase):
         load.wait_writes()
 
         self.node.ctl(f"disk replace {first} {spare}")
-        wait_until("the first is rebuilt", lambda: self.node.health("v1") == "ok")
+        wait_until("the first has moved", lambda: self.disks_of_v1() == [spare, second])
         self.node.pull_disk(f"disk{second[1:]}")
         wait_until("the second is stale", lambda: "stale" in self.problem())
         self.node.ctl(f"disk replace {second} {other}")

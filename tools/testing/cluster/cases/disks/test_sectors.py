@@ -33,7 +33,7 @@ class MixedSectorsTest(MultiNode):
         self.assertEqual(sector_size(self.host, device), 4096, "the standby came last")
         load = Load(self.host, device)
         self.nodes[1].ctl("disk replace disk2 large")
-        self.wait_served_by(0)
+        self.wait_whole()
         self.activate(self.nodes[1], 1)
         load.wait_writes()
         load.assert_verified()

@@ -5,8 +5,9 @@ from __future__ import annotations
 
 import subprocess
 
-from cases.hosts.test_discovery import DiscoveryCase, give_context
+from cases.hosts.test_discovery import DiscoveryCase
 from stage import SOURCE, wait_until
+from stage.managed import give_context
 
 
 class CinderTest(DiscoveryCase):

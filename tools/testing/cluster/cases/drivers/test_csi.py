@@ -13,10 +13,10 @@ import pytest
 from rig import Disk, Machine
 from rig.guest import Command
 
-from cases.hosts.test_discovery import form_cluster, give_context
 from stage import StorageNode, wait_until
 from stage.cluster import LONG_LEASE
 from stage.guests import SharedCase, kernel
+from stage.managed import form_cluster, give_context
 from stage.node import BIN
 from stage.two_writes import directory_of, has_write
 

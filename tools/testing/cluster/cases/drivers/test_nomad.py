@@ -10,10 +10,10 @@ from typing import Any
 
 from rig import Disk, Machine
 
-from cases.hosts.test_discovery import form_cluster, give_context
 from cases.nodes.test_bootstrap import store_roles
 from stage import SOURCE, StorageNode, wait_until
 from stage.guests import SharedCase, kernel
+from stage.managed import form_cluster, give_context
 from stage.node import BIN
 
 EXAMPLES = "dist/csi/examples"

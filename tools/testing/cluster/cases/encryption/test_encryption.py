@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from cases.disks.test_move import Moves
+from cases.disks.test_move import CREATE, Moves
 from cases.failover.test_owner_change import MultiNode
 from cases.snapshots.test_flatten import MIRROR, Flatten
 from cases.volumes.test_combinations import Kind, Lives
@@ -111,10 +111,10 @@ class EncryptedLayoutsTest(Lives):
 
 
 class EncryptedMoveTest(Moves):
-    """The crypt device is reloaded onto the temporary mirror, and off it."""
+    """The member is copied below the crypt device."""
 
     def test_move_under_load(self) -> None:
-        self.nodes[0].ctl("volume create v1 --size 16M --node store1 --place 0.0=disk1 --encrypt")
+        self.nodes[0].ctl(f"{CREATE} --encrypt")
         device, nqn = self.attached("v1", controllers=1)
         written = self.put_at_rest(device)
         load = Load(self.host, device)

@@ -7,14 +7,14 @@ import json
 
 import pytest
 
-from rig import Disk, Machine
+from rig import Disk
 
-from cases.nodes.test_bootstrap import CONFIG, create_disk, store_roles
+from cases.nodes.test_bootstrap import store_roles
 from stage import StorageNode, wait_until
-from stage.cluster import CONFIG_PATH
 from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.load import Load
+from stage.managed import form_cluster, give_context
 from stage.node import BIN
 
 INSTALL = f"DNVME_PROGRAMS={BIN} tools/setup/install-dnvme programs && systemctl daemon-reload"
@@ -36,28 +36,6 @@ DISCOVERY = "nqn.2014-08.org.nvmexpress.discovery"
 OTHER_NQN = "nqn.2026-01.example.com:other"
 OTHER_ID = "7e57ab1e-0000-4000-8000-000000000001"
 MIRROR = "--size 64M --redundancy raid1 --node store1 --place 0.0=disk1 --place 0.1=disk2"
-
-
-def form_cluster(machines: list[Machine], config: str = CONFIG,
-                 program: str = "dnvmed") -> list[StorageNode]:
-    """Runs `cluster init` and `cluster join`, and adds the disk diskN of each machine."""
-    nodes = [StorageNode(machine, program) for machine in machines]
-    first = nodes[0]
-    for number, node in enumerate(nodes, 1):
-        node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync",
-                         stdin=config.encode())
-        node.start_daemon()
-        verb = "init" if node is first else f"join {first.ctl('cluster token').stdout.strip()}"
-        node.ctl(f"cluster {verb} --address {node.machine.address}")
-        create_disk(node, f"disk{number}")
-    return nodes
-
-
-def give_context(node: StorageNode, role: str, path: str, *machines: Machine) -> None:
-    node.ctl(f"credential create {role} --role {role} --file /run/issued-{role}.json")
-    context = node.machine.run(f"cat /run/issued-{role}.json").stdout.encode()
-    for machine in machines:
-        machine.run(f"mkdir -p $(dirname {path}) && cat > {path}", stdin=context)
 
 
 class DiscoveryCase(SharedCase):

@@ -6,18 +6,11 @@ from __future__ import annotations
 from rig import Disk
 
 from stage import StorageNode, wait_until
-from stage.cluster import CONFIG_PATH, Timeouts
+from stage.cluster import CONFIG_PATH
 from stage.guests import SharedCase, kernel
 from stage.host import Host
 from stage.load import Load
-
-# The configuration says nothing about the store.
-CONFIG = f"[failover]\nliveness_probe_ms = {Timeouts().liveness_probe_ms}\n"
-
-
-def create_disk(node: StorageNode, serial: str) -> None:
-    device = node.machine.run(f"grep -lx {serial} /sys/block/*/serial").stdout.split("/")[3]
-    node.change(f"disk create /dev/{device} --name {serial}")
+from stage.managed import CONFIG, create_disk
 
 
 def store_roles(node: StorageNode) -> list[str]:

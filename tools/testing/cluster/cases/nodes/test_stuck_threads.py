@@ -142,7 +142,7 @@ class OrphanOfADiskTest(OwnDiskHangs):
         device, nqn = self.attached("v1", controllers=1)
         wait_unmarked(first)
         writes = TwoWrites(self.host.machine, device, first.machine, "disk1b")
-        second.ctl("disk replace disk1b disk2b", check=False)
+        second.ctl("disk replace disk1b disk2b --rebuild", check=False)
 
         def says_so() -> bool:
             view = first.ctl_json("volume show v1")

@@ -170,7 +170,7 @@ class ThirdCopyTest(Missed):
     def test_write_that_was_acknowledged_without_it(self) -> None:
         self.rig.partition(self.owner.machine, self.other.machine)
         self.owner.machine.run(self.write("new"))
-        self.owner.ctl("disk replace disk1b disk1c")
+        self.owner.ctl("disk replace disk1b disk1c --rebuild")
         wait_until("that one is in sync", lambda: [
             disk for _, disk in self.members(sync="in-sync")] == ["disk1", "disk1c"])
         self.rig.heal()
@@ -202,7 +202,7 @@ class LostAgainTest(MultiNode):
         wait_until("it is given up", lambda: bool(self.members(sync="stale")))
         self.rig.heal()
         wait_until("it is whole", lambda: first.health("v1") == "ok")
-        first.ctl("disk replace disk1 disk2b")
+        first.ctl("disk replace disk1 disk2b --rebuild")
         wait_until("it is whole again", lambda: first.health("v1") == "ok")
         fio_on_the_end(self.host, device, 96, verify_only=1)
         self.delete_leaves_nothing(nqn)

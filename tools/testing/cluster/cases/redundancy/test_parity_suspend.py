@@ -57,7 +57,7 @@ class FailureBeforeSuspendTest(NodeCase):
         self.node.machine.run("array=$(dmsetup ls --target raid | cut -f 1); "
                               "dmsetup suspend $array; dmsetup resume $array")
         self.node.machine.run(TRACE)
-        self.node.ctl("disk replace d2 d3")
+        self.node.ctl("disk replace d2 d3 --rebuild")
         wait_until("it is whole", lambda: self.node.health("v1") == "ok")
         events = self.node.machine.run(END_TRACE).stdout.split()
         self.delete("v1")

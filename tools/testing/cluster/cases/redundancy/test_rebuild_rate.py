@@ -43,7 +43,7 @@ class Rebuilt(MultiNode):
 
     def replace(self) -> None:
         self.on_host(WRITE)
-        self.owner.ctl("disk replace disk2 disk2b")
+        self.owner.ctl("disk replace disk2 disk2b --rebuild")
 
     def let_it_miss(self) -> None:
         self.rig.partition(*(node.machine for node in self.nodes))
@@ -139,6 +139,6 @@ class RebuildOfManyTest(Rebuilt):
                 self.create(level, *disks)
                 begin()
                 self.wait_in_flight()
-                self.owner.ctl("disk replace disk1 disk2c")
+                self.owner.ctl("disk replace disk1 disk2c --rebuild")
                 self.hurry()
                 self.assert_enough_without("disk1b", *(["disk1c"] if level == "raid6" else []))

@@ -152,7 +152,7 @@ class ScrubTest(NodeCase):
         device = self.host[0].connect(self.attach("v1"))
         written = write_known_data(self.host[0], device)
         self.node.ctl("volume scrub v1 --rate 1M")
-        self.node.ctl("disk replace d1 d2")
+        self.node.ctl("disk replace d1 d2 --rebuild")
         self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
         self.assertEqual(known_data(self.host[0], device), written)
         region = Region(self.node, "v1", 1, size=MIB, offset=RAID_METADATA + MIB + int(

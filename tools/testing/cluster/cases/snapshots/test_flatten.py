@@ -131,7 +131,7 @@ class FlattenFaultsTest(Flatten):
             waiter = second.machine.start(f"{BIN}/dnvmectl -v volume flatten v1 --wait")
             wait_until("the command shows progress", lambda: "left" in waiter.output("stderr"))
             first.ctl("volume flatten v1 --cancel")
-            self.assertIn("the flatten was cancelled", waiter.wait().stderr)
+            self.assertIn("the copy was cancelled", waiter.wait().stderr)
             self.assertFalse(waiter.wait().ok)
             self.wait_no_copy_is_left()
             load.wait_writes()

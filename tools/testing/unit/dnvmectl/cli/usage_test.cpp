@@ -24,7 +24,7 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
              {{},
               "dnvmectl: missing command: choose from node, disk, volume, snapshot, host, head, "
               "path, leg, "
-              "failover, job, "
+              "failover, migration, job, "
               "cluster, credential, "
               "status, events, top, metrics, support-bundle, info\n"
               "Try 'dnvmectl --help'.\n"},
@@ -32,17 +32,19 @@ TEST(Usage, MistakesAreNamedAndPointAtHelp) {
               "dnvmectl: unknown command 'foo': choose from node, disk, volume, snapshot, host, "
               "head, path, "
               "leg, "
-              "failover, job, cluster, credential, status, events, top, metrics, "
+              "failover, migration, job, cluster, credential, status, events, top, metrics, "
               "support-bundle, info\n"
               "Try 'dnvmectl --help'.\n"},
              {{"volume"},
               "dnvmectl: volume: missing command: choose from create, list, show, attach, detach, "
               "activate, "
-              "set, rename, resize, revert, flatten, scrub, repair, check-pool, delete\n"
+              "set, rename, resize, revert, flatten, import, export, scrub, repair, check-pool, "
+              "delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "frob", "v1"},
               "dnvmectl: volume: unknown command 'frob': choose from create, list, show, attach, "
-              "detach, activate, set, rename, resize, revert, flatten, scrub, repair, check-pool, "
+              "detach, activate, set, rename, resize, revert, flatten, import, export, scrub, "
+              "repair, check-pool, "
               "delete\n"
               "Try 'dnvmectl volume --help'.\n"},
              {{"volume", "create"},

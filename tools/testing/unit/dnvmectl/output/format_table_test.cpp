@@ -297,6 +297,7 @@ TEST_F(FormatTableTest, VolumeThatIsBeingDeletedSaysSo) {
 
 TEST_F(FormatTableTest, RunningFlattenIsShownWithItsProblem) {
     v1::VolumeView view = make_volume_view();
+    view.mutable_volume()->set_leg_set("of-its-source");
     view.set_flattened_bytes(view.volume().size_bytes() / 2);
     view.set_flatten_problem("node n2 is offline");
     EXPECT_THAT(text([&](Formatter& f) { f.show(view, {}); }),

@@ -70,6 +70,7 @@ TEST_F(Parity, GivesUpNoMemberBeforeItsNextOwnerServes) {
     v1::ReplaceDiskRequest request;
     request.set_name("d3");
     request.set_with("d4");
+    request.set_rebuild(true);
     EXPECT_THAT(why_not(node("n3").run(replace_disk, request)),
                 HasSubstr("an owner change is in progress"));
 }

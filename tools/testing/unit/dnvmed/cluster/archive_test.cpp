@@ -10,6 +10,8 @@
 #include "cluster/open_store.h"
 #include "etcd_server.h"
 #include "files.h"
+#include "recovery/record_copy.h"
+#include "sim/sim_raw_disk.h"
 #include "store/records.h"
 
 namespace dnvme::daemon {
@@ -125,6 +127,22 @@ TEST_F(ArchiveTest, OlderBackupNeedsForce) {
     EXPECT_TRUE(archive_->restore(file, options(true)));
     start();
     add_host("h3");
+}
+
+TEST_F(ArchiveTest, BackupThatIsOlderThanTheDisksNeedsForce) {
+    const std::string file = back_up();
+    store::Backup newer = store::decode_backup(file).value();
+    newer.header.set_revision(newer.header.revision() + 100);
+    sys::SimRawDisk disk;
+    ASSERT_TRUE(recovery::write_copy(disk, newer));
+    v1::DiskScan scan;
+    scan.set_copy(recovery::read_copy(disk).value());
+    lose_store();
+    const auto refused = archive_->restore(file, options(), {scan});
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message(), HasSubstr("cluster recover"));
+    EXPECT_TRUE(archive_->restore(file, options(true), {scan}));
+    EXPECT_GT(archive_->show()->revision(), newer.header.revision());
 }
 
 TEST_F(ArchiveTest, StoreMovesToEtcd) {

@@ -156,7 +156,7 @@ TEST_F(LimitsTest, DiskOfMoreVolumesThanOneTransactionTakesIsReplaced) {
     ASSERT_DONE(run(replace_disk, request));
     const model::Cluster all = cluster();
     for (const auto& [name, volume] : all.volumes) {
-        EXPECT_EQ(volume.legs(0).members().rbegin()->disk_uuid(), all.disks.at("sim1").uuid());
+        EXPECT_EQ(volume.legs(0).members(0).successor().disk_uuid(), all.disks.at("sim1").uuid());
     }
 }
 

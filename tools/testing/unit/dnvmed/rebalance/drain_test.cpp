@@ -7,6 +7,7 @@
 #include "fixtures/mirror.h"
 #include "leader/coordinator.h"
 #include "model/controllers.h"
+#include "model/moves.h"
 #include "model/topology.h"
 #include "rebalance/rebuilds.h"
 #include "status/jobs.h"
@@ -77,9 +78,11 @@ TEST_F(DrainTest, OwnerThenStandbyThenMemberLeave) {
     EXPECT_EQ(go_on(), all->at(1));
     const std::string old = member(0).uuid();
     EXPECT_EQ(go_on(), all->at(2));
-    EXPECT_NE(member(0).uuid(), old);
-    EXPECT_EQ(member(0).sync(), v1::LogicalDisk::STALE);
-    EXPECT_TRUE(member(0).has_port_offset()) << "its owner is elsewhere";
+    EXPECT_EQ(member(0).uuid(), old);
+    EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC) << "the leg keeps its redundancy";
+    EXPECT_TRUE(member(0).successor().has_port_offset()) << "its owner is elsewhere";
+    EXPECT_THAT(found(), IsEmpty());
+    model::end_move(member(0));
     EXPECT_FALSE(has_part("n1"));
     EXPECT_THAT(found(), IsEmpty());
 }
@@ -96,6 +99,9 @@ TEST_F(DrainTest, ItsJobTellsHowFarItIs) {
         ASSERT_TRUE(job.has_percent());
         percents.push_back(job.percent());
         ASSERT_NE(go_on(), "no single step");
+        if (member(0).has_successor()) {
+            model::end_move(member(0));
+        }
     }
     EXPECT_THAT(percents, ElementsAre(0, 33, 66)) << "owner, standby, member";
 }
@@ -177,11 +183,12 @@ TEST_F(DrainTest, ControllerOverLegsKeepsToTheirRules) {
     EXPECT_THAT(go_on(), HasSubstr("controller 0 of volume v moves to node n4"));
 }
 
-TEST_F(DrainTest, MembersMoveOneAfterTheOther) {
+TEST_F(DrainTest, MemberWaitsForTheRebuildOfAnother) {
     volume().set_owner(2);
     drain("n1");
     EXPECT_THAT(go_on(), HasSubstr("controller 0"));
     EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
+    model::end_move_unfinished(member(0));
     drain("n2");
     cluster.nodes.at("n1").clear_evacuation();
     EXPECT_THAT(go_on(), HasSubstr("controller 1"));
@@ -244,7 +251,7 @@ TEST_F(DrainTest, MembersGetRoomOfTheirOwn) {
     drain("n1");
     const auto steps = found();
     ASSERT_THAT(steps, SizeIs(2));
-    const auto place = [&](int i) { return steps.at(i).volume.legs(0).members(0); };
+    const auto place = [&](int i) { return steps.at(i).volume.legs(0).members(0).successor(); };
     EXPECT_EQ(place(0).disk_uuid(), "uuid-n3");
     EXPECT_EQ(place(1).disk_uuid(), "uuid-n3");
     EXPECT_NE(place(0).offset_bytes(), place(1).offset_bytes());
@@ -307,9 +314,9 @@ TEST_F(DrainTest, NoCopyIsMadeToWhereItCouldNotStay) {
     cluster.disks.erase("d-n2");
     drain("n1");
     EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
-    const std::string first = model::Topology(cluster).node_of(member(1));
+    const std::string first = model::Topology(cluster).node_of(member(0).successor());
     drain(first);
-    EXPECT_THAT(go_on(), HasSubstr("member 0.1"));
+    EXPECT_THAT(go_on(), HasSubstr("member 0.0"));
     EXPECT_FALSE(has_part(first));
     EXPECT_TRUE(has_part("n1"));
 }

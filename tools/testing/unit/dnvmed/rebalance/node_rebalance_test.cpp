@@ -6,6 +6,7 @@
 #include "fixtures/machine.h"
 #include "fixtures/mirror.h"
 #include "fixtures/three_nodes.h"
+#include "model/moves.h"
 #include "model/topology.h"
 #include "status/jobs.h"
 
@@ -42,7 +43,9 @@ struct NodeRebalanceTest : Mirror {
     void finish_rebuilds() {
         for (auto& [name, volume] : cluster.volumes) {
             for (v1::LogicalDisk& member : *volume.mutable_legs(0)->mutable_members()) {
-                member.set_sync(v1::LogicalDisk::IN_SYNC);
+                if (member.has_successor()) {
+                    model::end_move(member);
+                }
             }
         }
     }
@@ -91,7 +94,7 @@ TEST_F(NodeRebalanceTest, NothingMovesThatHasNoCopyOrWasPlacedByHand) {
     }
     volume().mutable_legs(0)->mutable_members(0)->set_sync(v1::LogicalDisk::STALE);
     EXPECT_THAT(found().steps, IsEmpty());
-    finish_rebuilds();
+    volume().mutable_legs(0)->mutable_members(0)->set_sync(v1::LogicalDisk::IN_SYNC);
     EXPECT_THAT(found().steps, SizeIs(1));
 }
 

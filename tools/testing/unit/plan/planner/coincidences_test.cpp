@@ -169,20 +169,18 @@ TEST_F(WhileAnArrayIsMade, TheDaemonDies) {
                 Contains(StartsWith("make the members of dm device dnvme-raid-")));
 }
 
-/// The mirror has failed the member that was given up, in the place where the leg has the other.
+/// The gate still uses the copy device, whose source is no longer a member.
 TEST(WhileAMoveEnds, TheDaemonDies) {
     MultiNode world(v1::REDUNDANCY_NONE);
     const MemberNumber only{.leg = 0, .member = 0};
-    replace_member(world.volume(), only,
-                   place_member(world.store, world.volume(), only, {}, 0).value());
+    move_member(world.volume(), only,
+                place_member(world.store, world.volume(), only, {}, 0).value());
     place(world.store, world.volume(), "n1");
     world.settle();
-    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::REBUILDING);
+    world.member(0).mutable_successor()->set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();
-    world.member(model::kSuccessor).set_sync(v1::LogicalDisk::IN_SYNC);
-    model::end_move(*world.volume().mutable_legs(0));
-    run_until(world, "n1", "remove dm device dnvme-raid-");
-    device_of(world, "n1", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    model::end_move(world.member(0));
+    run_until(world, "n1", "remove dm device dnvme-copy-");
     EXPECT_EQ(world.down("n1"), "");
 }
 

@@ -30,7 +30,7 @@ class DmOnKernel : public ::testing::Test {
     }
     /// The default kind is one that DmClient does not treat specially.
     [[nodiscard]] plan::DmDevice device(const std::string& type, const std::string& params,
-                                        model::DmKind kind = model::DmKind::zero) const {
+                                        model::DmKind kind = model::DmKind::link) const {
         return {.uuid = model::dm_uuid(kind, id),
                 .name = model::dm_name(kind, id),
                 .table = {{0, 2048, type, params}}};
@@ -54,7 +54,7 @@ class DmOnKernel : public ::testing::Test {
     }
 
     std::string id = make_uuid();
-    std::string uuid = model::dm_uuid(model::DmKind::zero, id);
+    std::string uuid = model::dm_uuid(model::DmKind::link, id);
     std::string number;
     DmClient dm;
 };

@@ -226,7 +226,7 @@ TEST_F(DmOnKernel, GateThatIsToldToHoldOnErrorKeepsWhatItWasTold) {
 
 /// A daemon may die between the two, and no udev makes it here.
 TEST_F(DmOnKernel, MissingNodeIsMadeAtTheStart) {
-    const std::string path = dm_path(model::dm_name(model::DmKind::zero, id));
+    const std::string path = dm_path(model::dm_name(model::DmKind::link, id));
     ASSERT_EQ(::unlink(path.c_str()), 0);
     ASSERT_TRUE(DmClient().check());
     EXPECT_EQ(::access(path.c_str(), F_OK), 0);
@@ -234,7 +234,7 @@ TEST_F(DmOnKernel, MissingNodeIsMadeAtTheStart) {
 
 /// Where udev runs the node is its link, and there when the device is.
 TEST_F(DmOnKernel, NodeComesAndGoesWithItsDevice) {
-    const std::string path = dm_path(model::dm_name(model::DmKind::zero, id));
+    const std::string path = dm_path(model::dm_name(model::DmKind::link, id));
     EXPECT_EQ(device_number(path).value(), dm.info(uuid)->number);
     EXPECT_EQ(std::filesystem::is_symlink(path), std::getenv("DM_DISABLE_UDEV") == nullptr);
     ASSERT_TRUE(dm.remove(uuid));
@@ -258,7 +258,7 @@ TEST_F(DmOnKernel, GatesAreFencedTogetherAndOneThatIsNoneIsNamed) {
 }
 
 TEST_F(DmOnKernel, OpenDeviceIsNotRemoved) {
-    const Fd open(::open(dm_path(model::dm_name(model::DmKind::zero, id)).c_str(), O_RDONLY));
+    const Fd open(::open(dm_path(model::dm_name(model::DmKind::link, id)).c_str(), O_RDONLY));
     ASSERT_TRUE(open.valid());
     const Status removed = dm.remove(uuid);
     ASSERT_FALSE(removed);

@@ -132,8 +132,13 @@ TEST_F(InitiatorTest, TakesNoNamespaceThatIsNotItsSubsystems) {
 TEST_F(InitiatorTest, LeavesOutDisksOfTheMachineAndOtherSubsystems) {
     controller("nvme0", "live");
     put("class/nvme/nvme0/transport", "pcie");
-    controller("nvme1", "live", "nqn.2026-01.org.example:other");
+    controller("nvme1", "live", "nqn.2026-01.org.example:other", "nqn.2026-01.org.example:host");
     EXPECT_THAT(initiator.probe().value(), IsEmpty());
+}
+
+TEST_F(InitiatorTest, FindsTheSourceOfAnImport) {
+    controller("nvme1", "live", "nqn.2026-01.org.example:other");
+    EXPECT_TRUE(initiator.probe().value().contains("nqn.2026-01.org.example:other"));
 }
 
 TEST_F(InitiatorTest, OfTwoConnectionsTheLiveOneCounts) {

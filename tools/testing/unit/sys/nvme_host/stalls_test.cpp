@@ -114,6 +114,12 @@ TEST_F(StallsTest, NotWhereItHasStalledOnce) {
     EXPECT_EQ(wait(), "");
 }
 
+TEST_F(StallsTest, LinkOfAMigrationIsWatched) {
+    put("device/hostnqn", "link");
+    put("device/subsysnqn", "link");
+    EXPECT_EQ(wait(), "30");
+}
+
 TEST_F(StallsTest, ThoseOfOthersAreNotTouched) {
     put("device/hostnqn", "another");
     EXPECT_EQ(wait(), "");

@@ -20,9 +20,13 @@ using model::kSector;
 namespace {
 
 /// Writes without FUA are durable because every gate at a disk writes through (invariant 2).
-std::string thin_options(const v1::Leg& leg) {
-    return fmt::format(" {} {} {}", DNVME_OPT_THIN_BLOCK, leg.pool_block_bytes() / kSector,
-                       leg.preallocate() ? DNVME_OPT_PREALLOCATE : DNVME_OPT_UNMAP_ZEROES);
+std::string thin_options(const v1::Volume& volume) {
+    const v1::Leg& leg = volume.legs(0);
+    std::string options =
+        fmt::format(" {} {}", DNVME_OPT_THIN_BLOCK, leg.pool_block_bytes() / kSector);
+    if (!volume.has_origin())
+        options += leg.preallocate() ? " " DNVME_OPT_PREALLOCATE : " " DNVME_OPT_UNMAP_ZEROES;
+    return options;
 }
 
 }  // namespace
@@ -48,7 +52,7 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
                                       volume.read_only() ? " " DNVME_OPT_READ_ONLY : "", drain_ms);
     // Only a frontend directly above the thin devices sees all their writes and discards.
     if (owner && !model::is_multi_active(volume) && !volume.read_only())
-        options += thin_options(volume.legs(0));
+        options += thin_options(volume);
     return make_device(DmKind::frontend, uuid, volume.size_bytes(), "dnvme",
                        fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
                                    legs, with_block_size(options, model::sector_of(volume))));
@@ -57,7 +61,8 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
 std::unique_ptr<Layer> make_frontend_layer(const Layer* lower) {
     return std::make_unique<Layer>(
         lower, Scope::controller,
-        std::vector<DeviceKind>{{.kind = DmKind::frontend, .can_fence = true}});
+        std::vector<DeviceKind>{
+            {.kind = DmKind::frontend, .can_fence = true, .can_release = true}});
 }
 
 }  // namespace dnvme::plan

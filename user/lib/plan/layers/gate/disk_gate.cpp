@@ -59,6 +59,8 @@ class DiskGateLayer : public Layer {
     }
     void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
                             std::vector<DmDevice>& devices) const override {
+        if (spec.copies(member))
+            add_member_devices(spec, member.successor(), devices);
         if (spec.remote.contains(member.uuid()))
             return;
         if (auto slices = slices_device(member))

@@ -44,6 +44,13 @@ std::vector<std::string> member_gates(const v1::LogicalDisk& member);
 /// reference.
 DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
                           const std::string& below);
+/// The dm uuid of origin_gate(). Precondition: the volume has an origin.
+std::string origin_gate_uuid(const v1::Volume& volume);
+/// The gate over the origin of an imported volume, which is at @p path. It acts like the gate of an
+/// only member, but admits no writes.
+DmDevice origin_gate(const v1::Volume& volume, const std::string& path);
+/// Whether @p device comes from origin_gate(). Its table may have device numbers.
+bool is_origin_gate(const DmDevice& device);
 /// Returns @p gate configured to pass errors up while an array or pool is assembled on it.
 /// Otherwise the assembly would block on held I/O, and the agent would block on the assembly.
 DmDevice for_assembly(DmDevice gate);

@@ -3,6 +3,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "base/words.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
@@ -46,7 +47,7 @@ void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
     const std::set<std::string> probed = dm_devices_below(there);
     LeftOut others;
     for (const v1::LogicalDisk& member : leg.members()) {
-        const std::string gate = model::dm_uuid(DmKind::rdata, member.uuid());
+        const std::string gate = model::dm_uuid(DmKind::rdata, model::gate_uuid(member));
         const bool stays =
             drains ? member.sync() != v1::LogicalDisk::STALE : !plan.remove.contains(gate);
         if (!stays || !probed.contains(gate))
@@ -69,7 +70,7 @@ DmDevice lease_device(const LegSpec& spec, const std::string& below, const LeftO
     for (const v1::LogicalDisk& member : leg.members()) {
         if (left_out.contains(member.uuid()))
             continue;
-        probed += " " + reference_to(DmKind::rdata, member.uuid());
+        probed += " " + reference_to(DmKind::rdata, model::gate_uuid(member));
         count++;
     }
     const std::string options = fmt::format(

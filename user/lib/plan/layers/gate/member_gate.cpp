@@ -11,8 +11,10 @@
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
+#include "plan/layers/gate_table.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -30,8 +32,8 @@ std::string member_gate(const v1::Leg& leg, const std::string& below, std::uint6
                        offset_bytes / kSector, options.size(), fmt::join(options, " "));
 }
 
-/// Replaces the option @p before by @p now.
-DmDevice with_option(DmDevice gate, const std::string& before, const std::string& now) {
+/// Replaces the word @p before of the table by @p now.
+DmDevice with_word(DmDevice gate, const std::string& before, const std::string& now) {
     for (DmTarget& target : gate.table) {
         std::vector<std::string> words = split_words(target.params);
         std::replace(words.begin(), words.end(), before, now);
@@ -42,35 +44,63 @@ DmDevice with_option(DmDevice gate, const std::string& before, const std::string
 
 /// Without redundancy, a member gate exists only if the member or the volume can become unreachable
 /// (invariant 7), or while the leg moves.
-bool has_only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
-                          const v1::LogicalDisk& member, const RemoteMembers& remote) {
+bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& member,
+                          const RemoteMembers& remote) {
     return !model::has_raid(volume.redundancy()) &&
-           (remote.contains(member.uuid()) || model::has_lease(volume) ||
-            model::is_moving(volume, leg));
-}
-
-/// The gate below the mirror of a moving leg. It passes no error up, because dm-raid would continue
-/// without that member (invariant 2).
-DmDevice gate_for_copy(const v1::Leg& leg, const v1::LogicalDisk& member,
-                       const RemoteMembers& remote) {
-    return make_device(DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
-                       member_gate(leg, member_reference(member, remote), 0));
+           (remote.contains(member.uuid()) || model::has_lease(volume) || member.has_successor());
 }
 
 /// The gate over the superblock and bitmap of a RAID member.
-DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member,
-                      const RemoteMembers& remote) {
-    return make_device(DmKind::rmeta, member.uuid(), model::kRaidMetadata, "dnvme",
-                       member_gate(leg, member_reference(member, remote), 0));
+DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
+    return make_device(DmKind::rmeta, model::gate_uuid(member), model::kRaidMetadata, "dnvme",
+                       member_gate(leg, below, 0));
 }
 
 /// The gate over the rest. Its completed writes are on stable media, so a region that the bitmap
 /// marks clean is identical on all members even if a disk with a volatile cache loses power.
-DmDevice rdata_device(const v1::Leg& leg, const v1::LogicalDisk& member,
-                      const RemoteMembers& remote) {
-    return make_device(DmKind::rdata, member.uuid(), member.size_bytes() - model::kRaidMetadata,
-                       "dnvme",
-                       member_gate(leg, member_reference(member, remote), model::kRaidMetadata));
+DmDevice rdata_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
+    return make_device(DmKind::rdata, model::gate_uuid(member),
+                       member.size_bytes() - model::kRaidMetadata, "dnvme",
+                       member_gate(leg, below, model::kRaidMetadata));
+}
+
+/// Returns @p gate stacked directly on the side of its copy device that is @p member. Returns
+/// nullopt if that device no longer exists.
+std::optional<DmDevice> without_copy(const KernelState& actual, const DmDevice& gate,
+                                     const v1::LogicalDisk& member) {
+    const DmDevice& copy = actual.dm.at(*dm_devices_below(gate).begin());
+    for (const std::string& side : split_words(copy.table.at(0).params)) {
+        if (side == reference_to(DmKind::gate, member.uuid()) ||
+            side == nvme_reference(member.uuid()))
+            return with_word(gate, std::string(leg_device(gate)), side);
+    }
+    return std::nullopt;
+}
+
+/// When a move has ended or stopped, takes a gate off the copy device, which fails all writes after
+/// an error. The gate then retries the I/O that it holds. This includes a gate that must drain
+/// before it is removed. It keeps its size, because its new base may not have grown yet.
+void leave_copy(DevicePlan& plan, const LegSpec& spec, const v1::LogicalDisk& member,
+                const std::string& uuid) {
+    const auto there = plan.actual.dm.find(uuid);
+    if (there == plan.actual.dm.end() || !stands_on_copy(there->second) || !plan.loses_base(uuid))
+        return;
+    if (plan.reload.contains(uuid)) {
+        const DmDevice& wanted = plan.wanted.dm.at(uuid);
+        plan.add(ReloadDm{.device = cut_to(wanted, there->second.sectors())});
+        if (!plan.grows(wanted))
+            plan.moved.insert(uuid);
+        return;
+    }
+    const bool drains = !model::is_release_settled(spec.volume) ||
+                        !plan.remove.contains(model::dm_uuid(DmKind::thin, spec.leg.uuid()));
+    if (!drains || model::is_copying(member) || member.sync() != v1::LogicalDisk::IN_SYNC ||
+        there->second.leg == DNVME_STATE_DEAD)
+        return;
+    if (auto gate = without_copy(plan.actual, there->second, member)) {
+        plan.add(ReloadDm{.device = *std::move(gate)});
+        plan.decided.insert(uuid);
+    }
 }
 
 /// The gate of a leg without redundancy whose thin volume this plan creates. dm-thin reads through
@@ -79,7 +109,7 @@ std::optional<std::string> gate_below_new_pool(const DevicePlan& plan, const Leg
     if (model::has_raid(spec.volume.redundancy()) || spec.leg.members().empty() ||
         !plan.create.contains(model::dm_uuid(DmKind::thin, spec.leg.uuid())))
         return std::nullopt;
-    std::string gate = model::dm_uuid(DmKind::rdata, spec.leg.members(0).uuid());
+    std::string gate = model::dm_uuid(DmKind::rdata, model::gate_uuid(spec.leg.members(0)));
     return plan.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
 }
 
@@ -109,20 +139,30 @@ class MemberGateLayer : public Layer {
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
         const v1::LogicalDisk& member = spec.leg.members(0);
         const bool has_gate = model::is_multi_active(spec.volume) ||
-                              has_only_member_gate(spec.volume, spec.leg, member, spec.remote);
-        return has_gate ? reference_to(DmKind::rdata, member.uuid()) : below(spec);
+                              has_only_member_gate(spec.volume, member, spec.remote);
+        return has_gate ? reference_to(DmKind::rdata, model::gate_uuid(member)) : below(spec);
     }
 
     void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
                             std::vector<DmDevice>& devices) const override {
-        if (model::is_copying(spec.volume, spec.leg))
-            devices.push_back(gate_for_copy(spec.leg, member, spec.remote));
-        else if (has_only_member_gate(spec.volume, spec.leg, member, spec.remote))
-            devices.push_back(
-                only_member_gate(spec.leg, member, member_reference(member, spec.remote)));
+        std::string below = member_reference(member, spec.remote);
+        if (spec.copies(member)) {
+            devices.push_back(member_copy_device(
+                spec.leg, member, below, member_reference(member.successor(), spec.remote)));
+            below = dm_reference(devices.back().uuid);
+        }
+        if (has_only_member_gate(spec.volume, member, spec.remote))
+            devices.push_back(only_member_gate(spec.leg, member, below));
         if (model::has_raid(spec.volume.redundancy())) {
-            devices.push_back(rmeta_device(spec.leg, member, spec.remote));
-            devices.push_back(rdata_device(spec.leg, member, spec.remote));
+            devices.push_back(rmeta_device(spec.leg, member, below));
+            devices.push_back(rdata_device(spec.leg, member, below));
+        }
+    }
+
+    void drop_members(DevicePlan& plan, const LegSpec& spec) const override {
+        for (const v1::LogicalDisk& member : spec.leg.members()) {
+            for (const std::string& gate : member_gates(member))
+                leave_copy(plan, spec, member, gate);
         }
     }
 
@@ -133,6 +173,8 @@ class MemberGateLayer : public Layer {
                                      : Members();
         const auto only_gate = gate_below_new_pool(plan, spec);
         for (const v1::LogicalDisk& member : spec.leg.members()) {
+            if (member.has_successor())
+                plan.build(model::dm_uuid(DmKind::copy, member.successor().uuid()));
             for (const std::string& gate : member_gates(member)) {
                 if (gate == only_gate)
                     plan.load(for_assembly(plan.wanted.dm.at(gate)));
@@ -154,29 +196,46 @@ class MemberGateLayer : public Layer {
 }  // namespace
 
 std::vector<std::string> member_gates(const v1::LogicalDisk& member) {
-    return {model::dm_uuid(DmKind::rmeta, member.uuid()),
-            model::dm_uuid(DmKind::rdata, member.uuid())};
+    return {model::dm_uuid(DmKind::rmeta, model::gate_uuid(member)),
+            model::dm_uuid(DmKind::rdata, model::gate_uuid(member))};
 }
 
 DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
                           const std::string& below) {
     return make_device(
-        DmKind::rdata, member.uuid(), member.size_bytes(), "dnvme",
+        DmKind::rdata, model::gate_uuid(member), member.size_bytes(), "dnvme",
         member_gate(leg, below, 0, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
 }
 
+std::string origin_gate_uuid(const v1::Volume& volume) {
+    return model::dm_uuid(DmKind::rdata, volume.origin().uuid());
+}
+
+DmDevice origin_gate(const v1::Volume& volume, const std::string& path) {
+    return make_device(
+        DmKind::rdata, volume.origin().uuid(), volume.origin().size_bytes(), "dnvme",
+        member_gate(volume.legs(0), device_reference(path), 0,
+                    {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS, DNVME_OPT_READ_ONLY}));
+}
+
+bool is_origin_gate(const DmDevice& device) {
+    return !device.table.empty() && device.table[0].params.ends_with(DNVME_OPT_READ_ONLY) &&
+           model::is_kind(device.uuid, {DmKind::rdata});
+}
+
 DmDevice for_assembly(DmDevice gate) {
-    return with_option(std::move(gate), DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_HOLD_ON_ERROR_LATER);
+    return with_word(std::move(gate), DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_HOLD_ON_ERROR_LATER);
 }
 
 DmDevice as_assembled(DmDevice gate) {
-    return with_option(std::move(gate), DNVME_OPT_HOLD_ON_ERROR_LATER, DNVME_OPT_HOLD_ON_ERROR);
+    return with_word(std::move(gate), DNVME_OPT_HOLD_ON_ERROR_LATER, DNVME_OPT_HOLD_ON_ERROR);
 }
 
 bool is_in_array(const KernelState& state, const v1::Leg& leg, const v1::LogicalDisk& member) {
     const auto raid = state.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
     return raid != state.dm.end() &&
-           dm_devices_below(raid->second).contains(model::dm_uuid(DmKind::rdata, member.uuid()));
+           dm_devices_below(raid->second)
+               .contains(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
 }
 
 Members entering_members(const DevicePlan& plan, const v1::Leg& leg) {

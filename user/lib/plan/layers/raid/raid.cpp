@@ -44,17 +44,13 @@ std::vector<std::string> leaving_gates(const DevicePlan& plan, const v1::Leg& le
 }
 
 /// Stops all I/O to members that are in the array but no longer in the leg, even while the volume
-/// is down: their space may have been reallocated. The same applies to a successor whose copy has
-/// stopped.
+/// is down: their space may have been reallocated.
 void fail_dropped(DevicePlan& plan, const LegSpec& spec) {
     const auto array = plan.actual.dm.find(array_of(spec.leg));
     if (array == plan.actual.dm.end())
         return;
     std::set<std::string> gates = dm_devices_below(array->second);
-    gates.erase(model::dm_uuid(DmKind::zero, spec.leg.uuid()));
     for (const v1::LogicalDisk& member : spec.leg.members()) {
-        if (member.sync() == v1::LogicalDisk::STALE && model::is_moving(spec.volume, spec.leg))
-            continue;
         for (const std::string& gate : member_gates(member))
             gates.erase(gate);
     }
@@ -84,9 +80,9 @@ void reload_without_leaving(DevicePlan& plan, const v1::Leg& leg) {
     plan.add(ReloadDm{.device = cut_to(raid, plan.actual.dm.at(raid.uuid).sectors())});
 }
 
-/// When the move of a leg has ended or stopped, takes the pool off the devices that are removed.
+/// Takes the pool of a leg without redundancy off a member gate that is removed, as after a move.
 /// The pool keeps its size, because its new base may not have grown yet.
-void end_copy(DevicePlan& plan, const v1::Leg& leg) {
+void leave_gate(DevicePlan& plan, const v1::Leg& leg) {
     if (plan.remove.empty())
         return;
     for (const std::string& uuid : array_holders(leg)) {
@@ -120,7 +116,7 @@ void assemble(DevicePlan& plan, const LegSpec& spec, const Members& members) {
     const bool needs_parity =
         model::has_parity(redundancy) && std::ssize(members) < spec.leg.members_size();
     for (const v1::LogicalDisk* member : spec.is_unformatted ? Members() : members) {
-        const std::string rmeta = model::dm_uuid(DmKind::rmeta, member->uuid());
+        const std::string rmeta = model::dm_uuid(DmKind::rmeta, model::gate_uuid(*member));
         if (needs_parity)
             plan.add(TrustParity{.rmeta_uuid = rmeta});
         else
@@ -142,7 +138,7 @@ void add_members(DevicePlan& plan, const v1::Leg& leg, const Members& members) {
         load_gates_for_assembly(plan, member);
         (member.bitmap_covers() ? returning : rebuilt).insert(i);
         if (!member.bitmap_covers())
-            plan.add(WipeDm{.uuid = model::dm_uuid(DmKind::rmeta, member.uuid()),
+            plan.add(WipeDm{.uuid = model::dm_uuid(DmKind::rmeta, model::gate_uuid(member)),
                             .offset_bytes = 0,
                             .length_bytes = model::kRaidMetadata});
     }
@@ -164,11 +160,10 @@ bool has_passed_errors(const DevicePlan& plan, const v1::Leg& leg) {
 
 class RaidLayer : public Layer {
   public:
-    explicit RaidLayer(const Layer* lower)
-        : Layer(lower, Scope::leg, {{.kind = DmKind::zero}, {.kind = DmKind::raid}}) {}
+    explicit RaidLayer(const Layer* lower) : Layer(lower, Scope::leg, {{.kind = DmKind::raid}}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
-        return model::has_raid(spec.volume.redundancy()) || model::is_copying(spec.volume, spec.leg)
+        return model::has_raid(spec.volume.redundancy())
                    ? reference_to(DmKind::raid, spec.leg.uuid())
                    : below(spec);
     }
@@ -176,16 +171,11 @@ class RaidLayer : public Layer {
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         if (model::has_raid(spec.volume.redundancy()))
             devices.push_back(raid_device(spec.leg, spec.volume.redundancy(), spec.left_out));
-        if (model::is_copying(spec.volume, spec.leg))
-            std::ranges::move(copy_devices(spec.leg, spec.left_out), std::back_inserter(devices));
     }
 
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& volume) const override {
         if (model::has_raid(volume.redundancy()))
             return {"dm_raid", raid_module(volume.redundancy())};
-        const auto moves = [&](const v1::Leg& leg) { return model::is_moving(volume, leg); };
-        if (std::ranges::any_of(volume.legs(), moves))
-            return {"dm_raid", "dm_zero", raid_module(v1::REDUNDANCY_RAID1)};
         return {};
     }
 
@@ -201,7 +191,7 @@ class RaidLayer : public Layer {
             if (!model::has_parity(spec.volume.redundancy()))
                 reload_without_leaving(plan, spec.leg);
         } else {
-            end_copy(plan, spec.leg);
+            leave_gate(plan, spec.leg);
         }
         if (!model::is_release_settled(spec.volume))
             fail_stale(plan, spec.leg);
@@ -213,12 +203,9 @@ class RaidLayer : public Layer {
             reload_without_leaving(plan, spec.leg);
     }
 
-    /// The mirror of a moving leg reads nothing when it is created, so it needs no special steps.
     void build(DevicePlan& plan, const LegSpec& spec) const override {
-        if (!model::has_raid(spec.volume.redundancy())) {
-            Layer::build(plan, spec);
+        if (!model::has_raid(spec.volume.redundancy()))
             return;
-        }
         const std::string raid = array_of(spec.leg);
         const Members members = entering_members(plan, spec.leg);
         if (plan.create.contains(raid))

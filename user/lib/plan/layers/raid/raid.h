@@ -5,7 +5,7 @@
 
 #include "plan/layers/layer.h"
 
-/// The RAID layer: dm-raid over the members of a leg, or the mirror of a leg that moves.
+/// The RAID layer: dm-raid over the members of a leg.
 namespace dnvme::plan {
 
 std::unique_ptr<Layer> make_raid_layer(const Layer* lower);
@@ -22,10 +22,6 @@ DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices);
 /// unchanged and md computes all parity. Blocks written in the meantime get their parity
 /// immediately.
 DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy);
-/// The mirror that copies a moving leg, and the device that takes its superblocks. The mirror keeps
-/// no superblocks, so it copies everything whenever it is loaded with the successor. It must still
-/// be able to write them: an array without metadata devices hangs when it fails a member.
-std::vector<DmDevice> copy_devices(const v1::Leg& leg, const LeftOut& left_out);
 
 /// Removes the options that affect only the first sync: sync, nosync and rebuild <i>.
 std::vector<std::string> normalise_raid(const std::vector<std::string>& words);

@@ -97,18 +97,19 @@ std::size_t synchronisation_words(const std::string& param) {
 DmDevice raid_device(const v1::Leg& leg, v1::Redundancy redundancy, const LeftOut& left_out) {
     std::string members;
     for (const v1::LogicalDisk& member : leg.members())
-        members += left_out.contains(member.uuid())
-                       ? " - -"
-                       : fmt::format(" {} {}", reference_to(DmKind::rmeta, member.uuid()),
-                                     reference_to(DmKind::rdata, member.uuid()));
+        members +=
+            left_out.contains(member.uuid())
+                ? " - -"
+                : fmt::format(" {} {}", reference_to(DmKind::rmeta, model::gate_uuid(member)),
+                              reference_to(DmKind::rdata, model::gate_uuid(member)));
     return make_device(
         DmKind::raid, leg.uuid(), raid_bytes(leg, redundancy), "raid",
         fmt::format("{} {}{}", raid_head(leg, redundancy), leg.members_size(), members));
 }
 
 DmDevice without_member(DmDevice raid, const v1::LogicalDisk& member) {
-    const std::set<std::string> parts = {reference_to(DmKind::rmeta, member.uuid()),
-                                         reference_to(DmKind::rdata, member.uuid())};
+    const std::set<std::string> parts = {reference_to(DmKind::rmeta, model::gate_uuid(member)),
+                                         reference_to(DmKind::rdata, model::gate_uuid(member))};
     for (DmTarget& target : raid.table) {
         std::vector<std::string> words = split_words(target.params);
         for (std::string& word : words)
@@ -129,21 +130,6 @@ DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices) {
 
 DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy) {
     return model::has_parity(redundancy) ? raid : with_steering(std::move(raid), {"nosync"});
-}
-
-std::vector<DmDevice> copy_devices(const v1::Leg& leg, const LeftOut& left_out) {
-    const auto mirror = [&](const std::string& members) {
-        return make_device(DmKind::raid, leg.uuid(), leg.members(0).size_bytes(), "raid",
-                           fmt::format("raid1 {} 2 {}", raid_params(leg, 0, ""), members));
-    };
-    const std::string member = reference_to(DmKind::rdata, leg.members(0).uuid());
-    const std::string& successor = leg.members(model::kSuccessor).uuid();
-    if (left_out.contains(successor))
-        return {mirror(fmt::format("- {} - -", member))};
-    const std::string both = fmt::format("{0} {1} {0} {2}", reference_to(DmKind::zero, leg.uuid()),
-                                         member, reference_to(DmKind::rdata, successor));
-    return {make_device(DmKind::zero, leg.uuid(), model::kRaidMetadata, "zero", ""),
-            with_rebuild(mirror(both), {model::kSuccessor})};
 }
 
 Words normalise_raid(const Words& words) {

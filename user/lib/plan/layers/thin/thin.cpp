@@ -9,6 +9,8 @@
 #include "model/layout.h"
 #include "model/pool_layout.h"
 #include "plan/layers/device.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 
@@ -29,12 +31,14 @@ std::uint64_t low_water_mark(const v1::Leg& leg) {
 /// Discards are not passed down. While dm-thin passes a discard down, its blocks have no owner and
 /// are not committed as free. A crash at any time before the next new mapping would leak all of
 /// them.
-DmDevice pool_device(const v1::Leg& leg) {
+///
+/// A volume with an origin ignores discards, which would uncover the old data.
+DmDevice pool_device(const v1::Volume& volume, const v1::Leg& leg) {
     return make_device(
         DmKind::pool, leg.uuid(), leg.pool_data_bytes(), "thin-pool",
-        fmt::format("{} {} {} {} 1 no_discard_passdown", reference_to(DmKind::tmeta, leg.uuid()),
+        fmt::format("{} {} {} {} {} no_discard_passdown", reference_to(DmKind::tmeta, leg.uuid()),
                     reference_to(DmKind::tdata, leg.uuid()), leg.pool_block_bytes() / kSector,
-                    low_water_mark(leg)));
+                    low_water_mark(leg), volume.has_origin() ? "2 ignore_discard" : "1"));
 }
 
 /// The legs of a multi-active volume are volumes with their own pools.
@@ -54,7 +58,7 @@ class PoolLayer : public Layer {
         const auto areas = model::pool_areas(leg);
         devices.push_back(linear_device(DmKind::tmeta, leg.uuid(), below(spec), areas.metadata));
         devices.push_back(linear_device(DmKind::tdata, leg.uuid(), below(spec), areas.data));
-        devices.push_back(pool_device(leg));
+        devices.push_back(pool_device(spec.volume, leg));
     }
 
     void build(DevicePlan& plan, const LegSpec& spec) const override {
@@ -99,13 +103,17 @@ class ThinLayer : public Layer {
     }
 
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
+        std::string params = fmt::format("{} {}", below(spec), spec.volume.thin_id());
+        if (spec.volume.has_origin())
+            params += " " + dm_reference(origin_gate_uuid(spec.volume));
         devices.push_back(make_device(DmKind::thin, thin_uuid(spec.volume, spec.leg),
-                                      spec.leg.size_bytes(), "thin",
-                                      fmt::format("{} {}", below(spec), spec.volume.thin_id())));
+                                      spec.leg.size_bytes(), "thin", std::move(params)));
     }
 
     void build(DevicePlan& plan, const LegSpec& spec) const override {
         const v1::PendingThin& pending = spec.volume.pending_thin();
+        if (spec.volume.has_origin())
+            plan.build(origin_gate_uuid(spec.volume));
         if (spec.is_unformatted || spec.is_pending)
             plan.add(CreateThin{.pool_uuid = model::dm_uuid(DmKind::pool, spec.leg.uuid()),
                                 .thin_id = spec.volume.thin_id(),

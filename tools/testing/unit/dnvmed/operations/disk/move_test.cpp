@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A leg without redundancy comes to another disk while it is used.
+// A member moves to another disk while it is in use.
 #include <gmock/gmock.h>
 
 #include "fixtures/machine.h"
@@ -45,7 +45,7 @@ class MoveTest : public Machine {
         return run(daemon::replace_disk, request);
     }
     v1::Leg leg() { return cluster().volumes.at("v1").legs(0); }
-    LogicalDisk successor() { return leg().members(model::kSuccessor); }
+    LogicalDisk successor() { return leg().members(0).successor(); }
     std::string part(DmKind kind) { return model::dm_uuid(kind, leg().uuid()); }
     static std::string gate_of(const std::string& member) {
         return model::dm_uuid(DmKind::rdata, member);
@@ -63,15 +63,24 @@ class MoveTest : public Machine {
         const Observation seen = observe();
         return view_volume(seen, seen.cluster.volumes.at("v1"));
     }
-    bool copies() { return below(DmKind::raid).size() > 1; }
-    /// Whatever has failed, and wherever it stands then, no write goes past a copy.
+    static std::string copy_to(const LogicalDisk& successor) {
+        return model::dm_uuid(DmKind::copy, successor.uuid());
+    }
+    bool copies() {
+        const auto devices = sim_.state().dm;
+        const auto copy = devices.find(copy_to(successor()));
+        return copy != devices.end() && copy->second.copy.state != DNVME_COPY_IDLE;
+    }
+    /// Whatever has failed, no write goes past a copy that has started.
     void go_on() {
         now_ += seconds(2);
         agent_->reconcile();
-        if (copies() && leg().members_size() == 2 &&
-            successor().sync() == LogicalDisk::REBUILDING) {
-            EXPECT_THAT(below(DmKind::tmeta), ElementsAre(part(DmKind::raid)));
-            EXPECT_THAT(below(DmKind::tdata), ElementsAre(part(DmKind::raid)));
+        if (copies() && successor().sync() == LogicalDisk::REBUILDING) {
+            const std::string gate = gate_of(model::gate_uuid(leg().members(0)));
+            EXPECT_THAT(plan::dm_devices_below(sim_.state().dm.at(gate)),
+                        ElementsAre(copy_to(successor())));
+            EXPECT_THAT(below(DmKind::tmeta), ElementsAre(gate));
+            EXPECT_THAT(below(DmKind::tdata), ElementsAre(gate));
         }
     }
     void go_until_it_copies() {
@@ -93,6 +102,7 @@ class MoveTest : public Machine {
     /// As a volume that was made there, and hosts have noticed nothing.
     void expect_plain_on(const std::string& disk) {
         ASSERT_EQ(leg().members_size(), 1);
+        ASSERT_FALSE(leg().members(0).has_successor());
         const LogicalDisk member = leg().members(0);
         EXPECT_EQ(member.disk_uuid(), cluster().disks.at(disk).uuid());
         EXPECT_EQ(member.sync(), LogicalDisk::IN_SYNC);
@@ -131,10 +141,11 @@ TEST_F(MoveTest, TheMemberStaysUntilItsSuccessorHasEverything) {
     expect_plain_on("sim1");
 }
 
-TEST_F(MoveTest, BelowTheMirrorNoErrorPassesAndNothingStaysInACache) {
+TEST_F(MoveTest, ErrorsOfTheCopyAreHeldAndBothSidesWriteThrough) {
     begin_copy();
+    EXPECT_THAT(table_of(gate_of(old_)), HasSubstr("hold_on_error"));
     for (const std::string& member : {old_, successor().uuid()}) {
-        EXPECT_THAT(table_of(gate_of(member)), testing::EndsWith("2 hold_on_error write_through"));
+        EXPECT_THAT(table_of(model::dm_uuid(DmKind::gate, member)), HasSubstr("write_through"));
     }
 }
 
@@ -177,15 +188,16 @@ TEST_F(MoveTest, ASuccessorThatIsLostHoldsUpNobody) {
 
 TEST_F(MoveTest, ErrorsOfTheMemberEndTheCopy) {
     begin_copy();
-    const std::string unfinished = gate_of(successor().uuid());
     for (int error = 0; error < 2; ++error) {
         sim_.err_member(old_);
         go_on();
     }
     EXPECT_EQ(successor().fault_reason(), LogicalDisk::ERRORS);
-    EXPECT_EQ(sim_.state().dm.at(unfinished).leg, 'D') << "before an error can pass";
+    EXPECT_FALSE(sim_.state().dm.contains(copy_to(successor())));
     EXPECT_THAT(table_of(gate_of(old_)), HasSubstr("pass_medium_errors"));
-    go_on();
+    for (int run = 0; run < 4; ++run) {
+        go_on();
+    }
     EXPECT_THAT(below(DmKind::tdata), ElementsAre(gate_of(old_)));
     EXPECT_THAT(shown().problem(), HasSubstr("one of the two disks returned I/O errors"));
 }

@@ -32,6 +32,7 @@ class ReplaceTest : public Machine {
         request.set_name(name);
         request.set_with(with);
         request.set_dry_run(dry_run);
+        request.set_rebuild(rebuilds_);
         return run(daemon::replace_disk, request);
     }
     /// Member 0, as by a node that knows nothing of what has just happened here.
@@ -82,7 +83,106 @@ class ReplaceTest : public Machine {
         }
         return true;
     }
+
+    bool rebuilds_ = true;
 };
+
+/// Without --rebuild.
+class MirrorMoveTest : public ReplaceTest {
+  protected:
+    /// Member 0 is being copied to sim3.
+    void SetUp() override {
+        rebuilds_ = false;
+        furnish_mirror();
+        old_ = member(0).uuid();
+        ASSERT_DONE(replace(disk_of(0), "sim3"));
+        agent_->reconcile();
+        ASSERT_EQ(member(0).successor().sync(), v1::LogicalDisk::REBUILDING);
+    }
+
+    std::string old_;
+};
+
+TEST_F(MirrorMoveTest, TheArrayNeverLacksAMember) {
+    EXPECT_EQ(member(0).uuid(), old_);
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+    finish_rebuild();
+    EXPECT_EQ(disk_of(0), "sim3");
+    EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC);
+    EXPECT_FALSE(sim_.state().dm.contains(model::dm_uuid(model::DmKind::gate, old_)));
+    EXPECT_THAT(sim_.history(), Not(Contains(HasSubstr("fail all I/O"))));
+    EXPECT_EQ(agent_->reconcile().done, 0U);
+    reboot();
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+}
+
+TEST_F(MirrorMoveTest, DamageThatHasMovedStillProtectsTheGoodCopy) {
+    const store::Loaded loaded = store::load(*store_).value();
+    v1::Volume volume = loaded.cluster.volumes.at("v1");
+    v1::ScrubFinding& finding = *volume.mutable_scrub()->add_findings();
+    finding.set_kind(v1::ScrubFinding::CORRUPT);
+    finding.add_disks(disk_of(0));
+    finding.add_offsets_bytes(0);
+    ASSERT_DONE(store::Change(loaded).put(volume).commit(*store_));
+    finish_rebuild();
+    ASSERT_EQ(disk_of(0), "sim3");
+
+    rebuilds_ = true;
+    const Status replaced = replace(disk_of(1), "sim2");
+    ASSERT_FALSE(replaced);
+    EXPECT_THAT(replaced.error().message(), HasSubstr("volume repair"));
+    v1::FlattenVolumeRequest layout;
+    layout.set_name("v1");
+    layout.set_legs(2);
+    const Status changed = run(daemon::flatten_volume, layout);
+    ASSERT_FALSE(changed);
+    EXPECT_THAT(changed.error().message(), HasSubstr("volume repair"));
+}
+
+TEST_F(MirrorMoveTest, TheOtherMemberMayFail) {
+    sim_.unplug("/dev/" + disk_of(1));
+    sim_.err_member(member(1).uuid());
+    agent_->reconcile();
+    finish_rebuild();
+    EXPECT_EQ(disk_of(0), "sim3");
+    EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC);
+    EXPECT_EQ(shown().health(), v1::HEALTH_DEGRADED) << shown().problem();
+}
+
+TEST_F(MirrorMoveTest, TheSuccessorOfALostMemberIsRebuilt) {
+    sim_.unplug("/dev/" + disk_of(0));
+    sim_.err_member(old_);
+    for (int round = 0; round < 3; ++round) {
+        finish_rebuild();
+    }
+    EXPECT_EQ(disk_of(0), "sim3");
+    EXPECT_THAT(sim_.history(), Contains(HasSubstr("rebuild 0")));
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+}
+
+TEST_F(MirrorMoveTest, ALostSuccessorDoesNotAffectTheArray) {
+    sim_.unplug("/dev/sim3");
+    sim_.err_member(member(0).successor().uuid());
+    finish_rebuild();
+    EXPECT_EQ(member(0).uuid(), old_);
+    EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC);
+    EXPECT_THAT(shown().problem(), HasSubstr("has stopped, and will restart"));
+}
+
+TEST_F(MirrorMoveTest, TheSuccessorCanBeReplaced) {
+    ASSERT_DONE(replace("sim3", "sim2"));
+    finish_rebuild();
+    EXPECT_EQ(disk_of(0), "sim2");
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+}
+
+TEST_F(MirrorMoveTest, TheOppositeReplacementCancelsIt) {
+    const std::string successor = member(0).successor().uuid();
+    ASSERT_DONE(replace("sim3", disk_of(0)));
+    EXPECT_EQ(member(0).uuid(), old_);
+    EXPECT_TRUE(is_gone(successor));
+    EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
+}
 
 TEST_F(ReplaceTest, WhatWasOnABrokenDiskIsRebuilt) {
     furnish_mirror();
@@ -120,7 +220,7 @@ TEST_F(ReplaceTest, AHealthyDiskIsReplacedWhileItIsUsed) {
         ASSERT_DONE(replace(from, to));
         EXPECT_THAT(last_.steps(), Contains(HasSubstr("fail all I/O to member gate")));
         EXPECT_THAT(last_.events.front().plan().notes(),
-                    ElementsAre(HasSubstr("member 0.0 of volume v1 moves to disk " + to)));
+                    ElementsAre(HasSubstr("member 0.0 of volume v1 is rebuilt on disk " + to)));
         EXPECT_TRUE(is_gone(old.uuid()));
         finish_rebuild();
         EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC);

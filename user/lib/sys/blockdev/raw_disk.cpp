@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sys/blockdev/raw_disk.h"
+
+#include <cerrno>
+#include <cstring>
+#include <vector>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "sys/blockdev/disk_label.h"
+#include "sys/os/kernel_error.h"
+
+namespace dnvme::sys {
+namespace {
+
+struct alignas(RawDisk::kBlockBytes) AlignedBlock {
+    LabelBlock bytes{};
+};
+static_assert(sizeof(AlignedBlock) == RawDisk::kBlockBytes);
+
+Status check_transfer(ssize_t done, std::size_t length, const std::string& what) {
+    return done == static_cast<ssize_t>(length) ? Status() : refused(done < 0 ? errno : EIO, what);
+}
+
+}  // namespace
+
+Result<Fd> LinuxRawDisk::open(int flags) const {
+    Fd device(::open(path_.c_str(), flags | O_DIRECT | O_CLOEXEC));
+    if (!device.valid())
+        return refused(errno, "open " + path_);
+    const std::string what = "read the label of " + path_;
+    AlignedBlock first;
+    if (Status read =
+            check_transfer(::pread(device.get(), &first, sizeof first, 0), sizeof first, what);
+        !read)
+        return pass(read.error());
+    const auto label = decode_label(first.bytes);
+    if (!label || !*label || (*label)->disk_uuid != disk_uuid_)
+        return fail(Code::precondition, path_ + " is no longer disk " + disk_uuid_);
+    return device;
+}
+
+Result<std::string> LinuxRawDisk::read(std::uint64_t offset, std::size_t length) {
+    const std::string what = "read " + path_;
+    std::vector<AlignedBlock> blocks(length / kBlockBytes);
+    return open(O_RDONLY)
+        .and_then([&](const Fd& device) {
+            return check_transfer(::pread(device.get(), blocks.data(), blocks.size() * kBlockBytes,
+                                          static_cast<off_t>(offset)),
+                                  length, what);
+        })
+        .map([&] { return std::string(reinterpret_cast<const char*>(blocks.data()), length); });
+}
+
+Status LinuxRawDisk::write(std::uint64_t offset, std::string_view data) {
+    const std::string what = "write " + path_;
+    std::vector<AlignedBlock> blocks(data.size() / kBlockBytes);
+    const std::size_t length = blocks.size() * kBlockBytes;
+    std::memcpy(static_cast<void*>(blocks.data()), data.data(), length);
+    return open(O_RDWR | O_DSYNC).and_then([&](const Fd& device) {
+        return check_transfer(
+            ::pwrite(device.get(), blocks.data(), length, static_cast<off_t>(offset)), data.size(),
+            what);
+    });
+}
+
+}  // namespace dnvme::sys
