@@ -95,6 +95,9 @@ demo: prepare-demo ## a volume in use survives the loss of nodes, and is recover
 demo-hazard: prepare-demo ## a late write that destroys a newer one: without dnvme, and with it
 	@DNVME_TEST_BIN=build/demo/bin tools/testing/cluster/demo-hazard --kernel $(KERNEL)
 
+demo-migration: prepare-demo ## a mounted file system moves from one cluster to another
+	@DNVME_TEST_BIN=build/demo/bin $(crowded) tools/testing/cluster/demo-migration --kernel $(KERNEL)
+
 unit: user ## run all C++ unit and golden tests with ctest (CXX=, SANITIZE=)
 	@ctest --test-dir $(user-build) --output-on-failure --parallel $(JOBS)
 
@@ -166,4 +169,4 @@ soak: modules user ## run what takes too long for check-full, and update the tab
 clean: ## remove everything that was built (the cache stays)
 	rm -rf build
 
-.PHONY: help packages setup modules configure-user user programs guest-programs cross-arm64 docs install deb rpm vm prepare-demo demo demo-hazard unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-scale bench-placement bench-request soak clean
+.PHONY: help packages setup modules configure-user user programs guest-programs cross-arm64 docs install deb rpm vm prepare-demo demo demo-hazard demo-migration unit kunit selftests lint check check-full bench bench-kernel bench-fence bench-failover bench-activation bench-cluster bench-losses bench-reads bench-create bench-snapshot bench-volume bench-scale bench-placement bench-request soak clean

@@ -10,8 +10,8 @@ namespace dnvme::test {
 namespace {
 
 template <class A>
-concept OnExport = plan::OneOf<A, plan::UnlinkSubsystem, plan::RemoveNamespace, plan::DisallowHost,
-                               plan::RemoveSubsystem, plan::CreateSubsystem, plan::CreateNamespace>;
+concept OnExport = plan::OneOf<A, plan::RemoveNamespace, plan::DisallowHost, plan::RemoveSubsystem,
+                               plan::CreateSubsystem, plan::CreateNamespace>;
 
 /// The export of a member by its gate; empty for any other device.
 std::string export_of(const std::string& gate) {
@@ -38,7 +38,22 @@ struct UnfencedKernel::Runner {
     /// Does not wait for the commands of detached hosts.
     Status operator()(plan::AllowHost a) const {
         a.follows_evictions = false;
+        if (a.host_nqn == a.nqn) {
+            kernel.links_.insert(a.nqn);
+        }
         return kernel.exports_.contains(a.nqn) ? Status() : kernel.machine().run(a);
+    }
+    /// A link has no fence request. Its removal starts with this step and drains it.
+    Status operator()(const plan::UnlinkSubsystem& a) const {
+        if (kernel.links_.contains(a.nqn)) {
+            kernel.left_.insert(
+                model::dm_uuid(model::DmKind::gate, model::uuid_in_nqn(a.nqn).value_or("")));
+            kernel.exports_.insert(a.nqn);
+        }
+        return kernel.exports_.contains(a.nqn) ? Status() : kernel.machine().run(a);
+    }
+    Status operator()(const plan::RemovePort& a) const {
+        return kernel.links_.empty() ? kernel.machine().run(a) : Status();
     }
     Status operator()(const plan::FailAll& a) const {
         return kernel.left_.contains(a.uuid) ? Status() : kernel.machine().run(a);

@@ -11,6 +11,7 @@ namespace dnvme::test {
 
 /// The Linux backend without fencing: a previous owner can keep writing to the local members. Their
 /// gates and exports stay, but are reported to the daemon as removed.
+/// The same holds for the link from another cluster, which is the fence of a cutover.
 /// A host is also admitted while a detached host still has commands in flight.
 class UnfencedKernel final : public ForwardingKernel {
   public:
@@ -26,6 +27,7 @@ class UnfencedKernel final : public ForwardingKernel {
 
     std::set<std::string> left_;     ///< dm uuids of devices that were to be removed
     std::set<std::string> exports_;  ///< the same by NQN
+    std::set<std::string> links_;    ///< NQNs of the links that have been exported
 };
 
 }  // namespace dnvme::test

@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Import, layout changes, migration between clusters, and recovery from the disks."""
