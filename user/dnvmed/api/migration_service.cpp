@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 #include "migration/destination.h"
@@ -11,7 +12,6 @@
 #include "model/migration.h"
 #include "model/topology.h"
 #include "runtime/status_code.h"
-#include "status/migration_view.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -156,7 +156,18 @@ Status MigrationService::start(const v1::StartMigrationRequest& request, v1::Pla
         return fail(code == Code::unavailable ? Code::precondition : code,
                     "the destination: " + checked.error().message());
     }
+    const v1::Migration& migration = volume->migration();
+    if (migration.has_peer() && !model::has_ended(migration) && !checked->has_destination()) {
+        return fail(
+            Code::precondition,
+            fmt::format(
+                "volume '{}' is being migrated to another cluster: commit or abort that first",
+                volume->name()));
+    }
     plan = checked->plan();
+    for (std::string& warning : *plan.mutable_warnings()) {
+        warning = fmt::format("{} in the destination: {}", volume->name(), warning);
+    }
     return carry_out({.plan = [designed = *volume](
                                   const Context& now) { return start_migration(now, designed); },
                       .scope = {.names = {volume->uuid()}}},
@@ -172,15 +183,18 @@ Status MigrationService::decide(const v1::DecideMigrationRequest& request, v1::P
         return pass(records.error());
     }
     const auto volume = find(records->cluster.volumes, "volume", request.volume());
-    if (volume && volume->migration().is_source() && !request.force() &&
-        !model::has_ended(volume->migration())) {
+    bool is_fresh = false;
+    if (volume && volume->migration().is_source() && !model::has_ended(volume->migration())) {
         Clients clients;
-        if (const auto exchanged = exchange(*records, *volume, clients); !exchanged) {
+        const auto exchanged = exchange(*records, *volume, clients);
+        if (!exchanged && !request.force()) {
             return pass(exchanged.error());
         }
+        is_fresh = exchanged.has_value();
     }
     return carry_out(
-        {.plan = [request](const Context& now) { return decide_migration(now, request); },
+        {.plan = [request, is_fresh](
+                     const Context& now) { return decide_migration(now, request, is_fresh); },
          .scope = scope},
         request.dry_run(), plan);
 }
@@ -203,10 +217,8 @@ Status MigrationService::sync(const v1::SyncMigrationRequest& request,
     if (!records) {
         return pass(records.error());
     }
-    if (const v1::Volume* volume = find_arriving(records->cluster, request)) {
-        *response.mutable_destination() =
-            describe_side(records->cluster, records->statuses, *volume);
-        response.mutable_destination()->set_revision(records->revision_base + records->revision);
+    if (auto side = describe_destination(*records, request)) {
+        *response.mutable_destination() = *std::move(side);
     }
     return {};
 }

@@ -17,6 +17,7 @@
 #include "operations/snapshot/flatten.h"
 #include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
+#include "status/migration_view.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -133,8 +134,9 @@ Status check_is_new(const model::Cluster& cluster, const v1::Volume& volume) {
         }
         if (collides) {
             return fail(Code::exists,
-                        fmt::format("its volume '{}' has the same identity: name another cluster, "
-                                    "or delete that volume and its snapshots",
+                        fmt::format("its volume '{}' has the same identity: check that the context "
+                                    "names another cluster; if that volume remains from an earlier "
+                                    "migration, remove it and its snapshots",
                                     name));
         }
     }
@@ -251,6 +253,33 @@ const v1::Volume* find_arriving(const model::Cluster& cluster,
                        !volume->migration().is_source() &&
                        volume->migration().uuid() == request.migration_uuid();
     return is_it ? volume : nullptr;
+}
+
+/// After a forced commit, this cluster claims the term, so that a source that returns stops
+/// serving.
+std::optional<v1::MigrationSide> describe_destination(const store::Loaded& records,
+                                                      const v1::SyncMigrationRequest& request) {
+    const model::Cluster& cluster = records.cluster;
+    const v1::Volume* found = model::find_uuid(cluster.volumes, request.volume_uuid());
+    if (found == nullptr) {
+        return std::nullopt;
+    }
+    v1::Volume volume = *found;
+    if (find_arriving(cluster, request) == nullptr) {
+        if (volume.deleting() || volume.retained() || request.has_setup() ||
+            volume.migration().uuid() == request.migration_uuid() ||
+            request.source().end() != v1::MigrationSide::END_UNSPECIFIED) {
+            return std::nullopt;
+        }
+        volume.clear_migration();
+        v1::MigrationSide& own = *volume.mutable_migration()->mutable_own();
+        own.set_term(request.source().term() | 1U);
+        own.set_answered(request.source().request());
+        own.set_failure("the destination has committed by itself: run 'dnvmectl migration commit'");
+    }
+    v1::MigrationSide side = describe_side(cluster, records.statuses, volume);
+    side.set_revision(records.revision_base + records.revision);
+    return side;
 }
 
 bool has_news(const model::Cluster& cluster, const v1::SyncMigrationRequest& request) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+
 #include "dnvme/v1/migration.pb.h"
 #include "operations/intent.h"
 
@@ -11,6 +13,10 @@ namespace dnvme::daemon {
 /// Returns the volume of the migration of @p request, or null.
 const v1::Volume* find_arriving(const model::Cluster& cluster,
                                 const v1::SyncMigrationRequest& request);
+
+/// The answer to @p request. Empty if this cluster does not have the volume, or confirms the end.
+std::optional<v1::MigrationSide> describe_destination(const store::Loaded& records,
+                                                      const v1::SyncMigrationRequest& request);
 
 /// Whether accept_source() would change the records, or fail.
 bool has_news(const model::Cluster& cluster, const v1::SyncMigrationRequest& request);

@@ -83,17 +83,17 @@ v1::CreateVolumeRequest layout_for(const v1::StartMigrationRequest& request,
     layout.set_size_bytes(volume.size_bytes());
     layout.set_sector_bytes(model::sector_of(volume));
     layout.set_tls(tls_of(volume));
+    layout.set_rebuild_bytes_per_s(volume.legs(0).rebuild_bytes_per_s());
     *layout.mutable_labels() = volume.labels();
     return layout;
 }
 
-Status add_secrets(const model::Cluster& cluster, const v1::ClientContext& destination,
-                   v1::Migration& migration) {
-    return model::new_wrapped_key(cluster, keys::kDhchapKeyBytes, migration.uuid())
-        .and_then([&](v1::WrappedKey secret) {
-            *migration.mutable_secret() = std::move(secret);
-            return cluster.key_ring->wrap(migration.secret().key_id(),
-                                          keys::Secret(destination.SerializeAsString()),
+Status set_destination(const model::Cluster& cluster, const v1::ClientContext& destination,
+                       v1::Migration& migration) {
+    *migration.mutable_endpoints() = destination.endpoints();
+    return model::wrapping_key_id(cluster)
+        .and_then([&](const std::string& key_id) {
+            return cluster.key_ring->wrap(key_id, keys::Secret(destination.SerializeAsString()),
                                           migration.uuid());
         })
         .map([&](v1::WrappedKey credential) {
@@ -128,8 +128,7 @@ std::string failure_of(const Exchange& exchange) {
     }
     return exchange.response->has_destination()
                ? ""
-               : "it has ended the migration by itself: run 'dnvmectl migration commit' or 'abort' "
-                 "with --force, as was done there";
+               : "it no longer has the volume: run 'dnvmectl migration abort --force'";
 }
 
 /// Returns whether @p migration has changed.
@@ -216,7 +215,8 @@ Status decide(const Context& context, Decision::Decision decision, v1::Volume& v
     const v1::Migration& migration = volume.migration();
     if (!migration.is_source()) {
         return fail(Code::precondition,
-                    "this cluster is its destination: run the command in the source cluster");
+                    "this cluster is its destination: run the command in the source cluster, or "
+                    "use --force if that has ended the migration or is lost");
     }
     if (model::has_ended(migration)) {
         return fail(Code::precondition,
@@ -237,9 +237,20 @@ Status decide(const Context& context, Decision::Decision decision, v1::Volume& v
                                        : decide_cutover(context, volume);
 }
 
+std::string describe_effect(Decision::Decision decision, const std::string& name) {
+    if (decision == Decision::CUTOVER) {
+        return fmt::format("the hosts of volume {} move to the destination", name);
+    }
+    return decision == Decision::COMMIT
+               ? fmt::format("volume {} stays in the destination, and is deleted in the source",
+                             name)
+               : fmt::format("volume {} stays in the source, and is deleted in the destination",
+                             name);
+}
+
 /// A copy that was never complete is not served.
 Result<Intent> force_end(const Context& context, Decision::Decision decision,
-                         const v1::Volume& volume) {
+                         const v1::Volume& volume, bool is_fresh) {
     const v1::Migration& migration = volume.migration();
     const bool is_commit = decision == Decision::COMMIT;
     if (decision == Decision::CUTOVER) {
@@ -249,6 +260,11 @@ Result<Intent> force_end(const Context& context, Decision::Decision decision,
         is_commit != (migration.own().end() == v1::MigrationSide::COMMITTED)) {
         return fail(Code::precondition,
                     is_commit ? "its migration was aborted" : "its migration was committed");
+    }
+    if (is_fresh && migration.exchange_failure().empty() && migration.peer().problem().empty()) {
+        return fail(Code::precondition,
+                    "the destination is available, and would keep its copy: run the command "
+                    "without --force");
     }
     if (is_commit == migration.is_source()) {
         if (!model::has_term(migration)) {
@@ -263,6 +279,12 @@ Result<Intent> force_end(const Context& context, Decision::Decision decision,
         return fail(Code::precondition, "the copy in this cluster is not complete");
     }
     Intent intent = keep_volume(context, volume);
+    if (!is_commit) {
+        intent.warnings.push_back(
+            fmt::format("if the destination returns, keep the hosts away from it until you have "
+                        "deleted volume {} there",
+                        volume.name()));
+    }
     if (!model::has_term(migration)) {
         intent.warnings.push_back(fmt::format(
             "volume {} loses all writes that the other cluster has acknowledged by itself{}",
@@ -279,6 +301,10 @@ Result<v1::Volume> design_migration(const model::Cluster& cluster,
     auto volume = check_not_replicated(cluster, request.volume())
                       .and_then([&] { return check_copy_rate(request.bytes_per_s()); })
                       .and_then([&] { return find(cluster.volumes, "volume", request.volume()); });
+    if (volume && volume->migration().is_source()) {
+        return set_destination(cluster, request.destination(), *volume->mutable_migration())
+            .map([&] { return *volume; });
+    }
     if (auto possible =
             volume.and_then([&](const auto& one) { return check_can_migrate(cluster, one); });
         !possible) {
@@ -290,10 +316,14 @@ Result<v1::Volume> design_migration(const model::Cluster& cluster,
     migration.set_bytes_per_s(request.bytes_per_s());
     migration.set_since_unix_s(unix_now());
     migration.set_layout(layout_for(request, *volume).SerializeAsString());
-    *migration.mutable_endpoints() = request.destination().endpoints();
     migration.mutable_own()->set_can_authenticate(can_authenticate(cluster, *volume));
     model::renew_mirror(migration, v1::Migration::ZEROES);
-    return add_secrets(cluster, request.destination(), migration).map([&] { return *volume; });
+    return model::new_wrapped_key(cluster, keys::kDhchapKeyBytes, migration.uuid())
+        .and_then([&](v1::WrappedKey secret) {
+            *migration.mutable_secret() = std::move(secret);
+            return set_destination(cluster, request.destination(), migration);
+        })
+        .map([&] { return *volume; });
 }
 
 Result<Intent> start_migration(const Context& context, const v1::Volume& designed) {
@@ -301,10 +331,22 @@ Result<Intent> start_migration(const Context& context, const v1::Volume& designe
     if (found == nullptr || found->size_bytes() != designed.size_bytes()) {
         return fail(Code::conflict, "the volume was deleted or resized meanwhile");
     }
-    if (auto possible = check_can_migrate(context.cluster, *found); !possible) {
+    v1::Volume volume = *found;
+    if (volume.migration().uuid() == designed.migration().uuid()) {
+        *volume.mutable_migration()->mutable_credential() = designed.migration().credential();
+        *volume.mutable_migration()->mutable_endpoints() = designed.migration().endpoints();
+        Intent intent = record_migration(
+            context, volume, fmt::format("replace the credential for volume '{}'", volume.name()));
+        intent.warnings.push_back(fmt::format(
+            "volume {} is already being migrated: only the credential is replaced", volume.name()));
+        return intent;
+    }
+    if (designed.migration().has_peer() || model::has_ended(designed.migration())) {
+        return fail(Code::conflict, "its migration has just ended");
+    }
+    if (auto possible = check_can_migrate(context.cluster, volume); !possible) {
         return pass(possible.error());
     }
-    v1::Volume volume = *found;
     *volume.mutable_migration() = designed.migration();
     Intent intent =
         record_migration(context, volume, fmt::format("migrate volume '{}'", volume.name()));
@@ -375,7 +417,8 @@ Result<Intent> record_exchange(const Context& context, const Exchange& exchange)
     return record_migration(context, volume, "record the state of the destination");
 }
 
-Result<Intent> decide_migration(const Context& context, const v1::DecideMigrationRequest& request) {
+Result<Intent> decide_migration(const Context& context, const v1::DecideMigrationRequest& request,
+                                bool is_fresh) {
     auto volume = find(context.cluster.volumes, "volume", request.volume());
     if (!volume) {
         return pass(volume.error());
@@ -389,11 +432,15 @@ Result<Intent> decide_migration(const Context& context, const v1::DecideMigratio
         return fail(Code::invalid, "the request has no decision");
     }
     const std::string what = fmt::format("volume '{}'", volume->name());
-    auto intent = request.force() ? force_end(context, request.decision(), *volume)
+    auto intent = request.force() ? force_end(context, request.decision(), *volume, is_fresh)
                                   : decide(context, request.decision(), *volume).map([&] {
                                         return record_migration(context, *volume, what);
                                     });
-    return intent ? intent : pass(intent.error(), what);
+    if (!intent) {
+        return pass(intent.error(), what);
+    }
+    intent->notes.push_back(describe_effect(request.decision(), volume->name()));
+    return intent;
 }
 
 }  // namespace dnvme::daemon

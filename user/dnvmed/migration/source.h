@@ -11,8 +11,8 @@
 /// model::Cluster::key_ring. See Documentation/internals/migration.md.
 namespace dnvme::daemon {
 
-/// Returns the volume of @p request with a new migration. Errors: invalid, not_found, precondition,
-/// conflict.
+/// Returns the volume of @p request with a new migration, or with a new credential for the
+/// migration that it has. Errors: invalid, not_found, precondition, conflict.
 Result<v1::Volume> design_migration(const model::Cluster& cluster,
                                     const v1::StartMigrationRequest& request);
 /// Records the migration of @p designed. Errors: those of design_migration().
@@ -37,6 +37,8 @@ bool has_news(const v1::Volume& volume, const Exchange& exchange);
 Result<Intent> record_exchange(const Context& context, const Exchange& exchange);
 
 /// Implements DecideMigration, with the state of the destination that was last recorded.
-Result<Intent> decide_migration(const Context& context, const v1::DecideMigrationRequest& request);
+/// @p is_fresh: an exchange has just been attempted and recorded.
+Result<Intent> decide_migration(const Context& context, const v1::DecideMigrationRequest& request,
+                                bool is_fresh);
 
 }  // namespace dnvme::daemon

@@ -34,7 +34,7 @@ class MigrationTest(SimClusterCase):
 
     def tearDown(self) -> None:
         for node in self.nodes:
-            node.run("migration abort --all --force --yes")
+            node.run("migration abort --all --yes")
             for name in node.names("volume"):
                 node.run(f"volume detach {name} h1")
                 node.retry(f"volume delete {name} --yes")
@@ -109,6 +109,27 @@ class MigrationTest(SimClusterCase):
         node.ctl(f"cluster init {node.options}")
         wait_until("the cutover succeeds", lambda: node.run("migration cutover w").returncode == 0)
         node.ctl("migration commit w --yes")
+
+    def test_source_stops_serving_after_a_forced_commit(self) -> None:
+        self.start()
+        self.assertIn("is available", self.refusal(self.source, "migration abort v1 --force --yes"))
+        wait_until("the destination knows that it is complete",
+                   lambda: self.destination.run("migration commit v1 --force --yes").returncode == 0)
+        wait_until("the source gives up", lambda: self.migration()["state"] == "on-destination")
+        self.source.ctl("migration commit v1 --yes")
+        self.wait_only_in(self.destination, "v1")
+
+    def test_credential_can_be_replaced(self) -> None:
+        context = self.context_file("short")
+        self.destination.retry(f"credential create short --role operator --file {context}")
+        self.source.ctl(f"migration start v1 --to {context} --wait")
+        self.destination.retry("credential revoke short --yes")
+        wait_until("it is revoked", lambda: "revoked" in self.migration().get("problem", ""))
+        self.assertIn("another cluster", self.refusal(
+            self.source, f"migration start v1 --to {self.context(self.source)}"))
+        self.start("--all")
+        self.source.ctl("migration abort v1")
+        self.wait_only_in(self.source, "v1")
 
     def test_cutover_needs_a_path_from_each_host(self) -> None:
         self.source.retry("volume attach v1 h1")

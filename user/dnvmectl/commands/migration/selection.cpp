@@ -55,11 +55,15 @@ Result<std::vector<std::string>> select_volumes(Session& session,
 Status request_each(
     Session& session, const MigrationSelection& selection, const std::vector<std::string>& names,
     const std::function<Result<v1::Plan>(const std::string&, bool dry_run)>& request) {
+    const auto failure_of = [&](const std::string& name, const Error& error) -> Status {
+        const bool is_named = error.message().starts_with(fmt::format("volume '{}'", name));
+        return names.size() > 1 && !is_named ? pass(error, name) : pass(error);
+    };
     v1::Plan planned;
     for (const std::string& name : names) {
         const auto plan = names.size() > 1 || selection.dry_run ? request(name, true) : v1::Plan();
         if (!plan) {
-            return names.size() > 1 ? pass(plan.error(), name) : pass(plan.error());
+            return failure_of(name, plan.error());
         }
         planned.MergeFrom(*plan);
     }
@@ -71,7 +75,7 @@ Status request_each(
     for (const std::string& name : names) {
         const auto plan = request(name, false);
         if (!plan) {
-            return names.size() > 1 ? pass(plan.error(), name) : pass(plan.error());
+            return failure_of(name, plan.error());
         }
         print_warnings(session, *plan);
     }

@@ -27,7 +27,8 @@ constexpr auto kMigrationListHelp =
   copying     The source serves, and the destination is not in sync.
   ready       The source serves, and the destination is in sync.
   switching   The hosts are moving to the other cluster.
-  cut over    The destination serves. An abort needs the source to be in sync.
+  cut over    The destination serves. "source stale" is added while the source
+              lacks writes; an abort is then refused.
   committing  The destination has yet to confirm the commit.
   aborting    The destination has yet to confirm the abort.
 

@@ -31,7 +31,8 @@ Status wait_until_ready(Session& session, const std::string& name) {
 
 /// Selects the volumes of --all, and warns about those that must be moved in another way.
 bool is_startable(const Session& session, const v1::VolumeView& view) {
-    if (view.has_migration() || view.volume().retained() || view.volume().deleting()) {
+    if ((view.has_migration() && !view.migration().is_source()) || view.volume().retained() ||
+        view.volume().deleting()) {
         return false;
     }
     if (view.replicas().empty() && view.volume().redundancy() != v1::REDUNDANCY_MULTI_ACTIVE) {
@@ -126,6 +127,8 @@ Snapshots stay in the source. During the migration, the volume ignores discards,
 and cannot be resized, snapshotted or cloned. Multi-active and host-mirrored
 volumes cannot be migrated. The layout options apply to the destination.
 
+For a migration that is running, the command only replaces the credential.
+
 Examples:
   dnvmectl migration start v1 --to new.context --wait
   dnvmectl migration start --all --to new.context --encrypt --rate 100M)";
@@ -138,7 +141,7 @@ void add_migration_start(CLI::App& migration, CommandLine& line) {
         add_verb(migration, line, "start", "Start copying a volume to another cluster",
                  [options](Session& session) { return start_migrations(session, *options); });
     verb->footer(kMigrationStartHelp);
-    add_selection(*verb, options->selection, "All volumes that are not being migrated yet");
+    add_selection(*verb, options->selection, "All volumes of this cluster");
     verb->add_option("--to", options->context_file, "Context file of the destination")
         ->type_name("FILE")
         ->required();
