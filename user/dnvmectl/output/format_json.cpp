@@ -165,6 +165,11 @@ class JsonFormatter final : public Formatter {
     }
 
     void flattened(const v1::VolumeView& view) override { print(to_json(view)); }
+    void flatten_cancelled(const v1::VolumeView& view) override { print(to_json(view)); }
+    void exported_image(const std::string& name, const std::string& file,
+                        const std::string& format) override {
+        print({{"name", name}, {"file", file}, {"format", format}});
+    }
     void list_migrations(const v1::VolumeList& volumes) override {
         ordered_json migrations = ordered_json::array();
         for (const v1::VolumeView& view : volumes.volumes()) {

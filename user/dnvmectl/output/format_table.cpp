@@ -1020,6 +1020,16 @@ class TableFormatter final : public Formatter {
         }
     }
 
+    void flatten_cancelled(const v1::VolumeView& view) override {
+        say("volume {} {}", view.volume().name(),
+            has_own_legs(view) ? "keeps its layout" : "is no longer being flattened");
+    }
+
+    void exported_image(const std::string& name, const std::string& file,
+                        const std::string& format) override {
+        say("{} exported to {} ({})", name, file, format);
+    }
+
     void list_migrations(const v1::VolumeList& volumes) override {
         print(migration_table(volumes));
     }
@@ -1126,7 +1136,8 @@ class TableFormatter final : public Formatter {
     }
 
     void recovery_found(const v1::RecoveryReport& report, bool /*is_last*/) override {
-        say("cluster {}\n", report.cluster_uuid());
+        say("cluster {}", report.cluster_uuid());
+        say("");
         print(recovered_disks_table(report));
         say("");
         print(recovered_volumes_table(report));
@@ -1134,7 +1145,7 @@ class TableFormatter final : public Formatter {
             say("left out: {}", sentence);
         }
         for (const std::string& sentence : report.undecided()) {
-            say("undecided: {}", sentence);
+            out_ << "undecided: " << printable(sentence) << '\n';
         }
     }
 

@@ -94,8 +94,12 @@ class Formatter {
     virtual void snapshot_detached(const std::string& snapshot, const std::string& host) = 0;
     /// A volume has the contents of @p snapshot again.
     virtual void reverted(const v1::VolumeView& view, const std::string& snapshot) = 0;
-    /// A flatten was started, cancelled or completed.
+    /// A flatten was started or has ended.
     virtual void flattened(const v1::VolumeView& view) = 0;
+    virtual void flatten_cancelled(const v1::VolumeView& view) = 0;
+    /// The volume or snapshot @p name was written to an image file.
+    virtual void exported_image(const std::string& name, const std::string& file,
+                                const std::string& format) = 0;
     /// All of @p volumes have a migration.
     virtual void list_migrations(const v1::VolumeList& volumes) = 0;
     virtual void show_migration(const v1::VolumeView& view) = 0;

@@ -17,8 +17,8 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr const char* kStoreAdvice =
-    "correct [store] in dnvmed.toml, or run 'dnvmectl cluster restore'; to abandon the devices, "
-    "reboot";
+    "correct [store] in dnvmed.toml, or run 'dnvmectl cluster restore' or 'recover'; to abandon "
+    "the devices, reboot";
 
 bool has_slice_on(const plan::KernelState& kernel, const std::string& disk_uuid) {
     const std::string reference = plan::disk_reference(disk_uuid);

@@ -57,6 +57,11 @@ Result<Scanned> decode_scans(const std::vector<v1::DiskScan>& scans, const std::
                                 "--cluster",
                                 fmt::join(clusters, ", ")));
     }
+    if (clusters.empty() && !wanted.empty()) {
+        return fail(Code::not_found,
+                    fmt::format("no disk has a copy of the records of cluster {}: check --cluster",
+                                wanted));
+    }
     if (clusters.empty()) {
         return fail(Code::not_found,
                     "no disk has a copy of the records: run 'dnvmectl cluster scan' on the nodes "

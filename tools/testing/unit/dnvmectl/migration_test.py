@@ -113,8 +113,8 @@ class MigrationTest(SimClusterCase):
     def test_source_stops_serving_after_a_forced_commit(self) -> None:
         self.start()
         self.assertIn("is available", self.refusal(self.source, "migration abort v1 --force --yes"))
-        wait_until("the destination knows that it is complete",
-                   lambda: self.destination.run("migration commit v1 --force --yes").returncode == 0)
+        wait_until("the destination knows that it is complete", lambda: self.destination.run(
+            "migration commit v1 --force --yes").returncode == 0)
         wait_until("the source gives up", lambda: self.migration()["state"] == "on-destination")
         self.source.ctl("migration commit v1 --yes")
         self.wait_only_in(self.destination, "v1")

@@ -88,8 +88,8 @@ Status recover_cluster(Session& session, const ClusterRecoverOptions& arguments)
     }
     if (is_refused) {
         return fail(Code::precondition,
-                    "the disks leave questions undecided, so nothing was changed: pass the scans "
-                    "of all nodes, or accept the risk with --force");
+                    "the disks leave questions undecided, so nothing was changed: add any missing "
+                    "scans, or accept the risk with --force");
     }
     const auto question = found->undecided().empty()
                               ? "Write these records to the store?"

@@ -53,6 +53,10 @@ Status flatten(Session& session, const FlattenOptions& options) {
     }
     return run_and_show(session, &Client::Stub::FlattenVolume, request,
                         [&](const Outcome& outcome) {
+                            if (request.cancel()) {
+                                session.formatter.flatten_cancelled(outcome.object.volume());
+                                return Status();
+                            }
                             return show_flatten(session, outcome.object.volume(), options.wait);
                         });
 }

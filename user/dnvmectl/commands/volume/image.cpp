@@ -73,6 +73,26 @@ Result<ImageFacts> inspect(const Image& image) {
     return facts;
 }
 
+/// qemu-img converts a truncated image without an error, and fills it up with zeroes. Leaked
+/// clusters also fail its check, but do no harm.
+Status check_intact(const Image& image) {
+    std::string text;
+    const Status ran = thin::ToolRunner().run(
+        {"qemu-img", "check", "--output=json", "-f", "qcow2", absolute(image.path)},
+        [&](std::string_view piece) {
+            text += piece;
+            return Status();
+        });
+    const auto report = nlohmann::json::parse(text, nullptr, false);
+    if (ran || !report.is_object()) {
+        return ran;
+    }
+    return report.value("corruptions", 0) + report.value("check-errors", 0) == 0
+               ? Status()
+               : fail(Code::invalid,
+                      fmt::format("{} is damaged or truncated: see 'qemu-img check'", image.path));
+}
+
 /// Runs `qemu-img convert`, which reports its progress in the form "(12.34/100%)".
 Status convert(Session& session, std::vector<std::string> arguments, std::uint64_t size_bytes) {
     constexpr double kPercent = 100;
@@ -172,9 +192,8 @@ Status export_image(Session& session, const std::string& name, const Image& imag
         write_volume(session, name, written).and_then([&] { return publish(*draft, image.path); });
     if (!done) {
         ::unlink(draft->c_str());
-    } else if (!session.options.quiet) {
-        session.streams.err << fmt::format("{} exported to {} ({})\n", name, image.path,
-                                           written.format);
+    } else {
+        session.formatter.exported_image(name, image.path, written.format);
     }
     return done;
 }
@@ -197,6 +216,9 @@ Status import_image(Session& session, const Image& image, v1::CreateVolumeReques
     const auto facts = inspect(image);
     if (!facts) {
         return pass(facts.error());
+    }
+    if (auto intact = facts->format == "qcow2" ? check_intact(image) : Status(); !intact) {
+        return intact;
     }
     if (request.size_bytes() != 0 && request.size_bytes() < facts->size_bytes) {
         return fail(Code::invalid, fmt::format("the image has {}, and the volume cannot be smaller",

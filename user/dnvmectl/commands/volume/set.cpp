@@ -60,6 +60,16 @@ Status set(Session& session, VolumeSetOptions arguments) {
                         (*other)->get_name() +
                             " cannot be combined with a layout change: run two commands");
         }
+        if (std::ranges::all_of(arguments.layout_options,
+                                [&](const CLI::Option* option) {
+                                    return !is_given(option) || option->get_name() == "--rate" ||
+                                           option->get_name() == "--wait";
+                                }) &&
+            arguments.layout.bytes_per_s != 0) {
+            return fail(
+                Code::invalid,
+                "--rate needs a new layout, such as --legs: for rebuilds, use --rebuild-rate");
+        }
         arguments.layout.request.set_name(arguments.name);
         arguments.layout.request.set_dry_run(arguments.dry_run);
         return flatten(session, arguments.layout);

@@ -108,7 +108,7 @@ Result<v1::CreateVolumeRequest> fit_to(const sys::ForeignDevice& device, const v
         (request.sector_bytes() != 0 && request.sector_bytes() != device.sector_bytes)) {
         return fail(Code::invalid,
                     fmt::format("its sectors have {} bytes: the volume must have the same sector "
-                                "size, which is 512 or 4096",
+                                "size, and only 512 and 4096 are supported",
                                 device.sector_bytes));
     }
     if (device.size_bytes == 0) {

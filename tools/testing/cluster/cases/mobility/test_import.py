@@ -82,8 +82,11 @@ class ImportVariantsTest(ImportCase):
         first, run = self.nodes[0], self.nodes[0].machine.run
         run("truncate -s 32M /run/a.img && dd if=/dev/urandom of=/run/a.img bs=512 seek=4099 "
             "count=1001 conv=notrunc && qemu-img convert -O qcow2 /run/a.img /run/a.qcow2 && "
-            "qemu-img create -q -f qcow2 -b /run/a.img -F raw /run/backed.qcow2")
-        self.assertFalse(first.ctl("volume import v1 --image /run/backed.qcow2", check=False).ok)
+            "qemu-img create -q -f qcow2 -b /run/a.img -F raw /run/backed.qcow2 && "
+            "head -c 512K /run/a.qcow2 >/run/cut.qcow2")
+        for name, why in (("backed", "another file"), ("cut", "truncated")):
+            refused = first.ctl(f"volume import v1 --image /run/{name}.qcow2", check=False)
+            self.assertIn(why, refused.stderr)
         first.ctl("volume import v1 --image /run/a.qcow2 --thin --sector-size 512")
         with connected(first, self.host, "v1") as device:
             self.assertEqual(self.host.machine.run(f"md5sum < {device}").stdout,
