@@ -64,10 +64,13 @@ std::string fingerprint_of(const std::string& method, const Message& request) {
 }
 
 /// The name of the object that @p request returns or deletes. Empty if it has a default name.
+// NOLINTNEXTLINE(misc-no-recursion): an import contains a request for its volume
 std::string subject_of(const Message& request) {
     for (const char* name : {"with", "head", "volume", "name"}) {
         if (const auto* field = request.GetDescriptor()->FindFieldByName(name)) {
-            return request.GetReflection()->GetString(request, field);
+            const google::protobuf::Reflection& access = *request.GetReflection();
+            return field->message_type() == nullptr ? access.GetString(request, field)
+                                                    : subject_of(access.GetMessage(request, field));
         }
     }
     return "";
