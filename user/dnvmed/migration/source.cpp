@@ -148,6 +148,10 @@ Status check_can_switch(const model::Cluster& cluster, const v1::Volume& volume,
         return fail(Code::precondition,
                     "the destination is not available: " + volume.migration().exchange_failure());
     }
+    if (!serving.problem().empty()) {
+        return fail(Code::precondition,
+                    "the serving cluster cannot switch now: " + serving.problem());
+    }
     if (!serving.in_sync()) {
         return fail(Code::precondition,
                     fmt::format("the copy in the {} is not in sync: wait for that; see 'dnvmectl "
@@ -177,9 +181,10 @@ Status decide_cutover(const Context& context, v1::Volume& volume) {
     if (!model::has_term(migration)) {
         return fail(Code::exists, "the destination already serves it");
     }
-    return check_can_switch(context.cluster, volume, migration.own(), migration.peer()).map([&] {
-        request_switchover(migration);
-    });
+    return check_can_switch(context.cluster, volume,
+                            describe_side(context.cluster, context.statuses, volume),
+                            migration.peer())
+        .map([&] { request_switchover(migration); });
 }
 
 Status decide_commit(v1::Migration& migration) {

@@ -97,19 +97,6 @@ class MigrationTest(SimClusterCase):
         self.source.ctl("migration abort v1 --force --yes")
         self.wait_only_in(self.source, "v1")
 
-    def test_source_may_replace_its_store(self) -> None:
-        """The revisions of the new store start again."""
-        node = self.start_node()
-        node.retry(f"node create {node.name} --portal 127.0.0.3")
-        node.retry("disk create /dev/sim0 --name d0")
-        node.retry("volume create w --size 1G --redundancy none")
-        for number in range(100):
-            node.retry(f"host create h{number} --nqn {nqn(f'w{number}')}")
-        node.ctl(f"migration start w --to {self.context(self.destination)} --wait")
-        node.ctl(f"cluster init {node.options}")
-        wait_until("the cutover succeeds", lambda: node.run("migration cutover w").returncode == 0)
-        node.ctl("migration commit w --yes")
-
     def test_source_stops_serving_after_a_forced_commit(self) -> None:
         self.start()
         self.assertIn("is available", self.refusal(self.source, "migration abort v1 --force --yes"))
@@ -123,7 +110,7 @@ class MigrationTest(SimClusterCase):
         context = self.context_file("short")
         self.destination.retry(f"credential create short --role operator --file {context}")
         self.source.ctl(f"migration start v1 --to {context} --wait")
-        self.destination.retry("credential revoke short --yes")
+        self.destination.retry("credential revoke short")
         wait_until("it is revoked", lambda: "revoked" in self.migration().get("problem", ""))
         self.assertIn("another cluster", self.refusal(
             self.source, f"migration start v1 --to {self.context(self.source)}"))

@@ -128,7 +128,7 @@ class MigrationTest(MigrationCase):
         source.ctl(f"migration start v1 --to {CONTEXT} --legs 2 --thin --encrypt --wait")
         self.decide("cutover v1")
         load.wait_writes()
-        source.ctl("migration commit v1 --yes")
+        self.decide("commit v1 --yes")
         self.wait_no_volume(self.nodes)
         source.machine.power_cut()
         self.assert_contents(load)

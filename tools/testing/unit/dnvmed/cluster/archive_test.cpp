@@ -143,6 +143,9 @@ TEST_F(ArchiveTest, BackupThatIsOlderThanTheDisksNeedsForce) {
     EXPECT_THAT(refused.error().message(), HasSubstr("cluster recover"));
     EXPECT_TRUE(archive_->restore(file, options(true), {scan}));
     EXPECT_GT(archive_->show()->revision(), newer.header.revision());
+    const store::Loaded loaded = store::load(*store_).value();
+    EXPECT_EQ(loaded.revision_base + loaded.revision,
+              static_cast<std::int64_t>(archive_->show()->revision()));
 }
 
 TEST_F(ArchiveTest, StoreMovesToEtcd) {
