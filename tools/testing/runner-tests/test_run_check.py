@@ -104,6 +104,16 @@ def test_selection_by_name_and_feature(tree: Tree, arguments: str, expected: lis
     assert tree.listed("--tier", "soak", *arguments.split()) == expected
 
 
+def test_listing_keeps_the_selection_and_the_reports_of_a_run(tree: Tree) -> None:
+    def files() -> dict[Path, bytes]:
+        return {path: path.read_bytes() for path in (tree.root / "build/check").glob("failover.*")}
+
+    tree.run("failover")
+    before = files()
+    tree.listed("--tier", "full")
+    assert before and files() == before
+
+
 def test_only_steps_with_a_selected_test_run(tree: Tree) -> None:
     assert tree.run("--tier", "full", "--name", "36-faults").returncode == 0
     assert tree.ran() == {"setup", "user", "debug-kernel", "selftests-debug"}
