@@ -149,6 +149,9 @@ class Examiner {
             all.notes.insert(all.notes.end(), verdict.notes.begin(), verdict.notes.end());
             all.undecided.insert(all.undecided.end(), verdict.undecided.begin(),
                                  verdict.undecided.end());
+            if (leg.has_key()) {
+                all.notes.emplace_back("it is encrypted, and starts only with the old cluster.key");
+            }
         }
     }
 

@@ -91,6 +91,13 @@ class RecoveryTest(SimClusterCase):
         self.assertRegex(report["left_out"][0], "^volume b ")
         self.assertEqual(report["undecided"], [])
 
+    def test_encrypted_volume_is_pointed_out(self) -> None:
+        self.ctl("volume create a --size 1G --redundancy raid1:3 --encrypt",
+                 "volume create b --size 1G --redundancy raid1:3")
+        report = self.report(*(self.scan_when(number, a=0, b=0) for number in (1, 2, 3)))
+        self.assertEqual([one["name"] for one in report["volumes"]
+                          if any("cluster.key" in note for note in one["notes"])], ["a"])
+
     def test_missing_disk_needs_force(self) -> None:
         self.ctl("volume create a --size 1G --redundancy raid1 --place 0.0=d1 --place 0.1=d2")
         node = self.start_node()
