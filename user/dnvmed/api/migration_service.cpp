@@ -83,7 +83,7 @@ Status MigrationService::carry_out(Planner planner, bool dry_run, v1::Plan& plan
 
 Result<bool> MigrationService::exchange(const store::Loaded& records, const v1::Volume& volume,
                                         Clients& clients) {
-    const auto destination = destination_of(records.cluster, volume);
+    const auto destination = destination_context(records.cluster, volume);
     const auto request =
         destination.and_then([&](const auto&) { return make_sync_request(records, volume); });
     if (!request) {
@@ -126,7 +126,7 @@ milliseconds MigrationService::exchange_all(const std::stop_token& stop, Clients
                volume->migration().exchange_failure().empty();
     };
     milliseconds pause = volumes.empty() ? kWhileIdle : kWhileMigrating;
-    std::ranges::stable_partition(volumes, is_urgent);
+    std::stable_partition(volumes.begin(), volumes.end(), is_urgent);
     for (const v1::Volume* volume : volumes) {
         const auto is_new = stop.stop_requested() ? false : exchange(*records, *volume, clients);
         if (!is_new) {

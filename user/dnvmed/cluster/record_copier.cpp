@@ -40,10 +40,8 @@ RecordCopier::RecordCopier(const store::Catalog& catalog, std::string node)
 
 void RecordCopier::use(Disks disks) {
     const MutexLock lock(mutex_);
+    std::erase_if(failures_, [&](const auto& failure) { return !disks.contains(failure.first); });
     disks_ = std::move(disks);
-    std::erase_if(failures_, [&known = disks_](const auto& failure) {
-        return !known.contains(failure.first);
-    });
     wakeup_.notify();
 }
 

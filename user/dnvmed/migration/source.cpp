@@ -364,7 +364,8 @@ Result<Intent> start_migration(const Context& context, const v1::Volume& designe
     return intent;
 }
 
-Result<v1::ClientContext> destination_of(const model::Cluster& cluster, const v1::Volume& volume) {
+Result<v1::ClientContext> destination_context(const model::Cluster& cluster,
+                                              const v1::Volume& volume) {
     return model::unwrap_key(cluster, volume.migration().credential(), volume.migration().uuid())
         .map([](const keys::Secret& bytes) {
             v1::ClientContext context;

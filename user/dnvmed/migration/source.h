@@ -19,7 +19,8 @@ Result<v1::Volume> design_migration(const model::Cluster& cluster,
 Result<Intent> start_migration(const Context& context, const v1::Volume& designed);
 
 /// The credential for the destination of @p volume. Errors: those of model::unwrap_key().
-Result<v1::ClientContext> destination_of(const model::Cluster& cluster, const v1::Volume& volume);
+Result<v1::ClientContext> destination_context(const model::Cluster& cluster,
+                                              const v1::Volume& volume);
 /// The message for the destination of @p volume. Errors: those of model::unwrap_key().
 Result<v1::SyncMigrationRequest> make_sync_request(const store::Loaded& records,
                                                    const v1::Volume& volume);
