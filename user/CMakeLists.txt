@@ -26,8 +26,8 @@ foreach(folder
         lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
         lib/sim lib/recovery lib/scrub lib/thin lib/stream lib/pki lib/client lib/host lib/preflight
         dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
-        dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/leader dnvmed/operations
-        dnvmed/transfer dnvmed/migration dnvmed/monitoring dnvmed/discovery dnvmed/core
+        dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/operations dnvmed/transfer dnvmed/tasks
+        dnvmed/leader dnvmed/migration dnvmed/monitoring dnvmed/discovery dnvmed/core
         dnvmed/membership dnvmed/access dnvmed/api dnvmed
         dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/commands dnvmectl
         csi)

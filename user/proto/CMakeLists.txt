@@ -35,6 +35,8 @@ generate_messages(dnvme/v1/api)
 generate_messages(dnvme/v1/transfer)
 generate_messages(dnvme/v1/relay)
 generate_messages(dnvme/v1/requests)
+generate_messages(dnvme/v1/spec)
+generate_messages(dnvme/v1/tasks)
 generate_messages(dnvme/v1/errors)
 generate_services(dnvme/v1/api)
 generate_services(dnvme/v1/transfer)
@@ -78,6 +80,8 @@ add_library(dnvme_proto STATIC
     ${generated}/dnvme/v1/migration.grpc.pb.cc ${generated}/dnvme/v1/migration.grpc.pb.h
     ${generated}/dnvme/v1/errors.pb.cc ${generated}/dnvme/v1/errors.pb.h
     ${generated}/dnvme/v1/requests.pb.cc ${generated}/dnvme/v1/requests.pb.h
+    ${generated}/dnvme/v1/spec.pb.cc ${generated}/dnvme/v1/spec.pb.h
+    ${generated}/dnvme/v1/tasks.pb.cc ${generated}/dnvme/v1/tasks.pb.h
     ${generated}/dnvme/v1/relay.pb.cc ${generated}/dnvme/v1/relay.pb.h)
 target_compile_options(dnvme_proto PRIVATE -w)
 target_link_libraries(dnvme_proto PUBLIC dnvme_records)

@@ -213,9 +213,9 @@ class Client:
         """Yields the HostView of each host, by name."""
         return self.iterate("ListHosts")
 
-    def jobs(self) -> Iterator[Message]:
-        """Yields each Job that is in progress."""
-        return self.iterate("ListJobs")
+    def jobs(self, with_ended: bool = False) -> Iterator[Message]:
+        """Yields each Job that is in progress, and with `with_ended` then those that have ended."""
+        return self.iterate("ListJobs", all=with_ended)
 
     def get_volume(self, volume: str) -> Message:
         """Returns a VolumeView."""
@@ -274,20 +274,26 @@ class Client:
         return self.change("DeleteHost", name=host, **fields)
 
     def wait_job(self, job: str, timeout: float = math.inf,
-                 on_progress: Callable[[list[Message]], None] | None = None) -> None:
-        """Waits until the job with the id `job` has completed or was cancelled; see job_id().
+                 on_progress: Callable[[list[Message]], None] | None = None) -> list[Message]:
+        """Waits until the job with the id `job` has ended; see job_id().
 
+        Returns the ended Job messages that the cluster keeps, with their state and result.
         `on_progress` gets the Job messages that are left. Raises DeadlineExceeded after `timeout`.
         """
         deadline = time.monotonic() + timeout
         wait_s = 0
-        while left := self.call("WaitJob", id=job, timeout_s=wait_s).jobs:
+        while left := (answer := self.call("WaitJob", id=job, timeout_s=wait_s)).jobs:
             if on_progress:
                 on_progress(list(left))
             if time.monotonic() >= deadline:
                 raise errors.DeadlineExceeded(f"job {job} did not end in time, and continues")
             time.sleep(_POLL_S)  # a busy daemon does not wait
             wait_s = int(max(0, min(_WAIT_S, self._query_timeout / 2, deadline - time.monotonic())))
+        return list(answer.ended)
+
+    def cancel_job(self, job: str, **fields: Any) -> Message:
+        """Cancels the job with the id `job`. Raises FailedPrecondition if that is not possible."""
+        return self.change("CancelJob", id=job, **fields)
 
     def events(self, resume_token: str = "", follow: bool = True) -> Iterator[Message]:
         """Yields each ClusterEvent after `resume_token`, or from the oldest that the node has.

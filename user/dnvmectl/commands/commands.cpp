@@ -199,6 +199,7 @@ void add_verbs(CLI::App& app, CommandLine& line) {
     add_migration_decisions(*app.get_subcommand("migration"), line);
     add_job_list(*app.get_subcommand("job"), line);
     add_job_wait(*app.get_subcommand("job"), line);
+    add_job_cancel(*app.get_subcommand("job"), line);
     add_cluster_init(*app.get_subcommand("cluster"), line);
     add_cluster_token(*app.get_subcommand("cluster"), line);
     add_cluster_join(*app.get_subcommand("cluster"), line);

@@ -50,6 +50,7 @@ void add_path_activate(CLI::App& path, CommandLine& line);
 void add_path_delete(CLI::App& path, CommandLine& line);
 
 void add_job_list(CLI::App& job, CommandLine& line);
+void add_job_cancel(CLI::App& job, CommandLine& line);
 void add_job_wait(CLI::App& job, CommandLine& line);
 
 void add_cluster_init(CLI::App& cluster, CommandLine& line);

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/commands/transfer_call.h"
 
+#include <condition_variable>
 #include <csignal>
+#include <mutex>
 #include <thread>
+
+#include <absl/strings/ascii.h>
+#include <pthread.h>
 
 #include "host/initiator.h"
 
@@ -10,7 +15,8 @@ namespace dnvme::ctl {
 
 namespace {
 
-volatile std::sig_atomic_t is_interrupted = 0;
+std::atomic<bool> is_interrupted = false;
+std::atomic<std::uint32_t> percent_done = 0;
 
 /// Calls @p abort if the connection to dnvmed is lost before this object is destroyed. The next
 /// daemon deletes the temporary volume, and the kernel would hold the I/O to it for minutes.
@@ -31,7 +37,7 @@ std::jthread watch_daemon(Session& session, std::function<void()> abort) {
 
 void catch_interrupts() {
     struct sigaction action {};
-    action.sa_handler = [](int /*signal*/) { is_interrupted = 1; };
+    action.sa_handler = [](int /*signal*/) { is_interrupted = true; };
     action.sa_flags = static_cast<int>(SA_RESETHAND);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
         struct sigaction before {};
@@ -39,13 +45,61 @@ void catch_interrupts() {
             sigaction(signal, &action, nullptr);
         }
     }
-    action.sa_handler = SIG_IGN;
     action.sa_flags = 0;
+    action.sa_handler = [](int /*signal*/) {};
+    sigaction(SIGUSR1, &action, nullptr);  // see JobReporter
+    action.sa_handler = SIG_IGN;
     sigaction(SIGPIPE, &action, nullptr);
 }
 
 Status check_not_interrupted() {
-    return is_interrupted == 0 ? Status() : fail(Code::internal, "interrupted by a signal");
+    return !is_interrupted ? Status() : fail(Code::internal, "interrupted by a signal");
+}
+
+/// The signal ends a read or write that waits for a pipe.
+JobReporter::JobReporter(Session& session, std::string job_id)
+    : stub_(v1::Transfers::NewStub(session.client.channel())),
+      job_id_(std::move(job_id)),
+      thread_([this, copier = pthread_self()](const std::stop_token& stop) {
+          constexpr std::chrono::seconds kPeriod{2};
+          std::mutex mutex;
+          std::unique_lock lock(mutex);
+          std::condition_variable_any stopped;
+          while (!stopped.wait_for(lock, stop, kPeriod, [&] { return stop.stop_requested(); })) {
+              if (is_cancelled_ || report("")) {
+                  is_cancelled_ = is_interrupted = true;
+                  pthread_kill(copier, SIGUSR1);
+              }
+          }
+      }) {}
+
+void JobReporter::note(std::uint32_t percent) {
+    percent_done = percent;
+}
+
+bool JobReporter::report(const std::string& error) const {
+    constexpr std::chrono::seconds kTimeout{10};
+    v1::ReportTransferRequest request;
+    request.set_job_id(job_id_);
+    request.set_percent(percent_done);
+    request.set_error(error);
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + kTimeout);
+    v1::ReportTransferResponse response;
+    return stub_->ReportTransfer(&context, request, &response).ok() && response.is_cancelled();
+}
+
+/// The message may contain a path that is not UTF-8, which the API would refuse.
+Status JobReporter::finish(const Status& own) {
+    constexpr std::size_t kLongestError = 1000;
+    thread_ = {};
+    if (own) {
+        return own;
+    }
+    std::string error = own.error().message().substr(0, kLongestError);
+    std::ranges::replace_if(error, std::not_fn(absl::ascii_isprint), '?');
+    report(error);
+    return is_cancelled_ ? fail(Code::conflict, "the job was cancelled") : own;
 }
 
 Status with_transfer_path(Session& session, const v1::TransferEvent::Opened& opened,

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <thread>
 
 #include "base/size.h"
 #include "base/terminal_text.h"
@@ -26,6 +29,27 @@ Status check_not_interrupted();
 Status with_transfer_path(Session& session, const v1::TransferEvent::Opened& opened,
                           const std::function<Status(const std::string&)>& use);
 
+/// Reports the progress of the transfer of this process to its job, in the background. If the job
+/// is cancelled, the transfer is interrupted as by a signal.
+class JobReporter {
+  public:
+    JobReporter(Session& session, std::string job_id);
+
+    /// Sets the progress for the next report. Any thread.
+    static void note(std::uint32_t percent);
+    /// Ends the reports with @p own, the result of the client, and returns the result to show.
+    Status finish(const Status& own);
+
+  private:
+    /// Returns whether the job is cancelled. A report that fails does not affect the transfer.
+    bool report(const std::string& error) const;
+
+    const std::unique_ptr<v1::Transfers::Stub> stub_;
+    const std::string job_id_;
+    std::atomic<bool> is_cancelled_ = false;
+    std::jthread thread_;
+};
+
 /// Shows a bar on a terminal, and otherwise a line from time to time with --verbose.
 class ByteProgress {
   public:
@@ -40,6 +64,9 @@ class ByteProgress {
 
     void show(std::uint64_t done) {
         constexpr std::uint32_t kPercent = 100;
+        const auto share =
+            std::min(static_cast<std::uint32_t>(done / (total_ / kPercent + 1)), kPercent);
+        JobReporter::note(share);
         const bool is_bar = session_.streams.err_is_terminal;
         const auto now = std::chrono::steady_clock::now();
         if (session_.options.quiet || !(is_bar || session_.options.verbose) || now < next_) {
@@ -47,11 +74,10 @@ class ByteProgress {
         }
         next_ = now + std::chrono::milliseconds(is_bar ? 250 : 10000);
         const std::string text = fmt::format("{} of {}", format_size(done), format_size(total_));
-        const auto share = static_cast<std::uint32_t>(done / (total_ / kPercent + 1));
-        session_.streams.err << (is_bar ? "\r\033[K" +
-                                              progress_line(std::min(share, kPercent), kPercent,
-                                                            text, session_.streams.err_columns - 1)
-                                        : text + "\n")
+        session_.streams.err << (is_bar
+                                     ? "\r\033[K" + progress_line(share, kPercent, text,
+                                                                  session_.streams.err_columns - 1)
+                                     : text + "\n")
                              << std::flush;
         is_drawn_ = is_bar;
     }
@@ -82,6 +108,9 @@ class TransferRpc {
     Result<v1::TransferEvent> receive() {
         v1::TransferEvent event;
         while (stream_->Read(&event)) {
+            if (!event.opened().job_id().empty()) {
+                reporter_.emplace(session_, event.opened().job_id());
+            }
             if (!event.has_warning()) {
                 return event;
             }
@@ -92,11 +121,12 @@ class TransferRpc {
 
     /// Waits until the daemon has cleaned up. Its error takes precedence over @p own.
     Status finish(const Status& own) {
+        const Status reported = reporter_ ? reporter_->finish(own) : own;
         stream_->WritesDone();
         while (receive()) {
         }
         const grpc::Status status = stream_->Finish();
-        return status.ok() ? own : pass(session_.client.error_of(status));
+        return status.ok() ? reported : pass(session_.client.error_of(status));
     }
 
   private:
@@ -104,6 +134,7 @@ class TransferRpc {
     const std::unique_ptr<v1::Transfers::Stub> stub_;
     grpc::ClientContext context_;
     const std::unique_ptr<Stream> stream_;
+    std::optional<JobReporter> reporter_;
 };
 
 }  // namespace dnvme::ctl

@@ -12,9 +12,35 @@
 
 namespace dnvme::ctl {
 
+namespace {
+
+bool has_ended(const v1::Job& job) {
+    return job.ended_unix_s() != 0;
+}
+
+std::string progress_of(const v1::Job& job) {
+    if (has_ended(job)) {
+        return api::word(job.state());
+    }
+    return job.has_percent() ? fmt::format("{}%", job.percent()) : "-";
+}
+
+std::string details_of(const v1::Job& job) {
+    if (!has_ended(job)) {
+        return or_dash(job.what());
+    }
+    const std::string& text = job.error().empty() ? job.result() : job.error();
+    return fmt::format("ended {}{}{}", time_words(job.ended_unix_s()), text.empty() ? "" : "; ",
+                       text);
+}
+
+}  // namespace
+
 void print_list(const Printer& out, const v1::JobList& jobs) {
     if (out.is_json()) {
-        return out.print_json(to_json(jobs));
+        auto json = to_json(jobs);
+        json.erase("ended");
+        return out.print_json(json);
     }
     if (out.is_quiet()) {
         std::set<std::string> printed;
@@ -28,18 +54,30 @@ void print_list(const Printer& out, const v1::JobList& jobs) {
     Table table({"JOB", "OBJECT", "NODE", "PROGRESS", "SINCE", "DETAILS", "ID"});
     for (const v1::Job& job : jobs.jobs()) {
         table.row({api::word(job.kind()), fmt::format("{} {}", job.noun(), job.name()),
-                   or_dash(job.node()), job.has_percent() ? fmt::format("{}%", job.percent()) : "-",
-                   job.since_unix_s() == 0 ? "-" : time_words(job.since_unix_s()),
-                   or_dash(job.what()), job.id()});
+                   or_dash(job.node()), progress_of(job),
+                   job.since_unix_s() == 0 ? "-" : time_words(job.since_unix_s()), details_of(job),
+                   job.id()});
     }
     out.print(table);
 }
 
-void print_job_ended(const Printer& out, const std::string& id) {
+void print_job_ended(const Printer& out, const std::string& id, const v1::JobList& answer) {
     if (out.is_json()) {
-        return out.print_json({{"ended", {{"id", id}}}});
+        return out.print_json({{"ended", {{"id", id}, {"jobs", to_json(answer).at("ended")}}}});
     }
     out.say("job {} has ended", id);
+    for (const v1::Job& job : answer.ended()) {
+        const std::string& text = job.error().empty() ? job.result() : job.error();
+        out.say("{} {}: {}{}{}", job.noun(), job.name(), api::word(job.state()),
+                text.empty() ? "" : "; ", text);
+    }
+}
+
+void print_job_cancelled(const Printer& out, const std::string& id) {
+    if (out.is_json()) {
+        return out.print_json({{"cancelled", {{"id", id}}}});
+    }
+    out.say("job {} is cancelled", id);
 }
 
 void print_event(const Printer& out, const v1::ClusterEvent& event) {

@@ -12,15 +12,19 @@ constexpr std::array kQueries{"GetInfo",   "GetCluster", "GetStatus",     "GetMe
                               "ListNodes", "ListDisks",  "ListVolumes",   "ListHosts",
                               "ListHeads", "ListJobs",   "ListSnapshots", "WatchEvents",
                               "WaitJob",   "GetMetrics", "GetIoStats",    "GetFeatureLevel"};
-constexpr std::array kOperatorChanges{
-    "CreateVolume",    "DeleteVolume",   "AttachVolume",
-    "DetachVolume",    "ResizeVolume",   "RenameVolume",
-    "SetVolume",       "RevertVolume",   "FlattenVolume",
-    "ActivateVolume",  "CreateSnapshot", "DeleteSnapshot",
-    "CreateHost",      "DeleteHost",     "ExportSnapshot",
-    "ImportSnapshot",  "ImportImage",    "SyncMigration",
-    "SetHost",         "GetHostSecret",  "GetConnectionProperties",
-    "ExamineReplicas", "ReportReplicas", "SetUpHost"};
+constexpr std::array kOperatorChanges{"CreateVolume",    "DeleteVolume",
+                                      "AttachVolume",    "DetachVolume",
+                                      "ResizeVolume",    "RenameVolume",
+                                      "SetVolume",       "RevertVolume",
+                                      "FlattenVolume",   "ActivateVolume",
+                                      "CreateSnapshot",  "DeleteSnapshot",
+                                      "CreateHost",      "DeleteHost",
+                                      "ExportSnapshot",  "ImportSnapshot",
+                                      "ImportImage",     "ReportTransfer",
+                                      "SyncMigration",   "SetHost",
+                                      "GetHostSecret",   "GetConnectionProperties",
+                                      "ExamineReplicas", "ReportReplicas",
+                                      "SetUpHost"};
 /// The calls that the role host permits. Their handlers restrict them to the caller's own host.
 constexpr std::array kHostCalls{"GetInfo",         "ListHosts",      "ListVolumes", "GetHostSecret",
                                 "ExamineReplicas", "ReportReplicas", "SetUpHost"};

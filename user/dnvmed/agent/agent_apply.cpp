@@ -64,7 +64,7 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
                 has_waiting_copy(cluster));
     }
     if (const auto* formatted = std::get_if<plan::MarkFormatted>(&action)) {
-        return !cluster.volumes.at(formatted->volume).copy_of().empty();
+        return cluster.volumes.at(formatted->volume).has_copy_of();
     }
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
         const v1::Volume& volume = cluster.volumes.at(forgotten->name);

@@ -136,7 +136,7 @@ void FailureScopes::add(const v1::Volume& volume, const plan::KernelState& actua
     if (!model::is_base(volume)) {
         for (const auto& controller : model::controllers_of(volume)) {
             volumes_[controller.uuid()] = volume.leg_set();
-            if (volume.leg_of().empty()) {
+            if (!volume.has_leg_of()) {
                 volumes_[model::exported_nqn(volume, controller)] = volume.leg_set();
             }
         }

@@ -20,7 +20,7 @@ std::vector<v1::Portal> portals_of_partners(const store::Loaded& records, const 
     const model::Topology topology(records.cluster);
     std::set<std::string> partners;
     for (const auto& [name, volume] : records.cluster.volumes) {
-        if (model::is_multi_active(volume) || !volume.leg_of().empty()) {
+        if (model::is_multi_active(volume) || volume.has_leg_of()) {
             partners.merge(topology.nodes_of(volume));
         }
     }

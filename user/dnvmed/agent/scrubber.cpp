@@ -25,7 +25,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kScrubPoll{20};
 constexpr std::chrono::milliseconds kScrubPausedPoll{1000};
-constexpr std::chrono::milliseconds kScrubSchedulePoll{60000};
 constexpr std::chrono::seconds kScrubRetry{2};
 constexpr std::chrono::seconds kScrubSaveInterval{10};
 /// A step that exceeds this timeout stops delaying the scrubs of other volumes.
@@ -114,7 +113,7 @@ void Scrubber::update(const model::Cluster& cluster, const FoundDisks& disks,
     std::map<std::string, Task> before = std::exchange(tasks_, {});
     std::optional<model::Topology> topology;
     for (const auto& [name, volume] : model::base_volumes(cluster)) {
-        if ((!volume.scrub().has_current() && volume.scrub().interval_s() == 0) ||
+        if (!volume.scrub().has_current() ||
             !is_scrubbed_by(topology ? *topology : topology.emplace(cluster), volume, node_)) {
             continue;
         }
@@ -137,13 +136,9 @@ void Scrubber::update(const model::Cluster& cluster, const FoundDisks& disks,
 }
 
 std::optional<std::chrono::milliseconds> Scrubber::run(TimePoint now, std::int64_t now_unix_ms) {
-    auto delay = kScrubSchedulePoll;
+    auto delay = kScrubPausedPoll;
     for (auto& [uuid, task] : tasks_) {
         if (task.is_obsolete) {
-            continue;
-        }
-        if (!task.volume.scrub().has_current()) {
-            start_if_due(task, now, now_unix_ms);
             continue;
         }
         collect_step(task, now);
@@ -184,8 +179,7 @@ bool Scrubber::has_free_slot(const Task& task) const {
     };
     return std::ranges::count_if(tasks_, [&](const auto& entry) {
                const Task& other = entry.second;
-               return other.volume.scrub().has_current() && !other.is_obsolete &&
-                      other.pass.paused().empty() && rank(other) < rank(task);
+               return !other.is_obsolete && other.pass.paused().empty() && rank(other) < rank(task);
            }) < kParallelScrubs;
 }
 
@@ -230,19 +224,6 @@ void Scrubber::save_pass(Task& task, TimePoint now, std::int64_t now_unix_ms) {
     if (is_complete) {
         task.is_obsolete |= is_saved;
         task.next_step = now + kScrubRetry;
-    }
-}
-
-void Scrubber::start_if_due(Task& task, TimePoint now, std::int64_t now_unix_ms) {
-    // A start that is more than two intervals away was scheduled while the clock was ahead.
-    const std::int64_t wait_s = task.volume.scrub().next_unix_s() - now_unix_ms / 1000;
-    if (now < task.next_save ||
-        (wait_s > 0 && wait_s <= 2 * std::int64_t{task.volume.scrub().interval_s()})) {
-        return;
-    }
-    task.next_save = now + kScrubSaveInterval;
-    if (edit_record(task, [&](v1::Scrub& record) { scrub::start_pass(record, now_unix_ms); })) {
-        task.is_obsolete = true;
     }
 }
 

@@ -17,7 +17,7 @@
 
 namespace dnvme::daemon {
 
-/// Runs the scrubs of the volumes that this node owns, and starts scheduled scrubs. It never blocks
+/// Runs the scrubs of the volumes that this node owns. It never blocks
 /// on a step. All persistent state is in v1::Volume::scrub. State thread only.
 class Scrubber {
   public:
@@ -55,7 +55,6 @@ class Scrubber {
     void collect_step(Task& task, TimePoint now);
     void start_step(Task& task, TimePoint now);
     void save_pass(Task& task, TimePoint now, std::int64_t now_unix_ms);
-    void start_if_due(Task& task, TimePoint now, std::int64_t now_unix_ms);
     bool edit_record(Task& task, const std::function<void(v1::Scrub&)>& edit);
     [[nodiscard]] bool has_free_slot(const Task& task) const;
 

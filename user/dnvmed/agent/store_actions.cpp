@@ -114,7 +114,7 @@ Status win_race(Draft& draft, const v1::Volume& leg, const std::string& rival) {
         return fail(Code::conflict,
                     "the other side of the partition was recorded first: dnvmed will retry");
     }
-    if (const v1::Volume* top = draft.volume(leg.leg_of());
+    if (const v1::Volume* top = draft.volume(leg.leg_of().volume_uuid());
         top != nullptr && winner.is_undecided()) {
         draft.put(v1::Volume(*top));
     }
@@ -338,7 +338,7 @@ Status run(Draft& draft, const plan::RecordFlatten& action) {
     using Step = plan::RecordFlatten::Step;
     const v1::Volume* destination = draft.volume(action.destination_uuid);
     const v1::Volume* found =
-        destination == nullptr ? nullptr : draft.volume(destination->copy_of());
+        destination == nullptr ? nullptr : draft.volume(destination->copy_of().volume_uuid());
     if (found == nullptr) {
         return {};
     }

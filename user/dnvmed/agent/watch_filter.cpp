@@ -27,7 +27,7 @@ constexpr std::int64_t kTypicalOwnerChangeMs = 3000;
 /// have one in a related part.
 bool is_part_of_more(const v1::Volume& volume) {
     return model::is_multi_active(volume) || model::is_active_active(volume) ||
-           !volume.leg_of().empty() || !volume.frontend_of().empty();
+           volume.has_leg_of() || volume.has_frontend_of();
 }
 
 /// Clears the fields that only the node with the legs acts on. Changes to them are called notes.

@@ -2,18 +2,12 @@
 #include "api/inventory.h"
 
 #include <algorithm>
-#include <array>
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/str_split.h>
-
-#include "api/page.h"
-#include "model/find_uuid.h"
 #include "model/snapshots.h"
 #include "model/transfers.h"
 #include "operations/intent.h"
 #include "operations/object_ids.h"
-#include "status/jobs.h"
+#include "status/page.h"
 #include "status/replica_view.h"
 #include "status/space.h"
 #include "status/view.h"
@@ -89,16 +83,7 @@ std::map<std::string, ListedVolume> listed_volumes(const model::Cluster& cluster
 /// Legs and replicas are shown with their volume, and attached snapshots among the snapshots.
 bool is_internal_volume(const ListedVolume& listed) {
     const v1::Volume& volume = *listed.record;
-    return model::is_part(volume) || volume.read_only() || !volume.copy_of().empty() ||
-           model::is_transfer_name(volume.name()) || volume.has_replica() != listed.is_replicated;
-}
-
-bool is_internal_record(const v1::VolumeRecord& record) {
-    return record.read_only() || !record.copy_of().empty() ||
-           model::is_transfer_name(record.name()) ||
-           std::ranges::none_of(record.devices(), [](const auto& device) {
-               return device.role() == v1::VolumeRecord::Device::MAIN;
-           });
+    return !model::is_ordinary(volume) && !volume.has_retained() && !listed.is_replicated;
 }
 
 store::Scope scope_of_names(const v1::ListRequest& request) {
@@ -119,32 +104,6 @@ void add_parts(const IndexedObservation& index, const std::string& name, v1::Vol
     }
 }
 
-/// The fields of a Job.id. Missing ones are empty.
-struct JobId {
-    explicit JobId(const std::string& id) {
-        std::vector<std::string> fields = absl::StrSplit(id, absl::MaxSplits(':', 2));
-        fields.resize(3);
-        kind = absl::AsciiStrToLower(fields[0]);
-        object = fields[1];
-        part = fields[2];
-    }
-
-    std::string kind;
-    std::string object;
-    std::string part;
-};
-
-/// Some jobs are known only from the status of the volume's owner.
-bool is_job_hidden(const Observation& seen, v1::Job::Kind kind, const std::string& uuid) {
-    const v1::Volume* volume = model::find_uuid(seen.cluster.volumes, uuid);
-    if (volume == nullptr ||
-        (kind != v1::Job::PREALLOCATE && kind != v1::Job::RESYNC && kind != v1::Job::RESIZE)) {
-        return false;
-    }
-    const v1::Health health = view_volume(seen, *volume).health();
-    return health != v1::HEALTH_OK && health != v1::HEALTH_DEGRADED;
-}
-
 }  // namespace
 
 /// Selects one volume more than the page size, to detect whether there is a next page.
@@ -156,7 +115,7 @@ Result<store::Scope> scope_of_volumes(const store::Catalog& catalog,
     return Page::open("volume", request.page_size(), request.page_token())
         .map([&](const Page& page) {
             const auto is_listed = [&](const v1::VolumeRecord& record) {
-                return has_labels(record, request) && !is_internal_record(record);
+                return has_labels(record, request) && model::is_listed(record);
             };
             const auto names =
                 catalog.volume_names(page.after(), std::size_t{request.page_size()} + 1, is_listed);
@@ -177,13 +136,6 @@ Result<store::Scope> scope_of_snapshots(const store::Catalog& catalog,
                 [&](const v1::Snapshot& snapshot) { return has_labels(snapshot, request); });
             return store::Scope{.names = {uuids.begin(), uuids.end()}};
         });
-}
-
-store::Scope scope_of_job(const std::string& id) {
-    const JobId job(id);
-    return {.is_everything =
-                job.kind == "maintenance" || job.kind == "drain" || job.kind == "rebalance",
-            .names = {job.object}};
 }
 
 Result<v1::NodeList> list_nodes(const Observation& seen, const v1::ListRequest& request) {
@@ -271,54 +223,6 @@ Result<v1::SnapshotList> list_snapshots(const Observation& seen, const v1::ListR
         }
     }
     list.set_next_page_token(page->next_token());
-    return list;
-}
-
-/// Jobs are in the order of their nouns and names.
-Result<v1::JobList> list_jobs(const Observation& seen, const v1::ListJobsRequest& request) {
-    return Page::open("job", request.page_size(), request.page_token()).map([&](Page page) {
-        constexpr std::array<std::string_view, 4> kNouns{"node", "volume", "host", "head"};
-        const v1::JobList all = list_jobs(seen);
-        std::map<std::string, int> counts;
-        v1::JobList list;
-        for (const v1::Job& job : all.jobs()) {
-            const std::string object = fmt::format(
-                "{} {}", std::ranges::find(kNouns, job.noun()) - kNouns.begin(), job.name());
-            if (page.takes(fmt::format("{} {:06}", object, counts[object]++))) {
-                *list.add_jobs() = job;
-            }
-        }
-        list.set_next_page_token(page.next_token());
-        return list;
-    });
-}
-
-Result<v1::JobList> find_jobs(const Observation& seen, const std::string& id) {
-    const JobId wanted(id);
-    v1::Job::Kind kind = v1::Job::KIND_UNSPECIFIED;
-    if (wanted.object.empty() || !v1::Job::Kind_Parse(absl::AsciiStrToUpper(wanted.kind), &kind)) {
-        return fail(Code::invalid,
-                    "the job id is not KIND:UUID with a known kind, such as 'drain' or 'flatten': "
-                    "see 'dnvmectl job list'");
-    }
-    const std::string& uuid = wanted.object;
-    if (kind != v1::Job::DELETE && model::find_uuid(seen.cluster.volumes, uuid) == nullptr &&
-        model::find_uuid(seen.cluster.nodes, uuid) == nullptr) {
-        return fail(Code::not_found, "the object of the job does not exist");
-    }
-    const v1::JobList all = list_jobs(seen);
-    v1::JobList list;
-    for (const v1::Job& job : all.jobs()) {
-        if (const JobId found(job.id()); job.kind() == kind && found.object == uuid &&
-                                         (wanted.part.empty() || found.part == wanted.part)) {
-            *list.add_jobs() = job;
-        }
-    }
-    if (list.jobs().empty() && is_job_hidden(seen, kind, uuid)) {
-        return fail(Code::conflict,
-                    "the state of the job is unknown because its volume is not served: see "
-                    "'dnvmectl status', and try again");
-    }
     return list;
 }
 

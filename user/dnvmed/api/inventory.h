@@ -21,12 +21,5 @@ Result<store::Scope> scope_of_volumes(const store::Catalog& catalog,
                                       const v1::ListRequest& request);
 Result<store::Scope> scope_of_snapshots(const store::Catalog& catalog,
                                         const v1::ListRequest& request);
-/// The records that find_jobs() needs.
-store::Scope scope_of_job(const std::string& id);
-
-/// Errors: invalid.
-Result<v1::JobList> list_jobs(const Observation& seen, const v1::ListJobsRequest& request);
-/// The jobs with the v1::Job::id @p id. Errors: invalid, not_found.
-Result<v1::JobList> find_jobs(const Observation& seen, const std::string& id);
 
 }  // namespace dnvme::daemon

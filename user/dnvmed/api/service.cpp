@@ -2,7 +2,6 @@
 #include "api/service.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -26,7 +25,6 @@
 #include "operations/request_limits.h"
 #include "runtime/operation_events.h"
 #include "runtime/status_code.h"
-#include "status/jobs.h"
 
 namespace dnvme::daemon {
 
@@ -37,24 +35,9 @@ constexpr int kMaxThreads = 512;
 constexpr int kHandshakeTimeoutMs = 20000;
 /// Each client that follows events occupies a thread. The rest remain for other requests.
 constexpr int kMaxFollowers = 16;
-/// WaitJob calls count as followers. This lower limit reserves threads for WatchEvents calls.
-constexpr int kMaxJobWaiters = 8;
 /// How soon a disconnected follower is detected when there are no events.
 constexpr std::chrono::milliseconds kFollowPeriod{500};
 constexpr std::chrono::milliseconds kAtOnce{0};
-constexpr std::chrono::seconds kPollJobs{1};
-constexpr std::uint32_t kLongestWaitS = 60;
-
-/// Counts a follower during the lifetime of this object.
-struct Follower {
-    explicit Follower(std::atomic<int>& count) : count(count), number(++count) {}
-    Follower(const Follower&) = delete;
-    Follower& operator=(const Follower&) = delete;
-    ~Follower() { --count; }
-
-    std::atomic<int>& count;
-    const int number;
-};
 
 constexpr mode_t kSocketMode = 0660;
 
@@ -467,36 +450,6 @@ grpc::Status Service::RebalanceNode(Context* /*context*/, const v1::RebalanceNod
 grpc::Status Service::SetMaintenance(Context* /*context*/, const v1::SetMaintenanceRequest* request,
                                      Events* events) {
     return change("SetMaintenance", set_maintenance, *request, *events);
-}
-
-grpc::Status Service::ListJobs(Context* /*context*/, const v1::ListJobsRequest* request,
-                               v1::JobList* jobs) {
-    return answer(daemon_.observe(all_volumes).and_then([&](const auto& seen) {
-        return list_jobs(seen, *request);
-    }),
-                  *jobs);
-}
-
-grpc::Status Service::WaitJob(Context* context, const v1::WaitJobRequest* request,
-                              v1::JobList* jobs) {
-    if (request->timeout_s() > kLongestWaitS) {
-        return to_grpc({Code::invalid, fmt::format("the timeout exceeds {} seconds: repeat the "
-                                                   "call to wait longer",
-                                                   kLongestWaitS)});
-    }
-    const Follower follower(followers_);
-    const auto deadline =
-        std::chrono::steady_clock::now() + std::chrono::seconds(request->timeout_s());
-    while (true) {
-        auto left = daemon_.observe([&] { return scope_of_job(request->id()); })
-                        .and_then([&](const auto& seen) { return find_jobs(seen, request->id()); });
-        // If too many calls are waiting, return after one poll instead of occupying the thread.
-        if (!left || left->jobs().empty() || context->IsCancelled() ||
-            follower.number > kMaxJobWaiters || std::chrono::steady_clock::now() >= deadline) {
-            return answer(std::move(left), *jobs);
-        }
-        std::this_thread::sleep_for(kPollJobs);
-    }
 }
 
 grpc::Status Service::ListHeads(Context* /*context*/, const v1::ListRequest* request,

@@ -124,6 +124,8 @@ class Service final : public v1::Dnvme::Service {
                           v1::JobList* jobs) override;
     grpc::Status SetMaintenance(Context* context, const v1::SetMaintenanceRequest* request,
                                 Events* events) override;
+    grpc::Status CancelJob(Context* context, const v1::CancelJobRequest* request,
+                           Events* events) override;
     grpc::Status WaitJob(Context* context, const v1::WaitJobRequest* request,
                          v1::JobList* jobs) override;
     grpc::Status ListHeads(Context* context, const v1::ListRequest* request,
@@ -166,6 +168,17 @@ class Service final : public v1::Dnvme::Service {
                               v1::MigrateResult* result) override;
 
   private:
+    /// Counts a call that waits for changes, during the lifetime of this object.
+    struct Follower {
+        explicit Follower(std::atomic<int>& count) : count(count), number(++count) {}
+        Follower(const Follower&) = delete;
+        Follower& operator=(const Follower&) = delete;
+        ~Follower() { --count; }
+
+        std::atomic<int>& count;
+        const int number;
+    };
+
     template <class List>
     using Lister = Result<List> (*)(const Observation&, const v1::ListRequest&);
     template <class Request>

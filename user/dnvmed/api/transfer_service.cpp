@@ -4,15 +4,19 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <spdlog/spdlog.h>
 
 #include "api/pool_service.h"
+#include "base/unix_time.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "operations/object_ids.h"
 #include "operations/request_limits.h"
 #include "runtime/status_code.h"
+#include "status/jobs.h"
 #include "status/object_info.h"
+#include "tasks/kinds.h"
 #include "thin/ranges.h"
 #include "transfer/transfer_steps.h"
 
@@ -52,7 +56,10 @@ class TransferCall {
     /// Forwards warnings, and keeps the resulting object in last_.
     Status step(Plan plan);
     Status send(const v1::TransferEvent& event);
-    Status send_opened(std::uint64_t mapped_bytes);
+    /// Creates the task, and sends the transfer volume. @p object is the name of its object.
+    Status send_opened(v1::Job::Kind kind, const std::string& object,
+                       std::uint64_t mapped_bytes = 0);
+    void end_task(const Status& done);
     Status end();
     Result<std::vector<v1::Volume>> pooled_parts();
     Result<thin::Ranges> ranges_of(v1::PoolQuery query);
@@ -63,6 +70,7 @@ class TransferCall {
     grpc::ServerContext& context_;
     const Send send_;
     Transfer transfer_;
+    std::optional<v1::Task> task_;
     v1::Event last_;
     v1::TransferEvent result_;
     store::Scope scope_{.hosts = {name()}, .names = {name()}};
@@ -73,6 +81,7 @@ grpc::Status TransferCall::run(const std::function<Status()>& body) {
         return to_grpc(for_client(admitted.error()));
     }
     const Status done = body();
+    end_task(done);
     if (const Status ended = end(); !ended) {
         v1::TransferEvent event;
         event.set_warning(fmt::format("dnvmed is still cleaning up: {}", ended.error().message()));
@@ -123,8 +132,51 @@ Status TransferCall::send(const v1::TransferEvent& event) {
     return send_(event) ? Status() : fail(Code::conflict, "the client has disconnected");
 }
 
-Status TransferCall::send_opened(std::uint64_t mapped_bytes) {
+/// Runs before the records are removed, because the leader would then take the task for
+/// interrupted.
+void TransferCall::end_task(const Status& done) {
+    if (!task_) {
+        return;
+    }
+    const auto stored = daemon_.tasks().running(task_->id());
+    const v1::Task& task = stored && !stored->empty() ? stored->back().task : *task_;
+    const bool is_complete = task.kind() == v1::Job::EXPORT
+                                 ? task.error().empty() && !context_.IsCancelled()
+                                 : result_.body_case() != v1::TransferEvent::BODY_NOT_SET;
+    v1::Job::State state = v1::Job::FAILED;
+    std::string text = !done                  ? done.error().message()
+                       : task.error().empty() ? "the client has disconnected"
+                                              : task.error();
+    if (done && is_complete) {
+        state = v1::Job::SUCCEEDED;
+        text = result_.imported().snapshots().empty()
+                   ? ""
+                   : "created snapshot " + result_.imported().snapshots(0).snapshot().name();
+    } else if (task.is_cancelling()) {
+        state = v1::Job::CANCELLED;
+        text.clear();
+    }
+    if (const Status saved = daemon_.tasks().save(with_end(task, state, text, unix_now()));
+        !saved) {
+        spdlog::warn("cannot store the end of job {}: {}", task.id(), saved.error().message());
+    }
+}
+
+Status TransferCall::send_opened(v1::Job::Kind kind, const std::string& object,
+                                 std::uint64_t mapped_bytes) {
+    v1::Job job;
+    job.set_id(job_id(kind, transfer_.volume_uuid, transfer_.host.uuid()));
+    job.set_kind(kind);
+    job.set_noun(kind == v1::Job::EXPORT ? "snapshot" : "volume");
+    job.set_name(object);
+    job.set_what(kind == v1::Job::EXPORT ? "is being exported" : "is being imported");
+    job.set_node(daemon_.node());
+    task_ = make_task({}, job, unix_now_ms());
+    if (Status saved = daemon_.tasks().save(*task_); !saved) {
+        return saved;
+    }
     v1::TransferEvent event;
+    event.mutable_opened()->set_job_id(job.id());
     *event.mutable_opened()->mutable_header() = transfer_.header;
     *event.mutable_opened()->mutable_volume() = last_.volume();
     *event.mutable_opened()->mutable_host() = info_of(transfer_.host);
@@ -217,7 +269,7 @@ Status TransferCall::open_export(const v1::ExportRequest& request) {
             mapped_bytes += range.is_unmapped ? 0 : range.length;
         }
     }
-    Status sent = send_opened(mapped_bytes);
+    Status sent = send_opened(v1::Job::EXPORT, transfer_.header.name(), mapped_bytes);
     v1::TransferEvent event;
     auto& page = *event.mutable_ranges()->mutable_ranges();
     thin::translate_stripe(*legs, last_.volume().volume().chunk_bytes(),
@@ -258,7 +310,7 @@ Status TransferCall::open_import(const v1::ImportRequest::Begin& request) {
         })
         .and_then([&] {
             scope_.names.insert(transfer_.volume_uuid);
-            return send_opened(0);
+            return send_opened(v1::Job::IMPORT, request.volume());
         });
 }
 
@@ -309,7 +361,7 @@ Status TransferCall::commit() {
 Status TransferCall::open_image(const v1::CreateVolumeRequest& request) {
     scope_.add(scope_of_request("CreateVolume", request));
     return step([&](const Context& context) { return begin_image(context, request, transfer_); })
-        .and_then([&] { return send_opened(0); });
+        .and_then([&] { return send_opened(v1::Job::IMPORT, request.name()); });
 }
 
 Status TransferCall::finish_image() {
@@ -324,6 +376,23 @@ Status TransferCall::finish_image() {
 }
 
 }  // namespace
+
+grpc::Status TransferService::ReportTransfer(grpc::ServerContext* /*context*/,
+                                             const v1::ReportTransferRequest* request,
+                                             v1::ReportTransferResponse* response) {
+    if (!is_transfer(JobId(request->job_id()).kind) || request->percent() > 100) {
+        return {grpc::StatusCode::INVALID_ARGUMENT,
+                "a report needs the job id of an export or import, and a percentage"};
+    }
+    const auto task = check_request_limits(*request).and_then([&] {
+        return daemon_.tasks().edit(request->job_id(), [&](v1::Task& running) {
+            running.set_percent(request->percent());
+            running.set_error(request->error());
+        });
+    });
+    response->set_is_cancelled(task && task->is_cancelling());
+    return task ? grpc::Status::OK : to_grpc(for_client(task.error()));
+}
 
 grpc::Status TransferService::ImportImage(
     grpc::ServerContext* context,

@@ -20,6 +20,9 @@ class TransferService final : public v1::Transfers::Service {
     grpc::Status ImportSnapshot(
         grpc::ServerContext* context,
         grpc::ServerReaderWriter<v1::TransferEvent, v1::ImportRequest>* stream) override;
+    grpc::Status ReportTransfer(grpc::ServerContext* context,
+                                const v1::ReportTransferRequest* request,
+                                v1::ReportTransferResponse* response) override;
 
   private:
     Daemon& daemon_;

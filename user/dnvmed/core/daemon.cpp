@@ -22,19 +22,18 @@
 #include "health/node_status.h"
 #include "model/failover_timers.h"
 #include "model/find_uuid.h"
-#include "model/flatten.h"
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/ports.h"
 #include "model/topology.h"
 #include "operations/request_ids.h"
-#include "operations/snapshot/flatten.h"
 #include "recovery/relevance.h"
 #include "runtime/node_name.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
 #include "store/codec.h"
 #include "store/moved.h"
+#include "tasks/recorder.h"
 
 namespace dnvme::daemon {
 
@@ -79,13 +78,7 @@ constexpr std::chrono::milliseconds kPollPortals{1000};
 /// The resolution of the time of the first I/O after a failover.
 constexpr std::chrono::milliseconds kPollForIo{100};
 
-constexpr std::chrono::milliseconds kPollFlattens{1000};
 constexpr std::chrono::milliseconds kPollStamps{1000};
-
-bool is_due(const model::Cluster& cluster, const std::string& part_uuid) {
-    const v1::Volume* part = model::find_uuid(cluster.volumes, part_uuid);
-    return part != nullptr && model::is_attempt_due(cluster, *part, unix_now());
-}
 
 std::string store_words(const StoreConfig& store) {
     return store.kind == "etcd"
@@ -139,10 +132,14 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       devices_(thread, [this] { devices_changed(); }),
       dm_(thread, [this] { dm_changed(); }),
       peers_(config_, impatient_, thread, agent_, heartbeats_, noted_),
-      pools_(impatient_, *kernel_, thread, agent_, noted_, simulated),
+      runner_(
+          thread,
+          [this] {
+              return noted_ ? schedule_of(*noted_, node(), transfers_, unix_now_ms()) : Schedule();
+          },
+          [this](const Planner& planner, const auto& sink) { operate(planner, false, sink); }),
+      pools_(impatient_, *kernel_, runner_, agent_, noted_, simulated),
       reporter_(thread, reporter_sources()),
-      next_sweep_(thread),
-      next_flatten_(thread),
       next_stamps_(thread),
       observations_(thread, observation_source()),
       copier_(*indexed_.catalog(), config.node),
@@ -473,16 +470,19 @@ void Daemon::operate(const Planner& planner, bool dry_run, const std::shared_ptr
         sink->finish(fail(Code::unavailable, why_not_in_place()));
         return;
     }
-    Planner with_cancel = planner;
+    Planner wrapped = planner;
     // A pending request may call this again; see Planner::is_pure.
-    with_cancel.plan = [this, plan = planner.plan, dry_run](const Context& context) {
+    wrapped.plan = [this, plan = planner.plan, dry_run](const Context& context) {
         auto intent = plan(context);
         if (intent && !dry_run && pools_.is_busy()) {
             cancel_inspections(intent->edits);
         }
+        if (intent && !dry_run && intent->starts_jobs) {
+            intent->tasks = tasks_started_by(context, intent->edits, unix_now_ms());
+        }
         return intent;
     };
-    auto begun = operations_.begin(with_cancel, dry_run, *sink);
+    auto begun = operations_.begin(wrapped, dry_run, *sink);
     if (!begun) {
         sink->finish(pass(begun.error()));
     } else if (!*begun) {
@@ -573,8 +573,6 @@ void Daemon::after_run(const Outcome& outcome) {
         peers_.watch_silence();
     }
     update_pool_work();
-    sweep_transfers();
-    retry_flattens();
     if (std::ranges::any_of(agent_.records().cluster.volumes, [](const auto& entry) {
             return entry.second.migration().is_source();
         })) {
@@ -615,32 +613,6 @@ void Daemon::update_pool_work() {
         pools_.update_scrubs();
         pools_.update_inspections();
     }
-}
-
-/// Creates a new attempt for each volume of this node whose previous one has ended.
-void Daemon::retry_flattens() {
-    const auto is_waiting = [this](const model::Cluster& cluster, const v1::Volume& part) {
-        return part.has_flatten() && !part.flatten().has_attempt() &&
-               model::Topology(cluster).node_of(part) == node();
-    };
-    const model::Cluster& known = agent_.records().cluster;
-    if (next_flatten_.is_set() || std::ranges::none_of(known.volumes, [&](const auto& entry) {
-            return is_waiting(known, entry.second);
-        })) {
-        return;
-    }
-    next_flatten_.set(kPollFlattens, [this, is_waiting] {
-        const model::Cluster cluster = agent_.records().cluster;
-        for (const auto& [name, part] : cluster.volumes) {
-            if (is_waiting(cluster, part) && noted_ && is_due(noted_->cluster, part.uuid())) {
-                operate({.plan = [uuid = part.uuid()](
-                                     const Context& now) { return retry_flatten(now, uuid); },
-                         .scope = {.names = {part.uuid()}, .places = true}},
-                        false, std::make_shared<QueueSink>(std::make_shared<EventQueue>()));
-            }
-        }
-        thread_.post([this] { retry_flattens(); });
-    });
 }
 
 /// Cancels the inspections that @p edits make obsolete. Otherwise the dry run of the request would

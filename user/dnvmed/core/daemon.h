@@ -38,6 +38,8 @@
 #include "status/observations.h"
 #include "store/catalog.h"
 #include "sys/transport/peers.h"
+#include "tasks/runner.h"
+#include "tasks/task_store.h"
 
 namespace dnvme::daemon {
 
@@ -64,6 +66,8 @@ class Daemon {
     Result<store::Loaded> records(const store::Scope& scope) {
         return store::load(impatient_, scope);
     }
+    /// Any thread.
+    TaskStore tasks() { return TaskStore(impatient_); }
     /// Implements HoldFeatureLevel. Any thread.
     Result<v1::FeatureLevel> hold_level(const v1::HoldFeatureLevelRequest& request) {
         return hold_feature_level(impatient_, request);
@@ -165,9 +169,6 @@ class Daemon {
     void poll_portals();
     void update_pool_work();
     void cancel_inspections(const std::vector<Edit>& edits);
-    [[nodiscard]] std::vector<std::string> abandoned_transfers() const;
-    void sweep_transfers();
-    void retry_flattens();
     void update_keys(const store::Loaded& records);
     Result<std::string> wait_until_key_is_adopted();
     Status rewrap_all();
@@ -203,14 +204,12 @@ class Daemon {
     std::atomic<std::int64_t> last_own_change_ = 0;
     DmWatch dm_;
     PeerMonitor peers_;
+    TaskRunner runner_;
     PoolWork pools_;
     StatusReporter reporter_;
     std::set<std::string> transfers_;  ///< names of the admitted transfers
-    Alarm next_sweep_;
-    Alarm next_flatten_;
     Alarm next_stamps_;
     Wakeup migrations_;
-    std::map<std::string, std::weak_ptr<QueueSink>> sweeps_;  ///< in progress, by transfer
     Observations observations_;
     std::atomic<bool> has_started_ = false;
     std::atomic<bool> in_place_ = false;

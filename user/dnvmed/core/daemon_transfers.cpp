@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of the Daemon that supports the export and import of snapshots.
-#include <algorithm>
 
 #include <fmt/format.h>
 
 #include "core/daemon.h"
-#include "model/names.h"
-#include "model/transfers.h"
-#include "transfer/transfer_steps.h"
 
 namespace dnvme::daemon {
 
@@ -15,7 +11,6 @@ namespace {
 
 /// Each transfer occupies one of the threads of the API.
 constexpr std::size_t kMaxTransfers = 16;
-constexpr std::chrono::milliseconds kSweepInterval{2000};
 
 }  // namespace
 
@@ -39,38 +34,7 @@ Status Daemon::admit_transfer(const std::string& name) {
 void Daemon::dismiss_transfer(const std::string& name) {
     thread_.post([this, name] {
         transfers_.erase(name);
-        sweep_transfers();
-    });
-}
-
-std::vector<std::string> Daemon::abandoned_transfers() const {
-    if (!in_place_ || !noted_) {
-        return {};
-    }
-    std::vector<std::string> names = transfers_of(noted_->cluster, node());
-    std::erase_if(names, [&](const std::string& name) {
-        const std::string served_by = model::node_of_transfer(name);
-        return transfers_.contains(name) ||
-               (served_by != node() && noted_->statuses.online.contains(served_by));
-    });
-    return names;
-}
-
-/// Removes the transfers left by a previous daemon or a failed cleanup. Failed steps are retried.
-void Daemon::sweep_transfers() {
-    if (next_sweep_.is_set() || abandoned_transfers().empty()) {
-        return;
-    }
-    next_sweep_.set(kSweepInterval, [this] {
-        std::erase_if(sweeps_, [](const auto& sweep) { return sweep.second.expired(); });
-        for (const std::string& name : abandoned_transfers()) {
-            const auto sink = std::make_shared<QueueSink>(std::make_shared<EventQueue>());
-            if (sweeps_.emplace(name, sink).second) {
-                operate({[name](const Context& context) { return end_transfer(context, name); }},
-                        false, sink);
-            }
-        }
-        thread_.post([this] { sweep_transfers(); });
+        update_pool_work();
     });
 }
 

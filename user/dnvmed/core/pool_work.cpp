@@ -21,17 +21,20 @@ Scrubber::StartStep scrub_thread(bool simulated) {
 
 }  // namespace
 
-PoolWork::PoolWork(store::Store& store, sys::Kernel& kernel, StateThread& thread,
-                   const Agent& agent, const std::optional<store::Loaded>& records, bool simulated)
+PoolWork::PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
+                   const std::optional<store::Loaded>& records, bool simulated)
     : kernel_(kernel),
+      runner_(runner),
       agent_(agent),
       noted_(records),
       scrubber_(store, agent.node(), scrub_thread(simulated)),
-      next_scrub_(thread),
       inspector_(agent.node(), simulated ? nullptr : PoolInspector::kernel_listing()),
-      next_inspection_(thread),
-      checker_(store, agent.node(), PoolChecker::tools(simulated)),
-      next_repair_(thread) {}
+      checker_(store, agent.node(), PoolChecker::tools(simulated)) {
+    using Clock = std::chrono::steady_clock;
+    runner.add([this] { return scrubber_.run(Clock::now(), unix_now_ms()); });
+    runner.add([this] { return inspector_.run(Clock::now()); });
+    runner.add([this] { return checker_.run(noted_->cluster, agent_.kernel(), Clock::now()); });
+}
 
 void PoolWork::cancel_obsolete(const model::Cluster& cluster) {
     inspector_.cancel_obsolete(cluster);
@@ -50,41 +53,15 @@ Result<v1::PoolAnswer> PoolWork::answer(const v1::PoolQuery& query) {
 
 void PoolWork::update_scrubs() {
     scrubber_.update(noted_->cluster, agent_.disks(), agent_.kernel());
-    run_scrubs_in(std::chrono::milliseconds(0));
-}
-
-void PoolWork::run_scrubs_in(std::chrono::milliseconds delay) {
-    next_scrub_.set(delay, [this] {
-        if (const auto next = scrubber_.run(std::chrono::steady_clock::now(), unix_now_ms())) {
-            run_scrubs_in(*next);
-        }
-    });
+    runner_.wake();
 }
 
 /// The results are published with the next periodic report.
 void PoolWork::update_inspections() {
     inspector_.update(noted_->cluster, agent_.kernel(), agent_.space(),
                       std::chrono::steady_clock::now());
-    run_inspections_in(std::chrono::milliseconds(0));
     checker_.cancel_obsolete(noted_->cluster);
-    run_repairs_in(std::chrono::milliseconds(0));
-}
-
-void PoolWork::run_inspections_in(std::chrono::milliseconds delay) {
-    next_inspection_.set(delay, [this] {
-        if (const auto next = inspector_.run(std::chrono::steady_clock::now())) {
-            run_inspections_in(*next);
-        }
-    });
-}
-
-void PoolWork::run_repairs_in(std::chrono::milliseconds delay) {
-    next_repair_.set(delay, [this] {
-        if (const auto next =
-                checker_.run(noted_->cluster, agent_.kernel(), std::chrono::steady_clock::now())) {
-            run_repairs_in(*next);
-        }
-    });
+    runner_.wake();
 }
 
 Result<v1::PoolAnswer> PoolWork::measure_pools(const std::string& leg_set) {

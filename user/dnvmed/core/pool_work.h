@@ -9,17 +9,17 @@
 #include "agent/scrubber.h"
 #include "inspector/pool_checker.h"
 #include "inspector/pool_inspector.h"
-#include "runtime/event_sources.h"
+#include "tasks/runner.h"
 
 namespace dnvme::daemon {
 
-/// Runs the background work on the legs that this node owns: scrubs, measurements of snapshots, and
-/// checks and repairs of pools. State thread only.
+/// Gives the task runner the background work on the legs that this node owns: scrubs, measurements
+/// of snapshots, and checks and repairs of pools. State thread only.
 class PoolWork {
   public:
     /// All references must outlive this object. @p records are the newest ones of this node: those
     /// of the agent lack what its last run has written.
-    PoolWork(store::Store& store, sys::Kernel& kernel, StateThread& thread, const Agent& agent,
+    PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
              const std::optional<store::Loaded>& records, bool simulated);
 
     /// These two follow a change of the records or devices. The records must be set.
@@ -35,20 +35,15 @@ class PoolWork {
     Result<v1::PoolAnswer> answer(const v1::PoolQuery& query);
 
   private:
-    void run_scrubs_in(std::chrono::milliseconds delay);
-    void run_inspections_in(std::chrono::milliseconds delay);
-    void run_repairs_in(std::chrono::milliseconds delay);
     Result<v1::PoolAnswer> measure_pools(const std::string& leg_set);
 
     sys::Kernel& kernel_;
+    TaskRunner& runner_;
     const Agent& agent_;
     const std::optional<store::Loaded>& noted_;
     Scrubber scrubber_;
-    Alarm next_scrub_;
     PoolInspector inspector_;
-    Alarm next_inspection_;
     PoolChecker checker_;
-    Alarm next_repair_;
 };
 
 }  // namespace dnvme::daemon

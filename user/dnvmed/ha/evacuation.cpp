@@ -162,7 +162,7 @@ std::string NodeEvacuation::where_to(const v1::Volume& volume) const {
 
 std::optional<Prospect> NodeEvacuation::prospect_of(const v1::Volume& volume) const {
     const int members = count_members(volume);
-    if (volume.deleting() || !volume.copy_of().empty() || (!owns(volume) && members == 0)) {
+    if (volume.deleting() || volume.has_copy_of() || (!owns(volume) && members == 0)) {
         return std::nullopt;
     }
     Prospect prospect{.volume = volume.name(), .words = "volume " + volume.name()};

@@ -404,7 +404,7 @@ std::chrono::seconds PolicyPass::failback_delay(const v1::Volume& volume) const 
     const bool here = topology_.is_preferred(volume, topology_.node_of(volume));
     const bool there =
         topology_.is_preferred(volume, topology_.node_of(volume, volume.preferred_owner()));
-    if (here == there || (here && !volume.leg_of().empty())) {
+    if (here == there || (here && volume.has_leg_of())) {
         return failback_;
     }
     const bool is_set = failback_ != std::chrono::seconds(0);

@@ -227,7 +227,7 @@ std::optional<std::string> why_stuck(const model::Topology& topology, HealthRepo
     const std::string node = topology.node_with_legs(volume);
     const Stuck stuck(topology, health, volume, node);
     auto why = model::is_multi_active(volume) ? stuck.on_a_leg() : stuck.on_a_disk();
-    if (!why && !volume.leg_of().empty()) {
+    if (!why && volume.has_leg_of()) {
         why = stuck.beside_a_leg();
     }
     return why && can_be_followed(topology, health, volume) ? why : std::nullopt;

@@ -10,6 +10,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/roles.h"
 #include "model/topology.h"
 #include "plan/layers/layer.h"
 #include "sys/os/thread_pool.h"
@@ -98,7 +99,7 @@ std::map<std::string, PoolInspector::Contents> PoolInspector::contents_of(
     std::map<std::string, Contents> all;
     std::set<std::string> attached;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.read_only()) {
+        if (model::is_read_only(volume)) {
             attached.insert({name, volume.source()});
         }
         if (volume.last_thin_id() == 0) {

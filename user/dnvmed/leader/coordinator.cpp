@@ -13,6 +13,7 @@
 #include "model/failover_timers.h"
 #include "model/owner_change.h"
 #include "model/ports.h"
+#include "model/roles.h"
 #include "rebalance/node_rebalance.h"
 #include "store/batches.h"
 #include "store/codec.h"
@@ -300,11 +301,23 @@ Status Coordinator::survey(const store::Election& election, std::int64_t revisio
                                          std::chrono::steady_clock::now());
         done = move_parts(election, make_batch(records_.cluster, std::move(steps)));
     }
+    record_tasks(election);
     if (const std::size_t count = records_.cluster.volumes.size(); count > kVolumesWithoutPause) {
         next_survey_ = std::chrono::steady_clock::now() + count * kSurveyPause;
     }
     surveyed_ = done ? revision : 0;
     return done;
+}
+
+void Coordinator::record_tasks(const store::Election& election) {
+    if (records_.revision == 0 || std::chrono::steady_clock::now() < next_tasks_) {
+        return;
+    }
+    if (const Status recorded = tasks_.update(records_, election.proof(), unix_now_ms());
+        !recorded) {
+        spdlog::debug("cannot store the tasks: {}", recorded.error().message());
+    }
+    next_tasks_ = std::chrono::steady_clock::now() + TaskRecorder::kPeriod;
 }
 
 /// Makes one kind of change per round, so that the next decision sees its result.
@@ -429,7 +442,7 @@ Status Coordinator::reinstate_frontends(const store::Election& election) {
     }
     for (const v1::Volume& volume : found) {
         spdlog::info("volume {}: controller {} is reinstated", volume.name(),
-                     volume.frontend_number());
+                     model::frontend_number(volume));
         records_.cluster.volumes[volume.name()] = volume;
     }
     return {};

@@ -22,6 +22,7 @@
 #include "store/election.h"
 #include "store/records.h"
 #include "store/statuses.h"
+#include "tasks/recorder.h"
 
 namespace dnvme::daemon {
 
@@ -49,7 +50,8 @@ std::vector<store::Write> write_offline_markers(const std::set<std::string>& nod
 ///   (rebalance/drain.h) or is no longer the best choice (ha/owner_choice.h);
 /// - runs node rebalances (rebalance/node_rebalance.h);
 /// - reinstates fenced frontends (ha/frontend_choice.h);
-/// - replaces lost members (rebalance/auto_rebuild.h).
+/// - replaces lost members (rebalance/auto_rebuild.h);
+/// - stores the progress and the results of tasks (tasks/recorder.h).
 class Coordinator {
   public:
     /// The leadership is bound to the lease of @p registration. @p replaces_owners enables
@@ -81,6 +83,7 @@ class Coordinator {
     Status reload(store::Loaded& records, const store::Scope& scope, std::int64_t revision);
     Status mark_offline_nodes(const store::Election& election, Clocks& clocks);
     Status survey(const store::Election& election, std::int64_t revision);
+    void record_tasks(const store::Election& election);
     Status change_volumes(const store::Election& election, bool has_changed);
     Status replace_lost(const store::Election& election, std::vector<Takeover> found);
     Status move_parts(const store::Election& election, const Batch& batch);
@@ -111,6 +114,8 @@ class Coordinator {
     AutoRebuild auto_rebuild_;
     HostSteering steering_;
     FrontendChoice frontends_;
+    TaskRecorder tasks_{store_};
+    std::chrono::steady_clock::time_point next_tasks_;
     Mutex mutex_;
     CondVar wake_;
     bool stop_ DNVME_GUARDED_BY(mutex_) = false;

@@ -14,6 +14,7 @@
 #include "model/find_uuid.h"
 #include "model/migration.h"
 #include "model/moves.h"
+#include "model/owner_change.h"
 #include "operations/keys.h"
 #include "operations/snapshot/flatten.h"
 #include "operations/volume/design.h"
@@ -172,10 +173,22 @@ Status check_setup(const model::Cluster& cluster, const v1::SyncMigrationRequest
         .and_then([&] { return check_volume_name_free(cluster, layout.name()); });
 }
 
+/// The lease of the source applies only if the volume gets a standby here, too.
+Result<VolumeDesign> design_arriving(const Context& context,
+                                     const v1::CreateVolumeRequest& layout) {
+    v1::VolumeSpec spec = spec_in(layout);
+    spec.clear_lease_ms();
+    auto design = design_volume(context, layout.name(), spec);
+    if (!design || !layout.has_lease_ms() || !model::has_lease(design->volumes.front())) {
+        return design;
+    }
+    return set_lease(design->volumes.front(), layout.lease_ms()).map([&] { return *design; });
+}
+
 Result<Intent> create_arriving(const Context& context, const v1::SyncMigrationRequest& request) {
     const v1::SyncMigrationRequest::Setup& setup = request.setup();
     auto design = check_setup(context.cluster, request).and_then([&] {
-        return design_volume(context, setup.layout());
+        return design_arriving(context, setup.layout());
     });
     if (!design) {
         return pass(design.error());
@@ -212,6 +225,7 @@ Result<Intent> create_arriving(const Context& context, const v1::SyncMigrationRe
     Intent intent =
         record_migration(context, volume, fmt::format("create volume '{}'", volume.name()));
     intent.edits.insert(intent.edits.end(), hosts->begin(), hosts->end());
+    intent.starts_jobs = true;
     intent.notes = std::move(design->notes);
     intent.warnings = std::move(design->warnings);
     if (!model::authenticates_links(migration)) {
@@ -277,7 +291,7 @@ std::optional<v1::MigrationSide> describe_destination(const store::Loaded& recor
     }
     v1::Volume volume = *found;
     if (find_arriving(cluster, request) == nullptr) {
-        if (volume.deleting() || volume.retained() || request.has_setup() ||
+        if (volume.deleting() || volume.has_retained() || request.has_setup() ||
             volume.migration().uuid() == request.migration_uuid() ||
             request.source().end() != v1::MigrationSide::END_UNSPECIFIED) {
             return std::nullopt;

@@ -11,17 +11,12 @@
 #include "migration/ending.h"
 #include "model/attachments.h"
 #include "model/cluster_keys.h"
-#include "model/encryption.h"
 #include "model/feature_level.h"
 #include "model/find_uuid.h"
 #include "model/frontends.h"
-#include "model/growth.h"
 #include "model/migration.h"
 #include "model/redundancy.h"
-#include "model/sectors.h"
 #include "model/snapshots.h"
-#include "model/tls.h"
-#include "model/transfers.h"
 #include "model/validity.h"
 #include "operations/snapshot/flatten.h"
 #include "operations/snapshot/snapshots.h"
@@ -42,7 +37,7 @@ Status check_can_migrate(const model::Cluster& cluster, const v1::Volume& volume
             "has several active controllers, and cannot be migrated: export and import a "
             "snapshot of it instead");
     }
-    if (volume.retained() || volume.read_only() || model::is_transfer_name(volume.name())) {
+    if (volume.has_retained() || volume.has_attached_snapshot() || volume.has_transfer()) {
         return refuse("is not a writable volume");
     }
     if (!volume.standbys().empty() && !model::is_multi_node(volume)) {
@@ -58,36 +53,21 @@ Status check_can_migrate(const model::Cluster& cluster, const v1::Volume& volume
         .and_then([&] { return check_thins_at_rest(cluster, volume); });
 }
 
-v1::Tls tls_of(const v1::Volume& volume) {
-    if (model::has_tls_between_nodes(volume)) {
-        return volume.tls_hosts() ? v1::TLS_ALL : v1::TLS_NODES;
-    }
-    return volume.tls_hosts() ? v1::TLS_HOSTS : v1::TLS_NONE;
-}
-
+/// The placement rules and the site refer to the labels of this cluster, and are left behind.
 v1::CreateVolumeRequest layout_for(const v1::StartMigrationRequest& request,
                                    const v1::Volume& volume) {
-    v1::CreateVolumeRequest layout = request.layout();
-    if (layout.name().empty()) {
-        layout.set_name(volume.name());
-    }
-    if (layout.legs() == 0) {
-        layout.set_legs(static_cast<std::uint32_t>(volume.legs_size()));
-    }
-    if (layout.chunk_bytes() == 0) {
-        layout.set_chunk_bytes(volume.chunk_bytes());
-    }
-    if (layout.redundancy() == v1::REDUNDANCY_UNSPECIFIED) {
-        layout.set_redundancy(volume.redundancy());
-        layout.set_members(volume.members());
-    }
-    layout.set_thin(request.has_thin() ? request.thin() : model::is_thin(volume));
-    layout.set_encrypt(request.has_encrypt() ? request.encrypt() : model::is_encrypted(volume));
-    layout.set_size_bytes(volume.size_bytes());
-    layout.set_sector_bytes(model::sector_of(volume));
-    layout.set_tls(tls_of(volume));
-    layout.set_rebuild_bytes_per_s(volume.legs(0).rebuild_bytes_per_s());
-    *layout.mutable_labels() = volume.labels();
+    v1::VolumeSpec spec = spec_of(volume);
+    spec.clear_placement();
+    spec.mutable_placement()->set_anti_affinity(volume.placement().anti_affinity());
+    v1::VolumeSpec changes = spec_in(request.layout());
+    model::clear_fields(changes, request);
+    model::merge_fields(request, changes);
+    changes.clear_size_bytes();
+    changes.clear_sector_bytes();
+    changes.clear_tls();
+    changes.clear_labels();
+    auto layout = model::converted<v1::CreateVolumeRequest>(with_changes(spec, changes));
+    layout.set_name(request.layout().name().empty() ? volume.name() : request.layout().name());
     return layout;
 }
 
@@ -367,6 +347,7 @@ Result<Intent> start_migration(const Context& context, const v1::Volume& designe
     *volume.mutable_migration() = designed.migration();
     Intent intent =
         record_migration(context, volume, fmt::format("migrate volume '{}'", volume.name()));
+    intent.starts_jobs = true;
     if (const auto snapshots = model::snapshots_of(context.cluster, volume); !snapshots.empty()) {
         intent.warnings.push_back(fmt::format(
             "the snapshots of volume {} stay in this cluster: copy them with 'dnvmectl snapshot "

@@ -13,7 +13,6 @@
 #include "base/words.h"
 #include "model/controllers.h"
 #include "model/names.h"
-#include "model/transfers.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_task.h"
 #include "sys/dm/dm_text.h"
@@ -76,7 +75,7 @@ struct VolumeReading {
 
 void read_controllers(const plan::KernelState& kernel, const v1::Volume& part,
                       const GateReader& read, std::map<std::string, VolumeReading>& volumes) {
-    std::uint32_t next = part.frontend_number();
+    std::uint32_t next = model::frontend_number(part);
     for (const v1::Controller& controller : model::controllers_of(part)) {
         const std::uint32_t number = next++;
         const std::string uuid = model::dm_uuid(model::DmKind::frontend, controller.uuid());
@@ -93,7 +92,7 @@ void read_controllers(const plan::KernelState& kernel, const v1::Volume& part,
             io.in_flight() == 0 ? 0 : held_below(kernel, uuid, read, volume.visited);
         volume.io.set_held(volume.io.held() + frontend->held + below);
         // The I/O of a leg has already been counted at a controller of its volume.
-        if (part.leg_of().empty()) {
+        if (!part.has_leg_of()) {
             *volume.io.add_controllers() = std::move(io);
         }
     }
@@ -131,7 +130,7 @@ v1::NodeIo read_volume_io(const Observation& seen, const GateReader& read) {
     node.set_monotonic_ms(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
     std::map<std::string, VolumeReading> volumes;
     for (const auto& [name, part] : seen.cluster.volumes) {
-        if (part.copy_of().empty() && !part.retained() && !model::is_transfer_name(name)) {
+        if (!part.has_copy_of() && !part.has_retained() && !part.has_transfer()) {
             read_controllers(seen.kernel, part, read, volumes);
         }
     }

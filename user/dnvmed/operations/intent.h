@@ -65,6 +65,10 @@ struct Intent {
     /// Written together with the edits, and deleted if they are reverted. See request_ids.h.
     std::optional<store::Write> request_note{};
 
+    /// The edits start background work, which gets its tasks in the same transaction.
+    bool starts_jobs = false;
+    std::vector<store::Write> tasks{};  ///< see tasks_started_by()
+
     struct Recorded {
         std::int64_t revision = 0;
         std::set<std::string> nodes;  ///< the other nodes to wait for
@@ -168,6 +172,9 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
 Result<Intent> rename_volume(const Context& context, const v1::RenameVolumeRequest& request);
 Result<Intent> resize_volume(const Context& context, const v1::ResizeVolumeRequest& request);
 Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest& request);
+/// Starts the scrub of the base volume with this uuid. Errors: conflict (it is not due).
+Result<Intent> start_scheduled_scrub(const Context& context, const std::string& uuid,
+                                     std::int64_t now_unix_ms);
 Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request);
 Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeRequest& request);
 Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeRequest& request);

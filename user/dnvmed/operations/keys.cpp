@@ -115,7 +115,7 @@ Status check_authenticates(const model::Cluster& cluster, const v1::Volume& volu
     }
     std::vector<const v1::Volume*> frontends{&volume};
     for (const auto& [name, part] : cluster.volumes) {
-        if (part.frontend_of() == volume.uuid()) {
+        if (part.frontend_of().volume_uuid() == volume.uuid()) {
             frontends.push_back(&part);
         }
     }

@@ -15,6 +15,7 @@
 #include "model/frontends.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
+#include "model/roles.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "operations/completion.h"
@@ -205,7 +206,7 @@ Finish finish_replicas(const model::Replicas& replicas, const v1::RequestNote& n
 Finish finish_object(const model::Cluster& cluster, const v1::RequestNote& note) {
     const std::string& uuid = note.object();
     if (const auto* volume = model::find_uuid(cluster.volumes, uuid)) {
-        return volume->retained() ? Finish() : finish_volume(*volume, note);
+        return volume->has_retained() ? Finish() : finish_volume(*volume, note);
     }
     if (const auto* replica = model::find_replica_of(cluster, uuid)) {
         return finish_replicas(model::replicas_of(cluster, model::listed_name(*replica)), note);
@@ -246,7 +247,7 @@ bool may_end_object(const v1::RequestNote& note) {
 bool is_volume_ending(const model::Cluster& cluster, const v1::RequestNote& note) {
     const v1::Volume* volume = model::find_uuid(cluster.volumes, note.object());
     return volume != nullptr &&
-           (volume->deleting() || (volume->read_only() && volume->hosts().empty()));
+           (volume->deleting() || (model::is_read_only(*volume) && volume->hosts().empty()));
 }
 
 std::string confirmed_value(v1::RequestNote note) {

@@ -87,6 +87,7 @@ store::Scope scope_of(const std::vector<Edit>& edits) {
 /// a concurrent repeat of the request.
 Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
                             std::span<const Edit> edits, const std::optional<store::Step>& note,
+                            std::span<const store::Write> tasks = {},
                             std::optional<std::int64_t> all_locked_since = std::nullopt) {
     store::Change change(loaded);
     if (all_locked_since) {
@@ -95,6 +96,9 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
     if (note) {
         change.put_note(note->write);
         change.require({.key = note->write.key, .mod_revision = note->mod_revision});
+    }
+    for (const store::Write& task : tasks) {
+        change.put_note(task);
     }
     for (const Edit& edit : edits) {
         apply(change, edit);
@@ -109,13 +113,15 @@ Result<std::int64_t> commit(store::Store& store, const store::Loaded& loaded,
 /// After a conflict, the caller replans the remaining edits.
 Result<std::int64_t> commit_in_pieces(store::Store& store, const store::Loaded& loaded,
                                       std::span<const Edit> volumes,
-                                      const std::optional<store::Step>& note) {
+                                      const std::optional<store::Step>& note,
+                                      std::span<const store::Write> tasks) {
     for (std::int64_t since = loaded.revision;;) {
         const std::size_t count = store::count_fitting(
             volumes,
             [](const Edit& edit) -> const v1::Volume& { return std::get<v1::Volume>(edit); });
-        auto written = commit(store, loaded, volumes.first(count),
-                              count == volumes.size() ? note : std::nullopt, since);
+        auto written = count == volumes.size()
+                           ? commit(store, loaded, volumes, note, tasks, since)
+                           : commit(store, loaded, volumes.first(count), std::nullopt, {}, since);
         volumes = volumes.subspan(count);
         if (!written || volumes.empty()) {
             return written;
@@ -505,8 +511,9 @@ Status Operations::run_pre_commit_steps(const Intent& intent, std::size_t total,
 
 Result<std::int64_t> Operations::write(const Intent& intent, const store::Loaded& loaded) {
     const auto note = creation_of_note(intent);
-    auto written = intent.is_divisible ? commit_in_pieces(store_, loaded, intent.edits, note)
-                                       : commit(store_, loaded, intent.edits, note);
+    auto written = intent.is_divisible
+                       ? commit_in_pieces(store_, loaded, intent.edits, note, intent.tasks)
+                       : commit(store_, loaded, intent.edits, note, intent.tasks);
     if (written) {
         return written;
     }

@@ -35,7 +35,7 @@ Status check_tls_nodes(const model::Cluster& cluster, const std::vector<Edit>& e
     const auto uses_tls = [&](const Edit& edit) {
         const auto* volume = std::get_if<v1::Volume>(&edit);
         return volume != nullptr && (volume->tls_hosts() || model::has_tls_between_nodes(*volume) ||
-                                     !volume->frontend_of().empty());
+                                     volume->has_frontend_of());
     };
     if (std::ranges::none_of(edits, uses_tls)) {
         return {};

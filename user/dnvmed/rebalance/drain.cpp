@@ -103,7 +103,7 @@ Result<std::optional<Step>> Drain::find(const v1::Volume& volume) {
     const bool for_good = cluster_.nodes.at(node_).evacuation().kind() == v1::Evacuation::DRAIN;
     const bool owns = topology_.node_of(volume) == node_;
     // The destination of a flatten is discarded instead of being moved.
-    if (volume.deleting() || volume.retires() || !volume.copy_of().empty() ||
+    if (volume.deleting() || volume.retires() || volume.has_copy_of() ||
         !(owns || (for_good && topology_.nodes_of(volume).contains(node_)))) {
         return std::nullopt;
     }

@@ -224,7 +224,7 @@ class Comparison {
 
 /// The volume of a snapshot begins with the first attach and ends with the last detach.
 void Comparison::report_new(const char* noun, const v1::Volume& record) {
-    if (!record.read_only()) {
+    if (!model::is_read_only(record)) {
         report_new<v1::Volume>(noun, record);
         return;
     }
@@ -234,7 +234,7 @@ void Comparison::report_new(const char* noun, const v1::Volume& record) {
 }
 
 void Comparison::report_gone(const char* noun, const v1::Volume& record) {
-    if (!record.read_only()) {
+    if (!model::is_read_only(record)) {
         report_gone<v1::Volume>(noun, record);
         return;
     }
@@ -244,7 +244,7 @@ void Comparison::report_gone(const char* noun, const v1::Volume& record) {
 }
 
 void Comparison::report_renamed(const char* noun, const v1::Volume& old, const v1::Volume& record) {
-    if (record.retained()) {
+    if (record.has_retained()) {
         add(noun, old.name(),
             fmt::format("was deleted; its pools are kept as '{}'", record.name()));
     } else {
@@ -295,7 +295,7 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
         add("volume", record.name(),
             fmt::format("was resized to {} bytes (was {})", record.size_bytes(), old.size_bytes()));
     }
-    if (!old.deleting() && record.deleting() && !record.read_only()) {
+    if (!old.deleting() && record.deleting() && !model::is_read_only(record)) {
         add("volume", record.name(), "is being deleted");
     }
     compare_members(old, record);

@@ -17,9 +17,9 @@
 #include "model/owner_change.h"
 #include "model/ports.h"
 #include "model/redundancy.h"
+#include "model/roles.h"
 #include "model/tls.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "model/validity.h"
 #include "status/object_info.h"
 #include "status/remote_status.h"
@@ -168,7 +168,7 @@ void StatusBuilder::check_protection(const v1::Volume& volume) {
     for (const v1::Volume* leg : legs) {
         check_failover(*leg);
     }
-    if (volume.read_only()) {
+    if (model::is_read_only(volume)) {
         return;  // the source volume has the same findings, and is the place to fix them
     }
     const v1::Volume& on_disks = legs.empty() ? volume : *legs.front();
@@ -190,12 +190,11 @@ void add_volume_views(const IndexedObservation& index, bool current, StatusBuild
         const model::Replicas replicas =
             volume.has_replica() ? model::replicas_of(seen.cluster, model::listed_name(volume))
                                  : model::Replicas();
-        if (model::is_part(volume) || !volume.copy_of().empty() ||
+        if (model::is_part(volume) || volume.has_copy_of() ||
             (!replicas.empty() && replicas.front() != &volume)) {
             continue;
         }
-        const bool is_internal =
-            volume.retained() || volume.read_only() || model::is_transfer_name(name);
+        const bool is_internal = !model::is_ordinary(volume) && !volume.has_replica();
         status.set_volume_count(status.volume_count() + (is_internal ? 0 : 1));
         if (!current && !index.topology().takes_part(volume, seen.node)) {
             continue;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include "base/size.h"
@@ -14,10 +15,10 @@
 #include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
+#include "model/pool_repair.h"
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "model/validity.h"
 #include "rebalance/drain.h"
 #include "rebalance/node_rebalance.h"
@@ -59,9 +60,7 @@ class JobFinder {
             add_rebalance(node);
         }
         for (const auto& [name, volume] : seen_.cluster.volumes) {
-            object_ = !volume.leg_of().empty()        ? volume.leg_of()
-                      : !volume.frontend_of().empty() ? volume.frontend_of()
-                                                      : volume.uuid();
+            object_ = model::record_uuid(volume);
             part_ = object_ == volume.uuid() ? "" : volume.uuid();
             add(volume);
         }
@@ -81,8 +80,8 @@ class JobFinder {
         job.set_noun(noun);
         job.set_name(name);
         job.set_what(std::move(what));
-        job.set_id(absl::AsciiStrToLower(v1::Job::Kind_Name(kind)) + ":" + object_ +
-                   (part.empty() ? "" : ":" + part));
+        job.set_state(v1::Job::RUNNING);
+        job.set_id(job_id(kind, object_, part));
         return job;
     }
     template <class Record>
@@ -167,14 +166,11 @@ void JobFinder::add(const v1::Volume& volume) {
         add(v1::Job::DELETE, "volume", volume.name(), state.problem).set_node(owner);
         return;
     }
-    if (model::is_invalid(topology_, volume) || !volume.copy_of().empty()) {
+    if (model::is_invalid(topology_, volume) || volume.has_copy_of()) {
         return;
     }
     add_flatten(volume);
     add_migration(volume);
-    if (model::is_transfer_name(volume.source())) {
-        add(v1::Job::CREATE, "volume", volume.name(), "is being imported").set_node(owner);
-    }
     if (!model::is_base(volume)) {  // all other jobs concern its leg set
         add_resize(volume, state);
         return;
@@ -198,6 +194,9 @@ void JobFinder::add(const v1::Volume& volume) {
     add_resize(volume, state);
     add_preallocation(volume, state);
     add_scrub(volume);
+    if (model::is_in_repair(volume)) {
+        add(v1::Job::POOL_REPAIR, "volume", volume.name(), "the pools are stopped").set_node(owner);
+    }
 }
 
 void JobFinder::add_preallocation(const v1::Volume& volume, const VolumeState& state) {
@@ -307,6 +306,19 @@ void JobFinder::add_resize(const v1::Volume& volume, const VolumeState& state) {
 }
 
 }  // namespace
+
+std::string job_id(v1::Job::Kind kind, const std::string& object, const std::string& part) {
+    return fmt::format("{}:{}{}{}", absl::AsciiStrToLower(v1::Job::Kind_Name(kind)), object,
+                       part.empty() ? "" : ":", part);
+}
+
+JobId::JobId(const std::string& id) {
+    std::vector<std::string> fields = absl::StrSplit(id, absl::MaxSplits(':', 2));
+    fields.resize(3);
+    v1::Job::Kind_Parse(absl::AsciiStrToUpper(fields[0]), &kind);
+    object = fields[1];
+    part = fields[2];
+}
 
 v1::JobList list_jobs(const Observation& seen) {
     return JobFinder(seen).find();

@@ -357,7 +357,7 @@ VolumeState frontend_state(const IndexedObservation& index, const v1::Volume& vo
 VolumeState frontends_state(const IndexedObservation& index, const v1::Volume& volume) {
     const Observation& seen = index.seen();
     VolumeState best = frontend_state(index, volume);
-    if (!model::is_active_active(volume) || !volume.frontend_of().empty()) {
+    if (!model::is_active_active(volume) || volume.has_frontend_of()) {
         return best;
     }
     std::optional<VolumeState> worst;
@@ -366,7 +366,7 @@ VolumeState frontends_state(const IndexedObservation& index, const v1::Volume& v
         if (state.health != v1::HEALTH_OK && !worst) {
             worst = state;
             worst->problem =
-                fmt::format("controller {}: {}", frontend->frontend_number(), state.problem);
+                fmt::format("controller {}: {}", model::frontend_number(*frontend), state.problem);
         }
         if (!is_served(best) && is_served(state)) {
             best = std::move(state);

@@ -121,15 +121,18 @@ health::Problems scrub_problems(const model::Cluster& cluster, const v1::Volume&
     return problems;
 }
 
+std::string describe_last_scrub(const v1::Volume& part) {
+    return fmt::format("finished after checking {}: {}", format_size(part.scrub().checked_bytes()),
+                       describe_findings(part.scrub().findings(), part.redundancy()));
+}
+
 std::vector<std::string> scrub_events(const v1::Volume& before, const v1::Volume& now) {
     const v1::Scrub& was = before.scrub();
     const v1::Scrub& is = now.scrub();
     const bool is_same_pass = was.current().started_unix_ms() == is.current().started_unix_ms();
     std::vector<std::string> events;
     if (was.completed_unix_ms() != is.completed_unix_ms()) {
-        events.push_back(fmt::format("scrub finished after checking {}: {}",
-                                     format_size(is.checked_bytes()),
-                                     describe_findings(is.findings(), now.redundancy())));
+        events.push_back("scrub " + describe_last_scrub(now));
     } else if (was.has_current() && !is_same_pass) {
         events.emplace_back("scrub was cancelled");
     }

@@ -26,4 +26,7 @@ health::Problems scrub_problems(const model::Cluster& cluster, const v1::Volume&
 /// The values of v1::ClusterEvent::what for a change of a volume's record.
 std::vector<std::string> scrub_events(const v1::Volume& before, const v1::Volume& now);
 
+/// The result of the last complete pass over @p part, to follow the word "scrub".
+std::string describe_last_scrub(const v1::Volume& part);
+
 }  // namespace dnvme::daemon

@@ -12,6 +12,7 @@
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/moves.h"
+#include "model/roles.h"
 #include "model/slices.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
@@ -208,7 +209,7 @@ void add_space(const IndexedObservation& index, const v1::Volume& volume, v1::Vo
         for (const v1::Volume* one : part->last_thin_id() == 0
                                          ? std::vector{part}
                                          : index.volumes_on(model::leg_set_of(*part))) {
-            if (one->read_only() || model::is_retained(seen.cluster, *one)) {
+            if (model::is_read_only(*one) || model::is_retained(seen.cluster, *one)) {
                 continue;
             }
             space.set_provisioned_bytes(space.provisioned_bytes() + one->size_bytes());

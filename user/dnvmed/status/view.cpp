@@ -53,7 +53,7 @@ void add_controllers(const IndexedObservation& index, const v1::Volume& volume,
             const std::string node = topology.node_of(*frontend, number);
             const bool serves = number == frontend->owner() && !frontend->fenced();
             v1::ControllerView& added = *view.add_controllers();
-            added.set_number(frontend->frontend_number() + number);
+            added.set_number(model::frontend_number(*frontend) + number);
             added.set_role(serves ? v1::ROLE_ACTIVE : v1::ROLE_STANDBY);
             added.set_subsystem_nqn(model::exported_nqn(*frontend, controller));
             added.set_node(node);

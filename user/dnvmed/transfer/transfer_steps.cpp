@@ -38,6 +38,13 @@ const v1::Snapshot* find_identity(const model::Cluster& cluster, const v1::Volum
     return model::find_uuid(cluster.snapshots, convert_identity(identity, volume.uuid()));
 }
 
+v1::Volume volume_of(const Transfer& transfer, bool is_export) {
+    v1::Volume volume;
+    volume.set_name(transfer.host.name());
+    volume.mutable_transfer()->set_is_export(is_export);
+    return volume;
+}
+
 Status give_secret(const model::Cluster& cluster, Transfer& transfer) {
     return model::new_wrapped_key(cluster, keys::kDhchapKeyBytes, transfer.host.uuid())
         .and_then([&](v1::WrappedKey wrapped) {
@@ -169,7 +176,7 @@ Result<Intent> settle_import_target(const Context& context, const v1::Volume& vo
         return delete_volume(context.with(cluster), request);
     }
     model::Cluster cluster = context.cluster;
-    cluster.volumes.at(volume.name()).clear_source();
+    cluster.volumes.at(volume.name()).clear_filled_by();
     v1::RevertVolumeRequest request;
     request.set_volume(volume.name());
     request.set_snapshot(snapshots.front()->name());
@@ -209,10 +216,11 @@ Result<Intent> begin_export(const Context& context, const v1::ExportRequest& req
         header.set_base_name(base->name());
     }
     const std::string what = fmt::format("export snapshot '{}'", snapshot->name());
-    auto volumes = design_clone(context, *snapshot, transfer.host.name(), 0, true);
+    auto volumes = design_clone(context, *snapshot, volume_of(transfer, true), 0);
     if (!volumes) {
         return pass(volumes.error(), what);
     }
+    transfer.volume_uuid = snapshot->volume_uuid();
     header.set_identity(identity_of(*snapshot));
     header.set_name(snapshot->name());
     header.set_size_bytes(snapshot->size_bytes());
@@ -245,7 +253,7 @@ Result<Intent> create_import_target(const Context& context, const std::string& n
     request.set_encrypt(transfer.encrypt);
     auto intent = create_volume(context, request);
     if (intent) {
-        std::get<v1::Volume>(intent->edits.front()).set_source(transfer.host.name());
+        std::get<v1::Volume>(intent->edits.front()).set_filled_by(transfer.host.name());
         intent->edits.emplace_back(transfer.host);
         intent->without = offline_nodes(context);
     }
@@ -259,7 +267,7 @@ Result<Intent> begin_import(const Context& context, const std::string& name, Tra
     if (!volume) {
         return pass(volume.error());
     }
-    if (model::is_transfer_name(volume->source()) && volume->source() != transfer.host.name()) {
+    if (!volume->filled_by().empty() && volume->filled_by() != transfer.host.name()) {
         return pass(check_thins_at_rest(cluster, *volume).error());
     }
     if (auto fresh = check_not_flattening(cluster, *volume).and_then([&] {
@@ -285,8 +293,8 @@ Result<Intent> begin_import(const Context& context, const std::string& name, Tra
     }
     const v1::Snapshot origin = is_full ? empty_origin(cluster, *volume) : *base;
     const std::string what = fmt::format("import '{}' into volume '{}'", header.name(), name);
-    auto volumes = design_clone(context, origin, transfer.host.name(),
-                                std::max(header.size_bytes(), origin.size_bytes()), false);
+    auto volumes = design_clone(context, origin, volume_of(transfer, false),
+                                std::max(header.size_bytes(), origin.size_bytes()));
     if (!volumes) {
         return pass(volumes.error(), what);
     }
@@ -307,7 +315,7 @@ Result<Intent> commit_import(const Context& context, const Transfer& transfer,
     const v1::StreamHeader& header = transfer.header;
     const v1::Volume* volume = model::find_uuid(context.cluster.volumes, transfer.volume_uuid);
     const auto written = context.cluster.volumes.find(name);
-    if (volume == nullptr || volume->retained() || volume->deleting() ||
+    if (volume == nullptr || volume->has_retained() || volume->deleting() ||
         written == context.cluster.volumes.end() || written->second.deleting()) {
         return fail(Code::precondition, "the volume was deleted during the import");
     }
@@ -371,13 +379,13 @@ Result<Intent> begin_image(const Context& context, const v1::CreateVolumeRequest
                     "an image cannot be imported into a clone or a host-mirrored volume");
     }
     auto design = check_volume_name_free(context.cluster, request.name()).and_then([&] {
-        return design_volume(context, request);
+        return design_volume(context, request.name(), spec_in(request));
     });
     if (!design) {
         return pass(design.error());
     }
     v1::Volume& volume = design->volumes.front();
-    volume.set_source(transfer.host.name());
+    volume.set_filled_by(transfer.host.name());
     transfer.volume_uuid = volume.uuid();
     transfer.header.set_size_bytes(volume.size_bytes());
     auto intent = open_transfer(context, transfer, design->volumes,
@@ -394,7 +402,7 @@ Result<Intent> commit_image(const Context& context, const Transfer& transfer) {
         return fail(Code::precondition, "the volume was deleted during the import");
     }
     v1::Volume volume = *written;
-    volume.clear_source();
+    volume.clear_filled_by();
     Intent intent;
     intent.what = fmt::format("complete the import of volume '{}'", volume.name());
     intent.edits = {volume};
@@ -429,7 +437,7 @@ Result<Intent> end_transfer(const Context& context, const std::string& name) {
         if (model::name_of_whole(volume) == name) {
             return fail(Code::conflict, fmt::format("'{}' is still being deleted", other));
         }
-        if (volume.source() == name && !volume.deleting()) {
+        if (volume.filled_by() == name && !volume.deleting()) {
             target = &volume;
         }
     }

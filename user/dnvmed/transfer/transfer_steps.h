@@ -35,7 +35,7 @@ Result<Intent> begin_export(const Context& context, const v1::ExportRequest& req
 
 /// Checks the fields of a header that came from a stream. Errors: invalid.
 Status check_header(const v1::StreamHeader& header);
-/// Creates the volume @p name for a full stream. Its `source` is the transfer until that ends.
+/// Creates the volume @p name for a full stream. See v1::Volume::filled_by.
 Result<Intent> create_import_target(const Context& context, const std::string& name,
                                     const Transfer& transfer);
 /// Creates the writable volume of an import into the volume @p name.

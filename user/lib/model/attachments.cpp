@@ -56,7 +56,7 @@ const std::string& frontend_for(const v1::Volume& volume, const Attachment& atta
 }
 
 bool steers_hosts(const Cluster& cluster, const v1::Volume& volume) {
-    return records_attachments(cluster) && is_active_active(volume) && !volume.read_only();
+    return records_attachments(cluster) && is_active_active(volume) && !is_read_only(volume);
 }
 
 int count_steered(const Cluster& cluster, const v1::Volume& volume, const std::string& frontend) {

@@ -216,9 +216,9 @@ Status check_controller_in_preferred(const Topology& topology, const v1::Volume&
     return fail(Code::precondition,
                 fmt::format("{} '{}' has no controller on a node with the label site={}; its "
                             "controllers are on {}{}",
-                            volume.leg_of().empty() ? "volume" : "leg", volume.name(),
+                            !volume.has_leg_of() ? "volume" : "leg", volume.name(),
                             volume.placement().preferred_site(), fmt::join(nodes, ", "),
-                            volume.leg_of().empty() ? "" : ": increase --standbys"));
+                            !volume.has_leg_of() ? "" : ": increase --standbys"));
 }
 
 }  // namespace dnvme::model

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "dnvme/v1/records.pb.h"
+#include "model/roles.h"
 
 /// Numbering and ownership of the controllers of a volume. Pure.
 namespace dnvme::model {
@@ -28,23 +29,6 @@ inline bool is_active_active(const v1::Volume& volume) {
 
 /// Whether the controllers of the volume are on several nodes.
 bool is_multi_node(const v1::Volume& volume);
-
-/// Whether the record is internal: a leg or an additional frontend of another volume.
-inline bool is_part(const v1::Volume& volume) {
-    return !volume.leg_of().empty() || !volume.frontend_of().empty();
-}
-
-/// Returns the name of the volume or, for a leg or frontend, of its parent volume. See leg_name()
-/// and frontend_name().
-inline std::string name_of_whole(const v1::Volume& volume) {
-    return volume.name().substr(0, volume.name().find('/'));
-}
-
-/// Returns the namespace uuid that hosts see. An additional frontend uses that of its parent
-/// volume.
-inline const std::string& namespace_of(const v1::Volume& volume) {
-    return volume.frontend_of().empty() ? volume.uuid() : volume.frontend_of();
-}
 
 /// Return the identity that a controller exports, and its subsystem NQN. Controllers on different
 /// nodes export the same values, so hosts see paths to one namespace.

@@ -37,7 +37,7 @@ const v1::Volume* destination_of(const Cluster& cluster, const v1::Volume& part)
 std::vector<const v1::Volume*> destinations_of(const Cluster& cluster, const v1::Volume& part) {
     std::vector<const v1::Volume*> found;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (volume.copy_of() == part.uuid())
+        if (volume.copy_of().volume_uuid() == part.uuid())
             found.push_back(&volume);
     }
     return found;
@@ -84,7 +84,7 @@ bool is_attempt_due(const Cluster& cluster, const v1::Volume& part, std::int64_t
 }
 
 std::vector<const v1::Volume*> sibling_parts(const Cluster& cluster, const v1::Volume& part) {
-    return part.leg_of().empty() ? std::vector{&part} : Topology(cluster).legs_of_whole(part);
+    return !part.has_leg_of() ? std::vector{&part} : Topology(cluster).legs_of_whole(part);
 }
 
 std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part) {
@@ -141,7 +141,7 @@ v1::Volume former_legs(const Cluster& cluster, const v1::Volume& part) {
     v1::Volume former;
     former.set_uuid(make_uuid());
     former.set_name(destination_name(former.uuid()));
-    former.set_copy_of(part.uuid());
+    former.mutable_copy_of()->set_volume_uuid(part.uuid());
     former.set_deleting(true);
     former.set_size_bytes(part.size_bytes());
     former.set_chunk_bytes(part.chunk_bytes());
@@ -161,9 +161,9 @@ const char* flatten_words(const v1::Volume& part) {
 
 void end_destinations(Cluster& cluster) {
     for (auto& [name, volume] : cluster.volumes) {
-        if (!is_destination(volume))
+        if (!volume.has_copy_of())
             continue;
-        const v1::Volume* part = find_uuid(cluster.volumes, volume.copy_of());
+        const v1::Volume* part = find_uuid(cluster.volumes, volume.copy_of().volume_uuid());
         if (part == nullptr || part->deleting() ||
             part->flatten().attempt().destination() != volume.uuid())
             volume.set_deleting(true);

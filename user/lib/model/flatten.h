@@ -14,11 +14,6 @@
 /// A *part* is a volume with pools: the volume itself, or one of its legs if it is multi-active.
 namespace dnvme::model {
 
-/// Whether the record only receives a copy; see v1::Volume.copy_of.
-inline bool is_destination(const v1::Volume& volume) {
-    return !volume.copy_of().empty();
-}
-
 /// Returns "flatten:ID", which cannot collide with a user-chosen name.
 std::string destination_name(const std::string& uuid);
 

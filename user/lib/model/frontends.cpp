@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/find_uuid.h"
@@ -12,21 +10,15 @@
 
 namespace dnvme::model {
 
-std::string frontend_name(const std::string& volume, std::uint32_t number) {
-    return fmt::format("{}/frontend{}", volume, number);
-}
-
 v1::Volume make_frontend(const v1::Volume& first, std::uint32_t number,
-                         std::vector<v1::Volume>& legs) {
+                         const std::vector<v1::Volume>& legs) {
     v1::Volume frontend;
     frontend.set_uuid(make_uuid());
     frontend.set_size_bytes(first.size_bytes());
     frontend.set_chunk_bytes(first.chunk_bytes());
     frontend.set_epoch(1);
     frontend.set_mode(first.mode());
-    frontend.set_name(frontend_name(first.name(), number));
-    frontend.set_frontend_of(first.uuid());
-    frontend.set_frontend_number(number);
+    make_frontend_of(frontend, first, number);
     frontend.set_id_range(number);
     stand_on(frontend, legs);
     return frontend;
@@ -35,7 +27,7 @@ v1::Volume make_frontend(const v1::Volume& first, std::uint32_t number,
 v1::Volume further_frontend(const Cluster& cluster, const v1::Volume& first) {
     std::uint32_t number = 0;
     for (const v1::Volume* frontend : frontends_of(cluster, first))
-        number += frontend->frontend_number() == number ? 1 : 0;
+        number += frontend_number(*frontend) == number ? 1 : 0;
     std::vector<v1::Volume> legs;
     for (const v1::Volume* leg : legs_of(cluster, first))
         legs.push_back(*leg);
@@ -47,12 +39,12 @@ std::vector<const v1::Volume*> frontends_of(const Cluster& cluster, const v1::Vo
         return {&volume};
     std::vector<const v1::Volume*> frontends;
     for (const auto& [name, other] : cluster.volumes) {
-        if (is_active_active(other) && other.leg_of().empty() &&
+        if (is_active_active(other) && !other.has_leg_of() &&
             namespace_of(other) == namespace_of(volume))
             frontends.push_back(&other);
     }
     std::sort(frontends.begin(), frontends.end(), [](const auto* a, const auto* b) {
-        return a->frontend_number() < b->frontend_number();
+        return frontend_number(*a) < frontend_number(*b);
     });
     return frontends;
 }
@@ -63,9 +55,9 @@ bool is_growing(const Cluster& cluster, const v1::Volume& volume) {
 }
 
 const v1::Volume& first_frontend(const Cluster& cluster, const v1::Volume& volume) {
-    if (volume.frontend_of().empty())
+    if (!volume.has_frontend_of())
         return volume;
-    const v1::Volume* first = find_uuid(cluster.volumes, volume.frontend_of());
+    const v1::Volume* first = find_uuid(cluster.volumes, volume.frontend_of().volume_uuid());
     return first == nullptr ? volume : *first;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "model/cluster.h"
+#include "model/roles.h"
 
 /// Frontends of active-active volumes (v1::MODE_ACTIVE_ACTIVE). Pure.
 ///
@@ -16,13 +17,10 @@
 /// of its in-flight I/O, while the others continue. See fenced() in model/owner_change.h.
 namespace dnvme::model {
 
-/// Returns a name such as "v1/frontend1", which cannot collide with a user-chosen name.
-std::string frontend_name(const std::string& volume, std::uint32_t number);
-
 /// Creates frontend @p number, with new uuids and no node yet. @p first is frontend 0 and uses @p
 /// legs.
 v1::Volume make_frontend(const v1::Volume& first, std::uint32_t number,
-                         std::vector<v1::Volume>& legs);
+                         const std::vector<v1::Volume>& legs);
 /// Like make_frontend(), for a volume in use. Uses the current size and the lowest free number.
 v1::Volume further_frontend(const Cluster& cluster, const v1::Volume& first);
 

@@ -2,13 +2,10 @@
 #include "model/leg_sets.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/find_uuid.h"
-#include "model/frontends.h"
-#include "model/multi_active.h"
 #include "model/unknown_fields.h"
 
 namespace dnvme::model {
@@ -72,17 +69,11 @@ void copy_device_fields(const From& from, To& to) {
 /// Copies in either direction between the main v1::Volume and its v1::VolumeRecord.
 template <class From, class To>
 void copy_settings(const From& from, To& to) {
-    to.set_name(from.name());
     *to.mutable_labels() = from.labels();
     *to.mutable_hosts() = from.hosts();
     *to.mutable_detaching_hosts() = from.detaching_hosts();
     to.set_mode(from.mode());
-    to.set_retained(from.retained());
-    to.set_source(from.source());
-    to.set_copy_of(from.copy_of());
     to.set_tls_hosts(from.tls_hosts());
-    if (from.has_replica())
-        *to.mutable_replica() = from.replica();
     if (from.has_origin())
         *to.mutable_origin() = from.origin();
     if (from.has_identity())
@@ -91,13 +82,6 @@ void copy_settings(const From& from, To& to) {
         *to.mutable_migration() = from.migration();
     if (from.has_attachments())
         *to.mutable_attachments() = from.attachments();
-}
-
-/// The inverse of leg_name().
-std::uint32_t leg_number(const std::string& name) {
-    std::uint32_t number = 0;
-    std::from_chars(name.data() + name.find('/') + 1, name.data() + name.size(), number);
-    return number;
 }
 
 }  // namespace
@@ -133,17 +117,13 @@ std::vector<const v1::Volume*> bottom_up(const Cluster& cluster) {
     for (const auto& [name, volume] : cluster.volumes)
         volumes.push_back(&volume);
     std::ranges::stable_sort(volumes, {}, [](const v1::Volume* volume) {
-        return std::pair(volume->leg_of().empty(), !is_base(*volume));
+        return std::pair(!volume->has_leg_of(), !is_base(*volume));
     });
     return volumes;
 }
 
 std::string own_uuid(const v1::Volume& volume, const std::string& uuid) {
     return is_base(volume) ? uuid : xor_uuids(uuid, volume.uuid(), volume.leg_set());
-}
-
-const std::string& record_uuid(const v1::Volume& volume) {
-    return volume.leg_of().empty() ? namespace_of(volume) : volume.leg_of();
 }
 
 v1::LegSet split_leg_set(const v1::Volume& volume) {
@@ -173,47 +153,30 @@ v1::LegSet::Ports split_ports(const v1::Volume& volume) {
 
 void add_device(v1::VolumeRecord& record, const v1::Volume& volume) {
     record.set_uuid(record_uuid(volume));
-    record.set_read_only(volume.read_only());
     Device& device = *record.add_devices();
     copy_device_fields(volume, device);
     set_unknown_fields(record, volume.unknown().record());
     set_unknown_fields(device, volume.unknown().device());
     device.set_leg_set(leg_set_of(volume));
     device.set_preallocate(std::ranges::any_of(volume.legs(), &v1::Leg::preallocate));
-    if (!is_part(volume)) {
+    store_role(volume, record, device);
+    if (!is_part(volume))
         copy_settings(volume, record);
-        return;
-    }
-    if (record.name().empty())
-        record.set_name(name_of_whole(volume));
-    if (volume.leg_of().empty()) {
+    else if (volume.has_frontend_of())
         record.set_mode(volume.mode());
-        device.set_role(Device::FRONTEND);
-        device.set_number(volume.frontend_number());
-    } else {
-        device.set_role(Device::LEG);
-        device.set_number(leg_number(volume.name()));
-    }
 }
 
 v1::Volume join(const v1::VolumeRecord& record, const Device& device, const v1::LegSet& leg_set) {
     v1::Volume volume;
     copy_device_fields(device, volume);
     copy_leg_set_fields(leg_set, volume);
-    volume.set_read_only(record.read_only());
     if (device.leg_set() != device.uuid())
         volume.set_leg_set(device.leg_set());
-    if (device.role() == Device::LEG) {
-        volume.set_name(leg_name(record.name(), static_cast<int>(device.number())));
-        volume.set_leg_of(record.uuid());
-    } else if (device.role() == Device::FRONTEND) {
-        volume.set_name(frontend_name(record.name(), device.number()));
-        volume.set_frontend_of(record.uuid());
-        volume.set_frontend_number(device.number());
-        volume.set_mode(record.mode());
-    } else {
+    load_role(record, device, volume);
+    if (!is_part(volume))
         copy_settings(record, volume);
-    }
+    else if (volume.has_frontend_of())
+        volume.set_mode(record.mode());
     for (v1::Leg& leg : *volume.mutable_legs()) {
         leg.set_size_bytes(device.size_bytes() / static_cast<std::uint64_t>(volume.legs_size()));
         leg.set_preallocate(device.preallocate());

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "model/cluster.h"
+#include "model/roles.h"
 
 /// The relation between volumes and leg sets (v1::LegSet). Pure.
 ///
@@ -44,9 +45,6 @@ std::vector<const v1::Volume*> bottom_up(const Cluster& cluster);
 /// Converts the uuid of a leg or a standby in the leg set to the uuid that names the corresponding
 /// devices of @p volume, and back. For a base volume, both are the same.
 std::string own_uuid(const v1::Volume& volume, const std::string& uuid);
-
-/// Returns the uuid of the v1::VolumeRecord that stores @p volume.
-const std::string& record_uuid(const v1::Volume& volume);
 
 /// Extracts the leg set, without v1::LegSet::ports.
 v1::LegSet split_leg_set(const v1::Volume& volume);

@@ -20,11 +20,7 @@
 
 namespace dnvme::model {
 
-std::string leg_name(const std::string& volume, int number) {
-    return fmt::format("{}/{}", volume, number);
-}
-
-void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
+void stand_on(v1::Volume& volume, const std::vector<v1::Volume>& legs) {
     volume.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
     volume.clear_members();
     const std::string site = volume.placement().preferred_site();
@@ -32,9 +28,7 @@ void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs) {
     if (!site.empty())
         volume.mutable_placement()->set_preferred_site(site);
     volume.clear_legs();
-    for (v1::Volume& below : legs) {
-        if (below.leg_of().empty())
-            below.set_leg_of(volume.uuid());
+    for (const v1::Volume& below : legs) {
         v1::Leg& leg = *volume.add_legs();
         leg.set_uuid(make_uuid());
         leg.set_epoch(1);
@@ -121,9 +115,9 @@ void end_parts(Cluster& cluster) {
             staying.insert(volume.uuid());
     }
     for (auto& [name, part] : cluster.volumes) {
-        const bool leg_ends = !part.leg_of().empty() && !there.contains(part.leg_of());
+        const bool leg_ends = part.has_leg_of() && !there.contains(part.leg_of().volume_uuid());
         const bool front_ends =
-            !part.frontend_of().empty() && !staying.contains(part.frontend_of());
+            part.has_frontend_of() && !staying.contains(part.frontend_of().volume_uuid());
         if (leg_ends || front_ends)
             part.set_deleting(true);
     }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "model/cluster.h"
+#include "model/roles.h"
 
 /// Multi-active volumes, in which several controllers each own some of the legs. Pure.
 ///
@@ -13,13 +14,9 @@
 /// A gate protects this member like any other.
 namespace dnvme::model {
 
-/// Returns a name such as "v1/0", which cannot collide with a user-chosen name.
-std::string leg_name(const std::string& volume, int number);
-
-/// Builds @p volume, which has no controllers yet, on top of @p legs, with new uuids. The legs
-/// belong to the first volume that was built on them. Of the placement rules, @p volume keeps only
-/// the preferred site.
-void stand_on(v1::Volume& volume, std::vector<v1::Volume>& legs);
+/// Builds @p volume, which has no controllers yet, on top of @p legs, with new uuids. Of the
+/// placement rules, @p volume keeps only the preferred site.
+void stand_on(v1::Volume& volume, const std::vector<v1::Volume>& legs);
 
 /// Returns the leg volumes of @p volume in order. Empty if it is not multi-active.
 std::vector<const v1::Volume*> legs_of(const Cluster& cluster, const v1::Volume& volume);

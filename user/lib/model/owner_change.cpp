@@ -86,7 +86,7 @@ std::chrono::milliseconds lease_over(const v1::Leg& leg) {
 }
 
 bool has_lease(const v1::Volume& volume) {
-    if (!volume.copy_of().empty())  // it gets its standbys when it replaces the original
+    if (volume.has_copy_of())  // it gets its standbys when it replaces the original
         return std::ranges::any_of(volume.legs(), &v1::Leg::has_lease_ms);
     return is_multi_node(volume) && volume.redundancy() != v1::REDUNDANCY_MULTI_ACTIVE;
 }

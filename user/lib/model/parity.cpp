@@ -52,7 +52,7 @@ std::string how_to_trust_parity(const v1::Volume& volume, const std::string& con
     return fmt::format(
         "to start a parity volume without a member, run 'dnvmectl {} activate {} --controller {} "
         "--force-stale'",
-        volume.leg_of().empty() ? "volume" : "leg", volume.name(), controller);
+        !volume.has_leg_of() ? "volume" : "leg", volume.name(), controller);
 }
 
 }  // namespace dnvme::model

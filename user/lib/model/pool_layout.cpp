@@ -67,7 +67,7 @@ Result<LegLayout> with_members(const v1::Volume& volume, LegLayout leg) {
 std::uint64_t writable_bytes(const Cluster& cluster, const v1::Volume& volume,
                              const std::string& leg_set) {
     const auto bytes_of = [&](const v1::Volume& one) {
-        return one.read_only() || is_retained(cluster, one) || one.legs().empty()
+        return is_read_only(one) || is_retained(cluster, one) || one.legs().empty()
                    ? 0
                    : whole_blocks(one.legs(0).size_bytes(), volume.legs(0).pool_block_bytes());
     };

@@ -31,7 +31,7 @@ struct Export {
 std::vector<Export> exports_of(const Topology& topology, const v1::Volume& volume) {
     std::vector<Export> exports;
     const int controllers =
-        volume.leg_of().empty() && volume.copy_of().empty() ? volume.standbys_size() + 1 : 0;
+        !volume.has_leg_of() && !volume.has_copy_of() ? volume.standbys_size() + 1 : 0;
     exports.reserve(static_cast<std::size_t>(controllers));
     for (int number = 0; number < controllers; number++)
         exports.push_back({.nodes = {topology.node_of(volume, static_cast<std::uint32_t>(number))},

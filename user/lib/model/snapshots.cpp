@@ -26,7 +26,7 @@ std::string retained_name(const v1::Volume& volume) {
 
 bool is_retained(const Cluster& cluster, const v1::Volume& volume) {
     const auto whole = cluster.volumes.find(name_of_whole(volume));
-    return whole != cluster.volumes.end() && whole->second.retained();
+    return whole != cluster.volumes.end() && whole->second.has_retained();
 }
 
 std::vector<const v1::Volume*> pooled_parts(const Cluster& cluster, const v1::Volume& volume) {
@@ -126,8 +126,8 @@ std::optional<v1::Volume> without_clone(const Cluster& cluster, const v1::Volume
 
 void end_unused(Cluster& cluster) {
     for (auto& [name, volume] : cluster.volumes) {
-        const bool is_detached = volume.read_only() && !is_part(volume) && volume.hosts().empty();
-        if (is_detached || (volume.retained() && !has_dependents(cluster, volume)))
+        const bool is_detached = is_read_only(volume) && !is_part(volume) && volume.hosts().empty();
+        if (is_detached || (volume.has_retained() && !has_dependents(cluster, volume)))
             volume.set_deleting(true);
     }
 }

@@ -35,7 +35,7 @@ Topology::Topology(const Cluster& cluster) : isolated_(cluster.isolated) {
     for (const auto& [name, disk] : cluster.disks)
         disks_[disk.uuid()] = &disk;
     for (const auto& [name, volume] : cluster.volumes) {
-        if (!volume.leg_of().empty() && !is_multi_active(volume))
+        if (volume.has_leg_of() && !is_multi_active(volume))
             legs_[volume.uuid()] = &volume;
         if (is_multi_active(volume) && !volume.deleting())
             above_[namespace_of(volume)].push_back(&volume);
@@ -58,7 +58,7 @@ Topology::Topology(const Cluster& cluster) : isolated_(cluster.isolated) {
 }
 
 std::vector<const v1::Volume*> Topology::above(const v1::Volume& leg) const {
-    const auto found = above_.find(leg.leg_of());
+    const auto found = above_.find(leg.leg_of().volume_uuid());
     return found == above_.end() ? std::vector<const v1::Volume*>() : found->second;
 }
 

@@ -48,7 +48,7 @@ std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1
             return "has a member whose slices exceed its size";
         const v1::Volume* below = topology.leg(member);
         if (below != nullptr
-                ? !is_multi_active(volume) || below->leg_of() != namespace_of(volume)
+                ? !is_multi_active(volume) || below->leg_of().volume_uuid() != namespace_of(volume)
                 : is_multi_active(volume) && topology.disk(member.disk_uuid()) != nullptr)
             return fmt::format("cannot be stacked on {}", topology.where(member));
     }
@@ -66,7 +66,7 @@ std::string why_invalid(const Topology& topology, const v1::Volume& volume) {
     if (volume.has_replica() &&
         volume.name() != replica_name(volume.replica().volume_name(), volume.replica().number()))
         return "its record describes a replica, but does not have the name of that replica";
-    if ((!volume.leg_of().empty() || volume.has_origin()) && volume.legs_size() > 1)
+    if ((volume.has_leg_of() || volume.has_origin()) && volume.legs_size() > 1)
         return "its record describes a single leg, but has several";
     if (volume.has_origin() && volume.origin().size_bytes() == 0)
         return "its record describes an import without a source";

@@ -89,6 +89,17 @@ std::string describe(const v1::ScrubFinding& finding, v1::Redundancy redundancy)
                        finding.leg(), fmt::join(finding.offsets_bytes(), ", "));
 }
 
+/// A start that is more than two intervals away was scheduled while the clock was ahead.
+std::optional<std::chrono::seconds> time_until_due(const v1::Scrub& scrub,
+                                                   std::int64_t now_unix_s) {
+    if (scrub.interval_s() == 0 || scrub.has_current())
+        return std::nullopt;
+    const std::int64_t next = scrub.next_unix_s();
+    const bool is_ahead =
+        next > now_unix_s && next <= now_unix_s + 2 * std::int64_t{scrub.interval_s()};
+    return std::chrono::seconds(is_ahead ? next - now_unix_s : 0);
+}
+
 void start_pass(v1::Scrub& scrub, std::int64_t now_unix_ms) {
     const bool has_same_id = scrub.current().started_unix_ms() == now_unix_ms;
     cancel_pass(scrub);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "dnvme/v1/records.pb.h"
@@ -29,6 +31,9 @@ Findings known_findings(const v1::Scrub& scrub);
 /// Formats a finding for the user, with its size, disks, leg and first offsets.
 std::string describe(const v1::ScrubFinding& finding, v1::Redundancy redundancy);
 
+/// Returns the time until the next scheduled pass, which is 0 if that is due. nullopt: there is no
+/// schedule, or a pass is in progress.
+std::optional<std::chrono::seconds> time_until_due(const v1::Scrub& scrub, std::int64_t now_unix_s);
 /// Starts a pass at the beginning, after cancelling the current one, and advances the schedule.
 void start_pass(v1::Scrub& scrub, std::int64_t now_unix_ms);
 /// Ends the current pass. An incomplete pass cannot disprove earlier findings, so all are kept.

@@ -57,8 +57,9 @@ void describe_snapshot(const v1::Snapshot& snapshot, RecordIndex::Item& item) {
 
 void describe_device(const model::Topology& topology, const v1::Volume& volume,
                      RecordIndex::Item& item) {
-    for (const std::string* uuid : {&volume.uuid(), &volume.leg_set(), &volume.copy_of(),
-                                    &volume.flatten().attempt().destination()}) {
+    for (const std::string* uuid :
+         {&volume.uuid(), &volume.leg_set(), &volume.copy_of().volume_uuid(),
+          &volume.flatten().attempt().destination()}) {
         add_term(item.links, TermKind::uuid, *uuid);
     }
     std::set<std::string> nodes = topology.nodes_of(volume);

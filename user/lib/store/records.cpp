@@ -48,9 +48,7 @@ using Claim = std::pair<std::string, std::string>;
 /// The resources that no other volume may have, and the hosts that must not be deleted. Records are
 /// keyed by uuid, so only the lock keeps their names unique.
 std::set<Claim> claims_of(const model::Topology& topology, const v1::Volume& volume) {
-    const std::string whole =
-        volume.has_replica() ? volume.replica().volume_name() : model::name_of_whole(volume);
-    std::set<Claim> claims{{name_lock(whole), volume.name()}};
+    std::set<Claim> claims{{name_lock(model::name_of_whole(volume)), volume.name()}};
     for (const auto& [node, offset] : model::ports_of(topology, volume)) {
         claims.emplace(node_lock(node), std::to_string(offset));
     }
@@ -397,7 +395,7 @@ void Change::lock_new_resources() {
                 locks_.insert(claim.first);
             }
         }
-        if (!volume->leg_of().empty() && !all_locked_since_ &&
+        if (volume->has_leg_of() && !all_locked_since_ &&
             (is_new ||
              topology.controller_nodes(*volume) != topology.controller_nodes(old->second))) {
             lock_all(loaded_.revision);

@@ -9,6 +9,7 @@
 #include "rebalance/node_rebalance.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
+#include "tasks/listing.h"
 
 namespace dnvme::fuzz {
 
@@ -24,7 +25,7 @@ void query(const daemon::Observation& seen) {
     (void)daemon::list_snapshots(seen, {});
     (void)daemon::list_heads(seen, {});
     (void)daemon::list_hosts(seen.cluster, {});
-    (void)daemon::list_jobs(seen, {});
+    (void)daemon::list_jobs(seen, {}, {});
 }
 
 void lead(const store::Loaded& loaded) {

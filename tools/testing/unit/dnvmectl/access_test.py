@@ -24,13 +24,13 @@ OPERATOR = VIEWER | set("""ActivateVolume AttachVolume CreateHost CreateSnapshot
     DeleteHost DeleteSnapshot DeleteVolume DetachVolume ExportSnapshot FlattenVolume ImportSnapshot
     RenameVolume ResizeVolume RevertVolume SetVolume SetHost GetHostSecret
     GetConnectionProperties ExamineReplicas ReportReplicas ImportImage SyncMigration
-    SetUpHost""".split())
+    SetUpHost ReportTransfer""".split())
 ADMIN = OPERATOR | set("""ActivatePath BackupCluster CheckPools CreateCredential CreateDisk
     CreateHead CreateNode CreatePath CreateToken DeleteDisk DeleteHead DeleteNode DeletePath
     DrainNode ListCredentials MigrateStore RebalanceNode RepairVolume ReplaceDisk RestoreCluster
     RevokeCredential ScrubVolume SetDisk SetHead SetMaintenance SetNode SetPath
     RotateClusterKey ImportVolume StartMigration DecideMigration ScanDisks
-    RecoverCluster HoldFeatureLevel RotateAuthority""".split())
+    RecoverCluster HoldFeatureLevel RotateAuthority CancelJob""".split())
 JOIN = {"AdmitNode"}
 UNIX_SOCKET_ONLY = {"InitCluster", "JoinCluster"}
 

@@ -77,6 +77,23 @@ class MigrationTest(SimClusterCase):
         self.destination.ctl("migration commit --all --yes")
         self.wait_only_in(self.source, "v1", "v2")
 
+    def test_options_and_the_result_are_kept(self) -> None:
+        self.source.retry("volume create v2 --size 1G --preallocate --rebuild-rate 7M --label a=b")
+        self.start("v2")
+        job = "migration:" + self.source.json("volume show v2")["volume"]["uuid"]
+        self.assertIn("migration abort", self.refusal(self.source, f"job cancel {job}"))
+        self.source.ctl("migration cutover v2")
+        self.source.ctl("migration commit v2 --yes")
+        self.source.retry("volume delete v1 --yes")
+        self.wait_only_in(self.destination, "v2")
+        volume = self.destination.json("volume show v2")["volume"]
+        self.assertEqual((volume["legs"][0]["preallocate"], volume["legs"][0]["rebuild_bytes_per_s"],
+                          volume["labels"]), (True, 7 << 20, {"a": "b"}))
+        for node in self.nodes:
+            self.assertEqual([(one["state"], one["result"]) for one
+                              in node.json("job list --all")["jobs"] if one["id"] == job],
+                             [("succeeded", "committed")])
+
     def test_abort_before_and_after_the_cutover(self) -> None:
         for cuts_over in (False, True):
             self.start()

@@ -94,9 +94,12 @@ class PythonClientTest(SimClusterCase):
 
         def cancel(left: list[Any]) -> None:
             reports.extend(one.name for one in left)
-            self.client.change("ScrubVolume", name=uuid, cancel=True)
+            self.client.cancel_job(job)
 
-        self.client.wait_job(job, on_progress=cancel)
+        ended = self.client.wait_job(job, on_progress=cancel)
+        self.assertEqual([one.state for one in ended], [dnvme.api.Job.CANCELLED])
+        self.assertIn(job, [one.id for one in self.client.jobs(with_ended=True)])
+        self.assertRaises(dnvme.FailedPrecondition, self.client.cancel_job, job)
         self.assertEqual(reports, ["scrubbed"])
         self.assertRaises(dnvme.InvalidArgument, self.client.wait_job, uuid)
 

@@ -291,13 +291,13 @@ class PoolDemand : public testing::Test {
 TEST_F(PoolDemand, CountsEachWritableVolumeInFull) {
     EXPECT_EQ(needed().member, base().legs(0).members(0).size_bytes());
     const v1::Volume& clone = add_clone("clone", 12 * kGiB);
-    add_clone("attached", 10 * kGiB).set_read_only(true);
+    add_clone("attached", 10 * kGiB).mutable_attached_snapshot();
     EXPECT_EQ(needed().pool_demand, 22 * kGiB);
     EXPECT_EQ(needed().pool_data, 22 * kGiB);
     EXPECT_GE(needed().pool_metadata, pool_metadata_for(22 * kGiB / kMinPoolBlock));
     EXPECT_EQ(layout_needed(cluster_, clone)->pool_demand, 22 * kGiB);
     EXPECT_EQ(model::layout_grown(cluster_, clone, 15 * kGiB)->leg.pool_data, 25 * kGiB);
-    base().set_retained(true);
+    base().mutable_retained();
     EXPECT_EQ(needed().pool_demand, 12 * kGiB);
 }
 

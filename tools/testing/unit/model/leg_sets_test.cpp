@@ -54,13 +54,12 @@ void set_all_fields(google::protobuf::Message& message) {
     }
 }
 
-/// A clone in which all fields are set that a volume can have unless it is a part of another one.
+/// A clone in which all fields are set that an ordinary volume can have.
 v1::Volume full_clone() {
     v1::Volume volume;
     set_all_fields(volume);
-    volume.clear_leg_of();
-    volume.clear_frontend_of();
-    volume.clear_frontend_number();
+    volume.clear_role();
+    volume.clear_filled_by();
     volume.clear_unknown();  // see WholeRecordsTest
     set_all_fields(*volume.mutable_legs(0));
     volume.mutable_legs(0)->set_size_bytes(volume.size_bytes());
@@ -84,6 +83,34 @@ TEST(LegSets, SplitAndJoinKeepEveryField) {
     EXPECT_EQ(round_trip(volume).DebugString(), volume.DebugString());
 }
 
+/// Fails for a new role that is not stored.
+TEST(LegSets, SplitAndJoinKeepEveryRole) {
+    std::vector<v1::Volume> volumes(8, full_clone());
+    volumes[0].mutable_copy_of()->set_volume_uuid(make_uuid());
+    volumes[1].mutable_retained();
+    volumes[2].mutable_attached_snapshot();
+    volumes[3].mutable_replica()->set_number(2);
+    for (const bool is_export : {false, true}) {
+        v1::Volume& transfer = volumes[is_export ? 4 : 5];
+        transfer.set_name("transfer:n1:1");
+        transfer.mutable_transfer()->set_is_export(is_export);
+    }
+    volumes[6].clear_source();
+    volumes[6].set_filled_by("transfer:n1:1");
+    for (const auto make_part : {make_leg_of, make_frontend_of}) {
+        v1::Volume part;
+        make_part(part, volumes[2], 1);
+        EXPECT_TRUE(is_read_only(part));
+        volumes.push_back(part);
+    }
+    std::set<int> roles;
+    for (const v1::Volume& volume : volumes) {
+        EXPECT_EQ(round_trip(volume).DebugString(), volume.DebugString());
+        roles.insert(volume.role_case());
+    }
+    EXPECT_EQ(roles.size(), v1::Volume::descriptor()->FindOneofByName("role")->field_count() + 1);
+}
+
 TEST(LegSets, OneRecordHoldsAllPartsOfAMultiActiveVolume) {
     std::vector<v1::Volume> parts(3);
     for (v1::Volume& part : parts)
@@ -91,11 +118,8 @@ TEST(LegSets, OneRecordHoldsAllPartsOfAMultiActiveVolume) {
     parts[0].set_name("v");
     parts[0].set_mode(v1::MODE_ACTIVE_ACTIVE);
     parts[0].add_hosts("h");
-    parts[1].set_name(leg_name("v", 12));
-    parts[1].set_leg_of(parts[0].uuid());
-    parts[2].set_name(frontend_name("v", 3));
-    parts[2].set_frontend_of(parts[0].uuid());
-    parts[2].set_frontend_number(3);
+    make_leg_of(parts[1], parts[0], 12);
+    make_frontend_of(parts[2], parts[0], 3);
     parts[2].set_mode(v1::MODE_ACTIVE_ACTIVE);
     for (std::size_t order = 0; order < parts.size(); order++) {
         std::rotate(parts.begin(), parts.begin() + 1, parts.end());

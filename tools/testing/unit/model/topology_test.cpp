@@ -227,7 +227,7 @@ TEST(Topology, LegStackedOnItselfHasNoNode) {
     Cluster cluster = three_nodes();
     v1::Volume& odd = cluster.volumes["v"] = volume_on({"u"});
     odd.set_uuid("u");
-    odd.set_leg_of("u");
+    odd.mutable_leg_of()->set_volume_uuid("u");
     EXPECT_EQ(Topology(cluster).node_of(odd), "");
 }
 

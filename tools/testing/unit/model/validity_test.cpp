@@ -14,7 +14,7 @@ struct ValidityTest : testing::Test {
         disk.set_uuid("disk");
         disk.set_name("disk");
         disk.set_node("n1");
-        leg.set_leg_of("top");
+        leg.mutable_leg_of()->set_volume_uuid("top");
     }
     v1::Volume& add(const std::string& name, v1::Redundancy redundancy, const std::string& below) {
         v1::Volume& volume = cluster.volumes[name];
@@ -59,7 +59,7 @@ TEST_F(ValidityTest, LegStackedOnItselfIsInvalid) {
 }
 
 TEST_F(ValidityTest, MultiActiveVolumeMustBeStackedOnItsOwnLegs) {
-    leg.set_leg_of("another");
+    leg.mutable_leg_of()->set_volume_uuid("another");
     EXPECT_EQ(why(top), "in its record, leg 0 cannot be stacked on leg leg on node n1");
     top.mutable_legs(0)->mutable_members(0)->set_disk_uuid("disk");
     EXPECT_EQ(why(top), "in its record, leg 0 cannot be stacked on disk disk on node n1");

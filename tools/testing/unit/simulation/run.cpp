@@ -66,7 +66,7 @@ bool can_run_without(const model::Topology& topology, const v1::Volume& volume,
 
 /// Whether the volume must stay available to hosts without node @p lost.
 bool outlives(const model::Cluster& cluster, const v1::Volume& volume, const std::string& lost) {
-    return volume.leg_of().empty() && !volume.deleting() &&
+    return !volume.has_leg_of() && !volume.deleting() &&
            !model::first_frontend(cluster, volume).hosts().empty() &&
            can_run_without(model::Topology(cluster), volume, lost);
 }
@@ -365,7 +365,7 @@ void Life::recover() {
             start_from_parity(volume, cluster_.nodes.at(model::Topology(records).node_of(volume)));
     }
     for (const auto& [name, volume] : cluster_.records().volumes) {
-        if (!model::is_part(volume) && volume.hosts().empty() && !volume.retained())
+        if (!model::is_part(volume) && volume.hosts().empty() && !volume.has_retained())
             request(attach(name));
     }
     for (const auto& [name, volume] : cluster_.records().volumes)
@@ -397,9 +397,9 @@ void Life::expect_well(const v1::Volume& volume) {
                std::ranges::any_of(records.nodes,
                                    [](const auto& node) { return node.second.has_evacuation(); }),
            "is still being flattened");
-    if (!volume.copy_of().empty())
+    if (volume.has_copy_of())
         return;
-    expect(is_fenced_frontend || !volume.leg_of().empty() || model::is_retained(records, volume) ||
+    expect(is_fenced_frontend || volume.has_leg_of() || model::is_retained(records, volume) ||
                cluster_.write(owner).contains(model::namespace_of(volume)),
            "does not serve");
     expect(model::is_in_sync(volume), "is not in sync");

@@ -11,6 +11,7 @@
 #include "etcd_server.h"
 #include "files.h"
 #include "model/leg_sets.h"
+#include "model/roles.h"
 #include "store/codec.h"
 #include "store/guarded_store.h"
 #include "store/records.h"
@@ -290,8 +291,7 @@ TEST_F(RestoreTest, MergeKeepsExistingRecordsAndAddsMissingOnes) {
 
 TEST_F(RestoreTest, RemovedFrontendIsRestoredOnlyWithItsVolume) {
     v1::Volume frontend = volume("v1/frontend1", 1, 1);
-    frontend.set_frontend_of(volume("v1", 4).uuid());
-    frontend.set_frontend_number(1);
+    model::make_frontend_of(frontend, volume("v1", 4), 1);
     put(frontend);
     const Backup backup = take();
     erase(frontend);

@@ -80,6 +80,8 @@ class WholeRecordsTest : public testing::TestWithParam<unsigned> {
         device.clear_role();
         device.clear_number();
         volume.clear_copy_of();
+        volume.clear_retained();
+        volume.clear_read_only();
         leg_set.set_uuid(volume.uuid());
         leg_set.mutable_legs(0)->clear_size_bytes();
         leg_set.mutable_legs(0)->clear_preallocate();

@@ -99,7 +99,7 @@ TEST_F(PoolInspectorTest, AttachedSnapshotKeepsItsExclusiveUsage) {
     clone.set_uuid("c");
     clone.set_leg_set("v");
     clone.set_thin_id(2);
-    clone.set_read_only(true);
+    clone.mutable_attached_snapshot();
     advance(2s);
     ASSERT_EQ(calls_.size(), 2);
     finish(0);

@@ -34,7 +34,11 @@ Status await_job(Session& session, const std::string& id) {
         }
         if (left->jobs().empty()) {
             progress.finish();
-            print_job_ended(session.out, id);
+            if (!left->ended().empty() && left->ended().rbegin()->state() == v1::Job::FAILED) {
+                return fail(Code::internal,
+                            "the job has failed: " + left->ended().rbegin()->error());
+            }
+            print_job_ended(session.out, id, *left);
             return {};
         }
         show_slowest_job(*left, progress);
@@ -53,7 +57,7 @@ The job of one leg or member has the ID KIND:UUID:PART. Without PART, the
 command waits for all jobs of that kind in the volume.
 
 The command works on any node, and succeeds if the job has completed or was
-cancelled. Use the object's 'show' command to see the result.
+cancelled. It prints the result, and fails with the error of a failed job.
 
 The command waits without a limit unless --timeout is given. After a timeout, it
 exits with 4, and the job continues.

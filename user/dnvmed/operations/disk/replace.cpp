@@ -344,6 +344,7 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
     intent.what = fmt::format("replace disk '{}' by '{}'", from->name(), to->name());
     intent.notes = std::move(replacement.notes);
     intent.is_divisible = true;
+    intent.starts_jobs = true;
     intent.without = offline_nodes(context);
     const model::Topology topology(context.cluster);
     for (v1::Volume& volume : replacement.volumes) {

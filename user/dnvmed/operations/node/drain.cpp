@@ -61,6 +61,7 @@ Result<Intent> drain_node(const Context& context, const v1::DrainNodeRequest& re
     intent.what =
         fmt::format("{} node '{}'", request.cancel() ? "stop draining" : "drain", node->name());
     intent.edits = {*node};
+    intent.starts_jobs = true;
     intent.finish = show(*node);
     return intent;
 }

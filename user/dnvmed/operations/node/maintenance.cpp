@@ -144,6 +144,7 @@ Result<Intent> set_maintenance(const Context& context, const v1::SetMaintenanceR
         node->clear_evacuation();
     }
     intent.edits = {*node};
+    intent.starts_jobs = true;
     intent.is_awaited = !moving.empty();
     intent.finish = show_left(*node, std::move(moving));
     return intent;

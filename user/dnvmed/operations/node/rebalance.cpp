@@ -57,6 +57,7 @@ Result<Intent> rebalance_node(const Context& context, const v1::RebalanceNodeReq
     intent.what = fmt::format("{} node '{}'", request.cancel() ? "stop rebalancing" : "rebalance",
                               node->name());
     intent.edits = {*node};
+    intent.starts_jobs = true;
     intent.finish = show(*node);
     return intent;
 }

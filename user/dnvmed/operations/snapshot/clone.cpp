@@ -12,6 +12,7 @@
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
+#include "model/roles.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "model/validity.h"
@@ -34,15 +35,15 @@ class Cloner {
            const v1::Snapshot& origin)
         : context_(context), cluster_(cluster), source_(std::move(source)), origin_(origin) {}
 
-    /// Returns the names of the records, the main one first.
-    Result<std::vector<std::string>> make(const std::string& name, std::uint64_t size_bytes,
-                                          bool read_only);
+    /// @p main has the name and the role of the clone. Returns the names of the records, the main
+    /// one first.
+    Result<std::vector<std::string>> make(v1::Volume main, std::uint64_t size_bytes);
 
     std::vector<std::string> notes;
 
   private:
     Status add_on_leg_set(v1::Volume clone, const v1::Snapshot::Part& origin);
-    Status add_frontends(const v1::Volume& main, std::vector<v1::Volume> legs);
+    Status add_frontends(const v1::Volume& main, const std::vector<v1::Volume>& legs);
 
     const Context& context_;
     model::Cluster& cluster_;
@@ -74,7 +75,7 @@ Status Cloner::add_on_leg_set(v1::Volume clone, const v1::Snapshot::Part& origin
     }
     model::put(cluster_, clone);
     names_.push_back(clone.name());
-    if (clone.read_only()) {
+    if (model::is_read_only(clone)) {
         return {};
     }
     return plan::fit_pools(cluster_, clone).map([this](const plan::GrownVolume& grown) {
@@ -84,7 +85,7 @@ Status Cloner::add_on_leg_set(v1::Volume clone, const v1::Snapshot::Part& origin
 }
 
 /// Places the frontends on the eligible nodes among those that have a frontend of the source.
-Status Cloner::add_frontends(const v1::Volume& main, std::vector<v1::Volume> legs) {
+Status Cloner::add_frontends(const v1::Volume& main, const std::vector<v1::Volume>& legs) {
     const model::Topology topology(context_.cluster);
     const auto offline = offline_nodes(context_);
     std::vector<std::string> nodes;
@@ -116,7 +117,6 @@ Status Cloner::add_frontends(const v1::Volume& main, std::vector<v1::Volume> leg
     std::vector<std::string> names;
     for (std::uint32_t number = 0; number < (are_all_active ? nodes.size() : 1); ++number) {
         v1::Volume frontend = number == 0 ? first : model::make_frontend(first, number, legs);
-        frontend.set_read_only(main.read_only());
         model::add_standbys(cluster_, frontend, nodes[number],
                             static_cast<std::uint32_t>(standbys.size()), standbys);
         cluster_.volumes[frontend.name()] = frontend;
@@ -126,13 +126,9 @@ Status Cloner::add_frontends(const v1::Volume& main, std::vector<v1::Volume> leg
     return {};
 }
 
-Result<std::vector<std::string>> Cloner::make(const std::string& name, std::uint64_t size_bytes,
-                                              bool read_only) {
-    v1::Volume main;
+Result<std::vector<std::string>> Cloner::make(v1::Volume main, std::uint64_t size_bytes) {
     main.set_uuid(make_uuid());
-    main.set_name(name);
     main.set_size_bytes(size_bytes);
-    main.set_read_only(read_only);
     main.set_tls_hosts(source_.tls_hosts());
     main.set_source(model::is_complete(origin_) ? origin_.name() : source_.name());
     if (!model::is_multi_active(source_)) {
@@ -142,10 +138,8 @@ Result<std::vector<std::string>> Cloner::make(const std::string& name, std::uint
     for (int i = 0; i < origin_.parts_size(); ++i) {
         v1::Volume leg;
         leg.set_uuid(make_uuid());
-        leg.set_name(model::leg_name(name, i));
-        leg.set_leg_of(main.uuid());
+        model::make_leg_of(leg, main, static_cast<std::uint32_t>(i));
         leg.set_size_bytes(size_bytes / static_cast<std::uint64_t>(origin_.parts_size()));
-        leg.set_read_only(read_only);
         if (auto added = check_free_part(cluster_, leg.name()).and_then([&] {
                 return add_on_leg_set(leg, origin_.parts(i));
             });
@@ -154,7 +148,7 @@ Result<std::vector<std::string>> Cloner::make(const std::string& name, std::uint
         }
         legs.push_back(cluster_.volumes.at(leg.name()));
     }
-    return add_frontends(main, std::move(legs)).map([this] { return names_; });
+    return add_frontends(main, legs).map([this] { return names_; });
 }
 
 Result<v1::Volume> volume_of(const model::Cluster& cluster, const v1::Snapshot& snapshot) {
@@ -167,25 +161,15 @@ Result<v1::Volume> volume_of(const model::Cluster& cluster, const v1::Snapshot& 
     return model::check_valid(cluster, *volume).map([&] { return *volume; });
 }
 
-Status check_only_clone_options(v1::CreateVolumeRequest request) {
-    const bool is_independent = request.independent();
-    request.clear_name();
-    request.clear_size_bytes();
-    request.clear_labels();
-    request.clear_dry_run();
-    request.clear_source();
-    request.clear_encrypt();
+Status check_only_clone_options(v1::VolumeSpec spec, bool is_independent) {
+    spec.clear_size_bytes();
+    spec.clear_labels();
+    spec.clear_encrypt();
     if (is_independent) {
-        request.clear_independent();
-        request.clear_legs();
-        request.clear_chunk_bytes();
-        request.clear_redundancy();
-        request.clear_members();
-        request.clear_thin();
-        request.clear_placement();
-        request.clear_pins();
+        model::clear_fields(spec, v1::Flatten());
+        spec.clear_pins();
     }
-    if (request.ByteSizeLong() == 0) {
+    if (spec.ByteSizeLong() == 0) {
         return {};
     }
     return fail(Code::invalid,
@@ -194,21 +178,6 @@ Status check_only_clone_options(v1::CreateVolumeRequest request) {
                       "only its size, labels, layout and placement can be chosen"
                     : "a clone shares the legs of its source: only its size and its labels can be "
                       "chosen, unless you add --independent");
-}
-
-v1::FlattenVolumeRequest as_flatten(const v1::CreateVolumeRequest& request) {
-    v1::FlattenVolumeRequest flatten;
-    flatten.set_name(request.name());
-    flatten.set_legs(request.legs());
-    flatten.set_chunk_bytes(request.chunk_bytes());
-    flatten.set_redundancy(request.redundancy());
-    flatten.set_members(request.members());
-    if (request.thin()) {
-        flatten.set_thin(true);
-    }
-    *flatten.mutable_placement() = request.placement();
-    *flatten.mutable_pins() = request.pins();
-    return flatten;
 }
 
 /// Rounds up as for a new volume.
@@ -266,8 +235,10 @@ Result<v1::Snapshot> find_origin(const Context& context, model::Cluster& cluster
 }  // namespace
 
 Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeRequest& request) {
-    if (auto valid = check_only_clone_options(request).and_then(
-            [&] { return check_labels(request.labels()); });
+    if (auto valid =
+            check_only_clone_options(spec_in(request), request.independent()).and_then([&] {
+                return check_labels(request.labels());
+            });
         !valid) {
         return pass(valid.error());
     }
@@ -292,15 +263,17 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
         cluster.snapshots.erase(origin->name());  // it needs no space of its own
     }
     Cloner cloner(context, cluster, *source, *origin);
+    v1::Volume named;
+    named.set_name(request.name());
     const auto names =
         size_of_clone(context.cluster, *source, *origin, request.size_bytes())
             .and_then([&](std::uint64_t size) { return size_for_both(*source, request, size); })
-            .and_then([&](std::uint64_t size) { return cloner.make(request.name(), size, false); });
+            .and_then([&](std::uint64_t size) { return cloner.make(named, size); });
     intent.notes = std::move(cloner.notes);
     if (const Status made = names.and_then([&](const auto& /*names*/) {
-            return request.independent()
-                       ? begin_flatten(context, cluster, as_flatten(request), intent)
-                       : Status();
+            return request.independent() ? begin_flatten(context, cluster, request.name(),
+                                                         spec_in(request), 0, intent)
+                                         : Status();
         });
         !made) {
         return pass(made.error(), fmt::format("cannot clone '{}'", request.source()));
@@ -341,18 +314,20 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
 
 Result<std::vector<v1::Volume>> design_snapshot_volume(const Context& context,
                                                        const v1::Snapshot& snapshot) {
-    return design_clone(context, snapshot, snapshot.name(), 0, true);
+    v1::Volume volume;
+    volume.set_name(snapshot.name());
+    volume.mutable_attached_snapshot();
+    return design_clone(context, snapshot, volume, 0);
 }
 
 Result<std::vector<v1::Volume>> design_clone(const Context& context, const v1::Snapshot& origin,
-                                             const std::string& name, std::uint64_t size_bytes,
-                                             bool read_only) {
+                                             const v1::Volume& main, std::uint64_t size_bytes) {
     model::Cluster cluster = context.cluster;
     return volume_of(cluster, origin)
         .and_then([&](const v1::Volume& source) {
             return size_of_clone(cluster, source, origin, size_bytes)
                 .and_then([&](std::uint64_t size) {
-                    return Cloner(context, cluster, source, origin).make(name, size, read_only);
+                    return Cloner(context, cluster, source, origin).make(main, size);
                 });
         })
         .map([&](const std::vector<std::string>& names) {

@@ -7,18 +7,15 @@
 
 #include "base/size.h"
 #include "base/unix_time.h"
-#include "model/encryption.h"
 #include "model/find_uuid.h"
 #include "model/flatten.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
-#include "model/sectors.h"
 #include "model/snapshots.h"
 #include "model/tls.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "model/validity.h"
 #include "operations/completion.h"
 #include "operations/snapshot/snapshots.h"
@@ -35,11 +32,8 @@ constexpr int kMaxParts = 16;
 constexpr std::uint64_t kMinRate = model::kMiB;
 constexpr std::uint64_t kMaxRate = 1024 * model::kGiB;
 
-Status check_request(const v1::FlattenVolumeRequest& request, const v1::Volume& volume) {
-    if (auto possible = check_copy_rate(request.bytes_per_s()); !possible) {
-        return possible;
-    }
-    if (!request.placement().preferred_site().empty()) {
+Status check_changes(const v1::VolumeSpec& changes, const v1::Volume& volume) {
+    if (!changes.placement().preferred_site().empty()) {
         return fail(Code::invalid,
                     "the controllers stay on their nodes: change the preferred site afterwards "
                     "with 'dnvmectl volume set'");
@@ -47,8 +41,8 @@ Status check_request(const v1::FlattenVolumeRequest& request, const v1::Volume& 
     if (!model::is_multi_active(volume)) {
         return {};
     }
-    if ((request.legs() != 0 && static_cast<int>(request.legs()) != volume.legs_size()) ||
-        (request.chunk_bytes() != 0 && request.chunk_bytes() != volume.chunk_bytes())) {
+    if ((changes.legs() != 0 && static_cast<int>(changes.legs()) != volume.legs_size()) ||
+        (changes.chunk_bytes() != 0 && changes.chunk_bytes() != volume.chunk_bytes())) {
         return fail(Code::invalid,
                     "a multi-active volume keeps its number of legs and its chunk size: omit "
                     "--legs and --chunk");
@@ -62,34 +56,21 @@ Status check_request(const v1::FlattenVolumeRequest& request, const v1::Volume& 
 }
 
 /// The settings for one part, without its disks.
-v1::Flatten settings_for(const v1::FlattenVolumeRequest& request, const v1::Volume& part) {
-    v1::Flatten flatten;
-    const bool keeps_legs = request.legs() == 0 || !part.leg_of().empty();
-    flatten.set_legs(keeps_legs ? static_cast<std::uint32_t>(part.legs_size()) : request.legs());
-    flatten.set_chunk_bytes(request.chunk_bytes() == 0 ? part.chunk_bytes()
-                                                       : request.chunk_bytes());
-    const bool keeps_redundancy = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED;
-    flatten.set_redundancy(keeps_redundancy ? part.redundancy() : request.redundancy());
-    flatten.set_members(keeps_redundancy && request.members() == 0 ? part.members()
-                                                                   : request.members());
-    flatten.set_thin(request.has_thin() ? request.thin() : model::is_thin(part));
-    flatten.set_preallocate(!flatten.thin() && part.legs(0).preallocate());
-    v1::PlacementRules& rules = *flatten.mutable_placement();
-    const bool keeps_rules = request.placement().rules().empty() && request.pins().empty();
-    *rules.mutable_rules() = (keeps_rules ? part.placement() : request.placement()).rules();
-    rules.set_anti_affinity(request.placement().anti_affinity().empty()
-                                ? part.placement().anti_affinity()
-                                : request.placement().anti_affinity());
-    flatten.set_bytes_per_s(request.bytes_per_s());
+v1::Flatten settings_for(const v1::VolumeSpec& changes, const v1::Volume& part) {
+    auto flatten = model::converted<v1::Flatten>(with_changes(spec_of(part), changes));
+    if (part.has_leg_of()) {
+        flatten.set_legs(1);
+    }
+    flatten.mutable_placement()->clear_preferred_site();
     flatten.set_since_unix_s(unix_now());
     return flatten;
 }
 
 /// Adds the pinned disks of part @p number of @p parts to its settings.
-Status add_pins(const v1::FlattenVolumeRequest& request, std::uint32_t number, std::uint32_t parts,
+Status add_pins(const v1::VolumeSpec& changes, std::uint32_t number, std::uint32_t parts,
                 v1::Flatten& flatten) {
     std::vector<plan::Pin> pins;
-    for (const v1::Pin& pin : request.pins()) {
+    for (const v1::Pin& pin : changes.pins()) {
         pins.push_back({.leg = pin.leg(), .member = pin.member(), .disk = pin.disk()});
     }
     return model::make_shape(flatten.redundancy(), flatten.members())
@@ -105,40 +86,33 @@ Status add_pins(const v1::FlattenVolumeRequest& request, std::uint32_t number, s
         });
 }
 
-v1::CreateVolumeRequest request_for_destination(const model::Cluster& cluster,
-                                                const v1::Volume& part) {
+/// The controllers and the settings for hosts stay with @p part.
+v1::VolumeSpec spec_of_destination(const model::Cluster& cluster, const v1::Volume& part) {
     const v1::Flatten& flatten = part.flatten();
-    v1::CreateVolumeRequest request;
-    request.set_name(model::destination_name("new"));
-    request.set_size_bytes(part.size_bytes());
-    request.set_sector_bytes(model::sector_of(part));
-    request.set_rebuild_bytes_per_s(part.legs(0).rebuild_bytes_per_s());
-    request.set_node(model::Topology(cluster).node_of(part));
-    request.set_standbys(0);
-    request.set_legs(flatten.legs());
-    request.set_chunk_bytes(flatten.chunk_bytes());
-    request.set_redundancy(flatten.redundancy());
-    request.set_members(flatten.members());
-    request.set_thin(flatten.thin());
-    request.set_preallocate(flatten.preallocate());
-    request.set_encrypt(model::is_encrypted(part));
-    *request.mutable_placement() = flatten.placement();
-    request.mutable_placement()->set_needs_tls(part.placement().needs_tls());
-    request.set_tls(model::has_tls_between_nodes(part) ? v1::TLS_NODES : v1::TLS_NONE);
-    const int members = std::max(1, flatten.disks_size() / std::max<int>(1, request.legs()));
+    v1::VolumeSpec spec = spec_of(part);
+    model::clear_fields(spec, flatten);
+    model::merge_fields(flatten, spec);
+    spec.set_node(model::Topology(cluster).node_of(part));
+    spec.set_standbys(0);
+    spec.clear_lease_ms();
+    spec.clear_labels();
+    spec.set_tls(model::has_tls_between_nodes(part) ? v1::TLS_NODES : v1::TLS_NONE);
+    spec.mutable_placement()->set_needs_tls(part.placement().needs_tls());
+    const int members = std::max(1, flatten.disks_size() / std::max<int>(1, spec.legs()));
     for (int i = 0; i < flatten.disks_size(); ++i) {
-        v1::Pin& pin = *request.add_pins();
+        v1::Pin& pin = *spec.add_pins();
         pin.set_leg(static_cast<std::uint32_t>(i / members));
         pin.set_member(static_cast<std::uint32_t>(i % members));
         pin.set_disk(flatten.disks(i));
     }
-    return request;
+    return spec;
 }
 
 /// Places the destination of a new attempt on the node of the owner, and adds both to @p cluster.
 Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume part,
                    Intent& intent) {
-    auto design = design_volume(context.with(cluster), request_for_destination(cluster, part));
+    auto design = design_volume(context.with(cluster), model::destination_name("new"),
+                                spec_of_destination(cluster, part));
     if (!design) {
         return pass(design.error());
     }
@@ -156,7 +130,7 @@ Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume p
             part.name()));
     }
     destination.set_name(model::destination_name(destination.uuid()));
-    destination.set_copy_of(part.uuid());
+    destination.mutable_copy_of()->set_volume_uuid(part.uuid());
     for (v1::Leg& leg : *destination.mutable_legs()) {
         if (model::has_lease(part)) {
             leg.set_lease_ms(static_cast<std::uint32_t>(model::lease_of(part.legs(0)).count()));
@@ -166,20 +140,15 @@ Status add_attempt(const Context& context, model::Cluster& cluster, v1::Volume p
     model::put(cluster, part);
     model::put(cluster, destination);
     for (const std::string& note : design->notes) {
-        intent.notes.push_back(
-            part.leg_of().empty() ? "new " + note : fmt::format("{}: new {}", part.name(), note));
+        intent.notes.push_back(part.has_leg_of() ? fmt::format("{}: new {}", part.name(), note)
+                                                 : "new " + note);
     }
     intent.edits.emplace_back(destination);
     return {};
 }
 
-bool names_a_layout(v1::FlattenVolumeRequest request) {
-    request.clear_name();
-    request.clear_dry_run();
-    request.clear_request_id();
-    request.clear_cancel();
-    request.clear_bytes_per_s();
-    return request.ByteSizeLong() != 0;
+bool names_a_layout(const v1::FlattenVolumeRequest& request) {
+    return spec_in(request).ByteSizeLong() != 0;
 }
 
 Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume,
@@ -211,8 +180,7 @@ Status check_can_flatten(const model::Cluster& cluster, const v1::Volume& volume
     if (auto rests = has_own_legs ? check_thins_at_rest(cluster, volume) : Status(); !rests) {
         return rests;
     }
-    if (model::is_transfer_name(volume.name()) ||
-        std::ranges::any_of(parts, &v1::Volume::has_growth)) {
+    if (volume.has_transfer() || std::ranges::any_of(parts, &v1::Volume::has_growth)) {
         return fail(Code::conflict, fmt::format("volume '{}' is being resized or transferred: try "
                                                 "again when that has ended",
                                                 volume.name()));
@@ -290,18 +258,22 @@ Status check_not_flattening(const model::Cluster& cluster, const v1::Volume& vol
                     part.has_origin() ? "" : ", or run 'dnvmectl volume " + cancel + "'"));
 }
 
-Status begin_flatten(const Context& context, model::Cluster& cluster,
-                     const v1::FlattenVolumeRequest& request, Intent& intent) {
-    const v1::Volume& volume = cluster.volumes.at(request.name());
-    if (auto valid = check_request(request, volume); !valid) {
+Status begin_flatten(const Context& context, model::Cluster& cluster, const std::string& name,
+                     const v1::VolumeSpec& changes, std::uint64_t bytes_per_s, Intent& intent) {
+    const v1::Volume& volume = cluster.volumes.at(name);
+    if (auto valid =
+            check_copy_rate(bytes_per_s).and_then([&] { return check_changes(changes, volume); });
+        !valid) {
         return valid;
     }
+    intent.starts_jobs = true;
     const auto parts = model::pooled_parts(cluster, volume);
     const auto count = static_cast<std::uint32_t>(parts.size());
     for (std::uint32_t number = 0; number < count; ++number) {
         v1::Volume part = *parts[number];
-        *part.mutable_flatten() = settings_for(request, part);
-        if (auto added = add_pins(request, number, count, *part.mutable_flatten()).and_then([&] {
+        *part.mutable_flatten() = settings_for(changes, part);
+        part.mutable_flatten()->set_bytes_per_s(bytes_per_s);
+        if (auto added = add_pins(changes, number, count, *part.mutable_flatten()).and_then([&] {
                 return add_attempt(context, cluster, part, intent);
             });
             !added) {
@@ -327,7 +299,9 @@ Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeReq
     intent.what = fmt::format("{} volume '{}'", is_clone ? "flatten" : "change the layout of",
                               volume->name());
     model::Cluster cluster = context.cluster;
-    if (auto begun = begin_flatten(context, cluster, request, intent); !begun) {
+    if (auto begun = begin_flatten(context, cluster, volume->name(), spec_in(request),
+                                   request.bytes_per_s(), intent);
+        !begun) {
         return pass(begun.error(), intent.what);
     }
     intent.without = offline_nodes(context);

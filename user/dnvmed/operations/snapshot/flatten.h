@@ -4,15 +4,17 @@
 #include <string>
 
 #include "operations/intent.h"
+#include "operations/volume/spec.h"
 
 /// Requests that move a volume to new legs of its own. See Documentation/internals/flatten.md.
 namespace dnvme::daemon {
 
-/// Adds the request and the first destinations for the volume @p request names to @p cluster, which
-/// is an edited copy of that of @p context. Adds the destinations to @p intent. The caller adds the
-/// changed parts of the volume. Errors: invalid, precondition, no_space.
-Status begin_flatten(const Context& context, model::Cluster& cluster,
-                     const v1::FlattenVolumeRequest& request, Intent& intent);
+/// Adds the request and the first destinations for the volume @p name to @p cluster, which is an
+/// edited copy of that of @p context. The new legs differ from the present ones by @p changes. Adds
+/// the destinations to @p intent. The caller adds the changed parts of the volume. Errors: invalid,
+/// precondition, no_space.
+Status begin_flatten(const Context& context, model::Cluster& cluster, const std::string& name,
+                     const v1::VolumeSpec& changes, std::uint64_t bytes_per_s, Intent& intent);
 
 /// Checks that a copy of @p volume cannot read blocks that are known to be damaged. Errors:
 /// precondition.

@@ -230,7 +230,7 @@ Result<Intent> revert_volume(const Context& context, const v1::RevertVolumeReque
 }
 
 Result<Intent> retain_volume(const Context& context, const v1::Volume& volume) {
-    if (volume.retained()) {
+    if (volume.has_retained()) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' is deleted already, and disappears with the last of "
                                 "its snapshots and clones",
@@ -251,7 +251,7 @@ Result<Intent> retain_volume(const Context& context, const v1::Volume& volume) {
         model::put(cluster, part);
     }
     v1::Volume& emptied = cluster.volumes.at(volume.name());
-    emptied.set_retained(true);
+    emptied.mutable_retained();
     emptied.clear_hosts();
     emptied.clear_detaching_hosts();
     emptied.clear_attachments();

@@ -13,7 +13,6 @@
 #include "model/multi_active.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/snapshot/flatten.h"
 #include "operations/volume/pool_repair.h"
@@ -64,7 +63,7 @@ Status check_thins_at_rest(const model::Cluster& cluster, const v1::Volume& volu
     if (Status rests = check_not_in_repair(cluster, volume); !rests) {
         return rests;
     }
-    if (model::is_transfer_name(volume.source())) {
+    if (!volume.filled_by().empty()) {
         return fail(Code::conflict,
                     fmt::format("volume '{}' is being imported: try again when that has ended",
                                 volume.name()));

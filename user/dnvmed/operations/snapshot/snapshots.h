@@ -50,11 +50,11 @@ Result<Intent> clone_volume(const Context& context, const v1::CreateVolumeReques
 Result<std::vector<v1::Volume>> design_snapshot_volume(const Context& context,
                                                        const v1::Snapshot& snapshot);
 
-/// Like design_snapshot_volume(), for any clone of @p origin with at least @p size_bytes. Further
-/// errors: no_space (the pools cannot grow for a writable clone), invalid (the size is impossible).
+/// Like design_snapshot_volume(), for any clone of @p origin with at least @p size_bytes. @p main
+/// has its name and role. Further errors: no_space (the pools cannot grow for a writable clone),
+/// invalid (the size is impossible).
 Result<std::vector<v1::Volume>> design_clone(const Context& context, const v1::Snapshot& origin,
-                                             const std::string& name, std::uint64_t size_bytes,
-                                             bool read_only);
+                                             const v1::Volume& main, std::uint64_t size_bytes);
 
 /// Builds the intent that deletes a volume which has snapshots or clones; see v1::Volume.retained.
 Result<Intent> retain_volume(const Context& context, const v1::Volume& volume);

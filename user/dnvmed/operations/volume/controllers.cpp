@@ -14,6 +14,7 @@
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/roles.h"
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/volume/standbys.h"
@@ -101,7 +102,7 @@ Status Frontends::add() {
             "the volume, is offline, is excluded, or accepts no new placements");
     }
     v1::Volume frontend = model::further_frontend(cluster_, first_);
-    if (frontend.frontend_number() >= model::kMaxActives) {
+    if (model::frontend_number(frontend) >= model::kMaxActives) {
         return fail(Code::conflict, "a controller is still being removed: see 'dnvmectl job list'");
     }
     return check_free_part(cluster_, frontend.name()).map([&] {
@@ -109,7 +110,7 @@ Status Frontends::add() {
         frontend.set_id_range(model::take_id_range(first_, model::frontends_of(cluster_, first_)));
         added.push_back(frontend.uuid());
         record(frontend, fmt::format("controller {} is added on node {}",
-                                     frontend.frontend_number(), nodes.front()));
+                                     model::frontend_number(frontend), nodes.front()));
     });
 }
 
@@ -122,21 +123,21 @@ Status Frontends::retire() {
     };
     const auto frontends = staying();
     v1::Volume frontend = **std::ranges::max_element(frontends, {}, [&](const v1::Volume* one) {
-        return std::tuple(one->frontend_number() != 0, is_offline(*one), one->fenced(),
-                          one->frontend_number());
+        return std::tuple(model::frontend_number(*one) != 0, is_offline(*one), one->fenced(),
+                          model::frontend_number(*one));
     });
     if (is_offline(frontend) && !model::is_fence_complete(frontend)) {
         return fail(Code::precondition,
                     fmt::format("controller {} would be removed, but its node is offline: first "
                                 "run 'dnvmectl volume failover {} --force'",
-                                frontend.frontend_number(), frontend.name()));
+                                model::frontend_number(frontend), frontend.name()));
     }
     if (!frontend.fenced()) {
         if (!is_served_without(cluster_, context_.statuses, frontend)) {
             return fail(Code::precondition,
                         fmt::format("controller {} would be removed, but no other controller "
                                     "serves the volume on a node that stays in service",
-                                    frontend.frontend_number()));
+                                    model::frontend_number(frontend)));
         }
         if (auto reached = check_hosts_have_another(cluster_, context_.statuses, frontend);
             !reached) {
@@ -151,7 +152,7 @@ Status Frontends::retire() {
     first_.set_last_id_range(std::max(first_.last_id_range(), frontend.id_range()));
     record(frontend, fmt::format("controller {} on node {} is removed: hosts without the host "
                                  "service must disconnect from it{}",
-                                 frontend.frontend_number(), topology.node_of(frontend),
+                                 model::frontend_number(frontend), topology.node_of(frontend),
                                  is_offline(frontend) ? " before the volume is resized" : ""));
     return {};
 }
@@ -169,7 +170,7 @@ auto show_changed(const v1::Volume& volume, std::vector<std::string> added) {
                 (!serves && std::ranges::count(added, frontend->uuid()) != 0)) {
                 return fail(Code::conflict,
                             fmt::format("controller {} {} yet: it {} (dnvmed keeps retrying)",
-                                        frontend->frontend_number(),
+                                        model::frontend_number(*frontend),
                                         frontend->retires() ? "is not removed" : "does not serve",
                                         state.problem));
             }

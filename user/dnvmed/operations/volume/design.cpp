@@ -30,8 +30,8 @@ namespace dnvme::daemon {
 
 namespace {
 
-/// The parameters of the request, with defaults in place of zero fields.
-struct Wish {
+/// The shape of the legs, with defaults in place of zero fields.
+struct Geometry {
     std::uint32_t legs;
     std::uint64_t chunk;
     model::Shape shape;
@@ -40,11 +40,10 @@ struct Wish {
 
 /// Whether the request allows enough disks for a mirror. Free space, outages and maintenance are
 /// ignored, because a temporary shortage must not leave a volume permanently without redundancy.
-bool allows_mirror(const model::Cluster& cluster, const v1::CreateVolumeRequest& request,
+bool allows_mirror(const model::Cluster& cluster, const v1::VolumeSpec& spec,
                    std::uint32_t sector) {
-    if (!request.pins().empty()) {
-        return std::ranges::any_of(request.pins(),
-                                   [](const auto& pin) { return pin.member() > 0; });
+    if (!spec.pins().empty()) {
+        return std::ranges::any_of(spec.pins(), [](const auto& pin) { return pin.member() > 0; });
     }
     model::Cluster empty;
     empty.nodes = cluster.nodes;
@@ -54,51 +53,51 @@ bool allows_mirror(const model::Cluster& cluster, const v1::CreateVolumeRequest&
     }
     plan::LegsWanted smallest{.shape = {.redundancy = v1::REDUNDANCY_RAID1, .members = 2},
                               .layout = {},
-                              .rules = request.placement(),
+                              .rules = spec.placement(),
                               .pins = {},
                               .sector_bytes = sector};
     smallest.layout.member = 1 << 20;
     return plan::place_legs(empty, smallest).has_value();
 }
 
-Result<Wish> fill_in(const model::Cluster& cluster, const v1::CreateVolumeRequest& request) {
+Result<Geometry> fill_in(const model::Cluster& cluster, const v1::VolumeSpec& spec) {
     const std::uint32_t sector =
-        request.sector_bytes() == 0 ? model::largest_sector(cluster) : request.sector_bytes();
+        spec.sector_bytes() == 0 ? model::largest_sector(cluster) : spec.sector_bytes();
     if (!model::is_sector_size(sector)) {
         return fail(
             Code::invalid,
             fmt::format("sectors of {} bytes are not possible: expected 512 or 4096", sector));
     }
-    if (request.redundancy() == v1::REDUNDANCY_MULTI_ACTIVE) {
+    if (spec.redundancy() == v1::REDUNDANCY_MULTI_ACTIVE) {
         return fail(Code::invalid,
                     "redundancy 'multi-active' cannot be requested directly: specify several "
                     "active controllers");
     }
-    v1::Redundancy redundancy = request.redundancy();
+    v1::Redundancy redundancy = spec.redundancy();
     if (redundancy == v1::REDUNDANCY_UNSPECIFIED) {
         redundancy =
-            allows_mirror(cluster, request, sector) ? v1::REDUNDANCY_RAID1 : v1::REDUNDANCY_NONE;
+            allows_mirror(cluster, spec, sector) ? v1::REDUNDANCY_RAID1 : v1::REDUNDANCY_NONE;
     }
-    const auto shape = model::make_shape(redundancy, request.members());
+    const auto shape = model::make_shape(redundancy, spec.members());
     if (!shape) {
         return pass(shape.error());
     }
-    return Wish{
-        .legs = request.legs() == 0 ? 1 : request.legs(),
-        .chunk = request.chunk_bytes() == 0 ? model::kDefaultChunk : request.chunk_bytes(),
+    return Geometry{
+        .legs = spec.legs() == 0 ? 1 : spec.legs(),
+        .chunk = spec.chunk_bytes() == 0 ? model::kDefaultChunk : spec.chunk_bytes(),
         .shape = *shape,
         .sector = sector,
     };
 }
 
-NewStandbys standbys_of(const v1::CreateVolumeRequest& request) {
-    const auto named = static_cast<std::uint32_t>(request.standby_nodes_size());
-    return {.count = request.standbys() == 0 ? named : request.standbys(),
-            .nodes = {request.standby_nodes().begin(), request.standby_nodes().end()}};
+NewStandbys standbys_of(const v1::VolumeSpec& spec) {
+    const auto named = static_cast<std::uint32_t>(spec.standby_nodes_size());
+    return {.count = spec.standbys() == 0 ? named : spec.standbys(),
+            .nodes = {spec.standby_nodes().begin(), spec.standby_nodes().end()}};
 }
 
-bool has_default_standbys(const v1::CreateVolumeRequest& request) {
-    return !request.has_standbys() && request.standby_nodes().empty();
+bool has_default_standbys(const v1::VolumeSpec& spec) {
+    return !spec.has_standbys() && spec.standby_nodes().empty();
 }
 
 bool legs_span_nodes(const model::Cluster& cluster, const v1::Volume& volume) {
@@ -111,10 +110,9 @@ bool legs_span_nodes(const model::Cluster& cluster, const v1::Volume& volume) {
 }
 
 /// Warns if the defaults give less than a mirror with a standby. The legs must already be placed.
-std::vector<std::string> warn_of_defaults(const model::Cluster& cluster,
-                                          const v1::CreateVolumeRequest& request,
+std::vector<std::string> warn_of_defaults(const model::Cluster& cluster, const v1::VolumeSpec& spec,
                                           const v1::Volume& volume) {
-    if (request.redundancy() == v1::REDUNDANCY_NONE) {
+    if (spec.redundancy() == v1::REDUNDANCY_NONE) {
         return {};
     }
     if (volume.redundancy() == v1::REDUNDANCY_NONE) {
@@ -122,7 +120,7 @@ std::vector<std::string> warn_of_defaults(const model::Cluster& cluster,
             "the volume has no redundancy because only one disk is eligible for each leg: "
             "a disk failure loses its data"};
     }
-    if (has_default_standbys(request) && !legs_span_nodes(cluster, volume)) {
+    if (has_default_standbys(spec) && !legs_span_nodes(cluster, volume)) {
         return {
             "the volume has no standby because its copies are on one node: it is unavailable "
             "while that node is down"};
@@ -152,12 +150,12 @@ Result<std::vector<std::string>> drop_unusable_disks(const Context& context,
     return absent;
 }
 
-Result<plan::Pins> pins_of(const v1::CreateVolumeRequest& request, const Wish& wish) {
+Result<plan::Pins> pins_of(const v1::VolumeSpec& spec, const Geometry& geometry) {
     std::vector<plan::Pin> pins;
-    for (const auto& pin : request.pins()) {
+    for (const auto& pin : spec.pins()) {
         pins.push_back({.leg = pin.leg(), .member = pin.member(), .disk = pin.disk()});
     }
-    return plan::make_pins(pins, wish.legs, wish.shape.members);
+    return plan::make_pins(pins, geometry.legs, geometry.shape.members);
 }
 
 std::set<std::string> nodes_with_disks(const model::Cluster& cluster) {
@@ -204,43 +202,43 @@ Result<plan::PlacedLegs> place(const Context& context, plan::LegsWanted wanted) 
     return legs;
 }
 
-v1::PlacementRules requested_rules(const v1::CreateVolumeRequest& request) {
-    v1::PlacementRules rules = request.placement();
-    rules.set_needs_tls(rules.needs_tls() || request.tls() != v1::TLS_NONE);
+v1::PlacementRules requested_rules(const v1::VolumeSpec& spec) {
+    v1::PlacementRules rules = spec.placement();
+    rules.set_needs_tls(rules.needs_tls() || spec.tls() != v1::TLS_NONE);
     return rules;
 }
 
-Result<plan::PlacedLegs> place(const Context& context, const v1::CreateVolumeRequest& request,
-                               const Wish& wish, const model::VolumeLayout& layout) {
-    const auto pins = pins_of(request, wish);
+Result<plan::PlacedLegs> place(const Context& context, const v1::VolumeSpec& spec,
+                               const Geometry& geometry, const model::VolumeLayout& layout) {
+    const auto pins = pins_of(spec, geometry);
     if (!pins) {
         return pass(pins.error());
     }
-    return place(context, plan::LegsWanted{.legs = wish.legs,
-                                           .shape = wish.shape,
+    return place(context, plan::LegsWanted{.legs = geometry.legs,
+                                           .shape = geometry.shape,
                                            .layout = layout.leg,
-                                           .rules = requested_rules(request),
+                                           .rules = requested_rules(spec),
                                            .pins = *pins,
-                                           .sector_bytes = wish.sector});
+                                           .sector_bytes = geometry.sector});
 }
 
 /// Records the placement rules of the request, if there are any.
-void record_rules(const v1::CreateVolumeRequest& request, v1::Volume& volume) {
-    v1::PlacementRules rules = requested_rules(request);
-    rules.set_pinned(!request.pins().empty());
+void record_rules(const v1::VolumeSpec& spec, v1::Volume& volume) {
+    v1::PlacementRules rules = requested_rules(spec);
+    rules.set_pinned(!spec.pins().empty());
     if (rules.ByteSizeLong() != 0) {
         *volume.mutable_placement() = rules;
     }
 }
 
-v1::Volume make_volume(const std::string& name, const Wish& wish, std::uint64_t size) {
+v1::Volume make_volume(const std::string& name, const Geometry& geometry, std::uint64_t size) {
     v1::Volume volume;
     volume.set_uuid(make_uuid());
     volume.set_name(name);
     volume.set_size_bytes(size);
-    volume.set_chunk_bytes(wish.chunk);
-    volume.set_redundancy(wish.shape.redundancy);
-    volume.set_members(model::recorded_members(wish.shape));
+    volume.set_chunk_bytes(geometry.chunk);
+    volume.set_redundancy(geometry.shape.redundancy);
+    volume.set_members(model::recorded_members(geometry.shape));
     volume.set_epoch(1);
     return volume;
 }
@@ -274,37 +272,36 @@ Result<v1::Volume> finish_one(const Context& context, const NewStandbys& standby
 }
 
 /// Adds the controllers to a volume whose legs are placed. Returns it, followed by any parts.
-Result<std::vector<v1::Volume>> with_controllers(const Context& context,
-                                                 const v1::CreateVolumeRequest& request,
+Result<std::vector<v1::Volume>> with_controllers(const Context& context, const v1::VolumeSpec& spec,
                                                  v1::Volume volume) {
     const model::Cluster cluster = for_controllers(context, volume);
     const std::string preferred_owner =
-        request.node().empty() ? model::first_node(cluster, volume) : request.node();
+        spec.node().empty() ? model::first_node(cluster, volume) : spec.node();
     if (auto preferred = check_site(context.cluster, volume, preferred_owner); !preferred) {
         return pass(preferred.error());
     }
-    NewStandbys standbys = standbys_of(request);
-    if (has_default_standbys(request) && legs_span_nodes(cluster, volume)) {
+    NewStandbys standbys = standbys_of(spec);
+    if (has_default_standbys(spec) && legs_span_nodes(cluster, volume)) {
         standbys.count = 1;
     }
-    if (request.actives() > 1) {
-        return design_multi_active(cluster, request, std::move(volume), preferred_owner,
+    if (spec.actives() > 1) {
+        return design_multi_active(cluster, spec, std::move(volume), preferred_owner,
                                    standbys.count);
     }
     return finish_one(context, standbys, std::move(volume), preferred_owner)
         .map([](v1::Volume made) { return std::vector{std::move(made)}; });
 }
 
-Status check_actives(const v1::CreateVolumeRequest& request) {
-    if (request.actives() > model::kMaxActives) {
+Status check_actives(const v1::VolumeSpec& spec) {
+    if (spec.actives() > model::kMaxActives) {
         return fail(Code::invalid,
                     fmt::format("{} active controllers are not possible: expected 1 to {}",
-                                request.actives(), model::kMaxActives));
+                                spec.actives(), model::kMaxActives));
     }
-    if (request.mode() == v1::MODE_ACTIVE_ACTIVE && request.actives() < 2) {
+    if (spec.mode() == v1::MODE_ACTIVE_ACTIVE && spec.actives() < 2) {
         return fail(Code::invalid, "active-active needs at least 2 active controllers");
     }
-    if (request.actives() > 1 && !request.standby_nodes().empty()) {
+    if (spec.actives() > 1 && !spec.standby_nodes().empty()) {
         return fail(Code::invalid,
                     "standby nodes cannot be named with several active controllers: each leg has "
                     "its own standbys");
@@ -312,43 +309,40 @@ Status check_actives(const v1::CreateVolumeRequest& request) {
     return {};
 }
 
-Status check_first_node(const Context& context, const v1::CreateVolumeRequest& request) {
-    const std::string& node = request.node().empty() ? context.node : request.node();
+Status check_first_node(const Context& context, const v1::VolumeSpec& spec) {
+    const std::string& node = spec.node().empty() ? context.node : spec.node();
     if (auto known = find(context.cluster.nodes, "node", node); !known) {
         return pass(known.error());
     }
-    return check_takes_new(context.cluster, request.node());
+    return check_takes_new(context.cluster, spec.node());
 }
 
-Result<VolumeDesign> with_lease(const v1::CreateVolumeRequest& request, VolumeDesign design) {
-    const std::uint32_t lease_ms =
-        request.has_lease_ms() ? request.lease_ms() : model::kDefaultLeaseMs;
-    if (lease_ms < model::kMinLeaseMs || lease_ms > model::kMaxLeaseMs) {
-        return fail(Code::invalid,
-                    fmt::format("a lease of {} ms is not possible: expected {} to {}", lease_ms,
-                                model::kMinLeaseMs, model::kMaxLeaseMs));
-    }
+Result<VolumeDesign> with_lease(const v1::VolumeSpec& spec, VolumeDesign design) {
     if (std::ranges::none_of(design.volumes, model::has_lease)) {
-        if (request.has_lease_ms()) {
+        if (spec.has_lease_ms()) {
             return fail(Code::invalid, "only a volume with a standby on another node has a lease");
         }
         return design;
     }
     for (v1::Volume& volume : design.volumes) {
-        for (v1::Leg& leg : *volume.mutable_legs()) {
-            leg.set_lease_ms(lease_ms);
+        if (auto set =
+                set_lease(volume, spec.has_lease_ms() ? spec.lease_ms() : model::kDefaultLeaseMs);
+            !set) {
+            return pass(set.error());
         }
     }
     return design;
 }
 
-/// Applies the options of the request that each leg records.
-Status set_leg_options(const model::Cluster& cluster, const v1::CreateVolumeRequest& request,
-                       v1::Volume& volume) {
+/// Applies the options that each leg records. Their size and provisioning are set already.
+Status set_leg_options(const model::Cluster& cluster, v1::VolumeSpec spec, v1::Volume& volume) {
+    spec.clear_size_bytes();
+    spec.clear_thin();
+    spec.clear_lease_ms();
     for (v1::Leg& leg : *volume.mutable_legs()) {
-        leg.set_preallocate(request.preallocate());
-        leg.set_tls(is_for_nodes(request.tls()));
-        if (!request.encrypt()) {
+        model::merge_fields(spec, leg);
+        leg.set_tls(is_for_nodes(spec.tls()));
+        if (!spec.encrypt()) {
             continue;
         }
         auto key = model::new_wrapped_key(cluster, model::kPoolKeyBytes, leg.uuid());
@@ -357,7 +351,7 @@ Status set_leg_options(const model::Cluster& cluster, const v1::CreateVolumeRequ
         }
         *leg.mutable_key() = *std::move(key);
     }
-    return model::set_rebuild_rate(volume, request.rebuild_bytes_per_s());
+    return model::set_rebuild_rate(volume, spec.rebuild_bytes_per_s());
 }
 
 /// Warns if the standbys of a parity volume cannot take over automatically.
@@ -383,59 +377,73 @@ void warn_of_parity(const model::Cluster& cluster, const std::vector<v1::Volume>
 
 }  // namespace
 
-Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolumeRequest& request) {
-    const auto wish = fill_in(context.cluster, request);
-    if (!wish) {
-        return pass(wish.error());
+Status set_lease(v1::Volume& volume, std::uint32_t lease_ms) {
+    if (lease_ms < model::kMinLeaseMs || lease_ms > model::kMaxLeaseMs) {
+        return fail(Code::invalid,
+                    fmt::format("a lease of {} ms is not possible: expected {} to {}", lease_ms,
+                                model::kMinLeaseMs, model::kMaxLeaseMs));
     }
-    if (auto possible = check_new_standbys(standbys_of(request)); !possible) {
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        leg.set_lease_ms(lease_ms);
+    }
+    return {};
+}
+
+Result<VolumeDesign> design_volume(const Context& context, const std::string& name,
+                                   const v1::VolumeSpec& spec) {
+    const auto geometry = fill_in(context.cluster, spec);
+    if (!geometry) {
+        return pass(geometry.error());
+    }
+    if (auto possible = check_new_standbys(standbys_of(spec)); !possible) {
         return pass(possible.error());
     }
-    if (auto possible = check_actives(request); !possible) {
+    if (auto possible = check_actives(spec); !possible) {
         return pass(possible.error());
     }
-    if (auto valid = check_labels(request.labels()); !valid) {
+    if (auto valid = check_labels(spec.labels()); !valid) {
         return pass(valid.error());
     }
-    if (request.thin() && request.preallocate()) {
+    if (spec.thin() && spec.preallocate()) {
         return fail(Code::invalid,
                     "a volume cannot be both thin and preallocated: use --thin or --preallocate");
     }
-    auto layout = model::layout_volume(request.size_bytes(), wish->legs, wish->chunk, wish->shape);
+    auto layout =
+        model::layout_volume(spec.size_bytes(), geometry->legs, geometry->chunk, geometry->shape);
     if (!layout) {
         return pass(layout.error());
     }
-    if (request.thin()) {
-        layout->leg = model::thin_layout(layout->leg, wish->shape);
+    if (spec.thin()) {
+        layout->leg = model::thin_layout(layout->leg, geometry->shape);
     }
-    if (auto there = check_first_node(context, request); !there) {
+    if (auto there = check_first_node(context, spec); !there) {
         return pass(there.error());
     }
-    auto legs = place(context, request, *wish, *layout);
+    auto legs = place(context, spec, *geometry, *layout);
     if (!legs) {
-        const bool is_default_mirror = request.redundancy() == v1::REDUNDANCY_UNSPECIFIED &&
-                                       wish->shape.redundancy == v1::REDUNDANCY_RAID1;
+        const bool is_default_mirror = spec.redundancy() == v1::REDUNDANCY_UNSPECIFIED &&
+                                       geometry->shape.redundancy == v1::REDUNDANCY_RAID1;
         return is_default_mirror && legs.error().code() != Code::invalid
                    ? pass(legs.error(), "cannot place a mirror (the default for --redundancy)")
                    : pass(legs.error());
     }
-    v1::Volume volume = make_volume(request.name(), *wish, layout->size);
+    v1::Volume volume = make_volume(name, *geometry, layout->size);
     volume.mutable_legs()->Assign(legs->legs.begin(), legs->legs.end());
-    record_rules(request, volume);
-    if (auto possible = set_leg_options(context.cluster, request, volume); !possible) {
+    record_rules(spec, volume);
+    if (auto possible = set_leg_options(context.cluster, spec, volume); !possible) {
         return pass(possible.error());
     }
-    auto warnings = warn_of_defaults(context.cluster, request, volume);
-    auto volumes = with_controllers(context, request, std::move(volume));
+    auto warnings = warn_of_defaults(context.cluster, spec, volume);
+    auto volumes = with_controllers(context, spec, std::move(volume));
     if (!volumes) {
         return pass(volumes.error());
     }
-    *volumes->front().mutable_labels() = request.labels();
-    volumes->front().set_tls_hosts(is_for_hosts(request.tls()));
+    *volumes->front().mutable_labels() = spec.labels();
+    volumes->front().set_tls_hosts(is_for_hosts(spec.tls()));
     warn_of_parity(context.cluster, *volumes, warnings);
-    return with_lease(request, {.volumes = std::move(*volumes),
-                                .notes = std::move(legs->notes),
-                                .warnings = std::move(warnings)});
+    return with_lease(spec, {.volumes = std::move(*volumes),
+                             .notes = std::move(legs->notes),
+                             .warnings = std::move(warnings)});
 }
 
 }  // namespace dnvme::daemon

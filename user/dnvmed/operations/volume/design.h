@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "operations/intent.h"
+#include "operations/volume/spec.h"
 
 namespace dnvme::daemon {
 
@@ -22,6 +23,10 @@ struct VolumeDesign {
 /// uuids and probing the local disks.
 /// Errors: invalid, not_found, precondition (a node is being evacuated, or there are too few
 /// nodes), no_space.
-Result<VolumeDesign> design_volume(const Context& context, const v1::CreateVolumeRequest& request);
+Result<VolumeDesign> design_volume(const Context& context, const std::string& name,
+                                   const v1::VolumeSpec& spec);
+
+/// Sets the lease of all legs of @p volume. Errors: invalid.
+Status set_lease(v1::Volume& volume, std::uint32_t lease_ms);
 
 }  // namespace dnvme::daemon

@@ -101,11 +101,11 @@ Result<sys::ForeignDevice> inspect_subsystem(const Context& context,
     return device;
 }
 
-/// Returns the request for the finished volume, with the values that follow from @p device.
-Result<v1::CreateVolumeRequest> fit_to(const sys::ForeignDevice& device, const v1::Origin& origin,
-                                       v1::CreateVolumeRequest request) {
+/// Returns the spec for the finished volume, with the values that follow from @p device.
+Result<v1::VolumeSpec> fit_to(const sys::ForeignDevice& device, const v1::Origin& origin,
+                              v1::VolumeSpec spec) {
     if (!model::is_sector_size(device.sector_bytes) ||
-        (request.sector_bytes() != 0 && request.sector_bytes() != device.sector_bytes)) {
+        (spec.sector_bytes() != 0 && spec.sector_bytes() != device.sector_bytes)) {
         return fail(Code::invalid,
                     fmt::format("its sectors have {} bytes: the volume must have the same sector "
                                 "size, and only 512 and 4096 are supported",
@@ -114,45 +114,39 @@ Result<v1::CreateVolumeRequest> fit_to(const sys::ForeignDevice& device, const v
     if (device.size_bytes == 0) {
         return fail(Code::invalid, "it is empty");
     }
-    if (request.size_bytes() != 0 && request.size_bytes() < device.size_bytes) {
+    if (spec.size_bytes() != 0 && spec.size_bytes() < device.size_bytes) {
         return fail(Code::invalid, fmt::format("it has {}, and the volume cannot be smaller",
                                                format_size(device.size_bytes)));
     }
-    request.set_size_bytes(std::max(request.size_bytes(), device.size_bytes));
-    request.set_sector_bytes(device.sector_bytes);
+    spec.set_size_bytes(std::max(spec.size_bytes(), device.size_bytes));
+    spec.set_sector_bytes(device.sector_bytes);
     if (!origin.node().empty()) {
-        request.set_node(origin.node());
+        spec.set_node(origin.node());
     }
-    return request;
+    return spec;
 }
 
 /// The volume starts with one thin leg for the writes of its hosts. That leg has the redundancy and
 /// the controllers of @p finished.
-v1::CreateVolumeRequest for_overlay(v1::CreateVolumeRequest request, const v1::Volume& finished) {
-    request.set_size_bytes(finished.size_bytes());
-    request.set_redundancy(finished.redundancy());
-    request.set_legs(1);
-    request.set_thin(true);
-    request.clear_preallocate();
-    auto& pins = *request.mutable_pins();
+v1::VolumeSpec for_overlay(v1::VolumeSpec spec, const v1::Volume& finished) {
+    spec.set_size_bytes(finished.size_bytes());
+    spec.set_redundancy(finished.redundancy());
+    spec.set_legs(1);
+    spec.set_thin(true);
+    spec.clear_preallocate();
+    auto& pins = *spec.mutable_pins();
     pins.erase(
         std::remove_if(pins.begin(), pins.end(), [](const auto& pin) { return pin.leg() != 0; }),
         pins.end());
-    return request;
+    return spec;
 }
 
-v1::FlattenVolumeRequest for_filling(const v1::ImportVolumeRequest& request,
-                                     const v1::Volume& finished) {
-    v1::FlattenVolumeRequest flatten;
-    flatten.set_name(finished.name());
-    flatten.set_legs(static_cast<std::uint32_t>(finished.legs_size()));
-    flatten.set_thin(request.volume().thin());
-    flatten.set_bytes_per_s(request.bytes_per_s());
-    *flatten.mutable_pins() = request.volume().pins();
-    if (!request.volume().pins().empty()) {
-        *flatten.mutable_placement()->mutable_rules() = request.volume().placement().rules();
-    }
-    return flatten;
+/// How the legs of @p finished differ from the overlay.
+v1::VolumeSpec for_filling(v1::VolumeSpec spec, const v1::Volume& finished) {
+    spec.set_legs(static_cast<std::uint32_t>(finished.legs_size()));
+    spec.set_thin(spec.thin());
+    spec.mutable_placement()->clear_preferred_site();
+    return spec;
 }
 
 /// A kernel has one subsystem with each NQN, so the controller would replace the old export.
@@ -172,17 +166,18 @@ Status check_target_has_no_controller(const model::Cluster& cluster, const v1::V
 
 Status design_import(const Context& context, const v1::ImportVolumeRequest& request,
                      v1::Origin origin, Intent& intent) {
+    const std::string& name = request.volume().name();
     const auto device = origin.node().empty() ? inspect_subsystem(context, request)
                                               : inspect_device(context, origin);
-    const auto wanted =
-        device.and_then([&](const auto& found) { return fit_to(found, origin, request.volume()); });
+    const auto wanted = device.and_then(
+        [&](const auto& found) { return fit_to(found, origin, spec_in(request.volume())); });
     const auto whole =
-        wanted.and_then([&](const auto& one) { return design_volume(context, one); });
+        wanted.and_then([&](const auto& one) { return design_volume(context, name, one); });
     if (!whole) {
         return pass(whole.error());
     }
     const v1::Volume& finished = whole->volumes.front();
-    auto overlay = design_volume(context, for_overlay(*wanted, finished));
+    auto overlay = design_volume(context, name, for_overlay(*wanted, finished));
     if (!overlay) {
         return pass(overlay.error());
     }
@@ -207,9 +202,9 @@ Status design_import(const Context& context, const v1::ImportVolumeRequest& requ
     }
     model::Cluster cluster = context.cluster;
     cluster.volumes[volume.name()] = volume;
-    return begin_flatten(context, cluster, for_filling(request, finished), intent).map([&] {
-        intent.edits.insert(intent.edits.begin(), cluster.volumes.at(volume.name()));
-    });
+    return begin_flatten(context, cluster, name, for_filling(*wanted, finished),
+                         request.bytes_per_s(), intent)
+        .map([&] { intent.edits.insert(intent.edits.begin(), cluster.volumes.at(volume.name())); });
 }
 
 }  // namespace
@@ -220,9 +215,6 @@ Result<Intent> import_volume(const Context& context, const v1::ImportVolumeReque
                          .and_then([&] { return check_copy_rate(request.bytes_per_s()); });
         !valid) {
         return pass(valid.error());
-    }
-    if (request.volume().preallocate()) {
-        return fail(Code::invalid, "an imported volume cannot be preallocated: omit --preallocate");
     }
     v1::Origin origin;
     origin.set_uuid(make_uuid());

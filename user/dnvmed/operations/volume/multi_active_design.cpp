@@ -11,6 +11,7 @@
 #include "model/controller_nodes.h"
 #include "model/frontends.h"
 #include "model/multi_active.h"
+#include "model/roles.h"
 #include "model/topology.h"
 #include "operations/volume/volumes.h"
 
@@ -22,8 +23,8 @@ namespace {
 class Spread {
   public:
     /// @p whole must have its legs but no controllers.
-    Spread(model::Cluster cluster, const v1::CreateVolumeRequest& request, v1::Volume whole)
-        : cluster_(std::move(cluster)), request_(request), whole_(std::move(whole)) {}
+    Spread(model::Cluster cluster, const v1::VolumeSpec& spec, v1::Volume whole)
+        : cluster_(std::move(cluster)), spec_(spec), whole_(std::move(whole)) {}
 
     /// Returns the requested volume, then its further frontends, then its legs.
     Result<std::vector<v1::Volume>> make(const std::string& preferred_owner,
@@ -33,13 +34,14 @@ class Spread {
     Status choose_nodes(const std::string& preferred_owner, std::uint32_t count);
     std::size_t choose_owner(const v1::Leg& leg);
     Result<v1::Volume> make_leg(int number, std::uint32_t standbys);
-    Result<std::vector<v1::Volume>> make_top(std::vector<v1::Volume>& legs, std::uint32_t standbys);
-    Result<std::vector<v1::Volume>> make_frontends(std::vector<v1::Volume>& legs);
+    Result<std::vector<v1::Volume>> make_top(const std::vector<v1::Volume>& legs,
+                                             std::uint32_t standbys);
+    Result<std::vector<v1::Volume>> make_frontends(const std::vector<v1::Volume>& legs);
     [[nodiscard]] std::vector<std::string> behind(std::size_t owner, std::uint32_t count) const;
     Status settle_at(v1::Volume& volume, std::size_t owner, std::uint32_t standbys);
 
     model::Cluster cluster_;  ///< includes the records built so far
-    const v1::CreateVolumeRequest& request_;
+    const v1::VolumeSpec& spec_;
     const v1::Volume whole_;
     std::vector<std::string> nodes_;  ///< the nodes that own legs come first
     std::vector<int> owned_;          ///< number of legs, for each of those nodes
@@ -53,7 +55,7 @@ Status Spread::choose_nodes(const std::string& preferred_owner, std::uint32_t co
         return fail(Code::precondition,
                     fmt::format("{} active controllers and their standbys need {} nodes, but the "
                                 "number of eligible nodes is {}",
-                                request_.actives(), count, usable));
+                                spec_.actives(), count, usable));
     }
     nodes_ = {preferred_owner};
     const auto others = model::standby_nodes(cluster_, whole_, preferred_owner, count - 1);
@@ -61,7 +63,7 @@ Status Spread::choose_nodes(const std::string& preferred_owner, std::uint32_t co
         return pass(others.error());
     }
     nodes_.insert(nodes_.end(), others->begin(), others->end());
-    owned_.assign(request_.actives(), 0);
+    owned_.assign(spec_.actives(), 0);
     return {};
 }
 
@@ -109,8 +111,7 @@ Result<v1::Volume> Spread::make_leg(int number, std::uint32_t standbys) {
     const v1::Leg& leg = whole_.legs(number);
     v1::Volume volume = whole_;
     volume.set_uuid(make_uuid());
-    volume.set_name(model::leg_name(whole_.name(), number));
-    volume.set_leg_of(whole_.uuid());
+    model::make_leg_of(volume, whole_, static_cast<std::uint32_t>(number));
     volume.set_size_bytes(leg.size_bytes());
     volume.mutable_legs()->Clear();
     *volume.add_legs() = leg;
@@ -128,7 +129,7 @@ Result<v1::Volume> Spread::make_leg(int number, std::uint32_t standbys) {
 
 Result<std::vector<v1::Volume>> Spread::make(const std::string& preferred_owner,
                                              std::uint32_t standbys) {
-    const std::uint32_t count = std::max(request_.actives(), standbys + 1);
+    const std::uint32_t count = std::max(spec_.actives(), standbys + 1);
     if (auto chosen = choose_nodes(preferred_owner, count); !chosen) {
         return pass(chosen.error());
     }
@@ -140,7 +141,7 @@ Result<std::vector<v1::Volume>> Spread::make(const std::string& preferred_owner,
         }
         legs.push_back(std::move(*leg));
     }
-    auto made = request_.mode() == v1::MODE_ACTIVE_ACTIVE
+    auto made = spec_.mode() == v1::MODE_ACTIVE_ACTIVE
                     ? make_frontends(legs)
                     : make_top(legs, std::min(count - 1, model::kMaxStandbys));
     if (made) {
@@ -150,7 +151,7 @@ Result<std::vector<v1::Volume>> Spread::make(const std::string& preferred_owner,
 }
 
 /// Builds the top-level volume for active-standby mode.
-Result<std::vector<v1::Volume>> Spread::make_top(std::vector<v1::Volume>& legs,
+Result<std::vector<v1::Volume>> Spread::make_top(const std::vector<v1::Volume>& legs,
                                                  std::uint32_t standbys) {
     v1::Volume top = whole_;
     model::stand_on(top, legs);
@@ -161,19 +162,19 @@ Result<std::vector<v1::Volume>> Spread::make_top(std::vector<v1::Volume>& legs,
 }
 
 /// Builds one frontend on each node that owns legs.
-Result<std::vector<v1::Volume>> Spread::make_frontends(std::vector<v1::Volume>& legs) {
+Result<std::vector<v1::Volume>> Spread::make_frontends(const std::vector<v1::Volume>& legs) {
     v1::Volume first = whole_;
     first.set_mode(v1::MODE_ACTIVE_ACTIVE);
     model::stand_on(first, legs);
     std::vector<v1::Volume> frontends{first};
-    for (std::uint32_t number = 1; number < request_.actives(); ++number) {
+    for (std::uint32_t number = 1; number < spec_.actives(); ++number) {
         frontends.push_back(model::make_frontend(first, number, legs));
     }
     for (v1::Volume& frontend : frontends) {
         if (auto free = check_free_part(cluster_, frontend.name()); !free) {
             return pass(free.error());
         }
-        if (auto settled = settle_at(frontend, frontend.frontend_number(), 0); !settled) {
+        if (auto settled = settle_at(frontend, model::frontend_number(frontend), 0); !settled) {
             return pass(settled.error());
         }
     }
@@ -183,11 +184,10 @@ Result<std::vector<v1::Volume>> Spread::make_frontends(std::vector<v1::Volume>& 
 }  // namespace
 
 Result<std::vector<v1::Volume>> design_multi_active(const model::Cluster& cluster,
-                                                    const v1::CreateVolumeRequest& request,
-                                                    v1::Volume whole,
+                                                    const v1::VolumeSpec& spec, v1::Volume whole,
                                                     const std::string& preferred_owner,
                                                     std::uint32_t standbys) {
-    return Spread(cluster, request, std::move(whole)).make(preferred_owner, standbys);
+    return Spread(cluster, spec, std::move(whole)).make(preferred_owner, standbys);
 }
 
 }  // namespace dnvme::daemon

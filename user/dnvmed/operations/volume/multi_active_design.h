@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "dnvme/v1/api.pb.h"
+#include "dnvme/v1/spec.pb.h"
 #include "model/cluster.h"
 
 namespace dnvme::daemon {
@@ -20,8 +20,7 @@ namespace dnvme::daemon {
 /// Errors: precondition (too few nodes; a leg of the same name is still being deleted; a leg would
 /// have no controller in the preferred site).
 Result<std::vector<v1::Volume>> design_multi_active(const model::Cluster& cluster,
-                                                    const v1::CreateVolumeRequest& request,
-                                                    v1::Volume whole,
+                                                    const v1::VolumeSpec& spec, v1::Volume whole,
                                                     const std::string& preferred_owner,
                                                     std::uint32_t standbys);
 

@@ -79,6 +79,7 @@ Result<Intent> repair_pools(const Context& context, const v1::CheckPoolsRequest&
         intent.owners.push_back(base.uuid());
         intent.edits.emplace_back(std::move(base));
     }
+    intent.starts_jobs = true;
     intent.notes.emplace_back(
         is_running ? "a repair is already in progress, and continues"
                    : "the pools are stopped and checked, and only damaged metadata is rewritten");

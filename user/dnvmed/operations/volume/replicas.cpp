@@ -102,19 +102,18 @@ class ReplicaChange {
     }
 
     /// Places a new replica, on none of @p excluded and apart from the offered replicas.
-    Status add(v1::CreateVolumeRequest request, const v1::Replica& mark,
-               std::set<std::string> excluded) {
+    Status add(v1::VolumeSpec spec, const v1::Replica& mark, std::set<std::string> excluded) {
         for (const std::string& other : offered()) {
             excluded.insert(node_of(other));
         }
-        const v1::PlacementRules rules = request.placement();
+        const v1::PlacementRules rules = spec.placement();
         for (const std::string& node : excluded) {
-            request.mutable_placement()->add_rules("node!=" + node);
+            spec.mutable_placement()->add_rules("node!=" + node);
         }
-        request.set_name(model::replica_name(mark.volume_name(), mark.number()));
-        request.set_redundancy(v1::REDUNDANCY_NONE);
-        request.set_standbys(0);
-        auto design = design_volume(context(), request);
+        spec.set_redundancy(v1::REDUNDANCY_NONE);
+        spec.set_standbys(0);
+        auto design =
+            design_volume(context(), model::replica_name(mark.volume_name(), mark.number()), spec);
         if (!design) {
             return pass(design.error(), "cannot place each replica on a node of its own");
         }
@@ -217,32 +216,25 @@ class ReplicaChange {
     Intent intent_;
 };
 
-/// Returns the part of @p request that applies to each replica. Errors: invalid (the request has
-/// options that replicas do not support).
-Result<v1::CreateVolumeRequest> replica_request(v1::CreateVolumeRequest request) {
-    v1::CreateVolumeRequest each;
-    each.set_name(request.name());
-    each.set_size_bytes(request.size_bytes());
-    each.set_sector_bytes(request.sector_bytes());
-    each.set_thin(request.thin());
-    each.set_encrypt(request.encrypt());
-    each.set_dry_run(request.dry_run());
-    *each.mutable_labels() = request.labels();
-    *each.mutable_placement()->mutable_rules() = request.placement().rules();
-    request.mutable_placement();
-    request.clear_replicas();
-    if (request.legs() == 1) {  // more legs would share nodes with other replicas
-        request.clear_legs();
+/// Checks that @p spec has only options that apply to each replica. Errors: invalid.
+Status check_replica_options(v1::VolumeSpec spec) {
+    spec.clear_size_bytes();
+    spec.clear_sector_bytes();
+    spec.clear_thin();
+    spec.clear_encrypt();
+    spec.clear_labels();
+    spec.mutable_placement()->clear_rules();
+    if (spec.placement().ByteSizeLong() == 0) {
+        spec.clear_placement();
     }
-    if (request.mode() == v1::MODE_HOST_MIRRORED) {
-        request.clear_mode();
+    if (spec.legs() == 1) {  // more legs would share nodes with other replicas
+        spec.clear_legs();
     }
-    if (!MessageDifferencer::Equals(each, request)) {
-        return fail(Code::invalid,
-                    "a volume with replicas takes only --size, --sector-size, "
-                    "--thin, --encrypt, --label, --include and --exclude: omit the other options");
-    }
-    return each;
+    return spec.ByteSizeLong() == 0
+               ? Status()
+               : fail(Code::invalid,
+                      "a volume with replicas takes only --size, --sector-size, --thin, --encrypt, "
+                      "--label, --include and --exclude: omit the other options");
 }
 
 Result<std::uint64_t> replicated_size(std::uint64_t bytes) {
@@ -250,18 +242,6 @@ Result<std::uint64_t> replicated_size(std::uint64_t bytes) {
         return fail(Code::invalid, fmt::format("a size of {} is not possible", format_size(bytes)));
     }
     return (bytes + kReplicaAlignment - 1) / kReplicaAlignment * kReplicaAlignment;
-}
-
-/// The request for a replica like @p model.
-v1::CreateVolumeRequest request_like(const v1::Volume& model) {
-    v1::CreateVolumeRequest request;
-    request.set_size_bytes(model.size_bytes());
-    request.set_sector_bytes(std::max<std::uint32_t>(model.legs(0).sector_bytes(), 512));
-    request.set_thin(model.legs(0).thin());
-    request.set_encrypt(model.legs(0).has_key());
-    *request.mutable_labels() = model.labels();
-    *request.mutable_placement()->mutable_rules() = model.placement().rules();
-    return request;
 }
 
 v1::AttachRequest for_replica(v1::AttachRequest request, const std::string& replica) {
@@ -330,17 +310,25 @@ Result<Intent> create_replicated(const Context& context, const v1::CreateVolumeR
         return fail(Code::invalid, fmt::format("{} replicas are not possible: expected 1 to {}",
                                                count, model::kMaxReplicas));
     }
-    auto each = replica_request(request);
+    v1::CreateVolumeRequest single = request;
+    single.clear_replicas();
+    if (single.mode() == v1::MODE_HOST_MIRRORED) {
+        single.clear_mode();
+    }
+    v1::VolumeSpec each = spec_in(single);
+    if (!request.source().empty() || request.independent()) {
+        return fail(Code::invalid, "a clone cannot have replicas: omit --replicas and --mode");
+    }
     const auto bytes =
-        each.and_then([&](const auto&) { return replicated_size(request.size_bytes()); });
+        check_replica_options(each).and_then([&] { return replicated_size(request.size_bytes()); });
     if (!bytes) {
         return pass(bytes.error());
     }
     if (count == 1) {
-        each->set_redundancy(v1::REDUNDANCY_NONE);
-        return create_volume(context, *each);
+        single.set_redundancy(v1::REDUNDANCY_NONE);
+        return create_volume(context, single);
     }
-    each->set_size_bytes(model::replica_bytes(*bytes));
+    each.set_size_bytes(model::replica_bytes(*bytes));
     ReplicaChange change(context, request.name(),
                          fmt::format("create volume '{}'", request.name()));
     v1::Replica mark;
@@ -351,7 +339,7 @@ Result<Intent> create_replicated(const Context& context, const v1::CreateVolumeR
     mark.set_state(v1::Replica::IN_SYNC);
     for (std::uint32_t number = 0; number < count; ++number) {
         mark.set_number(number);
-        if (auto added = change.add(*each, mark, {}); !added) {
+        if (auto added = change.add(each, mark, {}); !added) {
             return pass(added.error());
         }
     }
@@ -542,10 +530,9 @@ Result<Intent> replace_replica(const Context& context, const v1::ReportReplicasR
     for (const std::string& replica : stale) {
         suspects.insert(change.node_of(replica));
     }
-    const Status added =
-        change.add(request_like(reference), mark, suspects).or_else([&](const Error&) {
-            return change.add(request_like(reference), mark, {});
-        });
+    const Status added = change.add(spec_of(reference), mark, suspects).or_else([&](const Error&) {
+        return change.add(spec_of(reference), mark, {});
+    });
     const auto spare = std::ranges::find_if(
         stale, [&](const std::string& replica) { return change.is_reachable(replica); });
     if (!added && added.error().code() == Code::no_space && spare != stale.end()) {

@@ -7,11 +7,13 @@
 #include "base/size.h"
 #include "base/unix_time.h"
 #include "health/node_status.h"
+#include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
 #include "model/topology.h"
+#include "model/validity.h"
 #include "operations/completion.h"
 #include "operations/volume/volumes.h"
 #include "scheduler/new_member.h"
@@ -296,7 +298,8 @@ Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest
                                                     volume->name()));
     }
     Intent intent;
-    intent.what = fmt::format("scrub volume '{}'", volume->name());
+    intent.what = fmt::format("{} volume '{}'", request.cancel() ? "stop scrubbing" : "scrub",
+                              volume->name());
     for (const v1::Volume* part : parts) {
         v1::Volume edited_part = *part;
         apply_scrub_request(request, *edited_part.mutable_scrub());
@@ -318,8 +321,28 @@ Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest
     for (const auto& [name, node] : context.cluster.nodes) {
         intent.without.insert(name);
     }
+    intent.starts_jobs = true;
     intent.finish = show(*volume);
     return intent;
+}
+
+Result<Intent> start_scheduled_scrub(const Context& context, const std::string& uuid,
+                                     std::int64_t now_unix_ms) {
+    const v1::Volume* found = model::find_uuid(context.cluster.volumes, uuid);
+    if (found == nullptr || found->deleting() ||
+        scrub::time_until_due(found->scrub(), now_unix_ms / 1000) != std::chrono::seconds(0)) {
+        return fail(Code::conflict, "no scrub is due");
+    }
+    v1::Volume volume = *found;
+    scrub::start_pass(*volume.mutable_scrub(), now_unix_ms);
+    Intent intent;
+    intent.what = fmt::format("start the scheduled scrub of volume '{}'", volume.name());
+    intent.edits = {volume};
+    intent.starts_jobs = true;
+    for (const auto& [name, node] : context.cluster.nodes) {
+        intent.without.insert(name);
+    }
+    return model::check_valid(context.cluster, volume).map([&] { return intent; });
 }
 
 Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeRequest& request) {
@@ -332,6 +355,7 @@ Result<Intent> repair_volume(const Context& context, const v1::RepairVolumeReque
             intent.what = fmt::format("repair volume '{}'", volume->name());
             intent.notes.emplace_back("a scrub then verifies the result and clears the findings");
             intent.needs_members = true;
+            intent.starts_jobs = true;
             intent.finish = show(*volume);
             return intent;
         });

@@ -11,7 +11,6 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
 #include "operations/tls.h"
@@ -232,8 +231,8 @@ void note_shared(const model::Cluster& cluster, const v1::Volume& volume, Intent
     }
     std::erase_if(names, [&](const std::string& name) {
         const auto whole = cluster.volumes.find(name);
-        return name == volume.name() || model::is_transfer_name(name) ||
-               whole == cluster.volumes.end() || whole->second.retained();
+        return name == volume.name() || whole == cluster.volumes.end() ||
+               whole->second.has_transfer() || whole->second.has_retained();
     });
     if (!names.empty()) {
         intent.warnings.push_back(
@@ -249,7 +248,7 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     if (!volume) {
         return pass(volume.error());
     }
-    if (volume->read_only()) {  // an attached snapshot, whose settings are those of its volume
+    if (volume->has_attached_snapshot()) {
         return fail(Code::invalid,
                     fmt::format("'{}' is a snapshot: name a volume", volume->name()));
     }

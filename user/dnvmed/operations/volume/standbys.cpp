@@ -125,8 +125,8 @@ std::vector<std::string> differences(const model::Topology& topology, const v1::
                                      const v1::Volume& after) {
     std::vector<std::string> words;
     const auto add = [&](const std::string& what, const char* hosts) {
-        words.push_back(after.leg_of().empty() ? fmt::format("{}{}", what, hosts)
-                                               : fmt::format("leg {}: {}", after.name(), what));
+        words.push_back(!after.has_leg_of() ? fmt::format("{}{}", what, hosts)
+                                            : fmt::format("leg {}: {}", after.name(), what));
     };
     for (auto number = count_standbys(before) + 1; number <= count_standbys(after); ++number) {
         add(fmt::format("controller {} is added on node {}", number,

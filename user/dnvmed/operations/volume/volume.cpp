@@ -18,7 +18,6 @@
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
-#include "model/transfers.h"
 #include "operations/completion.h"
 #include "operations/keys.h"
 #include "operations/snapshot/snapshots.h"
@@ -35,8 +34,7 @@ namespace {
 Result<std::optional<v1::Event>> check_all_gone(const model::Cluster& cluster,
                                                 const v1::Volume& volume) {
     const bool has_parts = std::ranges::any_of(cluster.volumes, [&](const auto& entry) {
-        return entry.second.leg_of() == volume.uuid() ||
-               entry.second.frontend_of() == volume.uuid();
+        return model::is_part(entry.second) && model::record_uuid(entry.second) == volume.uuid();
     });
     return has_parts ? fail(Code::internal, "its legs are not deleted yet: dnvmed keeps retrying")
                      : check_gone(cluster.volumes, volume.name());
@@ -149,7 +147,7 @@ Status check_new_volume_name(const Context& context, const std::string& name) {
 /// Invariant 6: below feature level 2, a stock host is not restricted to one frontend.
 Status check_retries(const Context& context, const v1::AttachRequest& request,
                      const v1::Volume& volume) {
-    if (!model::is_active_active(volume) || volume.read_only() ||
+    if (!model::is_active_active(volume) || model::is_read_only(volume) ||
         model::records_attachments(context.cluster) ||
         request.retries() != v1::RETRIES_UNSPECIFIED) {
         return {};
@@ -175,7 +173,7 @@ const v1::Volume& choose_frontend(const Context& context, const v1::Volume& volu
 /// Call before the host is added to the volume.
 void begin_attachment(const Context& context, const v1::AttachRequest& request,
                       const v1::Host& host, v1::Volume& volume, Intent& intent) {
-    if (!model::records_attachments(context.cluster) || volume.read_only()) {
+    if (!model::records_attachments(context.cluster) || model::is_read_only(volume)) {
         return;
     }
     model::Attachment& attachment = model::note_attach(volume, host);
@@ -297,12 +295,11 @@ Intent change_discovery(const Context& context, const v1::Volume& volume, std::s
 
 /// A host must not see the contents from before a revert.
 Status check_attachable(const Context& context, const v1::Volume& volume) {
-    if (volume.retained()) {
+    if (volume.has_retained()) {
         return find_writable_volume(context, volume.name()).map([](const auto& /*found*/) {});
     }
     const auto parts = model::pooled_parts(context.cluster, volume);
-    return std::ranges::any_of(parts, &v1::Volume::has_pending_thin) ||
-                   model::is_transfer_name(volume.source())
+    return std::ranges::any_of(parts, &v1::Volume::has_pending_thin) || !volume.filled_by().empty()
                ? check_thins_at_rest(context.cluster, volume)
                : check_not_in_repair(context.cluster, volume);
 }
@@ -376,7 +373,7 @@ Result<Intent> create_volume(const Context& context, const v1::CreateVolumeReque
     if (request.independent()) {
         return fail(Code::invalid, "only a clone can be independent: name its source with --from");
     }
-    auto designed = design_volume(context, request);
+    auto designed = design_volume(context, request.name(), spec_in(request));
     if (!designed) {
         return pass(designed.error());
     }
@@ -565,7 +562,7 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
         return pass(own.error());
     }
     remove_host(volume, host.name());
-    if (model::records_attachments(context.cluster) && !volume.read_only()) {
+    if (model::records_attachments(context.cluster) && !model::is_read_only(volume)) {
         model::note_detach(volume, host);
     }
     Intent intent;
@@ -580,12 +577,12 @@ Result<Intent> detach_volume(const Context& context, const v1::AttachRequest& re
     intent.finish = [volume = volume, nqn = host.nqn(),
                      shown = show(volume)](const Observation& seen) {
         auto cut = check_cut_off(seen.kernel, volume, nqn);
-        if (cut && volume.read_only() && volume.hosts().empty()) {
+        if (cut && model::is_read_only(volume) && volume.hosts().empty()) {
             return check_all_gone(seen.cluster, volume);
         }
         return cut ? shown(seen) : pass(cut.error());
     };
-    intent.is_awaited = volume.read_only() && volume.hosts().empty();
+    intent.is_awaited = model::is_read_only(volume) && volume.hosts().empty();
     return intent;
 }
 

@@ -17,7 +17,7 @@
 namespace dnvme::daemon {
 
 Status check_own(const v1::Volume& volume) {
-    if (!volume.copy_of().empty()) {
+    if (volume.has_copy_of()) {
         return fail(Code::precondition,
                     fmt::format("'{}' holds the new legs of a volume that is being flattened: run "
                                 "the command on that volume",
@@ -26,9 +26,7 @@ Status check_own(const v1::Volume& volume) {
     if (!model::is_part(volume) && !volume.has_replica()) {
         return {};
     }
-    const char* kind = volume.has_replica()      ? "replica"
-                       : volume.leg_of().empty() ? "frontend"
-                                                 : "leg";
+    const char* kind = volume.has_replica() ? "replica" : volume.has_leg_of() ? "leg" : "frontend";
     return fail(Code::precondition,
                 fmt::format("volume '{}' is a {} of another volume: run the command on that volume",
                             volume.name(), kind));
@@ -88,7 +86,7 @@ Result<v1::Volume> find_writable_volume(const Context& context, const std::strin
         return fail(Code::invalid, fmt::format("'{}' is a snapshot: name a volume", name));
     }
     auto volume = find_own_volume(context, name);
-    if (volume && volume->retained()) {
+    if (volume && volume->has_retained()) {
         return fail(Code::precondition,
                     fmt::format("volume '{}' was deleted, and only keeps the pools of its "
                                 "snapshots and clones",
@@ -113,20 +111,13 @@ Result<std::vector<Edit>> undo_create(const model::Cluster& cluster, const std::
 std::vector<Edit> renamed(const model::Cluster& cluster, const v1::Volume& volume,
                           const std::string& name) {
     std::vector<Edit> edits;
-    const auto rename = [&](v1::Volume part, const std::string& to) {
-        edits.emplace_back(Erase<v1::Volume>{part});
-        part.set_name(to);
-        edits.emplace_back(std::move(part));
-    };
-    rename(volume, name);
-    for (const v1::Volume* frontend : model::frontends_of(cluster, volume)) {
-        if (frontend->uuid() != volume.uuid()) {
-            rename(*frontend, model::frontend_name(name, frontend->frontend_number()));
+    for (const auto& [old_name, recorded] : cluster.volumes) {
+        if (model::record_uuid(recorded) == volume.uuid()) {
+            edits.emplace_back(Erase<v1::Volume>{recorded});
+            v1::Volume part = recorded;
+            model::set_name_of_whole(part, name);
+            edits.emplace_back(std::move(part));
         }
-    }
-    int number = 0;
-    for (const v1::Volume* leg : model::legs_of(cluster, volume)) {
-        rename(*leg, model::leg_name(name, number++));
     }
     return edits;
 }

@@ -117,7 +117,7 @@ void DesiredBuilder::serve(const v1::Volume& volume, const v1::Volume& grown) {
     add_migration(volume);
     keep_grown(volume);
     desired_.built.insert(volume.uuid());
-    if (!volume.leg_of().empty())
+    if (volume.has_leg_of())
         reach_.serve(volume, served_bytes(volume));
 }
 

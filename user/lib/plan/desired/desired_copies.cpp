@@ -132,9 +132,10 @@ std::string DesiredBuilder::why_no_origin(const v1::Volume& volume) const {
 /// Runs after all volumes were built.
 void DesiredBuilder::advance_copies() {
     for (const auto& [name, destination] : cluster_.volumes) {
-        const v1::Volume* volume = model::is_destination(destination)
-                                       ? model::find_uuid(cluster_.volumes, destination.copy_of())
-                                       : nullptr;
+        const v1::Volume* volume =
+            destination.has_copy_of()
+                ? model::find_uuid(cluster_.volumes, destination.copy_of().volume_uuid())
+                : nullptr;
         if (volume == nullptr)
             continue;
         const auto record = [&, &uuid = destination.uuid()](Step step, std::string reason) {

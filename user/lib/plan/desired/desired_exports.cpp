@@ -13,6 +13,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
+#include "model/roles.h"
 #include "model/tls.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/stack.h"
@@ -55,7 +56,7 @@ std::map<std::string, HostView> views_of(const model::Cluster& cluster, const v1
         const model::Attachment& attachment = model::attachment_of(volume, host);
         HostView view{.passive = model::steers_hosts(cluster, volume) &&
                                  model::frontend_for(volume, attachment) != frontend.uuid(),
-                      .read_only = volume.read_only(),
+                      .read_only = model::is_read_only(volume),
                       .guarded = volume.replica().state() == v1::Replica::IN_SYNC};
         if (const std::uint32_t shown = model::shown_nsid(attachment, nsid); shown != nsid) {
             view.nsid = nsid;
@@ -139,7 +140,7 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
         return;
     add(frontend_device(volume, number, settings_.drain_ms));
     // A gate is stacked on the frontend of a leg, and a copy device on that of a destination.
-    if (!volume.leg_of().empty() || !volume.copy_of().empty())
+    if (volume.has_leg_of() || volume.has_copy_of())
         return;
     const v1::Controller controller = model::controllers_of(volume)[number];
     const v1::NamespaceIdentity identity = model::exported_identity(volume, controller);

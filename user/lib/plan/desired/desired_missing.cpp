@@ -102,7 +102,7 @@ bool DesiredBuilder::may_build_while_connecting(const v1::Volume& volume) const 
         return !leg.formatted() && !reach_.has_part(leg) &&
                std::ranges::all_of(leg.members(), will_be_there);
     };
-    return volume.hosts().empty() && volume.leg_of().empty() && !model::is_multi_active(volume) &&
+    return volume.hosts().empty() && !volume.has_leg_of() && !model::is_multi_active(volume) &&
            !volume.has_origin() && !volume.has_owner_change() && !volume.has_growth() &&
            why_unreachable(volume).empty() && std::ranges::all_of(volume.legs(), is_new) &&
            why_locked(volume).empty();

@@ -187,7 +187,7 @@ std::optional<std::chrono::milliseconds> LegJudge::fencing_delay(int index) cons
     const bool is_needed = holds(member) || (waits_for(member) && !volume_.owner_change().forced());
     if (!model::is_multi_node(volume_) || !is_online(member) || !is_needed || is_failed(index))
         return std::nullopt;
-    const bool is_used = topology.has_hosts(volume_) || !volume_.leg_of().empty();
+    const bool is_used = topology.has_hosts(volume_) || volume_.has_leg_of();
     if (is_used && !is_reached(member) &&
         !topology.has_legs_on(volume_, topology.node_of(member)) && hears_nobody(reach_.actual()))
         return timers::kIsolatedFencingDelay;

@@ -76,7 +76,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
     if (const auto self = cluster.nodes.find(node_); self != cluster.nodes.end())
         node_nqn_ = model::node_nqn(self->second.uuid());
     for (const auto& [name, volume] : cluster.volumes) {
-        const bool own = !volume.leg_of().empty() && topology_.is_served_by(volume, node_);
+        const bool own = volume.has_leg_of() && topology_.is_served_by(volume, node_);
         if (const DmDevice* frontend = own ? serving_frontend(volume, *this) : nullptr)
             serve(volume, frontend->sectors() * model::kSector);
         for (const v1::Leg& leg : volume.legs()) {

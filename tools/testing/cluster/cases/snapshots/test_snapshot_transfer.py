@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+import json
+from typing import Any
+
 from cases.failover.test_owner_change import MultiNode
 from stage import wait_until
 from stage.case import NodeCase
@@ -59,6 +62,7 @@ class SnapshotTransferTest(NodeCase):
         node.ctl(f"snapshot import v3 {CHANGES}")
         self.assertEqual([self.digest("v3"), self.digest("v3@s2")], [first, second])
 
+        self.cancel_export()
         self.interrupt_import()
         delete_snapshots(node)
         for name in ("v1", "v2"):
@@ -95,6 +99,24 @@ class SnapshotTransferTest(NodeCase):
             self.node.ctl("snapshot create v1 s2")
             return first, self.digest_of(device)
 
+    def jobs(self, kind: str) -> list[dict[str, Any]]:
+        """The running jobs of this kind, and then the ended ones, oldest first."""
+        listed = json.loads(self.node.ctl("-o json job list --all").stdout)["jobs"]
+        return [job for job in listed if job["kind"] == kind]
+
+    def cancel_export(self) -> None:
+        """The export saves its progress, and can be cancelled while it waits for its pipe."""
+        self.assertEqual({job["state"] for job in self.jobs("export")[-3:]}, {"succeeded"})
+        exporter = self.node.machine.start(
+            f"set -o pipefail; {CTL} snapshot export v1@s1 | {STALL} > /dev/null")
+        wait_until("the export has saved its progress",
+                   lambda: 0 < self.jobs("export")[0].get("percent", 0) < 100)
+        job = self.jobs("export")[0]["id"]
+        self.node.ctl(f"job cancel {job}")
+        self.assertIn("cancelled", self.node.ctl(f"job wait {job}").stdout)
+        self.node.machine.run(["rm", STALLED])
+        self.assertIn("the job was cancelled", exporter.wait().stderr)
+
     def interrupt_import(self) -> None:
         """The next daemon removes the volume that an import has created."""
         run = self.node.machine.run
@@ -112,6 +134,8 @@ class SnapshotTransferTest(NodeCase):
         self.assertFalse(importer.wait().ok)
         self.node.start_daemon()
         wait_until("the volume is removed", lambda: "v4" not in volume_names(self.node))
+        wait_until("the job has failed", lambda: any(
+            "has stopped" in job["error"] and job["name"] == "v4" for job in self.jobs("import")))
 
     def assert_import_refused(self, arguments: str, reason: str) -> None:
         def state() -> object:

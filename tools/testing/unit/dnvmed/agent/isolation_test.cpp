@@ -12,7 +12,7 @@ namespace {
 /// A leg has controllers on three nodes. n1 has a broken connection, and its probes get no answer.
 struct IsolationTest : Mirror {
     IsolationTest() {
-        volume().set_leg_of("uuid-top");
+        volume().mutable_leg_of()->set_volume_uuid("uuid-top");
         for (auto& [name, node] : cluster.nodes) {
             node.clear_portals();
             node.add_portals()->set_address(name);

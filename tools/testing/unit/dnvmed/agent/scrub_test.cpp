@@ -9,6 +9,7 @@
 #include "fixtures/machine.h"
 #include "scrub/findings.h"
 #include "status/scrub_report.h"
+#include "tasks/schedule.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -50,6 +51,13 @@ class ScrubRequests : public Machine {
         request.mutable_disks()->Assign(disks.begin(), disks.end());
         request.set_parity(disks.empty());
         return run(repair_volume, request);
+    }
+    /// Issues the requests that the task runner would issue now.
+    void start_due_scrubs() {
+        for (const auto& [key, planner] :
+             schedule_of(store::load(*store_).value(), "n1", {}, unix_ms_).due) {
+            EXPECT_TRUE(operations_->begin(planner, false, last_));
+        }
     }
     void tick(int milliseconds = 20000) {
         scrubber_->update(cluster(), agent_->disks(), agent_->kernel());
@@ -205,8 +213,10 @@ TEST_F(ScrubRequests, ScheduleStartsAPassInEachInterval) {
     ASSERT_DONE(run(scrub_volume, request));
     for (int round = 0; round < 2; ++round) {
         tick(3600 * 1000);
+        start_due_scrubs();
         EXPECT_FALSE(record().scrub().has_current());
         tick(4000 * 1000);
+        start_due_scrubs();
         tick();
         end_step(true);
         tick();
@@ -219,7 +229,7 @@ TEST_F(ScrubRequests, ScheduleSurvivesClockThatIsSetBack) {
     request.set_interval_s(7200);
     ASSERT_DONE(run(scrub_volume, request));
     unix_ms_ -= std::int64_t{30} * 24 * 3600 * 1000;
-    tick();
+    start_due_scrubs();
     EXPECT_TRUE(record().scrub().has_current());
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gmock/gmock.h>
 
-#include "api/inventory.h"
 #include "fixtures/mirror.h"
 #include "status/jobs.h"
+#include "tasks/listing.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -20,11 +20,11 @@ TEST_F(JobIds, EachRebuildHasItsOwnIdAndVolumeIdSelectsAll) {
     Observation seen;
     seen.cluster = cluster;
     seen.statuses = statuses;
-    const v1::JobList all = find_jobs(seen, "rebuild:" + volume().uuid()).value();
+    const v1::JobList all = find_jobs(seen, {}, "rebuild:" + volume().uuid()).value();
     ASSERT_EQ(all.jobs_size(), members.size());
     ASSERT_GE(all.jobs_size(), 2);
     for (const v1::Job& job : all.jobs()) {
-        const v1::JobList one = find_jobs(seen, job.id()).value();
+        const v1::JobList one = find_jobs(seen, {}, job.id()).value();
         ASSERT_EQ(one.jobs_size(), 1) << job.id();
         EXPECT_EQ(one.jobs(0).what(), job.what());
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "api/page.h"
+#include "status/page.h"
 
 #include <vector>
 

@@ -264,9 +264,11 @@ struct FrontendChoiceTest : testing::Test {
             frontend.set_name(model::frontend_name("v", number));
             frontend.set_uuid(frontend.name());
             frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
-            frontend.set_frontend_number(number);
             frontend.set_node(number == 0 ? "n1" : "n2");
-            frontend.set_frontend_of(number == 0 ? "" : model::frontend_name("v", 0));
+            if (number != 0) {
+                frontend.mutable_frontend_of()->set_volume_uuid(model::frontend_name("v", 0));
+                frontend.mutable_frontend_of()->set_number(number);
+            }
             frontend.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
             v1::LogicalDisk& member = *frontend.add_legs()->add_members();
             member.set_uuid("gate");
@@ -330,7 +332,7 @@ TEST_F(FrontendChoiceTest, FencedFrontendIsReinstatedAfterDelay) {
     EXPECT_EQ(wait(), timers::kReinstateDelay.count());
     ASSERT_THAT(found, SizeIs(1));
     EXPECT_FALSE(found[0].fenced());
-    EXPECT_EQ(found[0].frontend_number(), 1U);
+    EXPECT_EQ(model::frontend_number(found[0]), 1U);
 }
 
 TEST_F(FrontendChoiceTest, ReinstatesOneImmediatelyIfAllAreFenced) {

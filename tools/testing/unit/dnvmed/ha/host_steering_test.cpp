@@ -23,9 +23,11 @@ struct HostSteeringTest : testing::Test {
             made.set_name(model::frontend_name("v", number));
             made.set_uuid("f" + std::to_string(number));
             made.set_mode(v1::MODE_ACTIVE_ACTIVE);
-            made.set_frontend_number(number);
             made.set_node("n" + std::to_string(number));
-            made.set_frontend_of(number == 0 ? "" : "f0");
+            if (number != 0) {
+                made.mutable_frontend_of()->set_volume_uuid("f0");
+                made.mutable_frontend_of()->set_number(number);
+            }
             made.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
             v1::LogicalDisk& member = *made.add_legs()->add_members();
             member.set_uuid("gate");

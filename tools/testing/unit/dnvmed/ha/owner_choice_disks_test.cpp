@@ -192,7 +192,7 @@ TEST_F(HungLegTest, UpperVolumeStaysWithLegThatCannotMove) {
     v1::Volume& other = cluster.volumes["w"];
     other.set_uuid("uuid-w");
     other.set_node("n1");
-    other.set_leg_of("uuid-top");
+    other.mutable_leg_of()->set_volume_uuid("uuid-top");
     v1::Leg& second = *top().add_legs() = top().legs(0);
     second.mutable_members(0)->set_disk_uuid("uuid-w");
     EXPECT_FALSE(moves_within(seconds(60)));

@@ -67,7 +67,7 @@ struct OwnerChoiceTest : Mirror {
         top().set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
         top().mutable_legs(0)->mutable_members()->RemoveLast();
         top().mutable_legs(0)->mutable_members(0)->set_disk_uuid("uuid-v");
-        volume().set_leg_of("uuid-top");
+        volume().mutable_leg_of()->set_volume_uuid("uuid-top");
         volume().clear_hosts();
     }
     v1::Volume& top() { return cluster.volumes["top"]; }

@@ -89,7 +89,7 @@ TEST_F(SitePartitionTest, UpperVolumeFollowsLegIntoPreferredSite) {
         v1::Volume& leg = cluster.volumes["on-" + node];
         leg.set_uuid("uuid-" + node);
         leg.set_node(node);
-        leg.set_leg_of(volume().uuid());
+        leg.mutable_leg_of()->set_volume_uuid(volume().uuid());
     }
     ASSERT_TRUE(moves_within(timers::kOwnerStuck + seconds(1)));
     EXPECT_EQ(moved.owner(), 1U);
@@ -169,7 +169,7 @@ struct MissedLegTest : OwnerChoiceTest {
     v1::Volume& add_frontend(const std::string& node) {
         v1::Volume& frontend = cluster.volumes["top/frontend1"] = top();
         frontend.set_uuid("uuid-frontend");
-        frontend.set_frontend_of("uuid-top");
+        frontend.mutable_frontend_of()->set_volume_uuid("uuid-top");
         frontend.set_node(node);
         return frontend;
     }

@@ -306,7 +306,7 @@ TEST_F(FailbackTest, VolumeDoesNotLeaveItsPreferredSite) {
 TEST_F(FailbackTest, LegLeavesPreferredSiteOnlyIfFailbackIsEnabled) {
     (*cluster.nodes["n2"].mutable_labels())["site"] = "a";
     volume().mutable_placement()->set_preferred_site("a");
-    volume().set_leg_of("uuid-top");
+    volume().mutable_leg_of()->set_volume_uuid("uuid-top");
     choice = OwnerChoice(seconds(0));
     EXPECT_FALSE(moves_within(kFailback * 2));
     choice = OwnerChoice(kFailback);

@@ -28,7 +28,7 @@ struct TwoSidesTest : Mirror {
         v1::Volume& top = copy_as("top");
         top.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
         top.clear_legs();
-        volume().set_leg_of(top.uuid());
+        volume().mutable_leg_of()->set_volume_uuid(top.uuid());
         copy_as("w").set_owner(1);
         for (const std::string leg : {"v", "w"}) {
             v1::Leg& added = *top.add_legs();
@@ -211,7 +211,7 @@ struct FrontendOfLoserTest : TwoSidesTest {
         v1::Volume& frontend = cluster.volumes["top/frontend1"] = top;
         frontend.set_name("top/frontend1");
         frontend.set_uuid("uuid-frontend");
-        frontend.set_frontend_of(top.uuid());
+        frontend.mutable_frontend_of()->set_volume_uuid(top.uuid());
         frontend.set_node("n2");
         model::fence(frontend);
         frontend.mutable_owner_change()->set_released(true);

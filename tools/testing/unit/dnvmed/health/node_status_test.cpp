@@ -56,7 +56,7 @@ TEST_F(NodeStatusTest, FurtherFrontendHasTheHostsOfTheFirst) {
     v1::Volume& frontend = cluster.volumes["v/frontend1"] = volume();
     frontend.set_uuid("uuid-frontend");
     frontend.set_mode(v1::MODE_ACTIVE_ACTIVE);
-    frontend.set_frontend_of(volume().uuid());
+    frontend.mutable_frontend_of()->set_volume_uuid(volume().uuid());
     frontend.clear_hosts();
     EXPECT_THAT(status().connected(0).volumes(), ElementsAre("uuid-frontend", "uuid-v"));
 }

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "model/names.h"
+#include "model/roles.h"
 #include "monitoring/volume_io.h"
 #include "plan/state/references.h"
 
@@ -79,8 +80,7 @@ TEST_F(VolumeIoTest, CountsFrontendIoAndHeldIoBelowIt) {
 }
 
 TEST_F(VolumeIoTest, LegAddsHeldIoButNoTraffic) {
-    add_volume("v1", '1');
-    add_volume("v1/0", '2').set_leg_of(uuid('1'));
+    model::make_leg_of(add_volume("v1/0", '2'), add_volume("v1", '1'), 0);
     const std::string leg =
         add_device(DmKind::frontend, '2', "", GateReading{.held = 2, .block_stat = busy_});
     add_device(DmKind::frontend, '1', leg, GateReading{.held = 1, .block_stat = busy_});

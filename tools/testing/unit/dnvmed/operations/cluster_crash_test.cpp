@@ -125,7 +125,7 @@ class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<Victim
             const bool has_hosts = exported != kernel.subsystems.end() &&
                                    std::ssize(exported->second.allowed_hosts) ==
                                        model::first_frontend(cluster, wanted).hosts_size();
-            if (frontend == kernel.dm.end() || has_hosts != wanted.leg_of().empty() ||
+            if (frontend == kernel.dm.end() || has_hosts != !wanted.has_leg_of() ||
                 frontend->second.sectors() * model::kSector != wanted.size_bytes()) {
                 return false;
             }

@@ -97,7 +97,7 @@ class LimitsTest : public Machine {
         const model::Cluster all = cluster();
         std::multiset<std::string> nodes;
         for (const auto& [name, volume] : all.volumes) {
-            if (volume.leg_of().empty() != of_legs) {
+            if (!volume.has_leg_of() != of_legs) {
                 nodes.insert(model::Topology(all).node_of(volume));
             }
         }

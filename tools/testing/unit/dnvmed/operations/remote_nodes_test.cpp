@@ -136,7 +136,7 @@ TEST(WatchFilter, DiskAndLegChangesConcernAllNodes) {
     EXPECT_EQ(relevance_of("n1", before, now), Relevance::change);
     now = before;
     now.revisions["/dnvme/legsets/uuid-v"] = 6;
-    now.cluster.volumes["v"].set_leg_of("uuid-w");
+    now.cluster.volumes["v"].mutable_leg_of()->set_volume_uuid("uuid-w");
     EXPECT_EQ(relevance_of("n3", before, now), Relevance::change);
 }
 

@@ -192,7 +192,7 @@ TEST_F(DrainTest, ControllerOfUpperVolumeObeysRulesOfItsLegs) {
     below.set_name("v/0");
     below.set_uuid("uuid-below");
     below.set_node("n2");
-    below.set_leg_of(volume().uuid());
+    below.mutable_leg_of()->set_volume_uuid(volume().uuid());
     below.mutable_placement()->add_rules("node!=n3");
     volume().set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
     volume().mutable_legs(0)->mutable_members()->RemoveLast();

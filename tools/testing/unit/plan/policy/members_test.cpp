@@ -224,7 +224,7 @@ TEST_F(FarMember, OwnerDelaysIfTheRivalHasWonAnotherLeg) {
     top.set_uuid("top");
     top.set_node("n2");
     top.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
-    volume().set_leg_of(top.uuid());
+    volume().mutable_leg_of()->set_volume_uuid(top.uuid());
     v1::Volume& other = cluster_.volumes["w/1"] = volume();
     other.set_uuid("other");
     other.set_owner(1);

@@ -48,10 +48,11 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
     for (int i = 0; owner && i < volume.legs_size(); i++)
         legs += fmt::format(" {} 0", reference_of(volume.legs(i)));
     const std::string uuid = model::controllers_of(volume).at(controller).uuid();
-    std::string options = fmt::format("write_through{} drain_ms {}",
-                                      volume.read_only() ? " " DNVME_OPT_READ_ONLY : "", drain_ms);
+    std::string options =
+        fmt::format("write_through{} drain_ms {}",
+                    model::is_read_only(volume) ? " " DNVME_OPT_READ_ONLY : "", drain_ms);
     // Only a frontend directly above the thin devices sees all their writes and discards.
-    if (owner && !model::is_multi_active(volume) && !volume.read_only())
+    if (owner && !model::is_multi_active(volume) && !model::is_read_only(volume))
         options += thin_options(volume);
     return make_device(DmKind::frontend, uuid, volume.size_bytes(), "dnvme",
                        fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
