@@ -22,11 +22,12 @@ def without_uuids(text: str) -> str:
 class NodeCase(SharedCase):
     """A storage node with four disks given to dnvme, d0 to d3, and hosts beside it."""
 
-    wanted = ("disks", "hosts", "host_arguments")
+    wanted = ("disks", "hosts", "kernel_arguments", "host_arguments")
     # Additional disks, starting at /dev/vda.
     disks: list[Disk] = []
     hosts = 2
-    # Kernel arguments of the hosts.
+    # Kernel arguments of the node, and of the hosts.
+    kernel_arguments: list[str] = []
     host_arguments: list[str] = []
     node: StorageNode
     host: list[Host]
@@ -36,7 +37,8 @@ class NodeCase(SharedCase):
     def make_guests(cls) -> None:
         dnvme_disks = [Disk(f"disk{i}", "1G") for i in range(4)]
         machine = cls.rig.machine("store1", kernel=kernel(), keep_state=True,
-                                  disks=cls.disks + dnvme_disks)
+                                  disks=cls.disks + dnvme_disks,
+                                  kernel_arguments=cls.kernel_arguments)
         guests = [cls.rig.machine(f"host{i + 1}", kernel=kernel(), memory="1G",
                                   kernel_arguments=cls.host_arguments) for i in range(cls.hosts)]
         cls.rig.boot()

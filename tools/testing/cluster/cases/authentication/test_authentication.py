@@ -138,6 +138,7 @@ class HostAuthenticationTest(AuthenticationCase, Forwarded):
         self.wait_whole()
         wait_until("the host has both paths", lambda: self.host.states() == {"live"})
         self.assertEqual(len(links(host)), 2)
+        self.assertTrue(links(second.machine), "the new owner has no connection to a member")
         for link in links(host) + links(second.machine):
             self.assertFalse(link.accepts(host, WRONG_SECRET))
         load.assert_verified()

@@ -356,7 +356,7 @@ class FaultsOfSnapshotsTest(Faults):
 
     def recent_snapshot(self) -> str:
         """It may have failed, or may have been deleted."""
-        return self.chance.choice([name for name in self.least if "@" in name][-3:])
+        return self.chance.choice([name for name in self.least if name.startswith("v1@s")][-3:])
 
     def are_volumes_well(self) -> bool:
         views = self.nodes[1].ctl_json("volume list")["volumes"]
@@ -365,9 +365,15 @@ class FaultsOfSnapshotsTest(Faults):
                 and all(snapshot_states(self.nodes[1]).values()))
 
     def hurt(self, numbers: range) -> None:
-        """Afterwards verifies each clone, and each snapshot through a clone."""
+        """Afterwards verifies each clone, and each snapshot through a clone. The random requests
+        may leave neither, so this first creates one of each that they never delete."""
+        node, kept = self.nodes[1], f"kept{numbers.start}"
+        self.least[kept] = self.least[f"v1@{kept}"] = self.writer.acknowledged()
+        node.change(f"snapshot create v1 {kept}")
+        node.change(f"volume create {kept} --from v1@{kept}")
         super().hurt(numbers)
-        node = self.nodes[1]
+        self.assertIn(kept, volume_names(node))
+        self.assertIn(f"v1@{kept}", snapshot_states(node))
         for name in set(volume_names(node)) - {"v1"}:
             self.verify_and_delete(name, self.least[name])
         for name in snapshot_states(node):

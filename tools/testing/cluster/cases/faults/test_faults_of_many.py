@@ -45,11 +45,18 @@ class FaultsOfManyTest(Faults):
         self.connected = {name: self.attached(name, CONTROLLERS[name]) for name in VOLUMES}
         self.fills: list[Command] = []
         self.endure(*(device for device, _ in self.connected.values()))
+        self.assertTrue(self.fills, "the thin volume was never filled")
         for fill in self.fills:
             self.assertTrue(fill.wait().ok, "a thin volume has run full")
         for number in range(min(len(self.fills), MOST_FILLS)):
             self.host.machine.run(self.of_fill(IS_FILLED, number))
         self.delete_all()
+
+    def hurt(self, numbers: range) -> None:
+        """Starts a fill with the first fault, because the random choice may never pick one."""
+        if not self.fills:
+            self.start_fill()
+        super().hurt(numbers)
 
     def healths(self) -> dict[str, str]:
         views = self.nodes[1].ctl_json("volume list")["volumes"]
@@ -84,8 +91,11 @@ class FaultsOfManyTest(Faults):
 
     @contextmanager
     def sees_a_volume_fill(self, _node: StorageNode) -> Iterator[None]:
-        self.fills.append(self.host.machine.start(self.of_fill(FILL, len(self.fills))))
+        self.start_fill()
         yield
+
+    def start_fill(self) -> None:
+        self.fills.append(self.host.machine.start(self.of_fill(FILL, len(self.fills))))
 
     def of_fill(self, script: str, number: int) -> str:
         device, _ = self.connected["thin"]

@@ -137,6 +137,7 @@ class SnapshotSurvivalTest(MultiNode):
             self.fill_all("new")
 
             lost, *healthy = self.disks_in_use("store2")
+            self.assertTrue(healthy, "the test would not replace a healthy disk")
             second.pull_disk(lost)
             wait_until("the disk is missing",
                        lambda: str(first.ctl_json(f"disk show {lost}")["health"]) != "ok")

@@ -6,6 +6,7 @@ from __future__ import annotations
 import os
 import re
 
+from stage import wait_until
 from stage.case import NodeCase
 from stage.host import argument_of
 
@@ -19,20 +20,26 @@ modprobe -r dm-dnvme
 LC_ALL=C sed 's/\\bversion=[0-9]\\./version=0./' {MODULE} >/run/old.ko
 mount --bind /run/old.ko {MODULE}
 """
+# dm-dnvme has no slab cache of its own. The kernel records the call site of each object in these
+# caches. Those for smaller objects are omitted, because recording them would slow the guest down.
+TRACKED_CACHES = [f"kmalloc-{size}" for size in (256, 512, "1k", "2k", "4k", "8k")]
 
 
 class CyclesTest(NodeCase):
     """One node, and one host of two."""
 
+    kernel_arguments = [f"slub_debug=U,{','.join(TRACKED_CACHES)}"]
+
     def test_cycles_leave_nothing(self) -> None:
-        self.cycle(connect=True)
-        before = self.slab_of_module()
-        for number in range(1, CYCLES):
+        self.node.ctl("volume create v1 --size 16M --redundancy none")
+        self.assertGreater(self.objects_of_module(), 0, "the leak check does not see the module")
+        self.node.ctl("volume delete v1 --yes")
+        for number in range(CYCLES):
             self.cycle(connect=number % CONNECT_EVERY == 0)
         self.assertEqual(self.node.leftovers(), "")
         self.assertEqual(self.host[0].connections(), "")
         self.assertEqual(self.references(), 0)
-        self.assertLessEqual(self.slab_of_module(), before)
+        wait_until("the module has freed its objects", lambda: self.objects_of_module() == 0)
         self.node.machine.run("modprobe -r dm-dnvme && modprobe dm-dnvme")
 
     def test_old_module_is_refused(self) -> None:
@@ -59,12 +66,13 @@ class CyclesTest(NodeCase):
         self.node.ctl("volume delete v1 --yes")
 
     def references(self) -> int:
-        """How many tables hold the module."""
+        """The reference count of the module."""
         text = self.node.machine.run("cat /sys/module/dm_dnvme/refcnt").stdout
         return int(text)
 
-    def slab_of_module(self) -> int:
-        """Objects in slab caches that carry the module's name."""
-        text = self.node.machine.run("cat /proc/slabinfo").stdout
-        return sum(int(match.group(2)) for match in
-                   re.finditer(r"^(\S*dnvme\S*)\s+(\d+)", text, re.MULTILINE))
+    def objects_of_module(self) -> int:
+        """The number of objects in TRACKED_CACHES that dm-dnvme has allocated and not freed."""
+        files = [f"/sys/kernel/debug/slab/{cache}/alloc_traces" for cache in TRACKED_CACHES]
+        text = self.node.machine.run(["cat", *files]).stdout
+        # Each call site has a line such as "2 dnvme_ctr+0x9c/0x5e0 [dm_dnvme] age=...".
+        return sum(map(int, re.findall(r"(?m)^ *(\d+) \S+ \[dm_dnvme\b", text)))
