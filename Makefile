@@ -166,7 +166,7 @@ bench-request: configure-user ## time what dnvmed itself does for a request
 	@cmake --build $(user-build) --parallel $(JOBS) --target dnvme_request_bench
 	@tools/testing/bench/bench-user request --report
 
-soak: modules user ## run what takes too long for check-full, and update the table of soak results
+soak: modules user ## run what takes too long for check-full, and print the results
 	@tools/testing/soak $(SOAK)
 
 clean: ## remove everything that was built (the cache stays)
