@@ -26,7 +26,6 @@ retry_s = {retry_s}
 replace_after_s = {replace_after_s}
 [failover]
 automatic = {automatic}
-liveness_probe_ms = {liveness_probe_ms}
 failback_s = {failback_s}
 offline_s = {offline_s}
 """
@@ -41,10 +40,11 @@ true
 
 
 class Timeouts(NamedTuple):
-    """The configuration of a daemon. A guest may be too slow for the default liveness probe."""
+    """The configuration of a daemon."""
 
     lease_s: int = 5
-    liveness_probe_ms: int = 5000
+    # None omits the setting. A busy guest may be too slow for the daemon's default.
+    liveness_probe_ms: int | None = 5000
     failback_s: int = 0
     offline_s: int = 0
     retry_s: int = 600
@@ -53,6 +53,8 @@ class Timeouts(NamedTuple):
 
 # The node lease lasts as long as the wait limit of a test.
 LONG_LEASE = Timeouts(lease_s=600)
+# The liveness probe has its default timeout. All tests in cases/failover use this.
+DEFAULT_PROBE = Timeouts(liveness_probe_ms=None)
 
 
 def add_ipv6_address(machine: Machine) -> str:
@@ -67,6 +69,8 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
     """Starts the daemon with etcd as its store. The node is named after the machine."""
     config = CONFIG.format(name=node.machine.name, endpoints=json.dumps(endpoints),
                            automatic=json.dumps(automatic), **timeouts._asdict())
+    if timeouts.liveness_probe_ms is not None:
+        config += f"liveness_probe_ms = {timeouts.liveness_probe_ms}\n"
     # Sync the file, because a test may cut the power immediately.
     node.machine.run(f"mkdir -p /etc/dnvme && cat > {CONFIG_PATH} && sync {CONFIG_PATH}",
                      stdin=config.encode())

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cases.failover.test_owner_change import UNDISTURBED_S, MultiNode
+from cases.failover.test_owner_change import UNDISTURBED_S, OwnerCase
 from stage import StorageNode, wait_until
 from stage.load import Load
 from stage.node import BIN, CRAWL
@@ -21,7 +21,7 @@ LEG_STATUS = "dmsetup status /dev/mapper/dnvme-leg-*"
 
 
 @pytest.mark.soak
-class BadMomentsTest(MultiNode):
+class BadMomentsTest(OwnerCase):
     """A mirror over both nodes under load; store1 owns it."""
 
     def test_owner_is_lost_during_a_resync(self) -> None:
@@ -90,7 +90,7 @@ class BadMomentsTest(MultiNode):
 
 
 @pytest.mark.soak
-class HungDiskTest(MultiNode):
+class HungDiskTest(OwnerCase):
     """The owner dies while one of its writes hangs in a disk of another node."""
 
     leaves_guests = False
@@ -151,7 +151,7 @@ class HungDiskTest(MultiNode):
 
 
 @pytest.mark.soak
-class AllLeadersTest(MultiNode):
+class AllLeadersTest(OwnerCase):
     """A mirror over both nodes, and an etcd with three members."""
 
     leaves_guests = False

@@ -5,15 +5,15 @@ from __future__ import annotations
 
 import pytest
 
-from cases.failover.test_owner_change import MultiNode
-from stage.cluster import Timeouts
+from cases.failover.test_owner_change import OwnerCase
+from stage.cluster import DEFAULT_PROBE
 
 
 @pytest.mark.soak
-class FailbackTest(MultiNode):
+class FailbackTest(OwnerCase):
     """Sets `failover.failback_s`, which is off by default."""
 
-    timeouts = Timeouts(failback_s=5)
+    timeouts = DEFAULT_PROBE._replace(failback_s=5)
 
     def test_volume_returns_to_the_preferred_node_once_healthy(self) -> None:
         """Afterwards both nodes can still show the history of the failover."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from cases.failover.test_owner_change import MultiNode
-from stage.cluster import LONG_LEASE, start
+from cases.failover.test_owner_change import OwnerCase
+from stage.cluster import start
 from stage.load import Load
 
 NO_NEW_CONNECTIONS = """nft 'table ip closed {
@@ -15,13 +15,12 @@ NO_NEW_CONNECTIONS = """nft 'table ip closed {
 
 
 @pytest.mark.soak
-class LivenessProbeTest(MultiNode):
+class LivenessProbeTest(OwnerCase):
     """A mirror over both nodes under load; store1 owns it."""
 
     def test_owner_that_does_not_answer_is_replaced(self) -> None:
         first, second = self.nodes
-        first.stop_daemon()
-        start(first, self.etcd.endpoints, timeouts=LONG_LEASE)
+        self.restart_with_long_lease(first)
         device, nqn = self.connected_mirror("--lease-ms 3000")
         self.assertIn("lease_ms 3000", first.machine.run("dmsetup table --target dnvme").stdout)
         load = Load(self.host, device)
@@ -36,7 +35,7 @@ class LivenessProbeTest(MultiNode):
         self.assertIn("node store1 is offline: it has not answered a liveness probe", second.log())
         load.wait_writes()
         first.machine.boot()
-        start(first, self.etcd.endpoints)
+        start(first, self.etcd.endpoints, timeouts=self.timeouts)
         self.wait_served_by(1)
         load.assert_verified()
         self.delete_leaves_nothing(nqn)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import os
 
-from cases.failover.test_owner_change import MultiNode, awaits_new_owner
+from cases.failover.test_owner_change import OwnerCase, awaits_new_owner
 from stage import wait_until
 from stage.load import RATE, Load
 
@@ -15,7 +15,7 @@ COUNT = int(os.environ.get("DNVME_TEST_VOLUMES", "6"))
 AT_ONCE = 16
 
 
-class ManyVolumesTest(MultiNode):
+class ManyVolumesTest(OwnerCase):
     """store1 owns all of them, and each has a copy on store2, which takes over."""
 
     def test_all_volumes_fail_over(self) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Iterable, Iterator
 import pytest
 
 from stage import StorageNode, wait_until
-from stage.cluster import LONG_LEASE, ClusterCase, start
+from stage.cluster import DEFAULT_PROBE, LONG_LEASE, ClusterCase, start
 from stage.growth import fio_on_the_end, grow
 from stage.host import argument_of
 from stage.load import Load
@@ -169,7 +169,18 @@ class MultiNode(ClusterCase):
         return bool(asked.record("v1").get("owner_change", {}).get("released"))
 
 
-class OwnerChangeTest(MultiNode):
+class OwnerCase(MultiNode):
+    """The base of the failover tests, whose daemons use the default liveness probe."""
+
+    timeouts = DEFAULT_PROBE
+
+    def restart_with_long_lease(self, node: StorageNode) -> None:
+        node.stop_daemon()
+        start(node, self.etcd.endpoints, self.automatic,
+              self.timeouts._replace(lease_s=LONG_LEASE.lease_s))
+
+
+class OwnerChangeTest(OwnerCase):
     """Both nodes are healthy, or store1 is paused for a while."""
 
     def test_owner_changes_under_load(self) -> None:
@@ -227,7 +238,7 @@ class OwnerChangeByHandTest(OwnerChangeTest):
 
 
 @pytest.mark.soak
-class DaemonLossTest(MultiNode):
+class DaemonLossTest(OwnerCase):
     """The owner's daemon is dead, but its kernel still serves hosts."""
 
     automatic = False
@@ -258,7 +269,7 @@ HOLDS = "dmsetup status --noflush | grep '^dnvme-rdata-.* H [0-9]* [1-9][0-9]* [
 
 
 @pytest.mark.soak
-class MemberHoldsTest(MultiNode):
+class MemberHoldsTest(OwnerCase):
     """A switchover is requested while writes wait at the gate of a member that has recovered."""
 
     automatic = False
@@ -268,8 +279,7 @@ class MemberHoldsTest(MultiNode):
         first, second = self.nodes
         # A long lease keeps the stopped daemon online. An offline node is not asked to release a
         # leg.
-        first.stop_daemon()
-        start(first, self.etcd.endpoints, self.automatic, LONG_LEASE)
+        self.restart_with_long_lease(first)
         load, nqn = self.loaded_mirror()
         assert first.daemon
         first.daemon.kill("STOP")
@@ -288,7 +298,7 @@ class MemberHoldsTest(MultiNode):
         self.delete_leaves_nothing(nqn)
 
 
-class NodeLossTest(MultiNode):
+class NodeLossTest(OwnerCase):
     """A mirror over both nodes; one of them loses its power, and comes back."""
 
     @pytest.mark.soak
@@ -340,7 +350,7 @@ class NodeLossTest(MultiNode):
 
 
 @pytest.mark.soak
-class HostViewTest(MultiNode):
+class HostViewTest(OwnerCase):
     """All nodes are healthy, but the host has lost its path to the owner. etcd runs on store1."""
 
     etcd_with_host = False

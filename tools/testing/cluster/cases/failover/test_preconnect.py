@@ -11,14 +11,14 @@ import pytest
 from stage import StorageNode, wait_until
 
 from cases.faults.test_faults import Faults
-from cases.failover.test_owner_change import awaits_new_owner
+from cases.failover.test_owner_change import OwnerCase, awaits_new_owner
 
 KEEP_OPEN = "exec 3<$(echo /dev/mapper/dnvme-thin-*) && echo open && exec sleep infinity"
 # The inode number changes when a connection is recreated.
 CONTROLLERS = "stat -c '%n %i' /sys/class/nvme/*"
 
 
-class PreconnectTest(Faults):
+class PreconnectTest(Faults, OwnerCase):
     """The owner cannot release its leg at first, because a process has the thin device open."""
 
     def test_connection_has_no_namespace_until_the_owner_has_released(self) -> None:

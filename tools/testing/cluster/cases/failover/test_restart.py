@@ -7,7 +7,7 @@ import pytest
 
 from rig import Machine
 from stage import wait_until
-from stage.cluster import ClusterCase
+from stage.cluster import DEFAULT_PROBE, ClusterCase
 from stage.guests import kernel
 from stage.host import argument_of
 from stage.load import Load
@@ -25,6 +25,7 @@ class RestartTest(ClusterCase):
     etcd_with_host = True
     keep_state = True
     further_disks = ["b"]
+    timeouts = DEFAULT_PROBE
 
     @pytest.mark.soak
     def test_owner_loses_power_under_load(self) -> None:

@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import pytest
 
-from cases.failover.test_owner_change import MultiNode
+from cases.failover.test_owner_change import OwnerCase
 from stage import wait_until
 from stage.load import Load
 
 
 @pytest.mark.soak
-class StandbysTest(MultiNode):
+class StandbysTest(OwnerCase):
     """store1 owns the volume, store2 gets the standby."""
 
     def test_mirror(self) -> None:

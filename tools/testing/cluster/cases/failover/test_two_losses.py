@@ -10,7 +10,7 @@ from cases.faults.test_faults_of_disks import FaultsOfDisks
 from cases.multi_active.test_frontends import ANSWER_AGAIN, LOSE_ANSWERS, REMOVE_HEAD
 from cases.fencing.test_unfenced import ANSWERS
 from stage import wait_until
-from stage.cluster import ClusterCase
+from stage.cluster import DEFAULT_PROBE, ClusterCase
 from stage.host import argument_of
 from stage.load import Load
 
@@ -22,6 +22,7 @@ class TwoLossesTest(ClusterCase):
     storage_nodes = 3
     etcd_with_host = True
     keep_state = True
+    timeouts = DEFAULT_PROBE
 
     def test_third_node_takes_over(self) -> None:
         """store1 is only paused, with writes in flight, and resumes at the end."""
@@ -67,6 +68,7 @@ class StandbyWithoutItsDiskTest(FaultsOfDisks, FaultsBelowHead):
     """A head loses the owner, and activates a standby whose member disk is missing."""
 
     policy = "active-standby"
+    timeouts = FaultsOfDisks.timeouts._replace(liveness_probe_ms=None)
 
     def test_standby_takes_over_once_its_member_is_stale(self) -> None:
         first, second = self.nodes
