@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A controller: serves under the epoch that it last heard of, for as long as it hears of no other. It
- * may stop anywhere, for as long as it likes, and go on; and it may crash, which loses what it knew and
- * leaves its bios where they are.
+ * A controller. It serves under its epoch until it learns of a later one. It may pause at any point for any
+ * time. It may also crash, which loses its state and leaves its bios in flight.
  *
  * Writes never check the lease, so that only invariant 5 can depend on it.
  */
@@ -16,10 +15,10 @@
 #ifdef NO_LEASE
 #define LEASE_HOLDS(c) (true)
 #else
-#define LEASE_HOLDS(c) (controller[c].unleased || (controller[c].lease != RAN_OUT && CONFIRMED(c)))
+#define LEASE_HOLDS(c) (controller[c].unleased || (controller[c].lease != EXPIRED && CONFIRMED(c)))
 #endif
 
-/* A gate that lets a probe pass was open when the read came, too: none opens again in its epoch. */
+/* A gate never reopens in the same epoch. If it admits a probe, it was also open for the earlier read. */
 #if defined(CLOCKS_STOP) && !defined(NO_CONFIRM)
 #define CONFIRMED(c) (PASSES_FOR(c, 0) && PASSES_FOR(c, 1))
 #else
@@ -49,24 +48,24 @@ inline stop_serving()
 	C.epoch = 0;
 	C.list = 0;
 	C.done = 0;
-	C.lease = RAN_OUT;
+	C.lease = EXPIRED;
 	C.unleased = 0
 }
 
 proctype controllers(byte c)
 {
 	byte m;
-	byte heard, listed;	/* what it has read of the record: an epoch, and its in-sync members */
+	byte seen_epoch, listed;	/* from the record that it has read: the epoch and the in-sync members */
 
 	do
-	/* It reads the record; later it assembles from what it read, through its gates. */
+	/* Read the record. A later step assembles the array from that copy, through the gates. */
 	:: atomic {
-		C.epoch == 0 && C.job == 0 && heard == 0 && store.ready && store.owner == c && store.epoch > C.last ->
-		heard = store.epoch;
+		C.epoch == 0 && C.job == 0 && seen_epoch == 0 && store.ready && store.owner == c && store.epoch > C.last ->
+		seen_epoch = store.epoch;
 		listed = TRUSTED
 	   }
 	:: atomic {
-		heard && C.epoch == 0 ->
+		seen_epoch && C.epoch == 0 ->
 		C.list = listed;
 		if
 		:: C.list && PASSES(0) && PASSES(1) ->
@@ -76,16 +75,16 @@ proctype controllers(byte c)
 			:: C.last -> REACHED(OWNER_AGAIN)
 			:: else
 			fi;
-			C.epoch = heard;
-			C.last = heard;
-			heard = 0;
+			C.epoch = seen_epoch;
+			C.last = seen_epoch;
+			seen_epoch = 0;
 			listed = 0
 		:: else -> C.list = 0
 		fi
 	   }
-	:: atomic { heard -> heard = 0; listed = 0 }
+	:: atomic { seen_epoch -> seen_epoch = 0; listed = 0 }
 
-	/* It sends its write to a member, again if the answer was lost and nothing of it is left there. */
+	/* Send the write to a member. Resend it after a lost completion, once no earlier copy is in flight. */
 	:: atomic {
 		C.epoch && C.job ->
 		if
@@ -99,7 +98,7 @@ proctype controllers(byte c)
 		m = 0
 	   }
 
-	/* It acknowledges. */
+	/* Acknowledge the write to the host. */
 	:: atomic {
 		C.epoch && C.job && (C.done & C.list) == C.list ->
 		if
@@ -126,7 +125,7 @@ proctype controllers(byte c)
 	   }
 
 #ifndef WITHOUT_FAILURES
-	/* A member fails: recorded stale, then dropped; refused to whoever is not the owner. */
+	/* A member fails. It is recorded as stale, which only the owner can do, and is then dropped. */
 	:: atomic {
 		C.list == 3 ->
 		if
@@ -147,7 +146,7 @@ proctype controllers(byte c)
 
 #endif
 
-	/* A stale member returns: fenced for all, nothing of it below, copied, in-sync. */
+	/* A stale member returns: its gates are fenced and drained, it is rebuilt, and it becomes in-sync. */
 #ifndef WITHOUT_RETURNS
 	:: atomic {
 		IS_OWNER && (C.list == 1 || C.list == 2) && store.ready ->
@@ -172,16 +171,16 @@ proctype controllers(byte c)
 #endif
 
 #ifndef WITHOUT_READS
-	/* The lease: runs out at any time, is renewed by a probe of all members. */
-	:: atomic { C.lease != RAN_OUT -> C.lease = RAN_OUT }
+	/* The lease can expire at any time. A successful probe of all members renews it. */
+	:: atomic { C.lease != EXPIRED -> C.lease = EXPIRED }
 	:: atomic { C.epoch && !C.unleased && C.lease != FRESH && PASSES(0) && PASSES(1) -> C.lease = FRESH }
 
-	/* It hears of its first standby and builds the gate with the lease; later it records that. */
+	/* The volume gets its first standby. Enable the lease, and record that in a later step. */
 	:: atomic { C.unleased -> C.unleased = 0 }
 	:: atomic { IS_OWNER && !C.unleased && store.unleased -> store.unleased = 0 }
 #endif
 
-	/* It hears of a later epoch: holds and cuts; then fails what it held, and nobody hears it. */
+	/* On learning of a later epoch, hold I/O and disconnect the host. Only then fail the held I/O. */
 	:: atomic {
 		C.epoch && store.epoch > C.epoch ->
 #ifndef NO_HOLD
@@ -199,7 +198,7 @@ proctype controllers(byte c)
 	   }
 
 #ifndef WITHOUT_CRASHES
-	/* It crashes: its connections break. */
+	/* Crash, which breaks the connection to the host. */
 	:: atomic {
 		C.epoch ->
 		if

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A coordinator: changes the owner. It may die after every step, or stop and go on. There are two, so
- * that one takes over while the other still thinks that it leads. All that the next one has to know is
- * in the store.
+ * A coordinator, which changes the owner. It may crash or pause after any step. There are two, so that one can
+ * take over while the other still acts as the leader. All state that a successor needs is in the store.
  */
 #define LEFT_IN(m) (was.member[m] == IN_SYNC)
 
@@ -13,15 +12,15 @@
 #endif
 
 #ifdef NO_WAIT_RECORDED
-#define MUST_WAIT must_wait	/* known to the coordinator that left a member out, and to no other */
+#define MUST_WAIT must_wait	/* known only to the coordinator that excluded a member */
 #else
 #define MUST_WAIT was.wait
 #endif
 
 #ifdef NO_RECORD
-#define LET_IN(m) (true)
+#define ADMITTED(m) (true)
 #else
-#define LET_IN(m) LEFT_IN(m)
+#define ADMITTED(m) LEFT_IN(m)
 #endif
 
 #ifdef NO_FIRST_LEASE
@@ -32,9 +31,9 @@
 
 #define AGE(lease) if :: lease == FRESH -> lease = OLD :: else fi
 #ifdef CLOCKS_STOP
-#define LEASES_OUT (true)	/* as long as the coordinator has waited: it may not be over */
+#define LEASES_EXPIRED (true)	/* the coordinator has waited, but the lease may still be valid */
 #else
-#define LEASES_OUT (controller[0].lease != OLD && controller[1].lease != OLD)
+#define LEASES_EXPIRED (controller[0].lease != OLD && controller[1].lease != OLD)
 #endif
 
 inline raise_epoch(new_owner)
@@ -49,7 +48,7 @@ inline raise_epoch(new_owner)
 	if :: store.member[1] == REBUILDING -> store.member[1] = STALE :: else fi
 }
 
-inline leave_out(m)
+inline exclude(m)
 {
 	COPY(was, store);
 	store.member[m] = STALE;
@@ -57,24 +56,24 @@ inline leave_out(m)
 	must_wait = 1
 }
 
-inline let_in()
+inline admit_owner()
 {
 	COPY(was, store);
 	store.ready = 1;
-	if :: LET_IN(0) -> member[0].may_open = member[0].may_open | (1 << store.epoch) :: else fi;
-	if :: LET_IN(1) -> member[1].may_open = member[1].may_open | (1 << store.epoch) :: else fi
+	if :: ADMITTED(0) -> member[0].may_open = member[0].may_open | (1 << store.epoch) :: else fi;
+	if :: ADMITTED(1) -> member[1].may_open = member[1].may_open | (1 << store.epoch) :: else fi
 }
 
 proctype coordinators()
 {
-	Record was;		/* as it has read it */
-	bit waits;		/* it waits for the old owner's lease */
+	Record was;		/* the copy of the record that it has read */
+	bit waits;		/* it is waiting for the previous owner's lease to expire */
 	bit must_wait;
 
 	do
 	:: atomic { was.epoch == 0 -> COPY(store, was) }
 
-	/* It raises the epoch, whatever has become of the change before. */
+	/* Start an owner change, even if the previous one is incomplete. */
 	:: atomic {
 		was.epoch && was.epoch < EPOCHS && !waits && MAY_CHANGE ->
 		if
@@ -87,12 +86,12 @@ proctype coordinators()
 	   }
 
 #ifndef WITHOUT_FAILURES
-	/* It leaves out a member whose receipt does not come; never the last one. */
+	/* Exclude a member that has given no receipt, but never the last in-sync member. */
 	:: atomic {
 		was.epoch && !was.ready && !waits && LEFT_IN(0) && LEFT_IN(1) ->
 		if
-		:: UNCHANGED(was) -> leave_out(0)
-		:: UNCHANGED(was) -> leave_out(1)
+		:: UNCHANGED(was) -> exclude(0)
+		:: UNCHANGED(was) -> exclude(1)
 		:: else
 		fi;
 		FORGET(was)
@@ -100,7 +99,7 @@ proctype coordinators()
 
 #endif
 
-	/* It waits out the lease, once the receipts are in. */
+	/* Once all receipts have arrived, wait for the lease to expire. */
 	:: atomic {
 		was.epoch && !was.ready && !waits && MUST_WAIT && ALL_RECEIPTS ->
 		AGE(controller[0].lease);
@@ -108,7 +107,7 @@ proctype coordinators()
 		waits = 1
 	   }
 	:: atomic {
-		waits && LEASES_OUT ->
+		waits && LEASES_EXPIRED ->
 		if
 		:: UNCHANGED(was) -> COPY(was, store); store.wait = 0; REACHED(LEASE_WAITED)
 		:: else
@@ -118,17 +117,17 @@ proctype coordinators()
 		must_wait = 0
 	   }
 
-	/* All receipts are in: the owner may be let in. */
+	/* All receipts have arrived, so admit the new owner. */
 	:: atomic {
 		was.epoch && !was.ready && !waits && !MUST_WAIT && ALL_RECEIPTS ->
 		if
-		:: UNCHANGED(was) -> let_in()
+		:: UNCHANGED(was) -> admit_owner()
 		:: else
 		fi;
 		FORGET(was)
 	   }
 
-	/* It dies. */
+	/* Crash. */
 	:: atomic { was.epoch -> FORGET(was); waits = 0; must_wait = 0 }
 	od
 }

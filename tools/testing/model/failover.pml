@@ -6,7 +6,7 @@
 #define CONTROLLERS 2
 #define MEMBERS 2
 #ifndef EPOCHS
-#define EPOCHS 2	/* the highest: how often the owner changes */
+#define EPOCHS 2	/* the highest epoch, which limits the number of owner changes */
 #endif
 #ifndef WRITES
 #define WRITES 2
@@ -29,7 +29,7 @@ inline open_gate(m)
 	member[m].gate[1].receipt = FENCE_EPOCH(1)
 }
 
-/* Controller 0 serves under epoch 1; every member is in-sync and every receipt is there. */
+/* Controller 0 serves under epoch 1. All members are in-sync and have given their receipts. */
 init
 {
 	atomic {

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The gates: one for each member and controller, above the member's disk. A command names an epoch; a
- * change of owner has two for a gate, the lower for its fence and the higher for its open, so that the
- * gates of the new owner can be fenced like all others.
+ * The gates. Each member has one for each controller, above its disk. Every command carries an epoch. An owner
+ * change uses two gate epochs, the lower for the fence and the higher for the open. The gates of the new owner
+ * can therefore be fenced like all others.
  *
- * A bio is on its way to the gate, then below it, then on the disk. It may be lost before it is
- * admitted, and may take as long as it likes everywhere.
+ * A bio is first in flight to the gate, then admitted below the gate, and finally on the disk. It may be lost
+ * before it is admitted, and each stage may take any time.
  */
 #define FENCE_EPOCH(epoch) (2 * (epoch))
 #define OPEN_EPOCH(epoch)  (2 * (epoch) + 1)
@@ -27,7 +27,7 @@
 	member[m].gate[1].receipt >= FENCE_EPOCH(e))
 #endif
 
-/* A bio that comes back with an error is held; without that the error goes up to the host. */
+/* A bio that fails is held. Without this protection, the host gets the error. */
 #ifdef NO_HOLD
 #define REFUSED(c) INV7(!(host.waits && host.at == c && controller[c].job))
 #else
@@ -35,8 +35,8 @@
 #endif
 
 /*
- * The answer to a fence, as soon as it is true; whoever waits for it may see it as late as it likes.
- * What is kept is the last one that said `drained`.
+ * Issues the receipt of a fence as soon as the gate has drained. The coordinator may see it at any later time.
+ * The gate keeps its latest receipt.
  */
 #define ANSWER if :: G.epoch % 2 == 0 && DRAINED -> G.receipt = G.epoch :: else fi
 
@@ -45,7 +45,7 @@ proctype gates(byte m; byte c)
 	byte e;
 
 	do
-	/* The member's agent has read an epoch at some time, and fences; what is not higher is refused. */
+	/* The member's agent fences with an epoch that may be outdated. The gate accepts only a higher one. */
 	:: atomic {
 		e = 2;
 		do
@@ -64,7 +64,7 @@ proctype gates(byte m; byte c)
 		e = 0
 	   }
 
-	/* The same for an open: it may be from an epoch that is over. */
+	/* The agent opens the gate, also with an epoch that may be outdated. */
 	:: atomic {
 		e = 2;
 		do
@@ -80,7 +80,7 @@ proctype gates(byte m; byte c)
 		e = 0
 	   }
 
-	/* A write comes to the gate, or is lost before. One that is refused is held by its sender. */
+	/* A write reaches the gate, or is lost. If the gate refuses it, the sender holds it. */
 	:: atomic {
 		(G.coming && G.open && !G.below) ->
 		G.below = G.coming;
@@ -88,7 +88,7 @@ proctype gates(byte m; byte c)
 		G.coming = 0
 	   }
 #ifdef NO_RESEND_DRAIN
-	/* It overtakes its first copy, which is still below. */
+	/* A resent write overtakes its first copy, which is still below the gate. */
 	:: atomic {
 		(G.coming && G.open && G.below) ->
 		member[m].disk = G.coming;
@@ -102,7 +102,7 @@ proctype gates(byte m; byte c)
 	:: atomic { G.coming && !G.open -> G.coming = 0; REFUSED(c) }
 	:: atomic { G.coming -> G.coming = 0 }
 
-	/* It lands. An answer that is lost is one for which the controller waits in vain. */
+	/* The write reaches the disk. The controller may never act on the completion, as if it were lost. */
 	:: atomic {
 		G.below ->
 		INV1(G.below_epoch >= G.receipt);

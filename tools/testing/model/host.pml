@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A host: writes 1, 2, ... to one block, each after the one before was acknowledged. When its
- * connection breaks or nothing comes back it sends the same write again, wherever a frontend says that it
- * is optimized; the first copy stays where it is. And a reader, at any frontend that serves.
+ * A host and a reader. The host writes 1, 2, ... to one block, and waits for each acknowledgement. After a
+ * disconnect or a timeout, it resends the write to any controller that reports the ANA state optimized, while
+ * the first copy stays in flight. The reader can use any controller that serves.
  */
 proctype hosts()
 {
@@ -31,8 +31,8 @@ proctype hosts()
 
 #ifndef WITHOUT_READS
 /*
- * A read is answered by a controller that serves, from any member of its array whose gate lets it pass.
- * One that returned less than was acknowledged would be possible at this moment.
+ * A serving controller reads from any member of its array whose gate is open. READS_OLD is true if such a read
+ * could now return data that is older than the last acknowledged write.
  */
 #define READS_OLD(c, m) (controller[c].epoch && LEASE_HOLDS(c) && (controller[c].list & (1 << m)) && \
 	member[m].gate[c].open && member[m].disk < acked)

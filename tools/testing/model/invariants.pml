@@ -19,7 +19,7 @@ hidden byte INV1_fence, INV2_acknowledge, INV3_one_owner, INV4_freshness, INV5_n
 #define INV6(holds) CHECK_(6, INV6_retry, holds)
 #define INV7(holds) CHECK_(7, INV7_hold_then_fail, holds)
 
-/* Points that the model has to reach: with -DREACH=n the search has to end at point n. */
+/* States that the model must reach. With -DREACH=n, the search must fail an assertion at state n. */
 #ifndef REACH
 #define REACH 0
 #endif
@@ -28,7 +28,7 @@ hidden byte reached_;
 
 #define FAILOVER_SERVES 1	/* a write acknowledged under a later epoch than the first */
 #define MEMBER_RETURNED 2	/* a stale member is in-sync again */
-#define LEASE_WAITED    3	/* a change of owner that had to wait out a lease */
+#define LEASE_WAITED    3	/* an owner change that waited for a lease to expire */
 #define OWNER_AGAIN     4	/* a controller owns the leg again, after a crash or after another owner */
 #define RETRY_LANDED    5	/* a write sent on two paths, acknowledged on the second */
 #define REACHED(point)  if :: REACH == point -> assert(reached_) :: else fi

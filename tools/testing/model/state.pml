@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What there is: the record in the store, the gates and disks of the members, controllers, a host. */
+/* The state of the model: the record in the store, the gates and disks, the controllers and the host. */
 
 #define STALE      0
 #define IN_SYNC    1
@@ -9,52 +9,52 @@ typedef Record {
 	byte epoch;
 	byte owner;
 	byte member[MEMBERS];
-	bit ready;	/* receipts are in: the owner may be let in */
-	bit wait;	/* a member was left out without a receipt: the lease is to be waited out */
-	bit unleased;	/* the volume has got its first standby, and the owner has not served since */
+	bit ready;	/* all receipts have arrived, so the owner may be admitted */
+	bit wait;	/* a member was excluded without a receipt, so the lease must expire first */
+	bit unleased;	/* the volume has its first standby, but the owner does not use a lease yet */
 };
 
 Record store;
-byte owner_of[EPOCHS + 1];	/* whom the record named as owner of an epoch, plus one; for invariant 3, and for late commands */
+byte owner_of[EPOCHS + 1];	/* the owner of each epoch, plus one; for invariant 3 and for late commands */
 
 typedef Gate {
-	byte open;		/* the epoch that it was opened under, 0: closed */
+	byte open;		/* the epoch of the last open; 0: closed */
 	byte epoch;
-	byte receipt;		/* the last fence that was answered with `drained` */
-	byte coming;		/* a write on its way, 0: none */
+	byte receipt;		/* the epoch of the last fence that has drained */
+	byte coming;		/* a write in flight to the gate; 0: none */
 	byte below;		/* a write that was admitted */
-	byte below_epoch;	/* and under which epoch */
+	byte below_epoch;	/* the epoch in which it was admitted */
 };
 
 typedef Member {
 	Gate gate[CONTROLLERS];
 	byte disk;		/* the last write that landed */
-	byte may_open;		/* a bit for each epoch whose owner may be let in here */
+	byte may_open;		/* a bit for each epoch whose owner may be admitted */
 };
 
 Member member[MEMBERS];
 
-#define RAN_OUT 0
-#define OLD     1	/* renewed last before somebody began to wait */
+#define EXPIRED 0
+#define OLD     1	/* last renewed before a coordinator began to wait */
 #define FRESH   2
 
 typedef Controller {
-	byte epoch;	/* under which it serves, 0: it does not */
-	byte last;	/* the highest it ever served under */
-	byte list;	/* the members of its array, a bit each */
-	byte job;	/* the write that it has from the host */
-	byte done;	/* the members that have answered */
+	byte epoch;	/* the epoch in which it serves; 0: not serving */
+	byte last;	/* the highest epoch in which it has served */
+	byte list;	/* a bit for each member of its array */
+	byte job;	/* the current write from the host */
+	byte done;	/* a bit for each member that has completed that write */
 	byte lease;
-	bit unleased;	/* it serves as it did while there was no standby: without a lease */
+	bit unleased;	/* it serves without a lease, as a volume without a standby does */
 };
 
 Controller controller[CONTROLLERS];
 
 typedef Host {
-	byte next;	/* the write that it is at */
-	byte at;	/* the controller that has it */
-	bit waits;	/* sent, not answered */
-	bit retries;	/* was sent before */
+	byte next;	/* the current write */
+	byte at;	/* the controller to which it was sent */
+	bit waits;	/* it is in flight */
+	bit retries;	/* it has been sent before */
 };
 
 Host host;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store: the record of one leg, changed by compare-and-swap only. Whoever wants to change it has
- * read it at some time before, and is refused if it is another one by now.
+ * The store, with the record of one leg. Every change is a compare-and-swap: it fails if the record differs
+ * from the copy that the writer has read earlier.
  */
 #define SAME(a, b) (a.epoch == b.epoch && a.owner == b.owner && a.member[0] == b.member[0] && \
 	a.member[1] == b.member[1] && a.ready == b.ready && a.wait == b.wait && a.unleased == b.unleased)
@@ -14,7 +14,7 @@
 	copy.epoch = 0; copy.owner = 0; copy.member[0] = 0; copy.member[1] = 0; copy.ready = 0; copy.wait = 0; \
 	copy.unleased = 0
 
-/* Without compare-and-swap what was read, and is perhaps over, is written back with its change. */
+/* Without compare-and-swap, a writer changes its copy and writes it back, even if it is outdated. */
 #ifdef NO_CAS
 #define UNCHANGED(copy) (true)
 #else
