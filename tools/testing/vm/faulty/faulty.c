@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Commits, on loading, the fault that its parameter names: the rig's own check
- * shows with it that the rig notices.
+ * Triggers the kernel bug that its parameter names, when it is loaded. The tests
+ * in selfcheck/ use it to verify that the rig detects each kind of report.
  */
 #include <linux/completion.h>
 #include <linux/list.h>
@@ -62,5 +62,5 @@ static void __exit faulty_exit(void)
 
 module_init(faulty_init);
 module_exit(faulty_exit);
-MODULE_DESCRIPTION("Test only: commits the fault that is asked for");
+MODULE_DESCRIPTION("Test only: triggers a kernel bug when it is loaded");
 MODULE_LICENSE("GPL");

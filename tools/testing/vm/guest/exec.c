@@ -2,13 +2,12 @@
 //
 //	exec DIRECTORY [NAME=VALUE...] -- COMMAND [ARGUMENT...]
 //
-// Runs a command for the rig. Its output goes to the files "stdout" and "stderr" on the share, where
-// the rig can follow it. The command leads a session of its own, so that the rig can kill it with all
-// it started, while this program lives on to tell the status. The file "pid" has something in it when
-// there is a session to kill, the file "status" when the command has ended.
+// Runs a command for the rig. Its output goes to the files "stdout" and "stderr" in the shared
+// directory. The command runs in a new session, so that the rig can kill it with its children while
+// this program survives to report the exit status. The file "pid" is written once the session
+// exists, and the file "status" when the command has exited.
 //
-// One static program, because each program that starts in an emulated guest costs as much as the
-// commands of many tests.
+// This is a single static program, because starting a program is expensive in an emulated guest.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-// As shells have it.
+// The same exit statuses as in a shell.
 enum { CANNOT_RUN = 126, NOT_FOUND = 127, BY_SIGNAL = 128 };
 
 static void fail(const char *what)
@@ -29,7 +28,7 @@ static void fail(const char *what)
 
 static int directory;
 
-// One write, so that whoever reads finds either nothing or all of it.
+// Uses a single write, so that a reader never sees a partial number.
 static void tell(const char *file, int number)
 {
 	int fd = openat(directory, file, O_WRONLY | O_CREAT, 0644);

@@ -2,15 +2,15 @@
 //
 //	modprobe -q -- MODULE
 //
-// What a guest's kernel starts when it wants a module. It asks again with each NVMe connection and
-// each array that it makes, and the machine's own program takes some 40 ms in an emulated guest to
-// find out that nothing is to be done. This one hands over to it only if there is.
+// The helper that a guest's kernel runs to request a module. The kernel does so for each NVMe
+// connection and each new array, and the real modprobe takes about 40 ms in an emulated guest even
+// if the module is loaded. This program runs the real one only if the module is not loaded.
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-// What md calls the modules of its levels, each time that it starts an array.
+// The aliases by which md requests its RAID levels each time it starts an array.
 static const char *const levels[][2] = {
 	{ "md-level-1", "raid1" },   { "md-level-4", "raid456" }, { "md-level-5", "raid456" },
 	{ "md-level-6", "raid456" }, { "md-level-10", "raid10" },

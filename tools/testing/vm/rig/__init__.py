@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Virtual machines for testing: boot them, run commands in them, hurt them, read their logs."""
+"""Virtual machines for tests: boots them, runs commands, injects faults and checks their logs."""
 
 from rig.disks import Disk
 from rig.errors import CommandFailed, CommandTimeout, GuestGone, KernelReport, RigError

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""KVM where a guest really boots with it, emulation elsewhere."""
+"""Chooses KVM if a guest boots with it, and emulation otherwise."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PROBE_INIT = f"#!/bin/busybox sh\necho '{ALIVE}'\nexec /bin/busybox poweroff -f\
 
 @functools.cache
 def choose() -> str:
-    """The accelerator to use: kvm or tcg. DNVME_VM_ACCEL decides without a probe."""
+    """Returns "kvm" or "tcg". DNVME_VM_ACCEL overrides the probe."""
     wanted = os.environ.get("DNVME_VM_ACCEL")
     if wanted:
         if wanted not in ("kvm", "tcg"):
@@ -32,7 +32,7 @@ def choose() -> str:
 
 
 def kvm_works() -> bool:
-    """Whether a guest boots with KVM; asked once per boot of this machine."""
+    """Whether a guest boots with KVM. The result is cached until this machine reboots."""
     if not os.access("/dev/kvm", os.R_OK | os.W_OK):
         return False
     boot = Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
@@ -46,7 +46,7 @@ def kvm_works() -> bool:
 
 
 def guest_boots() -> bool:
-    """Boot a stock kernel with KVM up to user space."""
+    """Whether a stock kernel reaches user space with KVM."""
     kernel = kernels.find(kernels.NATIVE[-1])
     archive = initramfs.Archive()
     for directory in ("bin", "dev"):
@@ -61,7 +61,7 @@ def guest_boots() -> bool:
 
 
 def probe_output(kernel: kernels.Kernel, initrd: str) -> str:
-    """The console of the probing guest, up to its end or the time-out."""
+    """The console output of the probe guest, until it exits or times out."""
     command = ["setpriv", "--pdeathsig", "KILL",
                "qemu-system-x86_64", "-machine", "q35", "-accel", "kvm", "-cpu", "host",
                "-m", "256M", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",

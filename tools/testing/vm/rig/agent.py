@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The guest agent (qemu-ga): starts processes in the guest."""
+"""A client of the guest agent (qemu-ga), which starts processes in the guest."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ TIMEOUT = 300.0
 
 
 class Agent:
-    """A conversation with the agent of one guest, usable from several threads."""
+    """A connection to the agent of one guest. Thread-safe."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -23,30 +23,30 @@ class Agent:
         self.channel: Channel | None = None
 
     def start(self, argv: list[str]) -> None:
-        """Start a process in the guest and do not wait for it."""
+        """Starts a process in the guest without waiting for it."""
         self.call("guest-exec", {"path": argv[0], "arg": argv[1:]})
 
     def call(self, command: str, arguments: Message) -> Message:
-        """One request and its answer."""
+        """Sends a request and returns the response."""
         with self.lock:
             channel = self._synchronized()
             try:
                 channel.send({"execute": command, "arguments": arguments})
                 answer = channel.receive(TIMEOUT)
             except BaseException:
-                # a late answer must not be taken for that to the next request
-                self._hang_up()
+                # Disconnect, so that a late response is not matched to the next request.
+                self._disconnect()
                 raise
         if "error" in answer:
             raise RigError(f"the guest agent refused {command}: {answer['error'].get('desc')}")
         return answer
 
     def close(self) -> None:
-        """Forget the conversation; the next request starts another."""
+        """Closes the connection. The next request opens a new one."""
         with self.lock:
-            self._hang_up()
+            self._disconnect()
 
-    def _hang_up(self) -> None:
+    def _disconnect(self) -> None:
         if self.channel:
             self.channel.close()
         self.channel = None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON lines over a unix socket: what QEMU's monitor and its guest agent both speak."""
+"""JSON lines over a Unix socket, the protocol of QEMU's monitor and of its guest agent."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Message = dict[str, Any]
 
 
 class Channel:
-    """One connection. Not for several threads at once: its users hold a lock."""
+    """One connection. Not thread-safe: the caller must hold a lock."""
 
     def __init__(self, path: Path, timeout: float) -> None:
         self.path = path
@@ -25,16 +25,15 @@ class Channel:
         self.socket.connect(str(path))
 
     def send(self, message: Message, prefix: bytes = b"") -> None:
-        """Send one message."""
         self.socket.sendall(prefix + json.dumps(message).encode() + b"\n")
 
     def receive(self, timeout: float) -> Message:
-        """The next message; RigError if none comes in time or ever."""
+        """Returns the next message. Raises RigError on a timeout or a closed connection."""
         deadline = time.monotonic() + timeout
         while b"\n" not in self.buffer:
             self.buffer += self._read(max(deadline - time.monotonic(), 0.001))
         line, _, self.buffer = self.buffer.partition(b"\n")
-        # the guest agent marks the start of a new conversation with 0xff
+        # The guest agent sends 0xff before its response to a sync request.
         message: Message = json.loads(line.rpartition(b"\xff")[2])
         return message
 
@@ -43,7 +42,7 @@ class Channel:
         try:
             data = self.socket.recv(65536)
         except TimeoutError:
-            raise RigError(f"{self.path}: no answer in time; is the guest paused?") from None
+            raise RigError(f"{self.path}: the request timed out; is the guest paused?") from None
         except OSError as error:
             raise RigError(f"{self.path}: {error}") from error
         if not data:
@@ -51,5 +50,4 @@ class Channel:
         return data
 
     def close(self) -> None:
-        """Hang up."""
         self.socket.close()

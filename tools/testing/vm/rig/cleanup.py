@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leave nothing behind: no QEMU, no temporary files, whatever ends this process.
+"""Ends all QEMU processes and removes temporary files, however this process exits.
 
-Signals become exceptions, so that `with` blocks unwind. If this process is killed outright, the
-kernel kills its QEMUs, and the next run removes its directory.
+Signals become exceptions, so that `with` blocks unwind. After SIGKILL, the kernel kills the QEMU
+processes, and the next run removes the directory.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ from typing import IO, Iterator, Sequence
 RUN_PREFIX = "dnvme-vm."
 ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
-# The kernel watches the thread that forked, not the process: fork from one that never ends.
+# The parent-death signal fires when the forking thread exits, so fork from a permanent thread.
 _launcher = ThreadPoolExecutor(max_workers=1, thread_name_prefix="launcher")
 
 
 def launch(argv: list[str], log: Path, files: Sequence[int] = ()) -> subprocess.Popen[bytes]:
-    """Start a process that dies with this one and does not see the terminal's Ctrl-C. It gets these
-    open files of ours."""
+    """Starts a process that dies with this one and does not receive the terminal's Ctrl-C. It
+    inherits the file descriptors in `files`."""
     def start() -> subprocess.Popen[bytes]:
         with open(log, "ab") as output:
             return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *argv],
@@ -37,7 +37,7 @@ def launch(argv: list[str], log: Path, files: Sequence[int] = ()) -> subprocess.
 
 
 class RunDirectory:
-    """A temporary directory held by a lock for as long as this process lives."""
+    """A temporary directory that stays locked while this process runs."""
 
     def __init__(self) -> None:
         sweep()
@@ -46,13 +46,12 @@ class RunDirectory:
         fcntl.flock(self.lock, fcntl.LOCK_EX)
 
     def remove(self) -> None:
-        """Remove it with all in it."""
         shutil.rmtree(self.path, ignore_errors=True)
         self.lock.close()
 
 
 def sweep() -> list[Path]:
-    """Remove directories of runs that were killed; those in use are locked."""
+    """Removes the directories of killed runs, which are no longer locked. Returns their paths."""
     removed = []
     for path in Path(tempfile.gettempdir()).glob(f"{RUN_PREFIX}*"):
         with contextlib.suppress(OSError):
@@ -64,8 +63,8 @@ def sweep() -> list[Path]:
 
 
 class Terminated(KeyboardInterrupt):
-    """A signal asked this process to end. Like Ctrl-C it passes through test runners, which
-    take a SystemExit for a failed test and go on."""
+    """A terminating signal arrived. This is a KeyboardInterrupt, because test runners treat
+    SystemExit as a failed test and continue."""
 
     def __init__(self, number: int) -> None:
         self.number = number
@@ -73,8 +72,8 @@ class Terminated(KeyboardInterrupt):
 
 
 def exit_on_signals() -> None:
-    """Make the signals that end a process raise Terminated instead; SIGINT too, since a shell
-    lets background processes ignore it."""
+    """Makes terminating signals raise Terminated. This includes SIGINT, which a shell sets to be
+    ignored in background processes."""
     def leave(number: int, _frame: FrameType | None) -> None:
         raise Terminated(number)
     for number in ENDING_SIGNALS:
@@ -82,8 +81,8 @@ def exit_on_signals() -> None:
 
 
 @contextlib.contextmanager
-def undisturbed() -> Iterator[None]:
-    """Hold back signals while cleaning up."""
+def signals_blocked() -> Iterator[None]:
+    """Blocks the terminating signals during a cleanup."""
     old = signal.pthread_sigmask(signal.SIG_BLOCK, ENDING_SIGNALS)
     try:
         yield

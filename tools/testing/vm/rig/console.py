@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kernel logs: find what no test may let pass."""
+"""Finds bug reports in kernel logs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Iterator
 
-# A report of one line: what has leaked is told before it, or in kmemleak's file.
+# This report has one line. The leaks are listed before it, or in kmemleak's debugfs file.
 NEW_LEAKS = r"\bkmemleak: \d+ new suspected memory leaks"
 # First lines of what a kernel prints when something is wrong with it.
 REPORTS = re.compile("|".join([
@@ -54,14 +54,14 @@ SETTLE_ROUNDS = 30
 
 @dataclass(frozen=True)
 class Allowed:
-    """A report that is expected, and why. The pattern is searched in the whole report."""
+    """An expected report and the reason for it. The pattern may match anywhere in the report."""
 
     pattern: str
     reason: str
 
 
 def find_reports(text: str, allowed: list[Allowed] | None = None) -> list[str]:
-    """The reports in a kernel log, each with the lines that belong to it."""
+    """The reports in a kernel log that are not allowed, each with all its lines."""
     lines = text.splitlines()
     reports = []
     position = 0
@@ -76,7 +76,7 @@ def find_reports(text: str, allowed: list[Allowed] | None = None) -> list[str]:
 
 
 def report_end(lines: list[str], start: int) -> int:
-    """The line after a report: after its end mark, or so many lines on."""
+    """The index after the last line of a report: its end marker, or at most CONTEXT_LINES lines."""
     if re.search(NEW_LEAKS, lines[start]):
         return start + 1
     limit = min(start + CONTEXT_LINES, len(lines))
@@ -87,12 +87,11 @@ def report_end(lines: list[str], start: int) -> int:
 
 
 def is_allowed(report: str, allowed: list[Allowed]) -> bool:
-    """Whether the report is one that was announced."""
     return any(re.search(entry.pattern, report) for entry in allowed)
 
 
 class ConsoleLog:
-    """A guest's console, read as it grows."""
+    """The console log of a guest, which is read incrementally."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -100,7 +99,7 @@ class ConsoleLog:
         self.allowed: list[Allowed] = []
 
     def text(self, start: int = 0) -> str:
-        """The log from a byte offset on."""
+        """The log, starting at a byte offset."""
         if not self.path.exists():
             return ""
         with open(self.path, "rb") as file:
@@ -113,7 +112,7 @@ class ConsoleLog:
 
     @contextlib.contextmanager
     def allowing(self, entries: list[Allowed]) -> Iterator[None]:
-        """Accept these too, for a while."""
+        """Also allows these reports, within a `with` block."""
         before, self.allowed = self.allowed, self.allowed + entries
         try:
             yield
@@ -130,7 +129,7 @@ class ConsoleLog:
         return find_reports(self.text(start), self.allowed)
 
     def _settle(self) -> None:
-        """Wait until a report that is being printed is whole."""
+        """Waits until the kernel has finished printing a report."""
         for _ in range(SETTLE_ROUNDS):
             before = self.size()
             time.sleep(SETTLE_PAUSE)
@@ -138,7 +137,7 @@ class ConsoleLog:
                 return
 
     def _last_line_end(self) -> int:
-        """The offset up to which there are only finished lines."""
+        """The offset after the last complete line."""
         if not self.path.exists():
             return 0
         with open(self.path, "rb") as file:

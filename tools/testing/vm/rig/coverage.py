@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which lines of the modules ran: what the kernel counted, put together with what the compiler
-left beside the objects."""
+"""Line coverage of the modules, from the kernel's gcov counters and the compiler's .gcno files."""
 
 from __future__ import annotations
 
@@ -14,13 +13,13 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-# How often each line ran, by file and line number.
+# Execution counts, by file and line number.
 Lines = dict[str, dict[int, int]]
 
 
 def collect(objects: Path, counts: Path) -> Lines:
-    """What one run counted: counts has the .gcda files, in a folder for each boot if there were
-    several; objects has the .gcno files of the build."""
+    """The coverage of one run. `counts` contains the .gcda files, possibly in one directory for
+    each boot. `objects` contains the .gcno files of the build."""
     lines: Lines = defaultdict(lambda: defaultdict(int))
     with tempfile.TemporaryDirectory() as directory:
         for gcda in sorted(counts.rglob("*.gcda")):
@@ -29,8 +28,9 @@ def collect(objects: Path, counts: Path) -> Lines:
 
 
 def add_object(lines: Lines, objects: Path, gcda: Path, directory: Path) -> None:
-    """Add what one object file counted. Inlined functions of headers are in several."""
-    gcno = objects / own_place(gcda).with_suffix(".gcno")
+    """Adds the counters of one object file. Inline functions of headers occur in several
+    objects."""
+    gcno = objects / object_path(gcda).with_suffix(".gcno")
     if not gcno.exists():
         return
     shutil.copy2(gcno, directory)
@@ -43,14 +43,14 @@ def add_object(lines: Lines, objects: Path, gcda: Path, directory: Path) -> None
         report.unlink()
 
 
-def own_place(gcda: Path) -> Path:
-    """Where an object of ours is below the build's sources: two modules may have equal names."""
+def object_path(gcda: Path) -> Path:
+    """The path of an object below the build's source directory. Base names are not unique."""
     names = gcda.parts
     return Path(*names[len(names) - 1 - names[::-1].index("kernel"):])
 
 
 def add_report(lines: Lines, report: dict[str, Any]) -> None:
-    """Add gcov's report, without the kernel's headers and the tests themselves."""
+    """Adds a gcov report, except for the kernel's headers and the KUnit suites."""
     for file in report["files"]:
         name = own_name(file["file"])
         if name is None:
@@ -60,7 +60,7 @@ def add_report(lines: Lines, report: dict[str, Any]) -> None:
 
 
 def own_name(path: str) -> str | None:
-    """A source file of ours by its path under kernel/; None for any other."""
+    """The path of a dnvme source file below kernel/, or None for any other file."""
     _, found, name = os.path.normpath(path).rpartition("/src/kernel/")
     if not found or "/tests/" in name:
         return None
@@ -68,12 +68,11 @@ def own_name(path: str) -> str | None:
 
 
 def save(lines: Lines, path: Path) -> None:
-    """Keep what a run covered."""
     path.write_text(json.dumps(lines), encoding="utf-8")
 
 
 def load(path: Path) -> Lines:
-    """What a run covered that was kept; nothing if none was."""
+    """Reads a file that save() has written. A missing file gives an empty result."""
     if not path.exists():
         return {}
     kept: dict[str, dict[str, int]] = json.loads(path.read_text(encoding="utf-8"))
@@ -82,7 +81,7 @@ def load(path: Path) -> Lines:
 
 
 def merge(runs: list[Lines]) -> Lines:
-    """What several runs covered together."""
+    """The sum of several runs."""
     lines: Lines = defaultdict(lambda: defaultdict(int))
     for run in runs:
         for name, counts in run.items():
@@ -92,7 +91,7 @@ def merge(runs: list[Lines]) -> Lines:
 
 
 def table(lines: Lines) -> str:
-    """A line for each file, its lines that did not run, and the total."""
+    """A table with the coverage and the uncovered lines of each file, and the total."""
     rows = [("file", "lines", "ran", "percent", "did not run")]
     for name in sorted(lines):
         missed = [number for number, count in sorted(lines[name].items()) if not count]
@@ -106,13 +105,12 @@ def table(lines: Lines) -> str:
 
 
 def row(name: str, total: int, missed: int, where: str) -> tuple[str, str, str, str, str]:
-    """One row of the table."""
     ran = total - missed
     return name, str(total), str(ran), f"{100 * ran / max(total, 1):.1f} %", where
 
 
 def ranges(numbers: list[int]) -> str:
-    """Line numbers in ascending order, neighbours as a range."""
+    """Formats sorted line numbers, with consecutive ones as ranges."""
     groups: list[list[int]] = []
     for number in numbers:
         if groups and number == groups[-1][-1] + 1:

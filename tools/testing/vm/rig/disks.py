@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Disks of a guest: sparse files, shown to it as virtio or NVMe disks."""
+"""The disks of a guest: sparse files that it sees as virtio or NVMe disks."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
 
 
 def parse_size(text: str | int) -> int:
-    """Bytes from 4096, "512M", "20T"."""
+    """Converts a size such as 4096, "512M" or "20T" to bytes."""
     match = re.fullmatch(r"(\d+)([KMGT]?)(?:iB)?", str(text))
     if not match:
         raise RigError(f"bad disk size {text!r}: write a number and K, M, G or T, as in 20T")
@@ -27,12 +27,16 @@ def parse_size(text: str | int) -> int:
 
 @dataclass
 class Disk:
-    """One disk. The serial names it in the guest and its file outside; kind is virtio or nvme.
-    QEMU 7.2 may lose a doorbell of an nvme one, and each I/O after it takes a minute.
-    A path makes it an existing raw file that outlives the rig. One that can hold does as
-    Machine.hold_next_write() and fail_disk() say. A volatile one loses with the power what it was
-    not told to flush: it has a server of its own, which keeps the disk's cache. An nvme one may
-    have an EUI-64 (16 hex digits), and several controllers that lead to it."""
+    """One disk.
+
+    `serial` identifies the disk in the guest, and names its image file.
+    `kind` is "virtio" or "nvme". QEMU 7.2 may lose a doorbell write of an NVMe disk, after which
+    each I/O takes a minute.
+    `path` names a raw image that outlives the rig.
+    `can_hold` enables Machine.hold_next_write() and Machine.fail_disk().
+    `volatile` makes a power cut lose unflushed writes. An nbdkit server provides that cache.
+    `eui64` (16 hex digits) and `controllers` apply to NVMe disks only.
+    """
 
     serial: str
     size: str | int = "2G"
@@ -47,7 +51,7 @@ class Disk:
     server: subprocess.Popen[bytes] | None = None
 
     def create(self, directory: Path) -> None:
-        """Make the file unless it is there already."""
+        """Creates the image file unless it exists."""
         if self.path is None:
             self.path = directory / f"{self.serial}.img"
         if self.path.exists():
@@ -61,7 +65,7 @@ class Disk:
             self._create_qcow2(self.path)
 
     def _create_qcow2(self, path: Path) -> None:
-        """For sizes this file system has no sparse files for (ext4 ends at 16 TiB)."""
+        """Used if the size exceeds the file size limit of the file system (16 TiB for ext4)."""
         path.unlink()
         self.image_format = "qcow2"
         subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", "-o", "cluster_size=2M",
@@ -69,12 +73,12 @@ class Disk:
 
     @property
     def socket(self) -> Path:
-        """Of the server."""
+        """The socket of the nbdkit server."""
         assert self.path
         return self.path.with_suffix(".socket")
 
     def power_on(self, log: Path) -> None:
-        """To be called before QEMU starts."""
+        """Must be called before QEMU starts."""
         if not self.volatile:
             return
         self.socket.unlink(missing_ok=True)
@@ -87,20 +91,20 @@ class Disk:
             time.sleep(0.01)
 
     def power_cut(self) -> None:
-        """To be called once QEMU is gone."""
+        """Must be called after QEMU has exited."""
         if self.server:
             self.server.kill()
             self.server.wait()
         self.server = None
 
     def qemu_arguments(self, name: str) -> list[str]:
-        """Options for QEMU. A raw file needs no flush to survive the death of QEMU: what was
-        written is in this machine's page cache. A qcow2 file does, for its own tables."""
+        """The QEMU options. A raw image needs no flush to survive a killed QEMU, because the writes
+        are in this machine's page cache. A qcow2 image needs flushes for its metadata."""
         cache = "unsafe" if self.image_format == "raw" else "writeback"
         image = f"file={self.path},format={self.image_format}"
         if self.can_hold:
             image = (f"driver={self.image_format},node-name={name}-top,file.driver=blkdebug,"
-                     f"file.node-name={name}-sound,file.image.driver=file,"
+                     f"file.node-name={name}-healthy,file.image.driver=file,"
                      f"file.image.filename={self.path}")
         if self.volatile:
             image, cache = f"driver=nbd,server.type=unix,server.path={self.socket}", "writeback"
@@ -125,7 +129,7 @@ class Disk:
 
 
 def state_disk(directory: Path) -> Disk:
-    """The disk that keeps /var/lib/dnvme and /etc/dnvme of a machine over power cuts."""
+    """The disk that preserves /var/lib/dnvme and /etc/dnvme across power cuts."""
     disk = Disk("state", "256M", path=directory / "state.img")
     if not directory.joinpath("state.img").exists():
         disk.create(directory)

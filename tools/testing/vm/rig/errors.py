@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What can go wrong, as types a test can tell apart."""
+"""The exceptions of the rig."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ if TYPE_CHECKING:
 
 
 class RigError(Exception):
-    """Something the rig needs is missing or did not work; the text says what to do."""
+    """The base of all errors of the rig."""
 
 
 class GuestGone(RigError):
-    """The guest's QEMU is not running any more."""
+    """The guest's QEMU has exited."""
 
 
 class CommandTimeout(RigError):
-    """A command in a guest did not end in time and was killed."""
+    """A command in a guest timed out and was killed."""
 
 
 class CommandFailed(RigError):
-    """A command that had to succeed did not."""
+    """A command that was run with check=True has failed."""
 
     def __init__(self, result: Result) -> None:
         self.result = result

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands in a guest. Output and status travel over files on the guest's share: the rig can
-follow them while the command runs, and waiting costs the guest nothing."""
+"""Commands in a guest. Output and exit status go to files in the guest's shared directory, so the
+rig can follow them without using the guest's processor."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ Sink = Callable[[str, bytes], None]
 
 @dataclass(frozen=True)
 class Result:
-    """What a command left: its status and what it wrote."""
+    """The exit status and the output of a command."""
 
     machine: str
     command: str
@@ -34,26 +34,25 @@ class Result:
 
     @property
     def ok(self) -> bool:
-        """Whether the command says that it succeeded."""
         return self.status == 0
 
 
 class Host(Protocol):
-    """What a command needs from the machine it runs on."""
+    """The part of Machine that a command uses."""
 
     name: str
     compiler: tuple[str, ...]
 
     def start_process(self, argv: list[str]) -> None:
-        """Start a process in the guest."""
+        """Starts a process in the guest."""
 
     def watch(self) -> None:
-        """Raise if the machine is gone or its kernel has reported a fault."""
+        """Raises an exception if QEMU has exited or the kernel has reported a bug."""
 
 
 @functools.cache
 def program(name: str, compiler: tuple[str, ...]) -> Path:
-    """One that guests need, built from its source in guest/ unless the cache has it."""
+    """The path of a helper program for guests. Builds guest/NAME.c unless the result is cached."""
     source = GUEST_DIR / f"{name}.c"
     target = cache_dir() / "guest" / f"{name}-{hash_of(source.read_bytes(), compiler[-1])}"
     with cache_lock("guest"):
@@ -80,7 +79,7 @@ class Command:
         self.offsets = {"stdout": 0, "stderr": 0}
 
     def start(self, argv: list[str], stdin: bytes, settings: dict[str, str]) -> None:
-        """Lay out the files of the command and start it; settings are added to its environment."""
+        """Creates the files of the command and starts it. `settings` extends its environment."""
         self.directory.mkdir(parents=True)
         (self.directory / "stdin").write_bytes(stdin)
         (self.directory / "stdout").touch()
@@ -91,11 +90,11 @@ class Command:
         self.host.start_process([str(starter), place, *words, "--", *argv])
 
     def ended(self) -> bool:
-        """Whether the command has ended."""
-        return self._told("status") is not None
+        return self._read_number("status") is not None
 
     def wait(self, timeout: float = DEFAULT_TIMEOUT, sink: Sink | None = None) -> Result:
-        """Wait for the end; sink gets what is written, as ("stdout"|"stderr", bytes), live."""
+        """Waits until the command exits. `sink` receives the output as it appears, with the name of
+        the stream ("stdout" or "stderr")."""
         deadline = time.monotonic() + timeout
         next_watch = 0.0
         while not self.ended():
@@ -106,37 +105,37 @@ class Command:
                 self.kill()
                 raise CommandTimeout(f"{self.host.name}: {self.command!r} did not end within "
                                      f"{timeout:.0f} s\n{self._tail()}")
-            self._pass_on(sink)
+            self._forward_output(sink)
             time.sleep(POLL)
-        self._pass_on(sink)
+        self._forward_output(sink)
         return self.result()
 
     def result(self) -> Result:
         """The outcome of a command that has ended."""
-        status = self._told("status")
+        status = self._read_number("status")
         assert status is not None
         return Result(self.host.name, self.command, status, self.output("stdout"),
                       self.output("stderr"))
 
     def output(self, stream: str) -> str:
-        """What the command has written so far."""
+        """The output of the command so far."""
         return (self.directory / stream).read_text(encoding="utf-8", errors="replace")
 
     def kill(self, signal: str = "KILL") -> None:
-        """Send a signal to the command and all it started."""
-        while (pid := self._told("pid")) is None:
+        """Sends a signal to the process group of the command."""
+        while (pid := self._read_number("pid")) is None:
             self.host.watch()
             time.sleep(POLL)
         self.host.start_process(["/bin/busybox", "kill", f"-{signal}", f"-{pid}"])
 
-    def _told(self, name: str) -> int | None:
-        """The number in a file of the command, once there is one."""
+    def _read_number(self, name: str) -> int | None:
+        """The number in the file "pid" or "status", or None if it has not been written yet."""
         try:
             return int((self.directory / name).read_text(encoding="ascii"))
         except (FileNotFoundError, ValueError):
             return None
 
-    def _pass_on(self, sink: Sink | None) -> None:
+    def _forward_output(self, sink: Sink | None) -> None:
         if sink is None:
             return
         for stream, offset in self.offsets.items():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The initramfs: busybox, the few modules needed to reach the shared root, one script."""
+"""Builds the initramfs: busybox, the modules that mount the shared root, and an init script."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from rig.paths import GUEST_DIR, cache_dir, cache_lock, hash_of
 BUSYBOX = Path("/bin/busybox")
 ROOT_MODULES = ["virtio_pci", "9pnet_virtio", "9p", "overlay", "virtio_net", "virtio_console",
                 "virtio_blk"]
-# What most guests load anyway: here it is in their snapshot.
+# Most guests need these modules. Loading them in the initramfs puts them into the snapshot.
 STOCK_MODULES = ["configfs", "crc32c_generic", "ext4"]
 
 
@@ -27,7 +27,6 @@ class Archive:
 
     def add(self, name: str, mode: int, content: bytes = b"", device: tuple[int, int] = (0, 0)
             ) -> None:
-        """Append one member."""
         self.inode += 1
         path = name.encode() + b"\0"
         fields = (self.inode, mode, 0, 0, 1, 0, len(content), 0, 0, *device, len(path), 0)
@@ -37,11 +36,10 @@ class Archive:
         self._pad()
 
     def directory(self, name: str) -> None:
-        """Append a directory."""
         self.add(name, stat.S_IFDIR | 0o755)
 
     def finish(self) -> bytes:
-        """The whole archive."""
+        """Appends the trailer and returns the archive."""
         self.add("TRAILER!!!", 0)
         return bytes(self.data)
 
@@ -50,7 +48,7 @@ class Archive:
 
 
 def build(busybox: bytes, init: bytes, modules: list[Path]) -> bytes:
-    """An initramfs that loads the modules in order and then does what init says."""
+    """An initramfs with busybox, the script `init`, and the modules, numbered in load order."""
     archive = Archive()
     for directory in ("bin", "dev", "proc", "sys", "mnt", "modules"):
         archive.directory(directory)
@@ -63,7 +61,7 @@ def build(busybox: bytes, init: bytes, modules: list[Path]) -> bytes:
 
 
 def initramfs_for(kernel: Kernel, tree: Path) -> Path:
-    """The initramfs for a kernel, from the cache if nothing it is made of has changed."""
+    """The initramfs for a kernel. It is cached by the hash of its contents."""
     program = kernel.root / "bin/busybox" if kernel.root and kernel.is_arm64 else BUSYBOX
     if not program.exists():
         raise RigError(f"no {program}: apt-get install busybox-static")

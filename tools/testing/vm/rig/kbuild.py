@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Build test kernels from Debian's kernel source with the configurations in config/."""
+"""Builds test kernels from Debian's kernel source, with the configurations in config/."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from rig.paths import VM_DIR, cache_dir, cache_lock, hash_of
 SOURCE_PACKAGE = "linux-source-6.12"
 TARBALL = Path("/usr/src") / f"{SOURCE_PACKAGE}.tar.xz"
 CONFIG_DIR = VM_DIR / "config"
-# Raise this when the recipe below changes what is built.
+# Increase this when a change to this file affects the built kernel.
 RECIPE = "4"
 # BTF for the whole kernel would double the build time. So each NVMe module gets a file with the
 # types of one source file instead, through its parameter btf.
@@ -32,19 +32,19 @@ ERROR_LINES = 60
 
 Print = Callable[[str], None]
 
-# Never compiled here, and half of the source; the Kconfig files of these are still read.
+# Half of the source, and never compiled here. Only the Kconfig files are still needed.
 UNUSED_SOURCES = ("arch/[!x]*", "drivers/gpu/*", "drivers/media/*", "drivers/net/ethernet/*",
                   "drivers/net/wireless/*", "drivers/staging/*", "sound/*")
-# The checkers' own code and what it calls with every lock and allocation is not checked itself.
-# A name means the files of that name in all folders.
+# The debugging code that runs for every lock and allocation is not instrumented. Each name applies
+# to the files of that name in all directories.
 UNCHECKED = tuple(f"{checker}_SANITIZE_{name}.o=n" for checker in ("KASAN", "UBSAN")
                   for name in ("lockdep", "debugobjects", "kmemleak", "stacktrace", "extable",
                                "trace_preemptirq"))
-# Optimized for size, the entry by PVH would call a checked memcmp() before KASAN has its memory.
+# With -Os, the PVH entry would call an instrumented memcmp() before KASAN is initialized.
 ENTRY = "CFLAGS_enlighten.o=-O2"
 # Needed only while the kernel itself is built; modules need headers, scripts and symbols.
 BUILD_ONLY = ("*.o", "*.a", ".*.cmd", "*.c", "*.S", "*.dtsi", "*.dts")
-# Folders that modules are built with, where nothing is removed.
+# Module builds use these directories, so nothing is removed from them.
 MODULE_TOOLS = ("scripts", "tools")
 
 
@@ -54,7 +54,7 @@ def names() -> list[str]:
 
 
 def wanted_symbols(name: str) -> str:
-    """The configuration that is asked for, without comments."""
+    """The requested configuration, without comments."""
     if name not in names():
         raise RigError(f"no test kernel is called '{name}': choose from {', '.join(names())}")
     lines = (CONFIG_DIR / f"{name}.config").read_text(encoding="ascii").splitlines()
@@ -62,7 +62,7 @@ def wanted_symbols(name: str) -> str:
 
 
 def entry(name: str) -> Path:
-    """Where a kernel with the present source and configuration is, or would be."""
+    """The cache directory for the current source and configuration. It may not exist yet."""
     done = subprocess.run(["dpkg-query", "-W", "-f", "${Version}", SOURCE_PACKAGE],
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, check=False)
     if done.returncode != 0 or not TARBALL.exists():
@@ -71,7 +71,8 @@ def entry(name: str) -> Path:
 
 
 def build(name: str, jobs: int, out: Print) -> Path:
-    """The directory of a kernel, built unless the cache has it; out gets lines of progress."""
+    """Builds a kernel unless it is cached, and returns its directory. `out` receives the
+    progress."""
     target = entry(name)
     with cache_lock("built"):
         if not target.exists():
@@ -94,7 +95,7 @@ def types_file(kernel: Path, module: str) -> Path:
 
 
 def make_types(kernel: Path, source: str, target: Path, out: Print) -> None:
-    """Compile one of the kernel's source files, and write its types to target."""
+    """Compiles one source file of the kernel, and writes its BTF to `target`."""
     text = subprocess.run(["tar", "-x", "-O", "-f", str(TARBALL), f"{SOURCE_PACKAGE}/{source}"],
                           check=True, stdout=subprocess.PIPE).stdout
     with tempfile.TemporaryDirectory(dir=kernel) as name:
@@ -110,7 +111,7 @@ def make_types(kernel: Path, source: str, target: Path, out: Print) -> None:
 
 
 def make_kernel(name: str, tree: Path, jobs: int, out: Print) -> None:
-    """Unpack, configure, build, install into tree, and drop what modules do not need."""
+    """Builds a kernel and installs it into `tree`."""
     build_dir = tree / "build"
     build_dir.mkdir(parents=True)
     out(f"kernel {name}: unpacking {TARBALL.name}")
@@ -125,7 +126,7 @@ def make_kernel(name: str, tree: Path, jobs: int, out: Print) -> None:
 
 
 def unpack(build_dir: Path) -> None:
-    """The sources, without those that are never compiled."""
+    """Unpacks the sources, except for UNUSED_SOURCES."""
     excludes = [f"--exclude={SOURCE_PACKAGE}/{path}.{kind}"
                 for path in UNUSED_SOURCES for kind in "chS"]
     subprocess.run(["tar", "-x", "-f", str(TARBALL), "-C", str(build_dir),
@@ -133,17 +134,17 @@ def unpack(build_dir: Path) -> None:
 
 
 def configure(build_dir: Path, wanted: str, out: Print) -> None:
-    """Everything off but what is asked for, and what that needs."""
+    """Enables only the requested symbols and the ones that they select."""
     (build_dir / "wanted.config").write_text(wanted, encoding="ascii")
     make(build_dir, out, "KCONFIG_ALLCONFIG=wanted.config", "allnoconfig")
     missing = lost_symbols(wanted, (build_dir / ".config").read_text(encoding="ascii"))
     if missing:
-        raise RigError("the kernel's configuration lost what was asked for; some symbol that it "
-                       "depends on is missing:\n  " + "\n  ".join(missing))
+        raise RigError("the kernel configuration lacks these requested symbols; enable their "
+                       "dependencies:\n  " + "\n  ".join(missing))
 
 
 def lost_symbols(wanted: str, got: str) -> list[str]:
-    """Lines of what was asked for that the final configuration does not fulfil."""
+    """The requested lines that the final configuration does not satisfy."""
     lines = set(got.splitlines())
     lost = []
     for line in wanted.splitlines():
@@ -158,7 +159,7 @@ def lost_symbols(wanted: str, got: str) -> list[str]:
 
 
 class Progress:
-    """Follows the kernel's make: says now and then how far it is, keeps the end of its output."""
+    """Reports the progress of make periodically, and keeps its last lines for error messages."""
 
     def __init__(self, out: Print) -> None:
         self.out = out
@@ -176,7 +177,7 @@ class Progress:
 
 
 def make(build_dir: Path, out: Print, *arguments: str) -> None:
-    """Run the kernel's make. What interrupts us ends it with all its compilers."""
+    """Runs the kernel's make. An exception terminates make and its children."""
     command = ["make", "-C", str(build_dir), "ARCH=x86_64", *arguments]
     progress = Progress(out)
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
@@ -193,7 +194,7 @@ def make(build_dir: Path, out: Print, *arguments: str) -> None:
 
 
 def slim(build_dir: Path) -> None:
-    """Remove what building modules against the kernel does not need."""
+    """Removes the files that module builds do not need."""
     (build_dir / "vmlinux").unlink()
     shutil.rmtree(build_dir / "Documentation")
     for directory, folders, files in os.walk(build_dir):

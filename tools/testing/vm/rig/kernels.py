@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kernels to boot: Debian's stock ones, fetched from the archive, and self-built ones.
+"""The kernels that guests boot: Debian's stock kernels and self-built ones.
 
-A stock kernel is the one whose headers are at hand, so that modules built here load there. Its
+A stock kernel has the release of the fetched headers, so that modules built here load in it. Its
 package is unpacked into the cache and never installed.
 """
 
@@ -29,7 +29,7 @@ SETUP = SOURCE / "tools" / "setup"
 # Without these a self-built kernel, which lacks most drivers, spends half a minute on ACPI.
 BUILT_ARGUMENTS = ("pci=noacpi", "acpi=noirq")
 
-# Driver families no guest of ours has hardware for: most of the package's size.
+# Guests have no hardware for these drivers, which make up most of the package.
 UNUSED = (
     "drivers/bluetooth", "drivers/gpu", "drivers/hid", "drivers/iio", "drivers/input",
     "drivers/isdn", "drivers/media", "drivers/net/can", "drivers/net/ethernet",
@@ -40,10 +40,11 @@ UNUSED = (
 
 @dataclass(frozen=True)
 class Kernel:
-    """A kernel ready to boot: an ELF image, its modules, and what to build modules against.
+    """A bootable kernel: an ELF image, its modules, and its build directory.
 
-    With a `root`, guests use that directory as their root instead of this machine's, and `programs`
-    has the programs that were built for it. `builder` is the prefix of commands that build modules.
+    If `root` is set, guests use that directory as their root instead of this machine's, and
+    `programs` contains the programs that were built for it. `builder` is the prefix of commands
+    that build modules.
     """
 
     name: str
@@ -77,8 +78,8 @@ def ask_setup(question: str, name: str) -> str:
 
 
 def unpack(debs: list[Path], release: str, target: Path) -> None:
-    """Unpack image and modules from a kernel's packages; modules end up uncompressed, since
-    unpacking them in an emulated guest is slow."""
+    """Unpacks the image and the modules from the packages of a kernel. Also decompresses the
+    modules, which would be slow in an emulated guest."""
     excludes = [f"--exclude=lib/modules/{release}/kernel/{unused}" for unused in UNUSED]
     for deb in debs:
         with subprocess.Popen(["dpkg-deb", "--fsys-tarfile", deb], stdout=subprocess.PIPE) as tar:
@@ -89,12 +90,12 @@ def unpack(debs: list[Path], release: str, target: Path) -> None:
         (target / "lib").symlink_to("usr/lib")
     subprocess.run(f"find '{target}' -name '*.ko.xz' -print0 | xargs -0r -n 64 -P 2 xz -d",
                    shell=True, check=True)
-    # In /boot, or beside the modules in newer packages.
+    # The image is in /boot, or beside the modules in newer packages.
     vmlinux.extract(next(target.rglob("vmlinuz*")), target / "vmlinux")
 
 
 def fetch_stock(name: str) -> Kernel:
-    """The stock kernel of a short name, downloaded unless the cache has it."""
+    """The stock kernel with this short name. Downloads it unless it is cached."""
     release = ask_setup("release", name)
     version = ask_setup("version", name)
     entry = cache_dir() / "kernels" / f"{release}-{hash_of(version, *UNUSED)}"
@@ -115,7 +116,7 @@ def fetch_stock(name: str) -> Kernel:
 
 
 def fill_entry(name: str, release: str, entry: Path) -> None:
-    """Make a cache entry whole before it gets its name."""
+    """Creates a cache entry atomically."""
     entry.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=entry.parent, prefix=".new-") as new:
         run_setup("stock-kernel", "image", name, directory=Path(new))
@@ -126,7 +127,7 @@ def fill_entry(name: str, release: str, entry: Path) -> None:
 
 
 def load_built(name: str, directory: Path) -> Kernel:
-    """A self-built kernel: the directory that kernel-build made."""
+    """Loads a kernel from a directory that kernel-build has created."""
     types = {module: kbuild.types_file(directory, module) for module in kbuild.TYPES}
     if not all(file.exists() for file in types.values()):
         raise RigError(f"no kernel in {directory}: 'dnvme-vm kernel-build {name}' makes it")

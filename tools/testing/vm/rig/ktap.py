@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Read KTAP and judge a test program by it: what is missing counts as failed, not as passed."""
+"""Parses KTAP and evaluates a test program. Missing results count as failures."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Case:
 
 @dataclass
 class Report:
-    """What a test program printed, on its own level of nesting."""
+    """The top-level results of a test program."""
 
     version_seen: bool = False
     plan: int | None = None
@@ -42,18 +42,18 @@ class Report:
 
     @property
     def failed(self) -> int:
-        """Cases that failed, and whatever else is wrong."""
+        """Failed cases and problems."""
         return sum(not case.ok for case in self.cases) + len(self.problems)
 
     @property
     def skipped(self) -> int:
-        """Cases that did not run; a program that skips all counts as one."""
+        """Skipped cases. A program that is skipped as a whole counts as one."""
         return sum(case.ok and case.skipped for case in self.cases) + (self.skip_reason is not None)
 
 
 def parse(text: str) -> Report:
-    """Read the output of a test program. Indented lines belong to subtests, whose outcome is in
-    a result line of ours; other lines are diagnostics."""
+    """Parses the output of a test program. Ignores diagnostics, and the indented lines of subtests,
+    whose outcome is part of a top-level result."""
     report = Report()
     for line in text.splitlines():
         read_line(report, line.rstrip())
@@ -62,7 +62,6 @@ def parse(text: str) -> Report:
 
 
 def read_line(report: Report, line: str) -> None:
-    """Take one line into the report."""
     if VERSION.match(line):
         report.version_seen = True
     elif match := PLAN.match(line):
@@ -74,7 +73,6 @@ def read_line(report: Report, line: str) -> None:
 
 
 def read_plan(report: Report, count: int, reason: str | None) -> None:
-    """Take the plan into the report."""
     if report.plan is not None:
         report.problems.append("more than one plan")
     report.plan = count
@@ -83,7 +81,6 @@ def read_plan(report: Report, count: int, reason: str | None) -> None:
 
 
 def read_case(match: re.Match[str]) -> Case:
-    """A case from its result line."""
     name, ok = match.group(3), match.group(1) is None
     number = int(match.group(2)) if match.group(2) else None
     directive = DIRECTIVE.search(name)
@@ -97,7 +94,7 @@ def read_case(match: re.Match[str]) -> Case:
 
 
 def check_plan(report: Report) -> None:
-    """Note what does not fit together."""
+    """Adds a problem for each mismatch between the version, the plan and the results."""
     if not report.version_seen and report.skip_reason is None:
         report.problems.append("no KTAP version line")
     if report.plan is None:
@@ -112,7 +109,7 @@ def check_plan(report: Report) -> None:
 
 
 def judge(text: str, status: int) -> Report:
-    """The report of a program that ended with this status: both must say the same."""
+    """The report of a program that has exited. The exit status must agree with the results."""
     report = parse(text)
     failed_cases = any(not case.ok for case in report.cases)
     if status == EXIT_PASS and failed_cases:
@@ -127,7 +124,7 @@ def judge(text: str, status: int) -> Report:
 
 
 def cut_short(text: str, why: str) -> Report:
-    """The report of a program that did not get to its end."""
+    """The report of a program that was aborted for the reason `why`."""
     report = parse(text)
     report.problems.insert(0, why)
     return report

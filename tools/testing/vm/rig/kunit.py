@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Run the KUnit suites of our modules: build them in, load the modules, judge what they print."""
+"""Runs the KUnit suites of the modules in a guest, and evaluates their output."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from rig.session import Rig
 
 MODULES = ("dm-dnvme.ko", "nvme-mpath-ext.ko")
 RESULTS = SOURCE / "build" / "kunit"
-# For whoever adds other runs to it.
+# `dnvme-vm selftests --coverage` merges this file with its own coverage.
 LINES = RESULTS / "coverage.json"
-# All of it is searched for leaks.
+# kmemleak scans all memory, so the guest is small.
 MEMORY = "512M"
 GUEST_TIMEOUT = 1800.0
 
@@ -25,8 +25,8 @@ Print = Callable[[str], None]
 
 
 def run_on_debug_kernel(protection: str, out: Print) -> suites.Totals:
-    """Build the debug kernel unless it is cached, run the suites there, and report line coverage.
-    `protection` names one that the modules are built without, or is empty."""
+    """Runs the suites on the debug kernel, which is built if necessary, and reports line coverage.
+    `protection` names a protection to disable in the modules, or is empty."""
     kbuild.build("debug", os.cpu_count() or 1, out)
     kernel = kernels.find("debug")
     built = modules.build_variant(kernel, gcov=True, kunit=True, protection=protection)
@@ -37,7 +37,7 @@ def run_on_debug_kernel(protection: str, out: Print) -> suites.Totals:
 
 
 def run_on_stock_kernel(protection: str, out: Print) -> suites.Totals:
-    """Run the suites on the stock kernel 6.12, for which KUnit is built as an external module."""
+    """Runs the suites on the stock kernel 6.12, for which KUnit is built as an external module."""
     kernel = kernels.find("6.12")
     sources = Path(subprocess.run([SOURCE / "tools/setup/kernel-sources"], check=True,
                                   stdout=subprocess.PIPE, text=True).stdout.strip())
@@ -52,7 +52,7 @@ def run_on_stock_kernel(protection: str, out: Print) -> suites.Totals:
 
 
 def run_guest(kernel: kernels.Kernel, built: Path, env: dict[str, str], out: Print) -> Path:
-    """Load the modules of a build in a guest. Returns the directory with the guest's results."""
+    """Loads the modules of a build in a guest. Returns the directory with the guest's results."""
     out(f"modules with KUnit suites: {built}")
     results = RESULTS / kernel.name
     shutil.rmtree(results, ignore_errors=True)
@@ -69,7 +69,7 @@ def run_guest(kernel: kernels.Kernel, built: Path, env: dict[str, str], out: Pri
 
 
 def judge(results: Path, out: Print) -> suites.Totals:
-    """What the suites say, and what leaked."""
+    """Counts the results of the suites. A memory leak is a problem."""
     log = (results / "kunit.log").read_text(encoding="utf-8", errors="replace")
     out(log.rstrip())
     totals = suites.parse(log)
@@ -80,7 +80,7 @@ def judge(results: Path, out: Print) -> suites.Totals:
 
 
 def report_coverage(built: Path, results: Path, out: Print) -> None:
-    """Which lines ran, into the log and a file."""
+    """Prints the line coverage, and writes it to a file."""
     lines = coverage.collect(built / "src", results / "gcov")
     table = coverage.table(lines)
     coverage.save(lines, LINES)

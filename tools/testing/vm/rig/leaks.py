@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What kmemleak has found, and which of it a test has said to be somebody else's."""
+"""Parses kmemleak reports, and recognizes the leaks of other code that a test has declared."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ OUR_MODULES = {"dm_dnvme", "nvme_mpath_ext", "nvmet_mpath_ext"}
 
 
 def announced(output: str) -> set[str]:
-    """The functions that a test has named in its output."""
+    """The functions whose leaks a test has declared in its output."""
     return set(ANNOUNCEMENT.findall(output))
 
 
 def split(text: str) -> list[str]:
-    """One text for each object in kmemleak's file."""
+    """Splits the output of kmemleak into one report for each object."""
     return [leak for leak in BEGINNING.split(text) if leak.strip()]
 
 
 def is_expected(leak: str, functions: set[str]) -> bool:
-    """Its stack has one of the functions, and nothing that is ours. A frame without a name may
-    be: it is of a module that has been unloaded."""
+    """Whether the stack contains one of the functions, and no frame of a dnvme module. A frame
+    without a symbol belongs to an unloaded module, which may be one of dnvme."""
     names = set()
     for line in leak.partition("  backtrace")[2].rstrip().splitlines()[1:]:
         frame = FRAME.fullmatch(line)

@@ -30,7 +30,7 @@ POLL = 0.05
 
 
 class Machine:
-    """A guest. Made by Rig.machine(); number decides its address."""
+    """A guest, created by Rig.machine(). `number` determines its address."""
 
     def __init__(self, name: str, number: int, net: Network, files: qemu.Files, *,
                  kernel: str = "6.1", memory: str = "1G", cpus: int = 1,
@@ -61,9 +61,9 @@ class Machine:
     # --- power ---
 
     def power_on(self) -> None:
-        """Start QEMU and return at once."""
+        """Starts QEMU without waiting for the guest."""
         if self.running:
-            raise RigError(f"{self.name} runs already")
+            raise RigError(f"{self.name} is already running")
         tree = modules.tree_for(self.kernel)
         self._write_environment(tree)
         (self.files.share / "ready").unlink(missing_ok=True)
@@ -77,7 +77,7 @@ class Machine:
         self.process = cleanup.launch(argv, self._qemu_log, self.net.files(self.number))
 
     def wait_ready(self, timeout: float = BOOT_TIMEOUT) -> None:
-        """Wait until the guest takes commands."""
+        """Waits until the guest accepts commands."""
         deadline = time.monotonic() + timeout
         while not (self.files.share / "ready").exists():
             self.watch()
@@ -87,36 +87,36 @@ class Machine:
             time.sleep(POLL)
 
     def boot(self, timeout: float = BOOT_TIMEOUT) -> None:
-        """Start the machine and wait until it takes commands."""
+        """Starts the guest and waits until it accepts commands."""
         self.power_on()
         self.wait_ready(timeout)
 
     def power_cut(self) -> None:
-        """Take the power away: nothing in the guest gets a chance to do anything."""
+        """Kills QEMU without any warning to the guest."""
         if self.process:
             self.process.kill()
             self.process.wait()
-        self._is_off()
+        self._clean_up_after_exit()
 
     def shut_down(self, timeout: float = 300.0) -> None:
-        """Switch the guest off in order: file systems synced and unmounted."""
+        """Syncs and unmounts the file systems, and powers the guest off."""
         self.run("sync; umount -a -t ext4,xfs", timeout=timeout)
         with contextlib.suppress(RigError):  # the agent may be gone before it has answered
             self.agent.start(["/bin/busybox", "poweroff", "-f"])
         self.wait_off(timeout)
 
     def wait_off(self, timeout: float = BOOT_TIMEOUT) -> None:
-        """Wait until the guest has switched itself off."""
+        """Waits until the guest has powered itself off."""
         try:
             if self.process:
                 self.process.wait(timeout)
         except subprocess.TimeoutExpired:
             raise RigError(f"{self.name} did not switch off within {timeout:.0f} s") from None
-        self._is_off()
+        self._clean_up_after_exit()
 
     @property
     def running(self) -> bool:
-        """Whether there is a QEMU, paused or not."""
+        """Whether QEMU is running. A paused guest counts as running."""
         return self.process is not None and self.process.poll() is None
 
     # --- commands ---
@@ -124,7 +124,8 @@ class Machine:
     def run(self, command: str | list[str], *, timeout: float = DEFAULT_TIMEOUT,
             check: bool = True, stdin: bytes = b"", env: dict[str, str] | None = None,
             sink: Sink | None = None) -> Result:
-        """Run a command (a string goes to bash) and wait; with check, failing raises."""
+        """Runs a command and waits for it. A string is run by bash. With `check`, a failure raises
+        CommandFailed."""
         result = self.start(command, stdin=stdin, env=env).wait(timeout, sink)
         if check and not result.ok:
             raise CommandFailed(result)
@@ -132,7 +133,7 @@ class Machine:
 
     def start(self, command: str | list[str], *, stdin: bytes = b"",
               env: dict[str, str] | None = None) -> Command:
-        """Start a command and return; any number can run at the same time."""
+        """Starts a command without waiting for it. Commands can run concurrently."""
         argv = ["/bin/bash", "-c", command] if isinstance(command, str) else command
         shown = command if isinstance(command, str) else shlex.join(command)
         directory = self.files.share / "exec" / str(next(self.commands))
@@ -141,83 +142,85 @@ class Machine:
         return process
 
     def start_process(self, argv: list[str]) -> None:
-        """Start a process in the guest, unobserved."""
+        """Starts a process in the guest, and discards its output and exit status."""
         self.agent.start(argv)
 
     # --- faults ---
 
     def pause(self) -> None:
-        """Stop the virtual CPU; the guest's clock stops too."""
+        """Stops the virtual CPUs and the guest's clock."""
         self.monitor.call("stop")
 
     def resume(self) -> None:
-        """Let the virtual CPU go on."""
+        """Ends a pause()."""
         self.monitor.call("cont")
 
     def freeze(self) -> None:
-        """SIGSTOP QEMU: nothing runs, and time is lost, as on a host that stalls."""
+        """Stops QEMU with SIGSTOP, like a hypervisor that stalls. The guest's clock keeps
+        running."""
         self._signal(signal.SIGSTOP)
 
     def thaw(self) -> None:
-        """SIGCONT QEMU: the guest's clock jumps."""
+        """Ends a freeze(). The guest sees its clock jump forward."""
         self._signal(signal.SIGCONT)
 
     def set_link(self, up: bool) -> None:
-        """Plug the network cable in or out."""
+        """Connects or disconnects the network cable."""
         self.monitor.call("set_link", name="nic0", up=up)
 
     def cut_off_from(self, others: list[Machine]) -> None:
-        """Drop all packets from and to these guests; an empty list heals."""
+        """Drops all packets from and to these guests. An empty list ends the partition."""
         rules = network.partition_rules([other.address for other in others])
         self.run(["/usr/sbin/nft", "-f", "-"], stdin=rules.encode())
 
     def hold_next_write(self, serial: str) -> None:
-        """The disk, which can hold, keeps the next write to itself, and does all others."""
+        """Holds the next write to the disk, while other I/O continues. Requires can_hold=True."""
         if not any(disk.serial == serial and disk.can_hold for disk in self.hardware.disks):
             raise RigError(f"{self.name} has no disk {serial} that was made with can_hold=True")
-        self._tell_disk(serial, "break write_aio held")
+        self._run_qemu_io(serial, "break write_aio held")
 
     def release_write(self, serial: str) -> None:
-        """What the disk held is done now, after all that came later; and it holds no more."""
-        self._tell_disk(serial, "remove_break held")
+        """Executes the held write, after all writes that have overtaken it, and stops holding."""
+        self._run_qemu_io(serial, "remove_break held")
 
     def stall_disk(self, serial: str, stalls: bool = True) -> None:
-        """The disk answers next to nothing, a byte a second; or all again, also what waits."""
+        """Throttles the disk to one byte per second. With stalls=False, removes the limit, so that
+        the pending I/O completes."""
         unlimited = dict.fromkeys(("bps_rd", "bps_wr", "iops", "iops_rd", "iops_wr"), 0)
         self.monitor.call("block_set_io_throttle", device=self._drive(serial), bps=int(stalls),
                           **unlimited)
 
     def fail_disk(self, serial: str, reads: bool = True, writes: bool = True) -> None:
-        """The disk, which can hold, answers these with an error, until it is mended or the power
-        is cut. No flush fails: QEMU would not mend such a disk."""
+        """Fails reads, writes or both with EIO, until restore_disk() or a power cut. Requires
+        can_hold=True. Flushes never fail, because QEMU could not restore the disk afterwards."""
         kinds = ["read"] * reads + ["write", "write-zeroes", "discard"] * writes
         drive = self._drive(serial)
         rules = [{"event": "none", "iotype": kind, "errno": errno.EIO} for kind in kinds]
-        self.monitor.call("blockdev-add", driver="blkdebug", image=f"{drive}-sound",
+        self.monitor.call("blockdev-add", driver="blkdebug", image=f"{drive}-healthy",
                           **{"node-name": f"{drive}-failing", "inject-error": rules})
-        self._lead_disk(drive, "failing")
+        self._switch_block_node(drive, "failing")
 
-    def mend_disk(self, serial: str) -> None:
-        """It has what it had before it failed, and what it did not refuse since."""
+    def restore_disk(self, serial: str) -> None:
+        """Ends a fail_disk(). The disk has the data of all writes that succeeded."""
         drive = self._drive(serial)
-        self._lead_disk(drive, "sound")
+        self._switch_block_node(drive, "healthy")
         self.monitor.call("blockdev-del", **{"node-name": f"{drive}-failing"})
 
     # --- logs ---
 
     def allow(self, pattern: str, reason: str) -> None:
-        """Accept kernel reports that match, for a reason."""
+        """Allows kernel reports that match the pattern."""
         self.console.allowed.append(Allowed(pattern, reason))
 
     def check_log(self) -> None:
-        """Raise if the kernel has reported a fault since the last look."""
+        """Raises KernelReport if the kernel has reported a bug since the last call."""
         reports = self.console.new_reports()
         if reports:
             raise KernelReport(f"{self.name} ({self.kernel.release}): the kernel reported\n"
                                + "\n\n".join(reports))
 
     def watch(self) -> None:
-        """Raise if the guest is gone or its kernel has reported a fault."""
+        """Raises an exception if QEMU has exited or the kernel has reported a bug."""
         self.check_log()
         if not self.running:
             raise GuestGone(f"{self.name} is switched off\n{self._qemu_log.read_text()}"
@@ -225,32 +228,31 @@ class Machine:
 
     @property
     def results(self) -> Path:
-        """What the guest writes to $DNVME_RESULTS."""
+        """The directory that the guest sees as $DNVME_RESULTS."""
         return self.files.share / "results"
 
     @property
     def monitor(self) -> Monitor:
-        """QEMU's monitor."""
         if self._monitor is None:
             self._monitor = Monitor(self.files.monitor)
         return self._monitor
 
-    # --- inside ---
+    # --- internals ---
 
     @property
     def _qemu_log(self) -> Path:
         return self.files.directory / "qemu.log"
 
     def _drive(self, serial: str) -> str:
-        """What QEMU calls the disk."""
+        """The drive ID of the disk in QEMU."""
         return f"disk{[disk.serial for disk in self.hardware.disks].index(serial)}"
 
-    def _lead_disk(self, drive: str, node: str) -> None:
+    def _switch_block_node(self, drive: str, node: str) -> None:
         self.monitor.call("blockdev-reopen", options=[{
             "driver": "raw", "node-name": f"{drive}-top", "file": f"{drive}-{node}",
             "discard": "unmap", "cache": {"no-flush": True}}])
 
-    def _tell_disk(self, serial: str, command: str) -> None:
+    def _run_qemu_io(self, serial: str, command: str) -> None:
         self.monitor.call("human-monitor-command",
                           **{"command-line": f'qemu-io {self._drive(serial)} "{command}"'})
 
@@ -259,7 +261,7 @@ class Machine:
             raise GuestGone(f"{self.name} is switched off")
         os.kill(self.process.pid, number)
 
-    def _is_off(self) -> None:
+    def _clean_up_after_exit(self) -> None:
         self.process = None
         for disk in self.hardware.disks:
             disk.power_cut()
@@ -282,7 +284,7 @@ class Machine:
                 shutil.copy2(module, target)
 
     def _write_environment(self, tree: Path) -> None:
-        """Tell the guest's init who the guest is."""
+        """Writes guest.env, from which the guest's init reads its identity and paths."""
         identity = uuid.uuid5(uuid.NAMESPACE_DNS, f"{self.name}.dnvme.test")
         values = {
             "RIG_HOSTNAME": self.name, "RIG_ADDRESS": f"{self.address}/24",

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Module trees: a kernel's own modules with ours under updates/, indexed by depmod outside
-the guest, where it takes seconds instead of minutes."""
+"""Module trees: the modules of a kernel, with those of dnvme in updates/. depmod runs outside the
+guest, where it takes seconds instead of minutes."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from typing import Sequence
 
 from rig.errors import RigError
 from rig.kernels import Kernel
-from rig.paths import MODULES_BUILD, SOURCE, cache_dir, cache_lock, forget_old, hash_of
+from rig.paths import MODULES_BUILD, SOURCE, cache_dir, cache_lock, remove_unused, hash_of
 
 
 def own_modules(release: str) -> list[Path]:
-    """Our modules as built for this release."""
+    """The dnvme modules that were built for this release."""
     return sorted((MODULES_BUILD / release).glob("*.ko"))
 
 
 def build_missing(kernel: Kernel) -> None:
-    """Ask the tree to build our modules for a kernel that has none yet."""
+    """Builds the dnvme modules for a kernel that has none yet."""
     if own_modules(kernel.release):
         return
     command = [*kernel.builder, "make", "-C", str(SOURCE / "kernel"), "modules",
@@ -32,7 +32,7 @@ def build_missing(kernel: Kernel) -> None:
 
 
 def make(*arguments: str, builder: tuple[str, ...] = ()) -> None:
-    """Build modules. A warning is an error."""
+    """Builds modules. A warning is an error."""
     done = subprocess.run([*builder, "make", *arguments, "modules"], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, check=False)
     output = [line for line in done.stdout.splitlines() if not line.startswith("make")]
@@ -42,7 +42,7 @@ def make(*arguments: str, builder: tuple[str, ...] = ()) -> None:
 
 def build_variant(kernel: Kernel, *variables: str, gcov: bool = False, kunit: bool = False,
                   protection: str = "") -> Path:
-    """Build our modules with line coverage, with the KUnit suites, or without a protection.
+    """Builds the modules with line coverage, with the KUnit suites, or without a protection.
     `variables` are further NAME=VALUE arguments of make. Returns the directory of this build."""
     make("-C", str(SOURCE / "kernel"), f"KDIR={kernel.build_dir}", f"DNVME_BREAK={protection}",
          f"DNVME_KUNIT={'1' * kunit}", f"DNVME_GCOV={'1' * gcov}", "STRICT=1", *variables,
@@ -52,21 +52,22 @@ def build_variant(kernel: Kernel, *variables: str, gcov: bool = False, kunit: bo
 
 
 def tree_for(kernel: Kernel) -> Path:
-    """A directory for /lib/modules/<release> in a guest; the cache keeps one per content."""
+    """The directory for /lib/modules/<release> in a guest. It is cached by its contents."""
     own = own_modules(kernel.release)
     names = " ".join(ko.name for ko in own)
     key = hash_of(str(kernel.modules), names, *(ko.read_bytes() for ko in own))
     tree = cache_dir() / "modules" / f"{kernel.release}-{key}"
     with cache_lock("modules"):
         if not tree.exists():
-            forget_old(tree.parent)
+            remove_unused(tree.parent)
             make_tree(kernel, own, tree)
         os.utime(tree)
     return tree
 
 
 def make_tree(kernel: Kernel, own: list[Path], tree: Path) -> None:
-    """Link the kernel's modules, copy ours (they may be rebuilt while a guest runs), index."""
+    """Links the kernel's modules, copies those of dnvme, and runs depmod. The copies allow a
+    rebuild while a guest runs."""
     tree.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=tree.parent, prefix=".new-") as base:
         new = Path(base) / "lib" / "modules" / kernel.release
@@ -81,16 +82,15 @@ def make_tree(kernel: Kernel, own: list[Path], tree: Path) -> None:
 
 
 def closure(tree: Path, names: list[str], optional: Sequence[str] = ()) -> list[Path]:
-    """Files of the named modules and all they need, in an order in which insmod works.
-    A module that is built into the kernel has no file and is left out. So is an optional
-    module that the kernel does not have."""
+    """The files of the named modules and of their dependencies, in load order. Omits built-in
+    modules, and optional modules that the kernel does not have."""
     needs = read_dependencies(tree)
     by_name = {module_name(path): path for path in needs}
     built_in = {module_name(line) for line in (tree / "modules.builtin").read_text().split()}
     order: list[str] = []
     for name in [*names, *optional]:
         if name in by_name:
-            # modules.dep lists the nearest need first, so the farthest is loaded first
+            # modules.dep lists the dependencies in reverse load order.
             order += [*reversed(needs[by_name[name]]), by_name[name]]
         elif name not in built_in and name not in optional:
             raise RigError(f"{tree}: no module {name}")
@@ -98,7 +98,7 @@ def closure(tree: Path, names: list[str], optional: Sequence[str] = ()) -> list[
 
 
 def read_dependencies(tree: Path) -> dict[str, list[str]]:
-    """modules.dep as a mapping from a module's file to the files it needs."""
+    """Maps the file of each module to the files of its dependencies."""
     needs = {}
     for line in (tree / "modules.dep").read_text(encoding="ascii").splitlines():
         path, _, rest = line.partition(":")

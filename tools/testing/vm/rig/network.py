@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The guests' network: a switch, or where this machine has no TAP devices for us a multicast group
-on the loopback interface, through which every guest gets every packet. Neither needs set-up or
-rights, and nothing of it leaves this machine."""
+"""The network of the guests. It is a bridge if TAP devices are available. Otherwise it is a
+multicast group on the loopback interface, in which every guest receives every packet. Neither needs
+privileges, and no packet leaves this machine."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ PREFIX = "10.77.0"
 
 
 class Network:
-    """One network, apart from all others. A multicast group is alone on its port; the reserving
-    socket keeps other runs off it."""
+    """An isolated network. Its socket reserves a port, so that other runs cannot use the same
+    multicast group."""
 
     def __init__(self) -> None:
         self.taps = switch.make()
@@ -27,7 +27,8 @@ class Network:
         self.port: int = self.reservation.getsockname()[1]
 
     def files(self, number: int) -> list[int]:
-        """What the QEMU of guest number inherits. Packets that came while it was off are gone."""
+        """The file descriptors that the QEMU of this guest inherits. Discards the packets that
+        arrived while the guest was off."""
         if not self.taps:
             return []
         if number > len(self.taps):
@@ -39,7 +40,7 @@ class Network:
         return [tap]
 
     def qemu_arguments(self, number: int) -> list[str]:
-        """Options that connect guest number to the network."""
+        """The QEMU options that connect this guest to the network."""
         netdev = f"socket,id=net0,mcast={GROUP}:{self.port},localaddr=127.0.0.1"
         if self.taps:
             netdev = f"tap,id=net0,fd={self.taps[number - 1]}"
@@ -47,25 +48,22 @@ class Network:
         return ["-netdev", netdev, "-device", device]
 
     def close(self) -> None:
-        """Give all of it back."""
         while self.taps:
             os.close(self.taps.pop())
         self.reservation.close()
 
 
 def address(number: int) -> str:
-    """The address of guest number."""
     return f"{PREFIX}.{number}"
 
 
 def mac(number: int) -> str:
-    """The hardware address of guest number."""
     return f"52:54:00:77:00:{number:02x}"
 
 
 def partition_rules(others: list[str]) -> str:
-    """An nftables script that drops everything from and to these addresses, and nothing else;
-    either side's rules alone cut both directions."""
+    """An nftables script that drops all packets from and to these addresses. Rules on one side are
+    enough to block both directions."""
     rules = ["table inet rig", "delete table inet rig", "table inet rig {"]
     for chain, field in (("input", "saddr"), ("output", "daddr")):
         rules.append(f"chain {chain} {{ type filter hook {chain} priority -300;")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Where things are: the source tree, the cache, the rig's own files."""
+"""The paths of the source tree and the cache, and helpers for cache entries."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 
 
 def cache_dir() -> Path:
-    """The cache outside the tree; everything in it can be made again."""
+    """The cache, which is outside the source tree. All its contents can be regenerated."""
     base = os.environ.get("XDG_CACHE_HOME") or str(Path.home() / ".cache")
     path = Path(os.environ.get("DNVME_CACHE") or os.path.join(base, "dnvme"))
     path.mkdir(parents=True, exist_ok=True)
@@ -32,15 +32,15 @@ def cache_dir() -> Path:
 
 @contextlib.contextmanager
 def cache_lock(name: str) -> Iterator[None]:
-    """Keep other processes from filling the same part of the cache at the same time."""
+    """Serializes the processes that fill the same part of the cache."""
     with open(cache_dir() / f"{name}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
-def forget_old(folder: Path) -> None:
-    """Remove the entries that nobody has touched for days, where each build or clone makes its
-    own. Under the folder's lock."""
+def remove_unused(folder: Path) -> None:
+    """Removes the entries that have not been used for KEEP_SECONDS, because each build adds new
+    ones. The caller must hold the cache lock of the folder."""
     for entry in folder.glob("*"):
         if time.time() - entry.stat().st_mtime <= KEEP_SECONDS:
             continue

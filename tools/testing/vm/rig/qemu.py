@@ -15,29 +15,28 @@ from rig.tsc import frequency_khz
 PROGRAM = "qemu-system-x86_64"
 # This processor has no pointer authentication, which is slow to emulate.
 ARM64_BOARD = ["qemu-system-aarch64", "-machine", "virt", "-accel", "tcg", "-cpu", "cortex-a72"]
-# Emulated guests are slow and share cores: the kernel's own watchdogs get bounds that slowness
-# does not reach, so that what they report is real.
+# Emulated guests are slow and share cores. These long timeouts prevent false watchdog reports.
 WATCHDOGS = [
     "rcupdate.rcu_cpu_stall_timeout=300", "rcupdate.rcu_task_stall_timeout=600000",
     "watchdog_thresh=60", "nmi_watchdog=0", "workqueue.watchdog_thresh=240",
     "sysctl.kernel.hung_task_timeout_secs=240",
 ]
-# loglevel=5 lets warnings through from the first moment on and keeps the boot quick.
-# Code that was translated for the emulated processor is found again by its address: programs that
-# lie at the same place each time start in half the time. Without zeroing what is allocated and
-# accounting for it, small steps take 5 to 10 % fewer instructions.
+# loglevel=5 prints warnings from the start, without slowing down the boot. QEMU caches translated
+# code by address, so programs start twice as fast without address randomization. Disabling the
+# zeroing and accounting of allocations saves 5 to 10 % of the instructions of short operations.
 BASIC = ["loglevel=5", "panic=-1", "mitigations=off", "nokaslr", "norandmaps",
          "init_on_alloc=0", "psi=0", "cgroup_disable=memory"]
-# The accelerator of a guest whose clock counts instructions: each takes one nanosecond, whatever
-# this machine does meanwhile, and a guest with nothing to do does not wait.
+# With this accelerator, the guest's clock counts one nanosecond for each instruction, regardless of
+# the load on this machine. Idle time is skipped.
 COUNTING = "tcg-counting"
-# A quarter of an emulator's time goes into looking up translated code, in a table on its heap.
+# QEMU spends a quarter of its time looking up translated code in a table on its heap. Huge pages
+# speed that up.
 HUGE_HEAP = "GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.arena_max=1"
 
 
 @dataclass
 class Hardware:
-    """What a guest consists of."""
+    """The virtual hardware of a guest, and its extra kernel and QEMU arguments."""
 
     memory: str = "1G"
     cpus: int = 1
@@ -48,7 +47,7 @@ class Hardware:
 
 @dataclass(frozen=True)
 class Files:
-    """Files of one guest outside it."""
+    """The files of one guest on this machine."""
 
     directory: Path
     console: Path
@@ -76,7 +75,7 @@ class Files:
 
 def command_line(name: str, kernel: Kernel, initramfs: Path, accelerator: str,
                  hardware: Hardware, files: Files, network: list[str]) -> list[str]:
-    """The whole QEMU command for a guest."""
+    """The complete QEMU command for a guest."""
     return [*bare_machine(kernel, initramfs, accelerator, hardware), "-name", f"dnvme-{name}",
             *console_and_monitor(files), *shares(files), *channels(files), *network,
             *disks(hardware.disks), *hardware.qemu_arguments]
@@ -84,7 +83,7 @@ def command_line(name: str, kernel: Kernel, initramfs: Path, accelerator: str,
 
 def bare_machine(kernel: Kernel, initramfs: Path, accelerator: str,
                  hardware: Hardware) -> list[str]:
-    """The command for one without anything on its PCI bus."""
+    """The QEMU command for a guest without PCI devices."""
     if kernel.is_arm64:
         board, arguments = ARM64_BOARD, ["console=ttyAMA0"]
     else:
@@ -99,15 +98,14 @@ def bare_machine(kernel: Kernel, initramfs: Path, accelerator: str,
 
 
 def acceleration(accelerator: str) -> list[str]:
-    """Options for the accelerator."""
     if accelerator == "kvm":
         return ["-accel", "kvm", "-cpu", "host"]
     if accelerator == COUNTING:
         return ["-accel", "tcg,thread=single", "-icount", "shift=0,sleep=off",
                 "-rtc", "base=utc,clock=vm", "-seed", "1"]
-    # Without cmpxchg16b, which spoils the flags of the emulated processor now and then: an
-    # interrupt right behind it in kmalloc ended two guests with a double fault.
-    # Without rdrand a guest has no entropy, and libuuid waits a second for each UUID.
+    # Disable cmpxchg16b: its emulation occasionally corrupts the flags, and an interrupt right
+    # after it then causes a double fault. Enable rdrand: without it a guest has no entropy, and
+    # libuuid waits a second for each UUID.
     return ["-accel", "tcg", "-cpu", "qemu64,-cx16,+rdrand"]
 
 
@@ -121,14 +119,14 @@ def kernel_arguments(kernel: Kernel, hardware: Hardware) -> list[str]:
 
 
 def clock(accelerator: str) -> list[str]:
-    """Tells the kernel what it would measure wrongly when others take the processor meanwhile."""
+    """Kernel arguments that skip the clock calibration, which is unreliable on a busy machine."""
     if accelerator == COUNTING:
         return []
     return ["no_timer_check", f"tsc_early_khz={frequency_khz()}"]
 
 
 def shares(files: Files) -> list[str]:
-    """The machine's root, read-only, and the guest's own share."""
+    """Shares this machine's root read-only, and the guest's own directory writable."""
     common = "local,security_model=none,multidevs=remap"
     return ["-virtfs", f"{common},path=/,mount_tag=root,readonly=on",
             "-virtfs", f"{common},path={files.share},mount_tag=share"]
@@ -140,15 +138,15 @@ def socket(name: str, path: Path) -> list[str]:
 
 
 def console_and_monitor(files: Files) -> list[str]:
-    """What needs no device on the PCI bus."""
+    """The options for the console and the monitor, which need no PCI device."""
     return ["-chardev", f"file,id=console,path={files.console},append=on",
             "-serial", "chardev:console",
             *socket("monitor", files.monitor), "-mon", "chardev=monitor,mode=control"]
 
 
 def channels(files: Files) -> list[str]:
-    """Guest agent and terminal."""
-    # QEMU polls two descriptors for each port that there could be, with every packet and timer.
+    """The options for the guest agent and the terminal."""
+    # Limit the ports: QEMU polls two descriptors for each possible one, on every packet and timer.
     return [*socket("agent", files.agent), *socket("terminal", files.terminal),
             "-device", "virtio-serial-pci,max_ports=2",
             "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0",
@@ -156,6 +154,5 @@ def channels(files: Files) -> list[str]:
 
 
 def disks(all_disks: list[Disk]) -> list[str]:
-    """Options of all disks, in order."""
     return [argument for number, disk in enumerate(all_disks)
             for argument in disk.qemu_arguments(f"disk{number}")]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""QEMU's monitor: pause, resume, links, status."""
+"""A client of QEMU's monitor (QMP)."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ class Monitor:
         self.call("qmp_capabilities")
 
     def call(self, command: str, **arguments: object) -> Message:
-        """Run a monitor command and return its answer; what else comes, such as events and late
-        answers to requests that were given up, is of no interest."""
+        """Runs a monitor command and returns its response. Skips events, and late responses to
+        requests that timed out."""
         with self.lock:
             number = next(self.numbers)
             self.channel.send({"execute": command, "arguments": arguments, "id": number})
@@ -37,5 +37,4 @@ class Monitor:
         return answer
 
     def close(self) -> None:
-        """Hang up."""
         self.channel.close()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Run kernel selftests in a guest: KTAP out, every script judged, nothing may be left behind."""
+"""Runs kernel selftests in a guest, prints KTAP, and checks that each script has cleaned up."""
 
 from __future__ import annotations
 
@@ -32,7 +32,6 @@ class Totals:
     skipped: int = 0
 
     def add(self, report: ktap.Report) -> None:
-        """Count one script's results."""
         self.passed += report.passed
         self.failed += report.failed
         self.skipped += report.skipped
@@ -43,7 +42,7 @@ class Totals:
 
 
 def all_directories() -> list[Path]:
-    """One for each group of modules."""
+    """The selftest directories, one for each group of modules."""
     return sorted(path for path in SELFTESTS.iterdir() if path.is_dir())
 
 
@@ -69,7 +68,7 @@ def find_scripts(directories: list[Path], only: list[str],
 
 @dataclass
 class LinePrinter:
-    """Prints whole lines, indented, as they come in."""
+    """Prints complete lines, indented, as they arrive."""
 
     out: Print
     rest: bytes = field(default=b"")
@@ -80,16 +79,16 @@ class LinePrinter:
             self.out(INDENT + line.decode(errors="replace"))
 
     def finish(self) -> None:
-        """Print a last line that has no end."""
+        """Prints the last line if it has no newline."""
         if self.rest:
             self("stdout", b"\n")
 
 
 class Runner:
-    """Runs scripts one after the other in one guest, which is booted anew after a bad end."""
+    """Runs scripts sequentially in one guest. Reboots it if a script leaves it in a bad state."""
 
-    # Whether the modules count which lines run: what each boot counted is kept in results/gcov.
-    counts_lines = False
+    # Whether the modules are built with gcov. The counters of each boot go to results/gcov.
+    collects_coverage = False
     # Receives a line for each script: seconds, name and skip reason, separated by tabs.
     report_file: Path | None = None
 
@@ -102,7 +101,7 @@ class Runner:
         self.boots = 0
 
     def run_all(self, scripts: list[Path]) -> Totals:
-        """Run all scripts and print KTAP."""
+        """Runs all scripts and prints KTAP."""
         self.out("KTAP version 1")
         self.out(f"1..{len(scripts)}")
         for number, script in enumerate(scripts, 1):
@@ -112,7 +111,7 @@ class Runner:
         return self.totals
 
     def run_script(self, script: Path) -> ktap.Report:
-        """Run one script; never raises for what the script or the kernel does."""
+        """Runs one script. Failures of the script or the kernel are returned, not raised."""
         self._make_ready()
         log_start = self.machine.console.size()
         began = time.monotonic()
@@ -137,19 +136,20 @@ class Runner:
         try:
             result = command.wait(self.timeout, printer)
             report = ktap.judge(result.stdout, result.status)
-            report.problems += self._traces_left(leaks.announced(result.stdout))
+            report.problems += self._check_cleanup(leaks.announced(result.stdout))
         except (CommandTimeout, GuestGone, KernelReport) as error:
             report = ktap.cut_short(command.output("stdout"), first_lines(str(error)))
             self.machine.power_cut()
         printer.finish()
         return report
 
-    def _traces_left(self, leaking: set[str]) -> list[str]:
-        """What the script left behind; the guest is of no use for others then."""
+    def _check_cleanup(self, leaking: set[str]) -> list[str]:
+        """The leftovers and unexpected leaks of a script. After any leftover or leak, the guest is
+        powered off."""
         self.machine.check_log()
         left = self._wait_until_clean().splitlines()
         found = self._find_leaks(leaking)
-        if self.counts_lines:
+        if self.collects_coverage:
             self.machine.run([str(GUEST_DIR / "gcov"), f"{GUEST_SHARE}/results/gcov/{self.boots}"])
         problems = [f"left behind: {thing}" for thing in left]
         unexpected = [leak for leak in found if not leaks.is_expected(leak, leaking)]
@@ -162,9 +162,9 @@ class Runner:
         return problems
 
     def _find_leaks(self, leaking: set[str]) -> list[str]:
-        """Where some are expected, the line in the log that counts them says nothing."""
+        """Scans for leaks. If some are expected, ignores kmemleak's summary line in the log."""
         counted = Allowed(rf"\A.*{NEW_LEAKS}", "each leak is judged by itself")
-        # The guest ends then: no later script finds those that are still young.
+        # An expected leak ends this guest, so no later scan would find the most recent leaks.
         command = [str(GUEST_DIR / "kmemleak"), *(["--all"] if leaking else [])]
         with self.machine.console.allowing([counted] if leaking else []):
             text = self.machine.run(command).stdout
@@ -172,7 +172,7 @@ class Runner:
         return leaks.split(text)
 
     def _wait_until_clean(self) -> str:
-        """What is still there after the kernel had time to let go."""
+        """Waits for the kernel to release the script's objects. Returns those that remain."""
         deadline = time.monotonic() + LEFTOVERS_TIMEOUT
         while True:
             left = self.machine.run([str(GUEST_DIR / "leftovers")]).stdout
@@ -190,7 +190,7 @@ class Runner:
 
 
 def first_lines(text: str) -> str:
-    """What was wrong, without what the kernel log shows anyway."""
+    """The start of an error message. The rest repeats the kernel log."""
     return "\n".join(text.splitlines()[:2])
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A set of machines on one network, and the end of all of it."""
+"""A set of guests on one network."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from rig.machine import Machine
 
 
 class Rig:
-    """Machines that see each other. Use it in a `with` block: its end checks every kernel log,
-    switches all off, copies logs and results to the results directory, if one was given, and
-    removes everything else. `cpus`: of each machine that does not say otherwise."""
+    """Guests on one network. Use it in a `with` block. At the end, it checks all kernel logs,
+    powers the guests off, copies logs and results to `results` if that is set, and removes all
+    other files. `cpus` is the default for each guest."""
 
     def __init__(self, results: Path | None = None, cpus: int = 1) -> None:
         self.results = results
@@ -29,21 +29,21 @@ class Rig:
     def machine(self, name: str, *, kernel: str = "6.1", memory: str = "1G",
                 cpus: int | None = None, disks: list[Disk] | None = None, keep_state: bool = False,
                 kernel_arguments: list[str] | None = None, counting: bool = False) -> Machine:
-        """Define a machine; boot it with its boot() or together with others by Rig.boot(). The
-        clock of a counting one tells instructions executed: each takes a nanosecond."""
+        """Defines a guest. Start it with its boot(), or with Rig.boot(). With `counting`, its clock
+        counts one nanosecond for each instruction."""
         if any(machine.name == name for machine in self.machines):
-            raise RigError(f"there is a machine {name} already")
-        files = qemu.Files(self._made(self.directory.path / name),
-                           self._made(self._log_directory(name)) / "console.log")
+            raise RigError(f"a machine named {name} already exists")
+        files = qemu.Files(self._make_directory(self.directory.path / name),
+                           self._make_directory(self._log_directory(name)) / "console.log")
         machine = Machine(name, len(self.machines) + 1, self.network, files, kernel=kernel,
                           memory=memory, cpus=cpus or self.cpus, disks=disks, keep_state=keep_state,
                           kernel_arguments=kernel_arguments, counting=counting)
-        machine.console.checked = machine.console.size()  # what an earlier run has left there
+        machine.console.checked = machine.console.size()  # skip the log of an earlier run
         self.machines.append(machine)
         return machine
 
     def boot(self) -> None:
-        """Boot all machines that are off, at the same time."""
+        """Boots all guests that are off, in parallel."""
         starting = [machine for machine in self.machines if not machine.running]
         hosts = [f"{machine.address} {machine.name}" for machine in self.machines]
         for machine in starting:
@@ -53,27 +53,27 @@ class Rig:
             machine.wait_ready()
 
     def partition(self, one: Machine, other: Machine) -> None:
-        """Let two guests not see each other any more; all else stays. A guest that is off needs
-        no rules: those of the other drop both directions. One partition at a time for a guest;
-        for more use Machine.cut_off_from()."""
+        """Blocks all traffic between two guests. One of them may be off, because the rules of the
+        other drop both directions. This replaces any earlier partition of these guests; use
+        Machine.cut_off_from() for several peers."""
         for machine, peer in ((one, other), (other, one)):
             if machine.running:
                 machine.cut_off_from([peer])
 
     def heal(self) -> None:
-        """End every partition."""
+        """Ends all partitions."""
         for machine in self.machines:
             if machine.running:
                 machine.cut_off_from([])
 
     def check_logs(self) -> None:
-        """Raise if any guest's kernel has reported a fault; call it after every test."""
+        """Raises KernelReport if any guest has reported a kernel bug. Call it after every test."""
         for machine in self.machines:
             machine.check_log()
 
     def close(self) -> None:
-        """Switch everything off and clean up. Does not look at logs."""
-        with cleanup.undisturbed():
+        """Powers all guests off and cleans up, without checking the logs."""
+        with cleanup.signals_blocked():
             for machine in self.machines:
                 machine.power_cut()
                 self._collect(machine)
@@ -95,12 +95,12 @@ class Rig:
         return (self.results or self.directory.path / "logs") / name
 
     @staticmethod
-    def _made(directory: Path) -> Path:
+    def _make_directory(directory: Path) -> Path:
         directory.mkdir(parents=True, exist_ok=True)
         return directory
 
     def _collect(self, machine: Machine) -> None:
-        """Copy what the guest wrote next to its console log."""
+        """Copies the guest's results to the directory of its console log."""
         if self.results is None:
             return
         target = self._log_directory(machine.name)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A kernel that has booted already, for emulated guests to begin with.
+"""Snapshots of a booted kernel, from which emulated guests start.
 
-More than half of a boot is the emulator translating code of the kernel that runs once. So a guest
-without any device is booted as far as its initramfs, which waits for some, and saved. Others go on
-from there, with the devices that they have; they read their clock anew, and QEMU's generation
-identifier gives each random numbers of its own.
+The emulator spends more than half of a boot translating kernel code that runs once. So a guest
+without devices is booted until its initramfs waits for devices, and is then saved. Other guests
+resume from that state with their own devices. They reread the clock, and QEMU's VM generation ID
+reseeds their random number generator.
 """
 
 from __future__ import annotations
@@ -20,23 +20,26 @@ from rig import cleanup, qemu
 from rig.console import ConsoleLog
 from rig.errors import RigError
 from rig.kernels import STOCK, Kernel
-from rig.paths import cache_dir, cache_lock, forget_old, hash_of
+from rig.paths import cache_dir, cache_lock, remove_unused, hash_of
 from rig.qmp import Monitor
 from rig.tsc import frequency_khz
 
-# What guest/initramfs-init says before each pause; behind it, it says something else.
-WAITS = "rig: no devices yet"
-# Whoever goes on from a snapshot runs at once.
-NOT_THAT_IT_STOOD = ["-global", "migration.store-global-state=off"]
+# guest/initramfs-init prints this line before each sleep, and another line after it.
+SLEEP_MARKER = "rig: no devices yet"
+# Do not save the stopped state, so that a guest runs as soon as it is restored.
+OMIT_RUN_STATE = ["-global", "migration.store-global-state=off"]
 TIMEOUT = 600.0
 POLL = 0.05
 
 
 def resume_arguments(kernel: Kernel, initramfs: Path, accelerator: str,
                      hardware: qemu.Hardware) -> list[str]:
-    """With which QEMU goes on from a snapshot, which is made if the cache has none. Nothing where
-    it has to boot: with KVM that is as quick, a kernel of our own is there to be watched, and QEMU
-    resumes no machine with an NVMe disk. The arm64 board has no generation identifier."""
+    """The QEMU options that restore a snapshot, which is created unless it is cached.
+
+    The list is empty if the guest must boot. With KVM a boot is just as fast. The boot of a
+    self-built kernel is part of the test. QEMU cannot restore a guest with an NVMe disk, and the
+    arm64 board has no VM generation ID.
+    """
     if (accelerator != "tcg" or kernel.name not in STOCK or kernel.is_arm64 or hardware.cpus != 1
             or hardware.qemu_arguments or any(disk.kind == "nvme" for disk in hardware.disks)):
         return []
@@ -46,13 +49,13 @@ def resume_arguments(kernel: Kernel, initramfs: Path, accelerator: str,
     except FileNotFoundError:
         with cache_lock("snapshots"):
             if not target.exists():
-                forget_old(target.parent)
+                remove_unused(target.parent)
                 save(qemu.bare_machine(kernel, initramfs, accelerator, hardware), target)
     return ["-incoming", f"exec:cat {shlex.quote(str(target))}"]
 
 
 def key(kernel: Kernel, initramfs: Path, hardware: qemu.Hardware) -> str:
-    """Of all that is in a snapshot. The clock's speed differs a little with each measurement."""
+    """The cache key of a snapshot. The TSC frequency is rounded, because its measurements vary."""
     programs = [Path(shutil.which(qemu.PROGRAM) or qemu.PROGRAM), kernel.image]
     return hash_of(*(str(program.stat().st_mtime_ns) for program in programs),
                    Path(qemu.__file__).read_bytes(), str(initramfs), hardware.memory,
@@ -60,15 +63,15 @@ def key(kernel: Kernel, initramfs: Path, hardware: qemu.Hardware) -> str:
 
 
 def save(machine: list[str], target: Path) -> None:
-    """Boot the machine, which has no devices, and write it to the file."""
+    """Boots a guest without devices, and saves its state to `target`."""
     target.parent.mkdir(exist_ok=True)
     new = target.with_name(f"{target.name}.new")
     run = cleanup.RunDirectory()
     files = qemu.Files(run.path, run.path / "console.log")
-    process = cleanup.launch([*machine, *qemu.console_and_monitor(files), *NOT_THAT_IT_STOOD],
+    process = cleanup.launch([*machine, *qemu.console_and_monitor(files), *OMIT_RUN_STATE],
                              run.path / "qemu.log")
     try:
-        monitor = stop_in_a_pause(process, files)
+        monitor = stop_during_sleep(process, files)
         monitor.call("migrate-set-parameters", **{"max-bandwidth": 1 << 40})
         monitor.call("migrate", uri=f"exec:cat >{shlex.quote(str(new))}")
         while (status := monitor.call("query-migrate")["return"]["status"]) != "completed":
@@ -83,18 +86,19 @@ def save(machine: list[str], target: Path) -> None:
         run.remove()
 
 
-def stop_in_a_pause(process: subprocess.Popen[bytes], files: qemu.Files) -> Monitor:
-    """Not while it looks for devices: it would find the last ones first."""
+def stop_during_sleep(process: subprocess.Popen[bytes], files: qemu.Files) -> Monitor:
+    """Stops the guest while its initramfs sleeps. If it were restored in the middle of a PCI scan,
+    it would find its devices in the wrong order."""
     console = ConsoleLog(files.console)
     deadline = time.monotonic() + TIMEOUT
     while process.poll() is None and time.monotonic() < deadline and not console.new_reports():
-        if console.text().rstrip().endswith(WAITS):
+        if console.text().rstrip().endswith(SLEEP_MARKER):
             monitor = Monitor(files.monitor)
             monitor.call("stop")
-            if console.text().rstrip().endswith(WAITS):
+            if console.text().rstrip().endswith(SLEEP_MARKER):
                 return monitor
             monitor.call("cont")
             monitor.close()
         time.sleep(POLL)
-    raise RigError("a guest did not get as far as its initramfs:\n"
+    raise RigError("a guest did not reach its initramfs:\n"
                    f"{(files.directory / 'qemu.log').read_text()}{console.text()[-2000:]}")

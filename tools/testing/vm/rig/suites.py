@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What KUnit printed: results inside results, counted at the innermost level."""
+"""Parses the nested KTAP output of KUnit. Only the innermost results are counted."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SKIP = re.compile(r"# SKIP\b", re.IGNORECASE)
 
 @dataclass
 class Totals:
-    """Results that have no results inside them, and what is wrong with the rest."""
+    """The counts of the innermost results, and the inconsistencies of the outer ones."""
 
     passed: int = 0
     failed: int = 0
@@ -21,7 +21,6 @@ class Totals:
     problems: list[str] = field(default_factory=list)
 
     def add(self, other: Totals) -> None:
-        """Count another's results too."""
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
@@ -30,7 +29,7 @@ class Totals:
 
 @dataclass
 class Level:
-    """What was printed so far at one indentation, since the last result further out."""
+    """The lines at one indentation since the last result of an outer level."""
 
     indent: int
     plan: int | None = None
@@ -39,7 +38,7 @@ class Level:
 
 
 def parse(log: str) -> Totals:
-    """Count a kernel log's results; a log without any is a problem."""
+    """Counts the results in a kernel log. A log without results is a problem."""
     levels: list[Level] = []
     for line in log.splitlines():
         match = LINE.match(line)
@@ -52,7 +51,7 @@ def parse(log: str) -> Totals:
 
 
 def take(levels: list[Level], match: re.Match[str]) -> None:
-    """Take one line."""
+    """Processes one plan or result line."""
     indent = len(match["indent"])
     if match["plan"]:
         level = at(levels, indent)
@@ -66,25 +65,25 @@ def take(levels: list[Level], match: re.Match[str]) -> None:
 
 
 def judge(match: re.Match[str], inner: Totals) -> Totals:
-    """One result, by the results inside it if there are any."""
+    """The counts for a result line: those of its nested results if it has any, or its own."""
     bad = match["bad"] is not None
     if not inner.passed + inner.failed + inner.skipped:
         skipped = SKIP.search(match["name"]) is not None
         inner.add(Totals(int(not bad and not skipped), int(bad), int(skipped)))
     elif bad and not inner.failed:
-        inner.problems.append(f"{match['name']} failed, but nothing in it")
+        inner.problems.append(f"{match['name']} failed, but none of its cases did")
     return inner
 
 
 def at(levels: list[Level], indent: int) -> Level:
-    """The level of an indentation."""
+    """The level for this indentation. Opens a new level if necessary."""
     if not levels or levels[-1].indent < indent:
         levels.append(Level(indent))
     return levels[-1]
 
 
 def close(levels: list[Level], indent: int) -> Totals:
-    """End all levels from this indentation on; returns what they counted."""
+    """Closes all levels with at least this indentation, and returns their counts."""
     totals = Totals()
     while levels and levels[-1].indent >= indent:
         level = levels.pop()

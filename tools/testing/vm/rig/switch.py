@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An Ethernet switch for guests: TAP devices on a bridge, in a network namespace of their own.
+"""An Ethernet switch for guests: TAP devices on a bridge, in a private network namespace.
 
-A packet goes to the one guest that it is for, and as large as the guests' kernels make it. The
-namespace belongs to a user namespace, so this needs no rights; it has no way out, and it is gone
-when the last of its devices is closed. Run as a program this is what makes it, in there.
+The bridge forwards each packet to its destination only, and does not segment large packets. The
+namespace belongs to a user namespace, so it needs no privileges. It has no external connection, and
+disappears when its last device is closed. make() runs this file as a program in the namespace.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ IFF_TAP, IFF_NO_PI, IFF_VNET_HDR = 0x0002, 0x1000, 0x4000
 
 
 def make() -> list[int]:
-    """The open TAP devices, one for each guest; none where this machine does not let us."""
+    """The open TAP devices, one for each guest. The list is empty if they cannot be created."""
     ours, theirs = socket.socketpair()
     with ours, theirs:
         done = subprocess.run(

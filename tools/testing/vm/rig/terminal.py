@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An interactive shell in a guest: relays between our terminal and the guests' terminals."""
+"""Interactive shells in guests, relayed to the user's terminal."""
 
 from __future__ import annotations
 
@@ -31,12 +31,11 @@ class Seat:
         self.shell = start_shell(machine, banner)
 
     def close(self) -> None:
-        """Leave the terminal."""
         self.socket.close()
 
 
 def start_shell(machine: Machine, banner: str) -> Command:
-    """Start a login on the guest's terminal."""
+    """Starts a shell on the guest's terminal."""
     size = shutil.get_terminal_size()
     machine.run(["tee", "/etc/motd"], stdin=banner.encode())
     return machine.start(
@@ -47,7 +46,7 @@ def start_shell(machine: Machine, banner: str) -> Command:
 
 @contextlib.contextmanager
 def raw_terminal() -> Iterator[None]:
-    """Pass keys on as they are typed; does nothing if there is no terminal."""
+    """Puts the terminal into raw mode. Does nothing if standard input is not a terminal."""
     if not sys.stdin.isatty():
         yield
         return
@@ -60,7 +59,7 @@ def raw_terminal() -> Iterator[None]:
 
 
 class Relay:
-    """Copies keys to the chosen guest and what it writes to our terminal."""
+    """Copies input to the selected guest, and the output of that guest to the user's terminal."""
 
     def __init__(self, seats: list[Seat]) -> None:
         self.seats = seats
@@ -73,7 +72,7 @@ class Relay:
             self.selector.register(seat.socket, selectors.EVENT_READ, seat)
 
     def run(self) -> None:
-        """Relay until the shell in front ends, or Ctrl-] q."""
+        """Relays until the selected shell exits or the user types Ctrl-] q."""
         while not self.quit and not self.current.shell.ended() and self.current.machine.running:
             for key, _ in self.selector.select(timeout=0.2):
                 if key.data is None:
@@ -84,13 +83,13 @@ class Relay:
     def _from_keyboard(self) -> None:
         data = os.read(sys.stdin.fileno(), CHUNK)
         if not data:
-            # end of a piped input: let the shell see it, and wait for its end
+            # Piped input has ended. Send EOF to the shell, which then exits.
             self.selector.unregister(sys.stdin.fileno())
             data = b"\x04"
         self.current.socket.sendall(bytes(byte for byte in data if self._is_input(byte)))
 
     def _is_input(self, byte: int) -> bool:
-        """Whether a byte is for the guest, not for us."""
+        """Handles escape sequences. Returns whether the byte goes to the guest."""
         if self.escaped:
             self.escaped = False
             self._command(byte)
@@ -116,20 +115,19 @@ class Relay:
             self._listen()
 
     def _listen(self) -> None:
-        """Take keys from now on: before a shell has the terminal open, input would be lost."""
+        """Starts reading input. Input would be lost before the shell has opened its terminal."""
         if not self.listening:
             self.selector.register(sys.stdin.fileno(), selectors.EVENT_READ)
             self.listening = True
 
 
 def show(data: bytes) -> None:
-    """Write to our terminal."""
     sys.stdout.buffer.write(data)
     sys.stdout.flush()
 
 
 def interact(machines: list[Machine], banner: str) -> None:
-    """Give the user a shell on each machine; the first one is in front."""
+    """Opens a shell on each guest, and selects the first one."""
     seats = [Seat(machine, banner) for machine in machines]
     try:
         with raw_terminal():

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How fast the time stamp counter runs, which guests read as this machine's processors do.
+"""Measures the frequency of the time stamp counter, which guests share with this machine.
 
-A guest that has to measure it while others take the processor may be wrong by a factor of fifty,
-and so is its clock from then on.
+On a busy machine, a guest's own calibration can be wrong by a factor of fifty. Its clock then runs
+at the wrong speed.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ MEASURED_SECONDS = 0.05
 
 @functools.cache
 def frequency_khz() -> int:
-    """Of this machine, to some parts in 100000."""
+    """The TSC frequency of this machine, accurate to a few parts in 100000."""
     may = mmap.PROT_READ | mmap.PROT_WRITE | mmap.PROT_EXEC
     with mmap.mmap(-1, mmap.PAGESIZE, prot=may) as code:
         code.write(READ)
@@ -34,7 +34,7 @@ def frequency_khz() -> int:
 
 
 def _moment(counter: Callable[[], int]) -> tuple[int, int]:
-    """What the counter said, and at which nanosecond: of many readings the quickest."""
+    """A counter value and its time in nanoseconds, from the fastest of many readings."""
     readings = []
     for _ in range(50):
         before = time.perf_counter_ns()

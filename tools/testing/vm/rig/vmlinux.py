@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Get the ELF image out of a bzImage: QEMU starts it directly (PVH), which skips the
-decompression that takes seconds under emulation."""
+"""Extracts the ELF image from a bzImage. QEMU boots it directly (PVH), which avoids a decompression
+that takes seconds under emulation."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def payload(image: bytes) -> bytes:
 
 
 def decompress(data: bytes) -> bytes:
-    """Unpack by what the data says it is."""
+    """Decompresses xz or zstd data."""
     if data.startswith(XZ_MAGIC):
         return lzma.LZMADecompressor().decompress(data)
     if data.startswith(ZSTD_MAGIC):
@@ -46,12 +46,12 @@ def decompress(data: bytes) -> bytes:
 
 
 def extract(bzimage: Path, target: Path) -> None:
-    """Write the ELF image of bzimage to target. An arm64 image is not compressed, and is copied."""
+    """Writes the ELF image of `bzimage` to `target`. An arm64 image is copied unchanged."""
     image = bzimage.read_bytes()
     if image.startswith(ARM64_MAGIC, ARM64_MAGIC_OFFSET):
         target.write_bytes(image)
         return
     elf = decompress(payload(image))
     if not elf.startswith(ELF_MAGIC):
-        raise RigError(f"{bzimage}: what was unpacked is no ELF file")
+        raise RigError(f"{bzimage}: the decompressed kernel is not an ELF file")
     target.write_bytes(elf)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever ends a run: no QEMU, no file stays."""
+"""No QEMU process or temporary file remains, however a run ends."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ COMMAND = [str(VM_DIR / "dnvme-vm"), "run", "--no-modules", "--",
 
 
 class Cleanup(unittest.TestCase):
-    """A run of its own for each way to end."""
+    """Each test starts its own run."""
 
     def setUp(self) -> None:
         directory = tempfile.TemporaryDirectory(prefix="rig-check.")
@@ -39,7 +39,7 @@ class Cleanup(unittest.TestCase):
         return process
 
     def end(self, process: subprocess.Popen[str]) -> None:
-        """Let no process of a failed test stay."""
+        """Kills the processes that a failed test has left."""
         process.kill()
         process.communicate()
 
@@ -56,7 +56,7 @@ class Cleanup(unittest.TestCase):
         return found
 
     def files(self) -> list[str]:
-        """What is in the temporary directory."""
+        """The contents of the temporary directory."""
         return [path.name for path in self.directory.iterdir()]
 
     def test_terminated(self) -> None:

@@ -11,7 +11,7 @@ TIB = 1 << 40
 
 
 class Commands(unittest.TestCase):
-    """One guest for all."""
+    """All tests share one guest."""
 
     rig: Rig
     guest: Machine
@@ -40,7 +40,7 @@ class Commands(unittest.TestCase):
         self.assertEqual("a  'b\n", self.guest.run(["echo", "a  'b"]).stdout)
         self.assertEqual("x y\n", self.guest.run("echo $V", env={"V": "x y"}).stdout)
 
-    def test_much_output(self) -> None:
+    def test_large_output_is_complete(self) -> None:
         text = self.guest.run("seq 200000").stdout
         self.assertEqual([str(i) for i in range(1, 200001)], text.split())
 
@@ -51,7 +51,7 @@ class Commands(unittest.TestCase):
         self.assertEqual("hello\n", second.wait().stdout)
         self.assertEqual("world\n", first.wait().stdout)
 
-    def test_output_is_passed_on_while_the_command_runs(self) -> None:
+    def test_output_is_forwarded_while_the_command_runs(self) -> None:
         seen = []
 
         def answer(_stream: str, data: bytes) -> None:
@@ -62,7 +62,7 @@ class Commands(unittest.TestCase):
         self.assertEqual(b"question\ndone\n", b"".join(seen))
         self.assertEqual(b"question\n", seen[0])
 
-    def test_a_command_that_takes_too_long_is_killed_with_its_children(self) -> None:
+    def test_timeout_kills_the_command_and_its_children(self) -> None:
         with self.assertRaisesRegex(CommandTimeout, "'sleep 98765"):
             self.guest.run("sleep 98765 & sleep 98765", timeout=5)
         self.guest.run("while pgrep -f 'sleep 98765$'; do sleep 0.2; done", timeout=300)
@@ -80,7 +80,7 @@ class Commands(unittest.TestCase):
         out = self.guest.run(f"dd if=/dev/vda bs=4k skip={last} iflag=direct | head -c 4").stdout
         self.assertEqual("last", out)
 
-    def test_the_machine_itself_cannot_be_written(self) -> None:
+    def test_guest_cannot_modify_files_of_this_machine(self) -> None:
         path = f"{self.rig.directory.path}/forbidden"
         self.guest.run(f"mkdir -p {self.rig.directory.path}; touch {path}")
         self.assertFalse((self.rig.directory.path / "forbidden").exists())
@@ -92,5 +92,5 @@ class Commands(unittest.TestCase):
         self.assertRegex(release, r"^6\.12\.")
 
     def test_names_are_unique(self) -> None:
-        with self.assertRaisesRegex(RigError, "a machine one already"):
+        with self.assertRaisesRegex(RigError, "a machine named one already exists"):
             self.rig.machine("one")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two guests on different kernels: network, NVMe/TCP, and everything that can be done to them."""
+"""Two guests on different kernels: the network, NVMe/TCP, and each kind of fault injection."""
 
 from __future__ import annotations
 
@@ -61,15 +61,15 @@ class TwoGuests(unittest.TestCase):
         self.rig.check_logs()
 
     def ping(self, source: Machine, target: Machine) -> bool:
-        """Whether one packet comes back."""
+        """Whether a single ping gets a reply."""
         return source.run(f"ping -c 1 -W 5 {target.name}", check=False).ok
 
     def wait_for_ping(self) -> None:
-        """Wait until both see each other."""
+        """Waits until the guests can reach each other."""
         for source, target in ((self.old, self.new), (self.new, self.old)):
             source.run(f"until ping -c 1 -W 5 {target.name}; do sleep 0.2; done", timeout=WAIT)
 
-    def test_they_differ_and_see_each_other(self) -> None:
+    def test_guests_run_different_kernels_and_reach_each_other(self) -> None:
         self.wait_for_ping()
         first, second = (guest.run("cat /etc/nvme/hostnqn").stdout for guest in self.rig.machines)
         self.assertNotEqual(first, second)
@@ -91,7 +91,7 @@ class TwoGuests(unittest.TestCase):
         self.rig.heal()
         self.wait_for_ping()
 
-    def test_one_side_alone_can_cut(self) -> None:
+    def test_rules_on_one_guest_block_both_directions(self) -> None:
         self.wait_for_ping()
         self.new.cut_off_from([self.old])
         self.assertFalse(self.ping(self.old, self.new))
@@ -99,14 +99,14 @@ class TwoGuests(unittest.TestCase):
         self.new.cut_off_from([])
         self.wait_for_ping()
 
-    def test_a_pulled_cable(self) -> None:
+    def test_link_down_blocks_traffic(self) -> None:
         self.wait_for_ping()
         self.old.set_link(False)
         self.assertFalse(self.ping(self.new, self.old))
         self.old.set_link(True)
         self.wait_for_ping()
 
-    def test_a_paused_guest_does_nothing_and_loses_no_time(self) -> None:
+    def test_pause_stops_the_guest_and_its_clock(self) -> None:
         job = self.old.start("until test -e $DNVME_RESULTS/go; do sleep 0.1; done; echo ran")
         began, before = time.monotonic(), uptime(self.old)
         self.old.pause()
@@ -126,7 +126,7 @@ class TwoGuests(unittest.TestCase):
         self.old.thaw()
         self.assertGreaterEqual(uptime(self.old) - before, PAUSE)
 
-    def test_a_disk_fails_what_it_is_told_to_until_it_is_mended(self) -> None:
+    def test_disk_fails_the_selected_io_until_it_is_restored(self) -> None:
         def answers() -> list[bool]:
             return [self.new.run(f"dd {what} bs=4k count=1", check=False).ok for what in (
                 "if=/dev/vda of=/dev/null iflag=direct", "if=/dev/zero of=/dev/vda oflag=direct")]
@@ -134,7 +134,7 @@ class TwoGuests(unittest.TestCase):
         for reads, writes in ((True, False), (False, True), (True, True)):
             self.new.fail_disk("disk0", reads, writes)
             self.assertEqual(answers(), [not reads, not writes])
-            self.new.mend_disk("disk0")
+            self.new.restore_disk("disk0")
             self.assertEqual(answers(), [True, True])
 
     def test_a_power_cut_keeps_state_and_disks_and_nothing_else(self) -> None:
@@ -148,7 +148,7 @@ class TwoGuests(unittest.TestCase):
         self.old.run("test ! -e /var/lib/lost")
         self.wait_for_ping()
 
-    def test_shutting_down_in_order(self) -> None:
+    def test_clean_shutdown(self) -> None:
         self.old.run("echo orderly >/var/lib/dnvme/c")
         self.old.shut_down()
         self.assertFalse(self.old.running)
@@ -157,5 +157,5 @@ class TwoGuests(unittest.TestCase):
 
 
 def uptime(guest: Machine) -> float:
-    """The guest's idea of how long it runs."""
+    """The uptime of the guest, by its own clock."""
     return float(guest.run("cat /proc/uptime").stdout.split()[0])

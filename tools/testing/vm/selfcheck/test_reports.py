@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real faults of a real kernel: the rig has to notice each."""
+"""The rig detects each kind of bug report of a real kernel."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ WAIT = 300.0
 
 
 class Reports(unittest.TestCase):
-    """A guest per fault: a kernel that had one is not what it was."""
+    """Each test boots its own guest, because a kernel is unreliable after a bug."""
 
     kernel = "6.1"
     rig: Rig
@@ -37,26 +37,26 @@ class Reports(unittest.TestCase):
                               check=False)
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 
-    def commit(self, fault: str) -> None:
-        """Load the module; how that ends depends on the fault."""
+    def trigger(self, fault: str) -> None:
+        """Loads the module, which triggers the fault."""
         self.guest.run(f"insmod {GUEST_SHARE}/faulty/faulty.ko what={fault}", check=False,
                        timeout=WAIT)
         self.rig.check_logs()
 
     def assert_reported(self, fault: str, quoted: str) -> None:
-        """The fault ends the test with its lines quoted."""
+        """Asserts that the fault raises an error that quotes the kernel's report."""
         with self.assertRaisesRegex(KernelReport, quoted):
-            self.commit(fault)
+            self.trigger(fault)
 
     def test_nothing_is_reported_without_a_fault(self) -> None:
-        self.commit("none")
+        self.trigger("none")
 
     def test_warning(self) -> None:
         self.assert_reported("warn", r"(?s)cut here.*faulty: as asked for.*faulty_init")
 
-    def test_an_announced_warning_passes_and_no_other(self) -> None:
+    def test_only_an_allowed_warning_is_ignored(self) -> None:
         self.guest.allow("faulty: as asked for", "provoked by this test")
-        self.commit("warn")
+        self.trigger("warn")
         self.guest.run("rmmod faulty")
         self.assert_reported("list", "(?s)list_del corruption.*faulty")
 
@@ -74,7 +74,7 @@ class Reports(unittest.TestCase):
         with self.assertRaisesRegex(KernelReport, "sysrq triggered crash"):
             self.guest.run("echo c >/proc/sysrq-trigger", timeout=WAIT)
 
-    def test_the_end_of_the_block_checks_too(self) -> None:
+    def test_logs_are_checked_when_the_with_block_ends(self) -> None:
         with self.assertRaisesRegex(KernelReport, "faulty: as asked for"):
             with self.rig:
                 job = self.guest.start(f"insmod {GUEST_SHARE}/faulty/faulty.ko what=warn")

@@ -15,7 +15,7 @@ COMMAND = [str(VM_DIR / "dnvme-vm"), "selftests", "--no-modules", "--dir",
 class Selftests(unittest.TestCase):
     """One run of all scripts in selftest/"""
 
-    def test_every_outcome_is_told(self) -> None:
+    def test_every_outcome_is_reported(self) -> None:
         done = subprocess.run(COMMAND, stdout=subprocess.PIPE, text=True, check=False)
         lines = done.stdout.splitlines()
         outcomes = [line for line in lines if line.startswith(("ok", "not ok"))]

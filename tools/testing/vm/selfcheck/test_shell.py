@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The interactive shell, on a terminal as a person has it."""
+"""The interactive shell, driven through a pseudo-terminal."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ class Shell(unittest.TestCase):
         self.seen = b""
 
     def end(self) -> None:
-        """Let no guest of a failed test stay."""
+        """Ends the guests that a failed test has left."""
         self.process.terminate()
         self.process.wait(WAIT)
 
     def expect(self, text: bytes) -> None:
-        """Read until text appears, and forget what came before its end."""
+        """Reads until the text appears, and discards the output up to its end."""
         deadline = time.monotonic() + WAIT
         while text not in self.seen:
             self.assertLess(time.monotonic(), deadline, f"no {text!r} in {self.seen!r}")
@@ -44,7 +44,6 @@ class Shell(unittest.TestCase):
         self.seen = self.seen.partition(text)[2]
 
     def type(self, keys: bytes) -> None:
-        """Press keys."""
         os.write(self.terminal, keys)
 
     def test_type_switch_and_leave(self) -> None:

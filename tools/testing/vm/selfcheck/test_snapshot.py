@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Guests that go on from one snapshot."""
+"""Guests that start from the same snapshot."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import unittest
 from rig import Disk, Machine, Rig
 
 SERIALS = ["first", "second", "third"]
-# The clock that a guest reads tells whole seconds, and it takes a while to set its own.
+# The real-time clock has a resolution of one second, and the guest needs time to set its own.
 CLOCK_SLACK_S = 5
 
 
@@ -18,7 +18,7 @@ def boot_id(guest: Machine) -> str:
 
 
 class Snapshots(unittest.TestCase):
-    """They are as if each had booted by itself."""
+    """A restored guest behaves like one that has booted."""
 
     def test_boots_differ_and_have_their_own_disks_and_the_time(self) -> None:
         for kernel in ("6.1", "6.12"):

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# What the runner promises to a script is there.
+# Checks the environment that the runner provides to a script.
 
 disks() {
 	local file

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# The runner must count this as failed, quote the panic, and go on with the next script.
+# The runner must count this as failed, quote the panic, and continue with the next script.
 
 echo "KTAP version 1"
 echo "1..1"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs in a guest that was booted anew.
+# Runs after the guest was rebooted.
 
 echo "KTAP version 1"
 echo "1..1"

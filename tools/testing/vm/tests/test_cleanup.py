@@ -38,9 +38,9 @@ class Directories(unittest.TestCase):
         self.assertFalse(run.path.exists())
 
     def test_sweep_keeps_unrelated_directories(self) -> None:
-        (self.base / "somebody-else").mkdir()
+        (self.base / "unrelated").mkdir()
         self.assertEqual([], cleanup.sweep())
-        self.assertTrue((self.base / "somebody-else").exists())
+        self.assertTrue((self.base / "unrelated").exists())
 
 
 class Signals(unittest.TestCase):
@@ -61,7 +61,7 @@ class Signals(unittest.TestCase):
     def test_signal_is_deferred_until_cleanup_ends(self) -> None:
         done = []
         with self.assertRaises(cleanup.Terminated):
-            with cleanup.undisturbed():
+            with cleanup.signals_blocked():
                 os.kill(os.getpid(), signal.SIGTERM)
                 done.append("all of it")
         self.assertEqual(["all of it"], done)

@@ -36,7 +36,7 @@ class Coverage(unittest.TestCase):
         self.assertEqual({}, self.lines)
 
     def test_object_path_keeps_its_directories(self) -> None:
-        place = coverage.own_place(
+        place = coverage.object_path(
             Path("/tmp/kernel/gcov/1/kernel/nvme-mpath-ext/host/command.gcda"))
         self.assertEqual(Path("kernel/nvme-mpath-ext/host/command.gcda"), place)
 

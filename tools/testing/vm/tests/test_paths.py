@@ -6,10 +6,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from rig.paths import forget_old
+from rig.paths import remove_unused
 
 
-class ForgetTest(unittest.TestCase):
+class RemoveUnusedTest(unittest.TestCase):
     def test_only_old_files_and_trees_are_removed(self) -> None:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for age in ("old", "new"):
@@ -17,5 +17,5 @@ class ForgetTest(unittest.TestCase):
             (folder / f"{age}-tree" / "inner").mkdir(parents=True)
         for entry in folder.glob("old-*"):
             os.utime(entry, (0, 0))
-        forget_old(folder)
+        remove_unused(folder)
         self.assertCountEqual(os.listdir(folder), ["new-file", "new-tree"])

@@ -49,7 +49,7 @@ class WornDiskTest(MultiNode):
         if not self.fails_reads:
             wait_until("a rebuild has failed",
                        lambda: second.log().count("as stale, it returns I/O errors") > 1)
-        second.machine.mend_disk("disk2")
+        second.machine.restore_disk("disk2")
         first.boot()
         self.assert_carries_all(load, nqn, other=(second, "disk2b"))
 
@@ -63,7 +63,7 @@ class WornDiskTest(MultiNode):
         self.wear_out(second, "disk2")
         first.boot()
         self.wait_goes_on(0, load)
-        second.machine.mend_disk("disk2")
+        second.machine.restore_disk("disk2")
         self.assert_carries_all(load, nqn, other=(first, "disk1"))
 
     def test_planned_change_succeeds_without_the_failed_disk(self) -> None:
@@ -74,7 +74,7 @@ class WornDiskTest(MultiNode):
         first.ctl("volume activate v1 --controller 1", check=False)
         self.wait_served_by(1, "degraded")
         load = Load(self.host, device)
-        second.machine.mend_disk("disk2")
+        second.machine.restore_disk("disk2")
         self.assert_carries_all(load, nqn, other=(first, "disk1"))
 
 

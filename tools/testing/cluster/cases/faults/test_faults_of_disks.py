@@ -34,7 +34,7 @@ class FaultsOfDisks(Faults):
     def failing(self, node: StorageNode, reads: bool, writes: bool) -> Iterator[None]:
         node.machine.fail_disk(self.disk_of(node), reads, writes)
         yield
-        node.machine.mend_disk(self.disk_of(node))
+        node.machine.restore_disk(self.disk_of(node))
 
     def has_a_disk_that_fails(self, node: StorageNode) -> AbstractContextManager[None]:
         return self.failing(node, reads=True, writes=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dnvme-vm clean: remove what killed runs left, and on demand the cache."""
+"""dnvme-vm clean: removes the files of killed runs, and optionally the cache."""
 
 from __future__ import annotations
 
@@ -13,13 +13,11 @@ CACHES = ("kernels", "modules", "initramfs", "built", "clang-tidy", "debian13")
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     parser.add_argument("--cache", action="store_true",
                         help="also remove kernels and the Debian 13 root from the cache")
 
 
 def run(options: argparse.Namespace) -> int:
-    """Remove and say what was removed."""
     for path in cleanup.sweep():
         print(f"removed {path}")
     if options.cache:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What several verbs share."""
+"""Options and helpers that several verbs share."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ def add_guest_options(parser: argparse.ArgumentParser) -> None:
 
 
 def prepare_modules(options: argparse.Namespace) -> None:
-    """Build our modules for the chosen kernel unless they are there or not wanted."""
+    """Builds the modules for the chosen kernel, unless they exist or --no-modules is given."""
     if not options.no_modules:
         modules.build_missing(kernels.find(options.kernel))
 
 
 def pass_through(stream: str, data: bytes) -> None:
-    """A sink that copies a guest's output to our own."""
+    """A sink that copies the output of a guest command to standard output or standard error."""
     target = sys.stdout if stream == "stdout" else sys.stderr
     target.buffer.write(data)
     target.flush()

@@ -9,13 +9,11 @@ from rig import kernels
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     parser.add_argument("kernel", nargs="*", default=list(kernels.NATIVE), metavar="KERNEL",
                         help=f"one of {', '.join(kernels.STOCK)} (default: 6.1 and 6.12)")
 
 
 def run(options: argparse.Namespace) -> int:
-    """Fetch and say what is there."""
     for name in options.kernel:
         if name in kernels.DEBIAN13:
             kernels.run_setup("debian13", "fetch")

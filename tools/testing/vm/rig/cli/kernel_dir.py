@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dnvme-vm kernel-dir: where to build modules against a kernel (KDIR=)."""
+"""dnvme-vm kernel-dir: prints the build directory of a kernel, for KDIR=."""
 
 from __future__ import annotations
 
@@ -10,11 +10,9 @@ from rig.cli.common import KERNEL_HELP
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     parser.add_argument("name", help=KERNEL_HELP)
 
 
 def run(options: argparse.Namespace) -> int:
-    """Print the directory."""
     print(kernels.find(options.name).build_dir)
     return 0

@@ -12,17 +12,15 @@ RUNS = {"6.12": kunit.run_on_stock_kernel, "debug": kunit.run_on_debug_kernel}
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     parser.add_argument("--kernel", choices=RUNS, default="debug",
                         help="debug adds KASAN, lockdep, kmemleak and line coverage, but has to be "
                              "built first (default: %(default)s)")
     parser.add_argument("--break", dest="protection", default="", metavar="PROTECTION",
-                        help="take a module that lacks a protection (admission, drain, order): "
-                             "the suites must fail then")
+                        help="disable a protection of the module (admission, drain, order); "
+                             "the suites must then fail")
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run them and end with the line that counts."""
     try:
         totals = RUNS[options.kernel](options.protection, say)
     except RigError as error:
@@ -35,5 +33,5 @@ def run(options: argparse.Namespace) -> int:
 
 
 def say(line: str) -> None:
-    """Print at once: the run takes minutes."""
+    """Prints without buffering, because the run takes minutes."""
     print(line, flush=True)

@@ -12,18 +12,17 @@ from rig.errors import RigError
 
 VERBS = {
     "shell": (shell, "an interactive shell in a fresh guest"),
-    "run": (run, "run a command in a fresh guest; its output and status are passed on"),
-    "selftests": (selftests, "run the kernel selftests in a guest, KTAP on the terminal"),
+    "run": (run, "run a command in a fresh guest, and exit with its status"),
+    "selftests": (selftests, "run the kernel selftests in a guest, and print KTAP"),
     "kunit": (kunit, "run the KUnit suites in a guest"),
     "fetch": (fetch, "download the stock kernels into the cache"),
     "kernel-build": (kernel_build, "build a test kernel, unless the cache has it"),
-    "kernel-dir": (kernel_dir, "print where modules for a kernel are built against (KDIR=)"),
-    "clean": (clean, "remove what killed runs left behind"),
+    "kernel-dir": (kernel_dir, "print the build directory of a kernel, for KDIR="),
+    "clean": (clean, "remove the temporary files of killed runs"),
 }
 
 
 def parser() -> argparse.ArgumentParser:
-    """The whole command line."""
     top = argparse.ArgumentParser(prog="dnvme-vm", description="Virtual machines for testing dnvme")
     verbs = top.add_subparsers(dest="verb", required=True, metavar="VERB")
     for name, (module, text) in VERBS.items():
@@ -34,7 +33,6 @@ def parser() -> argparse.ArgumentParser:
 
 
 def main() -> int:
-    """Run one verb."""
     options = parser().parse_args()
     cleanup.exit_on_signals()
     try:

@@ -12,18 +12,16 @@ from rig.session import Rig
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     add_guest_options(parser)
     parser.add_argument("--disks", type=int, default=0, metavar="N",
-                        help="give the guest N disks of 2 GiB, /dev/vda and on")
+                        help="give the guest N disks of 2 GiB, starting at /dev/vda")
     parser.add_argument("--timeout", type=float, default=DEFAULT_TIMEOUT, metavar="SECONDS",
-                        help="kill the command after so long (default: %(default).0f)")
+                        help="kill the command after this time (default: %(default).0f)")
     parser.add_argument("command", nargs="+", metavar="CMD",
-                        help="the command, after --; a single word goes to bash")
+                        help="the command, after --; a single argument is run by bash")
 
 
 def run(options: argparse.Namespace) -> int:
-    """Boot, run, pass on what the command says."""
     prepare_modules(options)
     command = options.command[0] if len(options.command) == 1 else options.command
     with Rig(options.results) as rig:

@@ -16,29 +16,27 @@ DISKS = 4
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     add_guest_options(parser)
     parser.add_argument("--only", action="append", default=[], metavar="NN",
-                        help="run only scripts whose names begin so, or the script "
+                        help="run only scripts with this prefix, or the script "
                              "DIRECTORY/NN-NAME; may be repeated")
     parser.add_argument("--except", action="append", default=[], metavar="NN", dest="left_out",
-                        help="leave out scripts whose names begin so; may be repeated")
+                        help="exclude scripts with this prefix; may be repeated")
     parser.add_argument("--set", action="append", default=[], type=setting, metavar="NAME=VALUE",
-                        help="a variable of the scripts; may be repeated")
+                        help="an environment variable for the scripts; may be repeated")
     parser.add_argument("--dir", action="append", type=Path, metavar="DIR",
                         help="take the scripts from here (default: all below "
                              "tools/testing/selftests); may be repeated")
     parser.add_argument("--coverage", type=Path, metavar="FILE",
-                        help="write there which lines of the module ran, in these scripts and in "
-                             "the last run of KUnit together (on the debug kernel only)")
+                        help="write the combined line coverage of these scripts and of the last "
+                             "KUnit run to this file (debug kernel only)")
     parser.add_argument("--report", type=Path, metavar="FILE",
                         help="append seconds, name and skip reason of each script to this file")
     parser.add_argument("--timeout", type=float, default=1800.0, metavar="SECONDS",
-                        help="bound for one script (default: %(default).0f)")
+                        help="time limit for one script (default: %(default).0f)")
 
 
 def setting(text: str) -> tuple[str, str]:
-    """NAME=VALUE as a pair."""
     name, equals, value = text.partition("=")
     if not name or not equals:
         raise argparse.ArgumentTypeError(f"{text!r} is not NAME=VALUE")
@@ -46,7 +44,6 @@ def setting(text: str) -> tuple[str, str]:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run them and end with the line that counts."""
     directories = [path.resolve() for path in options.dir or all_directories()]
     scripts = find_scripts(directories, options.only, options.left_out)
     prepare_modules(options)
@@ -64,13 +61,13 @@ def run(options: argparse.Namespace) -> int:
 
 
 def run_scripts(runner: Runner, scripts: list[Path], table: Path | None) -> Totals:
-    """Run them, with modules that count which lines run if a table of those is wanted."""
+    """Runs the scripts. If `table` is set, uses modules with gcov and writes the coverage there."""
     if table is None:
         return runner.run_all(scripts)
     machine = runner.machine
     built = modules.build_variant(machine.kernel, gcov=True)
     machine.env["DNVME_KO"] = str(built / "dm-dnvme.ko")
-    runner.counts_lines = True
+    runner.collects_coverage = True
     totals = runner.run_all(scripts)
     lines = coverage.collect(built / "src", machine.results / "gcov")
     table.parent.mkdir(parents=True, exist_ok=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dnvme-vm shell: look around in a guest."""
+"""dnvme-vm shell: an interactive shell in one or more guests."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from rig.session import Rig
 NODES_MAX = 9
 
 BANNER = """
-This is {name}, a virtual machine with kernel {release}. All programs of your machine are here,
-read-only under a scratch layer: do what you like, nothing of it survives. /run/rig/results is
-the place for files to keep (option --results). Disks: /dev/vda to /dev/vdd, 2 GiB each.
+This is {name}, a virtual machine with kernel {release}. It has all programs of your machine.
+Changes to files are discarded at exit, except for /run/rig/results, which the option --results
+saves. Disks: /dev/vda to /dev/vdd, 2 GiB each.
 Try:
   modprobe dm-dnvme && dmsetup targets
   dmsetup create s0 --table '0 4194304 dnvme 1 128 2 /dev/vda 0 /dev/vdb 0 0'
@@ -29,14 +29,12 @@ OTHERS = """Other machines: {names}. Ctrl-] and a digit switches between them, C
 
 
 def define(parser: argparse.ArgumentParser) -> None:
-    """The verb's options."""
     add_guest_options(parser)
     parser.add_argument("--nodes", type=int, default=1, choices=range(1, NODES_MAX + 1),
                         metavar="N", help=f"boot N machines, at most {NODES_MAX}")
 
 
 def run(options: argparse.Namespace) -> int:
-    """Boot, let the user in, clean up."""
     prepare_modules(options)
     with Rig(options.results) as rig:
         for number in range(1, options.nodes + 1):
@@ -50,7 +48,6 @@ def run(options: argparse.Namespace) -> int:
 
 
 def banner(rig: Rig) -> str:
-    """What the user reads first."""
     first = rig.machines[0]
     names = ", ".join(f"{machine.name} ({machine.address})" for machine in rig.machines[1:])
     return BANNER.format(name=first.name, release=first.kernel.release,
