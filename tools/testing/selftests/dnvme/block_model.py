@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What each block of a gated device may hold.
+"""A model of the contents that each block of a gated device may have.
 
-A write has a stamp of its own. Acknowledged, it is what the block holds. Failed, it may have
-landed or not, unless it was sent after a fence had said drained and came back before the next
-open: then it must not have landed. A read settles the question: what was seen stays.
+Each write has a unique stamp. After an acknowledged write, the block must contain that stamp. A
+failed write may or may not have reached the disk. The exception is a write that was submitted after
+a fence had drained and that completed before the next open: it must not have reached the disk. A
+read resolves the uncertainty, because the block must keep the stamp that was read.
 
-A failed write cannot land once it came back, so a later one needs no room for it.
+A failed write cannot reach the disk after its completion, so it never overwrites a later write.
 """
 import random
 import struct
@@ -18,7 +19,7 @@ NEVER_WRITTEN = 0
 
 
 class Turn(NamedTuple):
-    """The right to use one block, until it is over."""
+    """Exclusive use of one block for one I/O."""
 
     block: int
     window: int | None
@@ -26,14 +27,14 @@ class Turn(NamedTuple):
 
 
 def stamped(block: int, stamp: int) -> bytes:
-    """What a block with this stamp looks like."""
+    """The contents of a block with this stamp."""
     if stamp == NEVER_WRITTEN:
         return bytes(BLOCK)
     return STAMP.pack(block, stamp) * (BLOCK // STAMP.size)
 
 
 class Model:
-    """All blocks, and the windows in which nothing may be written. Any thread may call."""
+    """The state of all blocks. A window is a fenced period, which allows no write. Thread-safe."""
 
     def __init__(self, blocks: int) -> None:
         self.lock = threading.Lock()
@@ -46,13 +47,13 @@ class Model:
         self.seen = {"written": 0, "failed": 0, "refused": 0, "read": 0}
 
     def open_window(self) -> None:
-        """A fence has said drained."""
+        """Call this when a fence has drained."""
         with self.lock:
             self.windows += 1
             self.window = self.windows
 
     def close_window(self) -> None:
-        """Before the open is sent."""
+        """Call this before the gate is opened."""
         with self.lock:
             self.window = None
 
@@ -88,7 +89,7 @@ class Model:
             self._end(turn, "failed")
 
     def check_all(self, device: bytes) -> None:
-        """The whole device, while nobody writes."""
+        """Checks the whole device. No write may be in flight."""
         for block in range(len(self.allowed)):
             self._settle(block, device[block * BLOCK:(block + 1) * BLOCK])
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What dmsetup does, through the device-mapper ioctl: a thousand times faster."""
+"""The operations of dmsetup as direct ioctls, which are a thousand times faster."""
 import errno
 import fcntl
 import functools
@@ -9,7 +9,7 @@ import time
 
 HEADER = struct.Struct("=3I I I I i I I I Q 128s 129s 7x")
 BUFFER = 16384
-# A page does for what a gate says, and the kernel has it at once.
+# One page is enough for the response of a gate, and is fast for the kernel to allocate.
 ANSWER_BUFFER = 4096
 SPEC = struct.Struct("=QQiI16s")
 DEV_SUSPEND, TABLE_LOAD, TABLE_CLEAR, TABLE_STATUS, TARGET_MSG = 6, 9, 10, 12, 14
@@ -18,7 +18,7 @@ SUSPEND, INACTIVE_PRESENT, NOFLUSH, DATA_OUT = 1 << 1, 1 << 6, 1 << 11, 1 << 16
 
 @functools.lru_cache(maxsize=None)
 def control() -> int:
-    """One file for all devices, however many are named."""
+    """The control device, which is opened once for all devices."""
     return os.open("/dev/mapper/control", os.O_RDWR)
 
 
@@ -48,7 +48,7 @@ class Device:
         return data[SPEC.size:].split(b"\0", 1)[0].decode().split()
 
     def open(self, epoch: int) -> None:
-        """Of a dnvme gate, which refuses as long as it holds anything: what it holds fails."""
+        """Opens a dnvme gate. Fails its held bios first, because they would prevent the open."""
         while True:
             self.message("fail_held")
             try:
@@ -60,7 +60,7 @@ class Device:
                 time.sleep(0.01)
 
     def load(self, table: str) -> None:
-        """Into the inactive slot; a line of one target, as for dmsetup."""
+        """Loads a table of one line, in the format of dmsetup, into the inactive slot."""
         start, length, target, *words = table.split()
         arguments = " ".join(words).encode() + b"\0"
         size = (SPEC.size + len(arguments) + 7) // 8 * 8
@@ -68,7 +68,7 @@ class Device:
         self._ioctl(TABLE_LOAD, 0, spec + arguments, targets=1)
 
     def clear(self) -> None:
-        """Takes away what was loaded and not resumed."""
+        """Clears the inactive table."""
         self._ioctl(TABLE_CLEAR, 0, b"")
 
     def has_inactive_table(self) -> bool:
@@ -79,11 +79,11 @@ class Device:
         self._ioctl(DEV_SUSPEND, SUSPEND | (NOFLUSH if noflush else 0), b"")
 
     def resume(self) -> None:
-        """With the table that was loaded last."""
+        """Resumes the device. An inactive table becomes the live one."""
         self._ioctl(DEV_SUSPEND, 0, b"")
 
     def exchange(self, table: str) -> None:
-        """Puts another table in place of the present one; what waits goes on there."""
+        """Replaces the live table. Queued I/O continues on the new table."""
         self.load(table)
         self.suspend(noflush=True)
         self.resume()

@@ -1,16 +1,18 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Replays what dm-log-writes recorded below a stripe with ext4 on it, and checks each state.
+"""Replays the dm-log-writes logs below a stripe with ext4, and checks each state.
 
 ext4_replay.py CHUNK-SECTORS LEG-SECTORS LEGS STEPS SEED FORGET DIRECTORY LOG...
 
-Mark 0 stands behind the making of the file system.
+Mark 0 follows the creation of the file system.
 
-The states are those that a power cut may leave: with one log, after each flush and each write
-with FUA; with one log for each leg, whose entries have no common order, at the marks. In each
-of them the file system must be whole once its journal is replayed, and hold what was synced
-(ext4_work.py). FORGET is 0, or the step whose first flush is taken to be lost on the first
-device: what it should have made stable stays in the cache until the next one.
+The states are those that a power cut may leave. With one log, there is a state after each flush and
+each FUA write. Separate logs for the legs have no common order, so they have states only at the
+marks. In each state, the file system must be consistent after its journal is replayed, and contain
+the files that ext4_work.py has synced.
+
+FORGET is 0, or a step whose first flush is ignored on the first device. The writes before that
+flush then stay in the cache until the next one.
 """
 import shutil
 import subprocess
@@ -25,14 +27,14 @@ from logwrites import FLUSH, FUA, MARK, SECTOR, Entry, Log
 
 @dataclass
 class Shape:
-    """How the file system lies on the devices."""
+    """The geometry of the stripe."""
 
     chunk: int
     leg_len: int
     legs: int
 
     def assemble(self, devices: list[bytearray]) -> bytes:
-        """The stripe as it is seen from above; legs on one device lie one behind the other."""
+        """The contents of the stripe. Legs that share a device are stored consecutively."""
         joined = [memoryview(device) for device in devices]
         per_device = self.legs // len(devices)
         slices = []
@@ -44,7 +46,7 @@ class Shape:
 
 
 class Disk:
-    """One device as its log rebuilds it."""
+    """The contents of one device, rebuilt from its log."""
 
     def __init__(self, log: Log, size: int) -> None:
         self.entries = iter(log)
@@ -52,7 +54,8 @@ class Disk:
         self.pending: list[Entry] = []
 
     def to_mark(self, forget: int) -> Iterator[None]:
-        """Goes on to the next mark; stops at each barrier that more follows, and loses flushes."""
+        """Advances to the next mark, and ignores the first `forget` flushes. Yields after each
+        flush or FUA write, unless the mark follows it directly."""
         fresh = False
         for entry in self.entries:
             if entry.flags & MARK:
@@ -77,7 +80,7 @@ class Disk:
 
 
 def states(disks: list[Disk], step: int, forget: int) -> Iterator[int]:
-    """Goes to the mark of the step; each time, says which mark has passed."""
+    """Advances to the mark of the step. Yields the last mark that has passed, for each state."""
     for disk in disks:
         for _ in disk.to_mark(forget):
             if len(disks) == 1:
@@ -88,7 +91,7 @@ def states(disks: list[Disk], step: int, forget: int) -> Iterator[int]:
 
 @dataclass
 class Checker:
-    """Looks at one state of the file system after the other."""
+    """Checks successive states of the file system."""
 
     shape: Shape
     seed: int
@@ -97,7 +100,7 @@ class Checker:
     last: tuple[int, int] = field(default=(0, 0))
 
     def check(self, devices: list[bytearray], step: int) -> None:
-        """The step is the last whose mark has passed."""
+        """`step` is the last step whose mark has passed."""
         image = self.shape.assemble(devices)
         seen = (hash(image), step)
         if seen == self.last:
@@ -118,13 +121,13 @@ class Checker:
         for number in required(step):
             file = found / str(number)
             if not file.exists() or file.read_bytes() != content(number, self.seed):
-                self._fail(f"file {number}, synced before mark {step}, is not there as written")
+                self._fail(f"file {number}, synced before mark {step}, is missing or corrupt")
 
     def _run(self, *command: str | Path, good: tuple[int, ...]) -> None:
         result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                 check=False)
         if result.returncode not in good:
-            self._fail(f"{command[0]} said {result.returncode}:\n{result.stdout.decode()}")
+            self._fail(f"{command[0]} exited with {result.returncode}:\n{result.stdout.decode()}")
 
     def _fail(self, reason: str) -> None:
         sys.exit(f"state {self.checked}: {reason}")

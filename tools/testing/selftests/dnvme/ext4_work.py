@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes and removes files on a mounted file system, and marks what is synced.
+"""Creates and removes files on a mounted file system, and marks each sync in the write logs.
 
 ext4_work.py DIRECTORY STEPS SEED LOG-WRITES-DEVICE...
 
-After step N, which is synced when it ends, each device gets the mark N. What a file holds
-follows from its step and the seed, so that whoever replays the log needs nothing else.
+Step N ends with a sync, after which each device gets the mark N. The contents of a file depend only
+on its step and the seed, so that ext4_replay.py can compute them.
 """
 import os
 import random
@@ -18,13 +18,13 @@ SIZES = (1, 700, 4096, 9000, 40000)
 
 
 def content(step: int, seed: int) -> bytes:
-    """What the file of a step holds."""
+    """The contents of the file that this step creates."""
     rng = random.Random(seed * 1000 + step)
     return rng.randbytes(rng.choice(SIZES))
 
 
 def required(step: int) -> set[int]:
-    """The files that must be there from step's mark on, until the next step has ended."""
+    """The files that must exist from the mark of this step until the next step has ended."""
     return set(range(max(1, step + 3 - KEEP), step + 1))
 
 
@@ -37,7 +37,7 @@ def synced(path: str, flags: int, data: bytes = b"") -> None:
 
 
 def take_step(directory: str, step: int, seed: int) -> None:
-    """One file more, and at most KEEP in all."""
+    """Creates a file, and removes an old one so that at most KEEP exist."""
     synced(f"{directory}/{step}", os.O_WRONLY | os.O_CREAT, content(step, seed))
     if step >= KEEP:
         os.unlink(f"{directory}/{step - KEEP + 1}")

@@ -1,25 +1,25 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Loads a table again and again, and lets another allocation of the kernel fail each time.
+"""Loads a table repeatedly, and makes a different kernel allocation fail each time.
 
 fail_loads.py DEVICE TABLE
 
-The first allocation fails in the first load, the second in the second, and so on, until a load
-ends before its turn comes: then all have failed once. A load may succeed in spite of it; a
-failed one must leave no table in the inactive slot.
+Allocation N fails in load N. The test ends when a load makes fewer than N allocations. A load may
+succeed despite the failure. A load that fails must leave no table in the inactive slot.
 """
 import os
 import sys
 
 from dmctl import Device
 
-# Counts down at each allocation of this thread, and fails that which makes it 0.
+# Each allocation of this thread decrements this counter. The one that reaches 0 fails.
 COUNTDOWN = "/proc/thread-self/fail-nth"
 LIMIT = 2000
 
 
 def load_without(device: Device, table: str, countdown: int, number: int) -> tuple[bool, bool]:
-    """One load. Says whether it failed, and whether there were enough allocations."""
+    """Loads the table once. Returns whether the load failed, and whether it reached the
+    allocation."""
     failed = False
     os.write(countdown, str(number).encode())
     try:
@@ -33,7 +33,7 @@ def load_without(device: Device, table: str, countdown: int, number: int) -> tup
 
 def main() -> None:
     device, table = Device(sys.argv[1]), sys.argv[2]
-    # Opened once: to open it would need allocations, too.
+    # Open the file only once, because opening it also allocates memory.
     countdown = os.open(COUNTDOWN, os.O_RDWR)
     failures = 0
     for number in range(1, LIMIT):

@@ -4,9 +4,9 @@
 
 fence_rounds.py GATE LEG-DISK LOAD-PID ROUNDS IN-FLIGHT SEED
 
-The gate comes held, so that the record begins while nothing is below. Each round opens it, waits
-until IN-FLIGHT bios are below, and fences. Whatever reached the leg before the answer must have
-come back before it, and from the answer to the next open nothing may reach the leg.
+The gate must be held at the start, so that the trace begins with no bio in flight. Each round opens
+the gate, waits until IN-FLIGHT bios are below it, and fences it. Every bio that reached the leg
+must complete before the fence returns. No bio may reach the leg from then until the next open.
 """
 import os
 import random
@@ -21,21 +21,22 @@ WAIT_LIMIT = 2 * int(os.environ["DNVME_WAIT_LIMIT"])
 
 
 def wrong_in(record: str, epoch: int) -> str:
-    """In the record of one round, up to the moment before the open; or empty."""
+    """Describes the violation in the trace of one round. Returns an empty string if there is
+    none."""
     before, mark, after = record.partition(f"fenced {epoch}\n")
     if not mark:
-        return f"the mark of epoch {epoch} is not on record: {record[-500:]}"
+        return f"the mark of epoch {epoch} is not in the trace: {record[-500:]}"
     arrived, returned = before.count(ARRIVED), before.count(RETURNED)
     if arrived != returned:
-        return (f"late: {arrived} bios had arrived below and {returned} were back when "
-                f"fence {epoch} said drained")
+        return (f"late: {arrived} bios had reached the leg and {returned} had completed when "
+                f"fence {epoch} reported drained")
     if ARRIVED in after or RETURNED in after:
-        return f"late: fence {epoch} said drained, then came\n{after[:2000]}"
+        return f"late: fence {epoch} reported drained before these events:\n{after[:2000]}"
     return ""
 
 
 class Rounds:
-    """A gate, its load, and what the fences met."""
+    """A gate and its load, with counts of the bios that were in flight or held at the fences."""
 
     def __init__(self, gate: Device, load: int, depth: int, seed: int) -> None:
         self.gate = gate
@@ -62,7 +63,7 @@ class Rounds:
         words = answer.split()
         if words[:2] != [str(self.epoch), "drained"]:
             sys.exit(f"not drained: fence {self.epoch} answered {answer}")
-        # What is late has some time to show itself.
+        # Give a late bio time to appear in the trace.
         time.sleep(self.rng.random() / 50)
         os.kill(self.load, signal.SIGSTOP)
         self.closed += int(words[2])
@@ -72,11 +73,12 @@ class Rounds:
         deadline = time.monotonic() + WAIT_LIMIT
         while int(self.gate.status()[3]) < self.depth:
             if time.monotonic() > deadline:
-                sys.exit(f"the load does not bring {self.depth} bios through the open gate")
+                sys.exit(f"the load did not reach {self.depth} bios in flight")
             time.sleep(0.002)
 
     def _open(self) -> None:
-        """An open is refused while a bio is held, so the load must stand still."""
+        """Opens the gate and resumes the load, which is stopped because a held bio prevents an
+        open."""
         self.epoch += 1
         while True:
             self.gate.message("fail_held")
@@ -99,9 +101,9 @@ def main() -> None:
     finally:
         observer.close()
     print(f"{count} rounds in {time.monotonic() - began:.1f} s, 0 late: {observer.arrived} bios "
-          f"on record, {rounds.closed} in flight when it closed, {rounds.held} held")
+          f"traced, {rounds.closed} in flight when it closed, {rounds.held} held")
     if missed or not rounds.closed or not rounds.held:
-        sys.exit(missed or "the load did not meet the fence")
+        sys.exit(missed or "no bio was in flight at a fence, or none was held")
 
 
 if __name__ == "__main__":

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Reads what dm-log-writes has recorded, and replays it.
+"""Lists or replays a log of dm-log-writes.
 
 logwrites.py list LOG                   one line for each entry: FLAGS SECTOR COUNT, or mark TEXT
-logwrites.py replay LOG TARGET [MARK]   write to TARGET what is recorded up to the mark, or all
+logwrites.py replay LOG TARGET [MARK]   replay the log to TARGET, up to the mark if there is one
 
-The format: a sector with the superblock, then for each entry a sector that describes it, and
-its data. An entry is on record in the order in which it became stable: a write with FUA on its
-return, any other with the next flush. What no flush followed comes last, when the target goes.
+The log starts with a superblock sector. Each entry has a header sector, followed by its data.
+Entries are logged when they become durable: a FUA write at its completion, and any other write at
+the next flush. Unflushed writes are logged last, when the target is removed.
 """
 import os
 import struct
@@ -36,11 +36,11 @@ class Entry:
 
     @property
     def is_barrier(self) -> bool:
-        """Whoever waited for it may count on what is on record up to here."""
+        """Whether this is a flush or a FUA write, after which the log up to here is durable."""
         return bool(self.flags & (FLUSH | FUA))
 
     def written(self) -> bytes:
-        """What is at its place afterwards; a discard is taken to leave zeroes."""
+        """The contents of the range afterwards. A discard is assumed to leave zeroes."""
         return bytes(self.length) if self.flags & DISCARD else self.data
 
     def line(self, sector: int) -> str:
@@ -57,7 +57,7 @@ class Log:
         self.file = os.open(path, os.O_RDONLY)
         magic, version, self.entries, self.sector = SUPER.unpack(self._read(0, SUPER.size))
         if (magic, version) != (MAGIC, VERSION):
-            sys.exit(f"{path} is no log of dm-log-writes, version {VERSION}")
+            sys.exit(f"{path} is not a dm-log-writes log of version {VERSION}")
 
     def __iter__(self) -> Iterator[Entry]:
         at = self.sector
@@ -71,7 +71,7 @@ class Log:
             at += stored
 
     def up_to(self, mark: str) -> Iterator[Entry]:
-        """The entries before a mark, which must be there."""
+        """The entries before a mark, which must exist."""
         for entry in self:
             if entry.flags & MARK and entry.text == mark:
                 return
@@ -86,7 +86,7 @@ class Log:
 
 
 def replay(log: Log, path: str, mark: str) -> None:
-    """What a power cut at the mark would have left."""
+    """Writes the state that a power cut at the mark would have left."""
     target = os.open(path, os.O_WRONLY)
     for entry in log.up_to(mark):
         os.pwrite(target, entry.written(), entry.offset)

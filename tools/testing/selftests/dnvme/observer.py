@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Records every bio that reaches a block device: when it arrived and when it came back.
+"""Traces the submission and the completion of every bio of a block device.
 
-The block layer's own trace events are the record: block_bio_queue on arrival, before the device
-sees the bio, and block_rq_complete on its return. Marks of the test lie in the same buffer, on
-the same clock, so that the order of the record is the order of events, on whatever CPU they were.
-Merging is switched off, so that each bio returns as a request of its own.
+The trace event block_bio_queue fires before the device sees a bio, and block_rq_complete fires at
+its completion. The marks of the test go to the same buffer and use the same clock, so the trace is
+ordered across CPUs. Merging is disabled, so that each bio completes as a separate request.
 """
 import os
 from pathlib import Path
@@ -17,19 +16,19 @@ READS, WRITES = 0, 4
 
 
 def dev_number(disk: str) -> int:
-    """The number of a disk, as trace filters want it."""
+    """The device number of a disk, in the encoding of trace filters."""
     major, minor = Path(f"/sys/block/{disk}/dev").read_text().split(":")
     return int(major) << 20 | int(minor)
 
 
 def bios_of(disk: str) -> int:
-    """How many bios the block layer itself counts as done."""
+    """The number of completed reads and writes in the statistics of the disk."""
     words = Path(f"/sys/block/{disk}/stat").read_text().split()
     return int(words[READS]) + int(words[WRITES])
 
 
 class Observer:
-    """Watches one disk from its making to close()."""
+    """Traces one disk until close()."""
 
     def __init__(self, disk: str) -> None:
         self.disk = disk
@@ -47,11 +46,11 @@ class Observer:
         self.marker = os.open(self.directory / "trace_marker", os.O_WRONLY)
 
     def mark(self, text: str) -> None:
-        """Puts a line of our own into the record."""
+        """Writes a marker into the trace."""
         os.write(self.marker, text.encode())
 
     def take(self) -> str:
-        """The record since the last call; what is taken is gone from the buffer."""
+        """Consumes and returns the trace since the last call."""
         chunks = []
         while True:
             try:
@@ -64,7 +63,7 @@ class Observer:
         return record
 
     def lost(self) -> str:
-        """What did not fit into the buffer, or empty."""
+        """Describes the events that a buffer overrun has lost, or returns an empty string."""
         for stats in self.directory.glob("per_cpu/cpu*/stats"):
             for line in stats.read_text().splitlines():
                 name, _, count = line.partition(":")
@@ -73,16 +72,16 @@ class Observer:
         return ""
 
     def missed(self) -> str:
-        """Why the record cannot be trusted, or empty. While nothing is on its way."""
+        """Explains why the trace is incomplete, or returns an empty string. No I/O may be in
+        flight."""
         if lost := self.lost():
             return lost
         counted = bios_of(self.disk) - self.counted_before
         if counted != self.arrived:
-            return f"{self.arrived} bios on record, but the block layer counted {counted}"
+            return f"{self.arrived} bios were traced, but the block layer counted {counted}"
         return ""
 
     def close(self) -> None:
-        """Gives the buffer back."""
         os.close(self.pipe)
         os.close(self.marker)
         self.directory.rmdir()

@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends a gate messages from several threads at once.
 
-races.py GATE             until the gate is gone
+races.py GATE             until the gate is removed
 races.py GATE TABLE N     while its table is exchanged N times; in TABLE the words
                           EPOCH and MODE are replaced, the epoch by a higher one each time
 
-A message may be refused because another came first, for the reasons below and
-for no other. An epoch is accepted once only, whoever wins.
+A message that loses a race may fail, but only with an error that REFUSALS lists for it. Each epoch
+must be accepted at most once.
 """
 import errno
 import random
@@ -35,7 +35,7 @@ REFUSALS: dict[str, set[int]] = {
 
 
 class Racers:
-    """The threads, and what they have seen."""
+    """The threads that send the messages, and their results."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -55,7 +55,7 @@ class Racers:
             thread.join()
 
     def verdict(self, *needed: str) -> str:
-        """What was wrong, or empty. A race without those that are needed has shown nothing."""
+        """The violations, or an empty string. Each verb in `needed` must have succeeded once."""
         unused = [verb for verb in needed if not self.sent[verb]]
         return "; ".join(self.wrong + [f"no {verb} was accepted" for verb in unused])
 
@@ -68,7 +68,7 @@ class Racers:
             if error.errno != errno.ENXIO:
                 self.wrong.append(str(error))
         except LookupError:
-            pass    # the table is no longer one of ours: it is being removed
+            pass    # the gate is being removed, and no longer has a dnvme table
 
     def _send(self, gate: Device, verb: str, rng: random.Random) -> None:
         epoch = int(gate.status()[0]) + rng.randrange(3)
@@ -77,7 +77,7 @@ class Racers:
         try:
             answer = gate.message(words.get(verb, verb))
         except OSError as error:
-            # A removal by force puts another target in the gate's place first.
+            # A forced removal first replaces the gate with another target.
             if error.errno not in REFUSALS[verb] and gate.status():
                 raise OSError(error.errno, f"{verb}: {error.strerror}") from error
             return
@@ -95,7 +95,7 @@ class Racers:
 
 
 def exchange(name: str, table: str, rng: random.Random) -> None:
-    """A reload as an administrator does it, with a suspend of either kind."""
+    """Reloads the table with dmsetup, and suspends with or without a flush."""
     subprocess.run(["dmsetup", "reload", name, "--table", table], check=True)
     suspend = rng.choice((["suspend"], ["suspend", "--noflush"]))
     subprocess.run(["dmsetup", *suspend, name], check=True)
@@ -104,7 +104,7 @@ def exchange(name: str, table: str, rng: random.Random) -> None:
 
 def main() -> None:
     racers, rng = Racers(sys.argv[1]), random.Random(1)
-    # Under load a gate that was made fenced may be removed before any open found it empty.
+    # Under load, a gate that starts fenced may be removed before any open has succeeded.
     needed = ["fence"]
     racers.start()
     if len(sys.argv) > 2:

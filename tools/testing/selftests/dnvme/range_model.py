@@ -4,8 +4,8 @@
 
 range_model.py CHUNK START COUNT LETTER MAJ:MIN... <trace
 
-The trace has lines "MAJ:MIN FLAGS SECTOR COUNT"; LETTER begins the flags that
-count. The model walks the range sector by sector.
+The trace has lines "MAJ:MIN FLAGS SECTOR COUNT"; only bios whose flags start with
+LETTER count. The model walks the range sector by sector.
 """
 import sys
 
@@ -39,7 +39,7 @@ def main() -> None:
     want = expected(chunk, start, count, len(devices))
     got = seen(sys.stdin.readlines(), sys.argv[4], devices)
     if got != want:
-        sys.exit(f"missing: {sorted(want - got)[:20]}\nnot asked for: {sorted(got - want)[:20]}")
+        sys.exit(f"missing: {sorted(want - got)[:20]}\nunexpected: {sorted(got - want)[:20]}")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Persistent reservation calls, as <linux/pr.h> has them.
+"""Issues the persistent reservation ioctls of <linux/pr.h>.
 
 reservation.py DEV register OLD-KEY NEW-KEY | reserve KEY TYPE | release KEY TYPE |
-    preempt KEY ITS-KEY TYPE | clear KEY
+    preempt KEY VICTIM-KEY TYPE | clear KEY
 
 DEV is a path, or the number of a descriptor. Prints ok or the name of the error.
 """

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes a stamp to each of some blocks, or counts the stamps that are there.
+"""Writes a stamp to each of some blocks, or counts the blocks that have their stamp.
 
 stamps.py write|count DEV TRIAL COUNT DISTANCE-BYTES [LOG-WRITES-DEVICE]...
 
-Each write is acknowledged before the next is sent, and then each log gets a mark at once. The
-stamps of one trial are not those of another. STAMP_BYTES sets their size.
+The writes are sequential. Each log gets a mark immediately after the last one has completed. Each
+trial has different stamps. STAMP_BYTES sets their size.
 """
 import os
 import struct

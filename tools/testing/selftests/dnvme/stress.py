@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Random messages, suspends, reloads, errors and I/O, and a model of what each block may hold.
+"""Random messages, suspends, reloads, errors and I/O, checked against a model of each block.
 
 stress.py GATE PHASES SEED BELOW LEG [BELOW LEG]...
 
-The gate is a stripe over the devices BELOW, which lie on the devices LEG and can be made to
-fail, to be slow or to hang. Each phase nests some disturbances at random, puts all right again,
+The gate is a stripe over the devices BELOW. These map to the devices LEG, and can be made to fail,
+to be slow or to hang. Each phase nests some random faults, restores normal operation,
 and then compares every block with the model.
 """
 import contextlib
@@ -35,7 +35,7 @@ Scope = contextlib.AbstractContextManager[None]
 
 
 class Leg:
-    """A device below the gate that can be disturbed."""
+    """A device below the gate, into which faults can be injected."""
 
     def __init__(self, name: str, path: str) -> None:
         self.device = Device(name)
@@ -57,7 +57,7 @@ class Leg:
 
 
 class Stress:
-    """The disturbances. Each is a scope; what it did is undone at its end, as far as it can be."""
+    """The faults. Each is a context manager that undoes its effect at the end, if possible."""
 
     def __init__(self, name: str, legs: list[Leg], model: Model, rng: random.Random) -> None:
         self.gate = Device(name)
@@ -80,7 +80,7 @@ class Stress:
             self._leg_rejects, self._leg_breaks, self._leg_slow, self._leg_slow, self._leg_hangs,
         ]
         if not any(leg.hangs for leg in self.legs):
-            # A suspend waits for what is in flight.
+            # A suspend waits for in-flight I/O, so it would block on a hung leg.
             scopes += [self._suspended, self._reloaded]
         with self.rng.choice(scopes)():
             time.sleep(self.rng.random() / 25)
@@ -103,7 +103,7 @@ class Stress:
         if "undrained" not in answer:
             self._open_window()
         yield
-        # What is held fails while the fence stands, so that it counts as refused.
+        # Fail the held bios while the gate is still fenced, so that they count as refused.
         self._send("fail_held")
         time.sleep(self.rng.random() / 50)
         self._try_open()
@@ -159,10 +159,10 @@ class Stress:
         yield
         self._resume()
 
-    # ---- what they are made of ----
+    # ---- helpers ----
 
     def _send(self, text: str) -> str:
-        """A message; it may be refused in the state that others have left."""
+        """Sends a message. Ignores the errors that an enclosing fault can cause."""
         try:
             return self.gate.message(text)
         except OSError as error:
@@ -184,7 +184,7 @@ class Stress:
 
     def _resume(self) -> None:
         if self.loaded:
-            # The new table knows nothing of a fence.
+            # The new table does not inherit the fence.
             self._close_window()
             self.loaded = False
         self.gate.resume()
@@ -194,10 +194,10 @@ class Stress:
         return [read_device(leg.path, size) for leg in self.legs]
 
     def _open_window(self) -> None:
-        """Nothing may reach a leg from now on."""
+        """Starts a period in which no write may reach a leg."""
         in_flight = self.gate.status()[3]
         if in_flight != "0":
-            self.model.wrong.append(f"a fence said drained with {in_flight} bios in flight")
+            self.model.wrong.append(f"a fence reported drained with {in_flight} bios in flight")
         if self.contents is None:
             self.contents = self._leg_contents()
             self.model.open_window()
@@ -217,7 +217,7 @@ class Stress:
     # ---- between phases ----
 
     def _settle(self) -> None:
-        """All is put right; what is held goes on."""
+        """Ends all faults and releases the held I/O."""
         for leg in self.legs:
             leg.recover()
         self._resume()
@@ -231,7 +231,7 @@ class Stress:
                 sys.exit(f"the gate does not settle: {' '.join(self.gate.status())}")
 
     def compare(self) -> None:
-        """Every block, through the gate and on its leg."""
+        """Checks every block against the model, both through the gate and on its leg."""
         size = BLOCKS * BLOCK
         self.model.check_all(read_device(f"/dev/mapper/{self.gate.name.decode()}", size))
         rows = zip(*([contents[at:at + BLOCK] for at in range(0, len(contents), BLOCK)]
@@ -257,7 +257,7 @@ def main() -> None:
     if model.wrong:
         sys.exit("\n".join(model.wrong[:20]))
     if idle or not model.windows:
-        sys.exit("the stress has shown too little")
+        sys.exit("the run lacked a drained fence or one kind of I/O outcome")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Threads that read and write single blocks and tell the model how it went."""
+"""Threads that read and write single blocks, and report each outcome to the model."""
 import errno
 import mmap
 import os
@@ -15,7 +15,7 @@ WRITES, SYNCED = 0.6, 0.1
 
 
 def read_device(path: str, size: int) -> bytes:
-    """What is on the device, not in a cache."""
+    """Reads the device with O_DIRECT."""
     buffer = mmap.mmap(-1, size)
     file = os.open(path, os.O_RDONLY | os.O_DIRECT)
     try:
@@ -42,12 +42,12 @@ class Workers:
         self.may_run.set()
 
     def pause(self, wait_limit: float) -> None:
-        """Returns when no I/O is on its way any more."""
+        """Stops new I/O, and waits until none is in flight."""
         self.may_run.clear()
         deadline = time.monotonic() + wait_limit
         for _ in range(THREADS):
             if not self.busy.acquire(timeout=max(0.0, deadline - time.monotonic())):
-                sys.exit("an I/O does not come back")
+                sys.exit("timed out waiting for an I/O to complete")
         for _ in range(THREADS):
             self.busy.release()
 

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes through a stripe and reads the legs; and the other way round.
+"""Writes through a stripe and reads the legs, then writes the legs and reads the stripe.
 
 stripe_model.py STRIPE CHUNK ROWS DEV OFFSET [DEV OFFSET]...
 
-The model deals out chunks like cards and knows no arithmetic of the target.
+The model assigns the chunks to the legs in turn. It shares no arithmetic with the target.
 """
 import mmap
 import os
@@ -17,7 +17,7 @@ ALIGN = 4096
 
 
 def direct_io(path: str, offset: int, data: bytes | None, length: int) -> bytes:
-    """One direct read, or write if there is data; its memory is aligned."""
+    """One direct read, or a direct write if `data` is given."""
     buffer = mmap.mmap(-1, (length + ALIGN - 1) // ALIGN * ALIGN)
     view = memoryview(buffer)[:length]
     fd = os.open(path, os.O_RDWR | os.O_DIRECT)
@@ -34,7 +34,7 @@ def direct_io(path: str, offset: int, data: bytes | None, length: int) -> bytes:
         os.close(fd)
 
 
-def deal(rows: int, legs: int) -> Iterator[tuple[int, int]]:
+def chunk_order(rows: int, legs: int) -> Iterator[tuple[int, int]]:
     """The (leg, row) of each chunk of the stripe, from the first to the last."""
     for row in range(rows):
         for leg in range(legs):
@@ -44,11 +44,11 @@ def deal(rows: int, legs: int) -> Iterator[tuple[int, int]]:
 def main() -> None:
     stripe, chunk, rows = sys.argv[1], int(sys.argv[2]) * SECTOR, int(sys.argv[3])
     devices, offsets = sys.argv[4::2], [int(word) * SECTOR for word in sys.argv[5::2]]
-    order = list(deal(rows, len(devices)))
+    order = list(chunk_order(rows, len(devices)))
     size = chunk * len(order)
     rng = random.Random(7)
 
-    # Unaligned to chunks on purpose: bios that span chunks and legs.
+    # The writes are not aligned to chunks, so that bios span chunks and legs.
     written = rng.randbytes(size)
     at = 0
     while at < size:
@@ -60,7 +60,7 @@ def main() -> None:
         if got != written[number * chunk:(number + 1) * chunk]:
             sys.exit(f"chunk {number} is not in row {row} of leg {leg}")
 
-    # Now from below: mark the first and last sector of each chunk.
+    # Write the first and last sector of each chunk on its leg, and read them through the stripe.
     for number, (leg, row) in enumerate(order):
         mark = number.to_bytes(4, "big") * (SECTOR // 4)
         for inside in (0, chunk - SECTOR):

@@ -34,13 +34,13 @@ done
 same "six are queued" 6 "$(of h queued)"
 same "five more than before have ever been" $((ever + 5)) "$(of h queued_ever)"
 trace_start /dev/nullb0
-check "a path is mended" mend_lane b
+check "a path is restored" restore_lane b
 wait "${writers[@]}"
 same "they were sent in order of arrival" "0 56 24 72 8 40" \
 	"$(trace_stop | awk '$2 ~ /^W/ { print $3 }' | paste -sd ' ')"
 same "and are there" 9 "$(read_letter "$DISK" 9)"
 check "events have told what became of the path" wait_for told b "path-failed.*path-ready.*path-active"
-mend_lane a
+restore_lane a
 
 check "a time-out for what is queued" put h queue_timeout_ms=1500
 break_lane a && break_lane b
@@ -52,14 +52,14 @@ write_block "$DISK" 2 u &
 check "without one it waits" wait_for queues h 1
 check "until it gets one" put h queue_timeout_ms=100
 refused "then it fails" wait $!
-check "the paths are mended" eval "mend_lane a; mend_lane b; put h queue_timeout_ms=0"
+check "the paths are restored" eval "restore_lane a; restore_lane b; put h queue_timeout_ms=0"
 check "the head is up" wait_for is_up h
 
 check "two tries" put h max_tries=2
 check "a and b fail all but the first block" eval "break_all_but_first a; break_all_but_first b"
 refused "a write fails after both were tried" write_block "$DISK" 9 v
 check "block 0 can still be written" write_block "$DISK" 0 w
-check "the paths are mended" eval "mend_lane a; mend_lane b; put h max_tries=0"
+check "the paths are restored" eval "restore_lane a; restore_lane b; put h max_tries=0"
 
 check "one try" put h max_tries=1
 check "both paths are well" wait_for both_are_well
@@ -68,11 +68,11 @@ check "the active one fails all but the first block" break_all_but_first "$activ
 # Avoids blkdiscard, because it reads first, which would activate the other path.
 refused "a request of many bios fails if its first has, and its last has not" \
 	fallocate --zero-range -o 4096 -l 8M "$DISK"
-check "the path is mended" eval "mend_lane $active; put h max_tries=0"
+check "the path is restored" eval "restore_lane $active; put h max_tries=0"
 
 check "the head is up" wait_for is_up h
 can_wait_not() { [ "$(nowait_on "$DISK" read)" = ok ]; }
-check "and has seen what the mended paths can do" wait_for can_wait_not
+check "and has seen what the restored paths can do" wait_for can_wait_not
 check "both paths are taken away" eval "put h/paths/a enable=0; put h/paths/b enable=0"
 check "they are off" wait_for path_is h b off
 check "which is told" wait_for told b "path-gone path-off$"
@@ -86,7 +86,7 @@ check "the head is removed while I/O waits" put h enable=0
 refused "which fails" wait "$writer"
 check "the disk is gone" not test -e "/sys/block/$(basename "$DISK")"
 
-mend_lane a
+restore_lane a
 check "it gets one path again" put h/paths/a enable=1
 break_lane a
 check "which breaks just before it is enabled: that waits for no scan" \

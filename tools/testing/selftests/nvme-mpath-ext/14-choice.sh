@@ -22,7 +22,7 @@ check "its probe notices" wait_for path_is h c failed
 same "a path that is not well is refused" "Host is down" \
 	"$(LC_ALL=C put h active_path=c 2>&1 | sed 's/.*: //')"
 same "nothing has changed" b "$(of h active_path)"
-check "c is mended" mend_lane c
+check "c is restored" restore_lane c
 check "and well again" wait_for path_is h c ready
 
 check "failback is automatic, at once" put h failback_delay_ms=0 failback=automatic
@@ -31,7 +31,7 @@ same "but not from what the user chose" b "$(of h active_path)"
 check "b breaks" break_lane b
 write_block "$DISK" 0 x
 check "the one with the highest priority takes over" wait_for is_active h a
-check "b is mended" mend_lane b
+check "b is restored" restore_lane b
 check "and well" wait_for path_is h b ready
 check "b is preferred from now on" put h/paths/b priority=20
 check "and takes over" wait_for is_active h b
@@ -40,7 +40,7 @@ check "it breaks" break_lane b
 write_block "$DISK" 1 y
 check "a takes over" wait_for is_active h a
 check "failback takes an hour of health" put h failback_delay_ms=3600000
-check "b is mended" mend_lane b
+check "b is restored" restore_lane b
 check "and well" wait_for path_is h b ready
 same "but not active yet" a "$(of h active_path)"
 check "or two seconds of it" put h failback_delay_ms=2000
@@ -56,7 +56,7 @@ started=$SECONDS
 break_lane b
 write_block "$DISK" 2 z &
 check "the only path breaks" wait_for path_is h b failed
-check "and is mended" mend_lane b
+check "and is restored" restore_lane b
 check "it is tried all the same" wait_for is_active h b
 check "but not at once" test $((SECONDS - started)) -ge 3
 check "what was queued is written" wait $!

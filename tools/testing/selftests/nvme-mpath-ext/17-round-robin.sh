@@ -25,13 +25,13 @@ check "a survivor has vouched for it" wait_for is_up h
 same "which is a failover" "error a" "$(failover h 2-3)"
 check "another one breaks" break_lane b
 check "one is left" wait_for is_active h c
-check "they are mended" eval "mend_lane a; mend_lane b"
+check "they are restored" eval "restore_lane a; restore_lane b"
 check "and active again" wait_for has_names h 3
 check "the load ends without an error" load_ended_well
 check "all break" eval "break_lane a; break_lane b; break_lane c"
 in_background write_block "$DISK" 0 y
 check "the head is down" wait_for reads of h state down
-check "they are mended" eval "mend_lane a; mend_lane b; mend_lane c"
+check "they are restored" eval "restore_lane a; restore_lane b; restore_lane c"
 check "and active again" wait_for has_names h 3
 check "what was queued is written" wait "${PIDS[-1]}"
 same "nothing failed" 0 "$(of h failed)"

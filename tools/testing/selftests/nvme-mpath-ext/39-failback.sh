@@ -8,7 +8,7 @@
 
 begin
 check "two targets and their host" two_targets
-check "the gates have a keeper, who refuses b" keeper only=b status=0x4781 state=1
+check "the gates have a keeper that refuses b" keeper only=b status=0x4781 state=1
 command_head h 1 failover_interval_ms=2000 failback_delay_ms=10000 failback=automatic
 check "the head is up" start_head h
 check "b is well" wait_for reads path_state h/paths/b ready
@@ -23,7 +23,7 @@ check "ten seconds apart at least" test $((SECONDS - started)) -ge 19
 check "a serves meanwhile" wait_for is_active h a
 
 end_agent
-check "the keeper is willing" keeper
+check "the keeper accepts activations" keeper
 check "b takes over" wait_for is_active h b
 check "each block holds what was acknowledged last, and no I/O failed" stamps_are_right
 end

@@ -1,15 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The other end of /dev/nvmet-mpath-ext.
+"""A test agent for /dev/nvmet-mpath-ext.
 
 agent.py serve [FIELD=VALUE]...        answer every command: status, state, retry, epoch, delay
-                                       (seconds), count (then end)
+                                       (seconds), count (exit after that many commands)
 agent.py write HEX                     write these bytes; prints the error, if any
 agent.py open                          just open the device, and wait
 agent.py fork DISK                     a child serves, and a second thread reads the disk
 
-Once they have the device, all but write print "ready". serve prints each command as one line of
-words once it has it, and "late" if its answer was not wanted any more.
+All verbs except write print "ready" after they have opened the device. serve prints one line for
+each command that it receives, and "late" if the command is no longer waiting for the answer.
 """
 import errno
 import mmap

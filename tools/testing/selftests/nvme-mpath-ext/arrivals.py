@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What reached the targets: each write command, and the marks of the keeper, in one record.
+"""Traces the write commands that reach the targets, together with the marks of keeper.py.
 
-The target's own trace events are the witnesses: nvmet_req_init for a write that is taken, and
-nvmet_req_complete for what is refused by the ANA state, which nvmet_req_init does not see. a has
-controllers 1 to 99, b 100 to 199. From "standby X" to "acknowledged X" neither may happen at X. The
-keeper says "standby" at the first command from X that is not of the connection which was cut. What
-the heads did last is kept for who has to explain a failure.
+The event nvmet_req_init shows an accepted write. A write that the ANA state refuses appears only in
+nvmet_req_complete. Target a has the controllers 1 to 99, and b has 100 to 199.
+
+No write may reach target X between the marks "standby X" and "acknowledged X". keeper.py writes
+"standby X" at the first command from X on a new connection. The latest events of the heads are kept
+for diagnosis.
 """
 import os
 import re
@@ -23,7 +24,7 @@ STATUS_MASK, ANA_INACCESSIBLE = 0x7FF, 0x302
 
 
 class Arrivals:
-    """The record, from its making to close()."""
+    """The trace, which runs until close()."""
 
     def __init__(self) -> None:
         TRACING.mkdir()
@@ -39,7 +40,7 @@ class Arrivals:
         self.first = ""
 
     def take(self) -> None:
-        """Judges what came since the last call."""
+        """Evaluates the events since the last call."""
         rest = b""
         while True:
             try:
@@ -61,7 +62,7 @@ class Arrivals:
             return
         controller, word, side, lost = found.groups()
         if lost:
-            raise RuntimeError(f"the record is not whole: {line}")
+            raise RuntimeError(f"the trace has lost events: {line}")
         if word:
             self.mark(word, side)
         elif controller:
@@ -82,7 +83,6 @@ class Arrivals:
             self.first = self.first or line.strip()
 
     def close(self) -> None:
-        """Gives the buffer back."""
         os.close(self.pipe)
         self._enable("0")
         TRACING.rmdir()

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Fails a head over again and again, with a record of each write that reaches the targets.
+"""Fails a head over repeatedly, and traces each write that reaches the targets.
 
-failover_rounds.py HEAD ROUNDS SEED    starts a keeper; prints "<n> rounds ...", or what was wrong
+failover_rounds.py HEAD ROUNDS SEED    starts keeper.py; prints "<n> rounds ..." or the violation
 
-The two paths are a and b of targets.sh. The ways to lose the active one: the user wants the other,
-the target cuts the connection. (A target that refuses I/O for a moment only may be asked again.)
+The two paths are a and b of targets.sh. In each round, either the user selects the other path, or
+the target closes the connection. A brief refusal of I/O is not used, because the head may then
+activate the same path again.
 """
 import errno
 import os
@@ -33,7 +34,7 @@ def other(side: str) -> str:
 
 
 class Rounds:
-    """A head under load, and what made it fail over."""
+    """A head under load, with the causes and timings of its failovers."""
 
     def __init__(self, head: str, seed: int, arrivals: Arrivals) -> None:
         self.head = HEADS / head
@@ -50,17 +51,18 @@ class Rounds:
         return int(Path(f"/sys/block/{self.disk}/stat").read_text().split()[4])
 
     def one(self) -> None:
-        """From one path, when the other is well, to the other, until writes are done there."""
+        """Waits until the other path is ready, fails over, and waits until writes complete
+        again."""
         active = self.read("active_path")
         wanted = other(active)
-        self.await_("the other path is well",
+        self.await_("the other path is ready",
                     lambda: self.read(f"paths/{wanted}/state") == "ready")
         way = self.rng.choice(["user", "cut"])
         self.ways[way] += 1
         getattr(self, way)(active, wanted)
         self.await_(f"{way}: {wanted} is active", lambda: self.read("active_path") == wanted)
         before = self.writes_done()
-        self.await_("writes go on", lambda: self.writes_done() >= before + WRITES_BETWEEN)
+        self.await_("writes complete", lambda: self.writes_done() >= before + WRITES_BETWEEN)
         self.note_times()
         self.arrivals.take()
 
@@ -72,8 +74,8 @@ class Rounds:
         self.await_(f"the user's choice {wanted} is active", lambda: self.choose(wanted))
 
     def choose(self, wanted: str) -> bool:
-        """Whether it was done. A path whose connection has just broken counts as well until it is
-        asked; the head stays where it was then, and the user chooses again."""
+        """Requests the path, and returns whether it is already active. A path whose connection has
+        just broken looks ready until its activation fails, so the caller must retry."""
         if self.read("active_path") == wanted:
             return True
         try:
@@ -92,15 +94,16 @@ class Rounds:
         while not condition():
             self.arrivals.take()
             if self.arrivals.early:
-                raise RuntimeError("the rounds end at the first write that came early")
+                raise RuntimeError("stopping at the first write that arrived before its activation")
             if time.monotonic() > deadline:
-                raise TimeoutError(f"waited in vain: {what}; active {self.read('active_path')}, "
+                raise TimeoutError(f"timed out: {what}; active {self.read('active_path')}, "
                                    f"a {self.read('paths/a/state')}, "
                                    f"b {self.read('paths/b/state')}")
             time.sleep(0.1)
 
     def slowest_ms(self) -> str:
-        """From the loss to the command, the acknowledgement and the first I/O."""
+        """The longest times from the path loss to the command, the acknowledgement and the first
+        I/O."""
         spans = [[(later - row[0]) / 1e6 for later in row[1:]] for row in self.times if row[3]]
         if not spans:
             return "none"
@@ -109,13 +112,13 @@ class Rounds:
 
 def report(rounds: Rounds, arrivals: Arrivals, count: int) -> None:
     ways = ", ".join(f"{number} {way}" for way, number in sorted(rounds.ways.items()))
-    print(f"{count} rounds ({ways}), {arrivals.early} early: {arrivals.writes} writes on record, "
+    print(f"{count} rounds ({ways}), {arrivals.early} early: {arrivals.writes} writes traced, "
           f"{arrivals.acknowledged} activations; slowest in ms from the loss to command, "
           f"acknowledgement, first I/O: {rounds.slowest_ms()}")
     if arrivals.early:
         sys.exit(f"early: a write came before the acknowledgement: {arrivals.first}")
     if arrivals.acknowledged < count:
-        sys.exit(f"{count} rounds, but {arrivals.acknowledged} activations are on record")
+        sys.exit(f"{count} rounds, but {arrivals.acknowledged} activations were traced")
 
 
 def run(head: str, count: int, seed: int) -> None:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the types of a kernel that differs from the running one in one member of a structure.
+"""Prints a copy of a BTF file in which one member of a structure is altered.
 
 falsify.py [BASE,...,]FILE STRUCT.MEMBER moved|nameless|void
 
@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 HEADER = struct.Struct("=4x5I")
-# A type (name, kind and number of members, size) and a member (name, type, place) alike.
+# The layout of both a type (name, kind and member count, size) and a member (name, type, offset).
 RECORD = struct.Struct("=3I")
 KIND_STRUCT = 4
 
@@ -26,7 +26,7 @@ def main() -> None:
         begin, types_at, types_size, strings_at, strings_size = HEADER.unpack_from(data)
         strings += data[begin + strings_at:][:strings_size]
     structure, member = (f"{name}\0".encode() for name in field.split("."))
-    # Every word is tried as the beginning of a record: no need to know how long the others are.
+    # Try every word as the start of a type, which avoids parsing the lengths of all kinds of type.
     for at in range(begin + types_at, begin + types_at + types_size, 4):
         called, info, _ = RECORD.unpack_from(data, at)
         if info >> 24 & 0x1F != KIND_STRUCT or not strings.startswith(structure, called):

@@ -88,9 +88,9 @@ replace() {
 	dmsetup load "$1" --table "$2" && dmsetup resume --noflush "$1"
 }
 
-# break_lane NAME: every I/O fails from now on. mend_lane NAME: I/O succeeds again.
+# break_lane NAME: every I/O fails from now on. restore_lane NAME: I/O succeeds again.
 break_lane() { replace "$1" "$(error_table)"; }
-mend_lane() { replace "$1" "$(lane_table)"; }
+restore_lane() { replace "$1" "$(lane_table)"; }
 
 # two_lanes HEAD [ATTRIBUTE=VALUE]...: a head over a and b, of which a is preferred.
 two_lanes() {

@@ -1,19 +1,25 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the gates of two targets, as the agent of a cluster would; answers Set Namespace Active.
+"""Controls the gates of two targets and answers Set Namespace Active, as dnvmed would.
 
-keeper.py [FIELD=VALUE]...             linger (ms between fence and answer, 0), trace (a trace
-                                       instance that gets marks), delay (s before an activation),
-                                       holds (a folder: an activation of a side waits while there is
-                                       a file hold-<side>, and "held <side><nsid>" is printed);
-                                       or what each activation is answered instead: status, state,
-                                       retry, epoch; with only (a side), those of that side
+keeper.py [FIELD=VALUE]...
 
-Of the gates of a namespace, a<nsid> and b<nsid>, one at most is open, and its port alone takes I/O.
-An activation of the other side fences it, cuts its target's link to the port, so that nobody hears
-what became of what it held, lets that fail, opens the other one, and only then answers. The cut
-link is made again afterwards. Prints "ready", then each command as agent.py does, "owner NSID SIDE
-EPOCH" for each change, and "two at a time" if a controller did not wait for its answer.
+linger    milliseconds between the fence and the answer (default: 0)
+trace     a trace instance that receives marks
+delay     seconds before each activation
+holds     a directory; while it contains hold-<side>, the activations of that side wait, and
+          "held <side><nsid>" is printed
+status, state, retry, epoch
+          a fixed answer to each activation, which is then not performed
+only      the side to which the fixed answer applies (default: both)
+
+A namespace has the gates a<nsid> and b<nsid>. At most one is open, and only its port accepts I/O.
+An activation of the other side fences the open gate, unlinks its target from the port, and fails
+the held I/O, whose errors can then no longer reach the host. It opens the other gate, restores the
+link, and only then answers.
+
+Prints "ready", each command as agent.py does, "owner NSID SIDE EPOCH" for each owner change, and
+"two at a time" if a controller sends a command before the previous one is answered.
 """
 import functools
 import os
@@ -36,7 +42,7 @@ PORTS = {"a": 4421, "b": 4422}
 SIDE = re.compile(r"([ab])\1$")
 ACTIVATE = 1
 LIVE = "L"
-# The host connects again a second after a cut; what is older was sent before.
+# The host reconnects one second after a disconnect. An earlier command is from the old connection.
 STALE_S = 0.5
 POLL_S = 0.05
 STANDBY, ACTIVE = 1, 3
@@ -44,7 +50,7 @@ STANDBY, ACTIVE = 1, 3
 
 @functools.lru_cache(maxsize=None)
 def ana_state(side: str, nsid: int) -> int:
-    """One file, however often the state changes."""
+    """The ana_state file of a namespace, which is opened only once."""
     return os.open(PORT / str(PORTS[side]) / "ana_groups" / str(nsid) / "ana_state", os.O_WRONLY)
 
 
@@ -59,17 +65,18 @@ def side_of(nqn: str) -> str:
 
 
 class Gates:
-    """What the two gates of a namespace know, read once. They outlive the keeper."""
+    """The state of the two gates of a namespace. It is read from the kernel, so it survives a
+    restart of this program."""
 
     def __init__(self, nsid: int) -> None:
         status = {side: Device(f"{side}{nsid}").status() for side in PORTS}
         self.epoch = max(int(words[0]) for words in status.values())
-        # The side whose gate is open, or an empty word.
+        # The side whose gate is open, or an empty string.
         self.owner = next((side for side in PORTS if status[side][1] == LIVE), "")
 
 
 class Keeper:
-    """Changes owners, with the marks that an observer wants."""
+    """Performs owner changes, and writes the trace marks for arrivals.py."""
 
     def __init__(self, linger: float, trace: str) -> None:
         self.linger = linger
@@ -77,16 +84,17 @@ class Keeper:
         self.linked_at: dict[str, float] = {}
 
     def mark(self, text: str) -> None:
-        """Into the record of the observer, if there is one."""
+        """Writes a marker into the trace, if there is one."""
         if self.marker >= 0:
             os.write(self.marker, f"{text}\n".encode())
 
     def is_new(self, side: str) -> bool:
-        """Whether a command from there is of another connection than the one that was cut."""
+        """Whether a command from this side arrives on a connection made after the last
+        disconnect."""
         return time.monotonic() > self.linked_at.get(side, 0) + STALE_S
 
     def answer(self, nsid: int, action: int, nqn: str) -> tuple[int, int]:
-        """State and epoch."""
+        """Executes a command. Returns the state and the epoch for its answer."""
         side = side_of(nqn)
         gates = Gates(nsid)
         if gates.owner != side and self.is_new(side):
@@ -106,7 +114,7 @@ class Keeper:
         epoch = gates.epoch + 1
         other = "b" if side == "a" else "a"
         link = self.link(other, nqn)
-        self.take_away(nsid, other, epoch, link if gates.owner == other else None)
+        self.fence_side(nsid, other, epoch, link if gates.owner == other else None)
         time.sleep(self.linger)
         Device(f"{side}{nsid}").open(epoch)
         set_ana(side, nsid, "optimized")
@@ -118,11 +126,13 @@ class Keeper:
 
     @staticmethod
     def link(side: str, nqn: str) -> Path:
-        """Of the side's target to its port; by the NQN of either side."""
+        """The link from the port of this side to its subsystem. `nqn` may be that of either
+        side."""
         return PORT / str(PORTS[side]) / "subsystems" / SIDE.sub(side * 2, nqn)
 
-    def take_away(self, nsid: int, side: str, epoch: int, link: Path | None) -> None:
-        """Whatever the other side was given before has landed afterwards, or never will."""
+    def fence_side(self, nsid: int, side: str, epoch: int, link: Path | None) -> None:
+        """Fences a side. Afterwards, each of its earlier writes has reached the disk or never
+        will."""
         set_ana(side, nsid, "inaccessible")
         gate = Device(f"{side}{nsid}")
         receipt = gate.message(f"fence {epoch}")
@@ -135,7 +145,7 @@ class Keeper:
 
 @dataclass
 class Command:
-    """What must be known of a command to answer it."""
+    """The fields of a command that are needed to answer it."""
 
     ident: int
     nsid: int
@@ -148,7 +158,7 @@ class Command:
 
 
 class Agent:
-    """/dev/nvmet-mpath-ext, and who waits for an answer from it."""
+    """/dev/nvmet-mpath-ext, and the controllers that are waiting for an answer."""
 
     def __init__(self) -> None:
         self.fd = os.open(DEVICE, os.O_RDWR)
@@ -173,8 +183,8 @@ class Agent:
             print("late", flush=True)
 
 
-class Office:
-    """Answers as it was told to: queries at once, activations after a while."""
+class Responder:
+    """Answers queries immediately, and activations as the command line specifies."""
 
     def __init__(self, words: dict[str, str]) -> None:
         self.delay = float(words.pop("delay", "0"))
@@ -214,10 +224,10 @@ class Office:
 
 
 def main() -> None:
-    office = Office(dict(word.split("=") for word in sys.argv[1:]))
+    responder = Responder(dict(word.split("=") for word in sys.argv[1:]))
     print("ready", flush=True)
     while True:
-        office.serve_one()
+        responder.serve_one()
 
 
 if __name__ == "__main__":

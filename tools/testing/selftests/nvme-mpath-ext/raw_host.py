@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""An NVMe/TCP host that has only admin queues, and none of the restraint of Linux's host.
+"""An NVMe/TCP host with only admin queues, which ignores the limits that Linux's host observes.
 
 raw_host.py HOSTNQN SUBSYSNQN COMMANDS PORT...
 

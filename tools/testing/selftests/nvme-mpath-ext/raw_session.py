@@ -84,7 +84,7 @@ class Session:
     def auth(self, secret: str) -> str:
         """For a secret that begins with DHHC-1:00, and a target without a Diffie-Hellman group."""
         key = base64.b64decode(secret.split(":")[2])[:-4]
-        # nvmet wants an offer of some real group, even if it uses none.
+        # nvmet requires an offer of a real group, even if it uses none.
         challenge = self.exchange(struct.pack("<4xHxBBxBBB29x2B28x", TRANSACTION, 1, 1, 1, 2,
                                               SHA256, NO_GROUP, FFDHE2048))
         signed = (challenge[16:16 + DIGEST_BYTES] + challenge[12:16]

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends Set Namespace Active to a controller: sna.py DEV NSID CDW10 [CDW11...CDW15] [FIELD=VALUE]
 
-Prints the status in hex, then completion dwords 0 and 1; or the error of a command that was not
-answered. FIELD is opcode, cdw2, queue (io: to the
-I/O queue of a namespace) or data_len.
+Prints the status in hex and completion dwords 0 and 1, or the errno if the ioctl fails. FIELD is
+opcode, cdw2, data_len or queue. With queue=io, the command goes to the I/O queue of a namespace.
 """
 import ctypes
 import errno

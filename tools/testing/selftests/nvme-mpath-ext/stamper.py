@@ -1,17 +1,17 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A load that notices what was lost, and what came late.
+"""A verifying load that detects lost writes and late writes.
 
-stamper.py DEV WRITERS SEED [BELOW]     until SIGTERM; then all is read once more
+stamper.py DEV WRITERS SEED [BELOW]     runs until SIGTERM, then verifies all blocks
 
-Each writer has some blocks of its own. It writes one at a time, each time with the next number, and
-reads some back: a block must hold the number that was acknowledged last. Any error of an I/O counts
-too. Prints "ready" when each block has been written; at the end "<n> writes, <n> reads, 0 wrong",
-or what was wrong, with status 1.
+Each writer has its own blocks. It writes one block at a time with an increasing number, and reads
+some back. A block must contain the last acknowledged number, and no I/O may fail. Prints "ready"
+once every block has been written. At the end it prints "<n> writes, <n> reads, <n> wrong" and the
+violations, and exits with 1 if there are any.
 
-With BELOW, DEV is expected to go away. A writer ends at its first error, closes DEV and prints
-"error <name>" (EOF: nothing was read). The last reading is from BELOW; a write that failed may be
-there or not.
+With BELOW, DEV is expected to be removed. A writer ends at its first error, closes DEV and prints
+"error <name>" (EOF: nothing was read). The final verification reads from BELOW, where a failed
+write may or may not be present.
 """
 import errno
 import mmap
@@ -25,13 +25,13 @@ import time
 
 BLOCK = 4096
 BLOCKS_EACH = 16
-# Emulated guests have other things to do, too.
+# The longest pause between two writes, which leaves processor time for the rest of the guest.
 PAUSE_S = 0.05
 STAMP = struct.Struct("<QQ")
 
 
 class Writer(threading.Thread):
-    """The only one that writes to its blocks."""
+    """A thread that writes and verifies its own range of blocks."""
 
     def __init__(self, path: str, below: str, number: int, seed: int,
                  stop: threading.Event) -> None:
@@ -109,7 +109,7 @@ def main() -> None:
     path, count, seed = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
     below = sys.argv[4] if len(sys.argv) > 4 else ""
     stop = threading.Event()
-    # Waited for, not handled: a handler that sets an event which its thread waits for may lock up.
+    # Poll for the signal. A handler could deadlock by setting an event that its thread waits for.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
     writers = [Writer(path, below, number, seed, stop) for number in range(count)]
     for writer in writers:
@@ -117,7 +117,7 @@ def main() -> None:
     for writer in writers:
         writer.begun.wait()
     print("ready", flush=True)
-    # Not sigtimedwait(): interrupted past its time-out, it makes up a signal (Python 3.11).
+    # In Python 3.11, sigtimedwait() returns a bogus signal if it is interrupted after its timeout.
     while signal.SIGTERM not in signal.sigpending() and not any(w.wrong for w in writers):
         time.sleep(0.2)
     stop.set()

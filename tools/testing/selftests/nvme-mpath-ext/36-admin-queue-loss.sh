@@ -43,28 +43,28 @@ check "two targets and their host" two_targets
 check "the gates have a keeper" keeper
 command_head h
 check "the head is up" start_head h
-check "b is well" wait_for path_is h b ready
+check "b is ready" wait_for path_is h b ready
 CONTROLLER=$(controller b)
 # Makes the kernel load the modules that ss -K needs.
 end_connection 1
 
 # An in-flight command would time out after a minute, which would also recover the controller.
-check "nobody asks b meanwhile" put h/paths/b enable=0
-check "b goes" cut_target b
+check "path b is disabled, so that it gets no command" put h/paths/b enable=0
+check "target b is disconnected" cut_target b
 check "its controller connects again" wait_for reads state_of_b connecting
-check "slowly" slow
+check "the network is slowed down" slow
 link_target b
 check "the first connection is that of the admin queue" wait_for has_connections 1
 ADMIN=$(connections)
-check "the others have to wait" hold_all_but "$ADMIN"
-check "they are there" wait_for has_connections "$QUEUES"
-check "the first one ends" end_connection "$ADMIN"
-same "before the controller is live" connecting "$(state_of_b)"
+check "the other connections are stalled" hold_all_but "$ADMIN"
+check "all connections are established" wait_for has_connections "$QUEUES"
+check "the admin connection is closed" end_connection "$ADMIN"
+same "the controller is not live yet" connecting "$(state_of_b)"
 end_silence
-check "it is live all the same" wait_for reads state_of_b live
+check "the controller becomes live without it" wait_for reads state_of_b live
 tc qdisc del dev lo root
-same "with those of its I/O queues only" "$(nproc)" "$(connections | wc -l)"
+same "only the I/O queues are connected" "$(nproc)" "$(connections | wc -l)"
 check "the head uses b again" put h/paths/b enable=1
 check "b gets all of its connections" wait_for has_connections "$QUEUES"
-check "and is well" wait_for path_is h b ready
+check "b is ready again" wait_for path_is h b ready
 end
