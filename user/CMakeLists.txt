@@ -20,8 +20,9 @@ target_include_directories(dnvme_uapi INTERFACE ${PROJECT_SOURCE_DIR}/../include
 add_subdirectory(proto)
 # The components, lowest layer first. A component can use only those before it.
 foreach(folder
-        lib/base lib/keys lib/model lib/placement lib/scheduler lib/store lib/format0
-        lib/plan/state lib/plan/layers lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
+        lib/base lib/keys lib/model lib/plan/state lib/plan/layers
+        lib/placement lib/scheduler lib/store lib/format0
+        lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
         lib/sys/os lib/sys/transport lib/sys/tls lib/sys/dm lib/sys/nvmet lib/sys/backend
         lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
         lib/sim lib/recovery lib/scrub lib/thin lib/stream lib/pki lib/client lib/host lib/preflight

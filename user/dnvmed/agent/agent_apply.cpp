@@ -19,7 +19,7 @@
 #include "model/names.h"
 #include "model/redundancy.h"
 #include "plan/actions/slices.h"
-#include "plan/layers/copy/copy.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::daemon {
@@ -37,14 +37,14 @@ bool has_waiting_copy(const model::Cluster& cluster) {
 /// A switchover waits for the removal of a frontend, and then for that of the gate of a link.
 bool is_awaited_by_migration(const std::string& uuid, const model::Cluster& cluster,
                              const plan::KernelState& actual) {
-    if (model::is_kind(uuid, {model::DmKind::frontend})) {
+    if (plan::is_kind(uuid, plan::kFrontendKind)) {
         return std::ranges::any_of(cluster.volumes,
                                    [](const auto& entry) { return entry.second.has_migration(); });
     }
     const auto gate = actual.dm.find(uuid);
-    return gate != actual.dm.end() && model::is_kind(uuid, {model::DmKind::gate}) &&
+    return gate != actual.dm.end() && plan::is_kind(uuid, plan::kGateKind) &&
            std::ranges::any_of(plan::dm_devices_below(gate->second), [](const std::string& below) {
-               return model::is_kind(below, {model::DmKind::frontend});
+               return plan::is_kind(below, plan::kFrontendKind);
            });
 }
 
@@ -59,9 +59,8 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
     }
     if (const plan::DmDevice* device = plan::device_of(action)) {
         return plan::stands_on_copy(*device) ||
-               model::is_kind(device->uuid, {model::DmKind::link, model::DmKind::copy}) ||
-               (model::is_kind(device->uuid, {model::DmKind::frontend}) &&
-                has_waiting_copy(cluster));
+               plan::is_kind(device->uuid, plan::kLinkKind, plan::kCopyKind) ||
+               (plan::is_kind(device->uuid, plan::kFrontendKind) && has_waiting_copy(cluster));
     }
     if (const auto* formatted = std::get_if<plan::MarkFormatted>(&action)) {
         return cluster.volumes.at(formatted->volume).has_copy_of();
@@ -176,7 +175,7 @@ void Agent::Round::note_fenced_legs() {
     std::set<std::string> fenced;
     for (const plan::Action& action : plan) {
         const auto* fence = std::get_if<plan::Fence>(&action);
-        if (fence != nullptr && model::is_kind(fence->uuid, {model::DmKind::frontend})) {
+        if (fence != nullptr && plan::is_kind(fence->uuid, plan::kFrontendKind)) {
             fenced.insert(owners->of(action));
         }
     }
@@ -212,7 +211,7 @@ void Agent::Round::refuse(const std::string& owner, const plan::Checked& checked
 void Agent::Round::note_receipt(const std::string& gate, const v1::Receipt& said) {
     for (plan::Action& action : plan) {
         auto* record = std::get_if<plan::RecordReceipt>(&action);
-        if (record != nullptr && model::dm_uuid(model::DmKind::gate, record->member_uuid) == gate) {
+        if (record != nullptr && plan::kGateKind.dm_uuid(record->member_uuid) == gate) {
             record->said = said;
         }
     }
@@ -379,7 +378,7 @@ void Agent::take(Round& round, const FailureScopes& owners, std::size_t first,
 /// fences that were tried.
 std::size_t Agent::fence(Round& round, const FailureScopes& owners, std::size_t first) {
     const auto kind_of = [](const plan::Fence& fence) {
-        return model::parse_dm_uuid(fence.uuid)->kind;
+        return plan::parse_dm_uuid(fence.uuid)->kind;
     };
     std::vector<plan::Fence> fences;
     for (std::size_t i = first; i < round.plan.size(); ++i) {
@@ -420,14 +419,13 @@ void Agent::note_resumption(const Round& round, const plan::Action& action) {
     const auto before = round.actual.dm.find(device.uuid);
     const bool had_legs =
         before != round.actual.dm.end() && !plan::dm_devices_below(before->second).empty();
-    if (had_legs || !model::is_kind(device.uuid, {model::DmKind::frontend}) ||
+    if (had_legs || !plan::is_kind(device.uuid, plan::kFrontendKind) ||
         plan::dm_devices_below(device).empty()) {
         return;
     }
     for (const auto& [name, volume] : round.cluster.volumes) {
         if (volume.has_owner_change() &&
-            device.uuid ==
-                model::dm_uuid(model::DmKind::frontend, model::owner_of(volume).uuid())) {
+            device.uuid == plan::kFrontendKind.dm_uuid(model::owner_of(volume).uuid())) {
             resumptions_.note(volume, device.uuid, failover_clock_.offset_ms(volume.uuid()));
         }
     }

@@ -6,7 +6,6 @@
 #include "agent/agent_round.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
@@ -40,7 +39,7 @@ void Agent::fail_writes_to_full_pools(Round& round) const {
             continue;
         }
         for (const v1::Leg& leg : volume.legs()) {
-            const std::string uuid = model::dm_uuid(model::DmKind::pool, leg.uuid());
+            const std::string uuid = plan::kPoolKind.dm_uuid(leg.uuid());
             const auto actual = round.actual.dm.find(uuid);
             const auto wanted = round.desired.kernel.dm.find(uuid);
             if (actual != round.actual.dm.end() && wanted != round.desired.kernel.dm.end() &&

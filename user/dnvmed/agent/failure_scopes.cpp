@@ -13,7 +13,6 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
-#include "plan/layers/layer.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -78,8 +77,7 @@ std::vector<std::string> members_below(const plan::KernelState& state,
         return members;
     }
     for (const std::string& below : plan::dm_devices_below(device->second)) {
-        if (const auto gate = model::parse_dm_uuid(below);
-            gate && gate->kind == model::DmKind::rdata) {
+        if (const auto gate = plan::parse_dm_uuid(below); gate && gate->kind == plan::kRdataKind) {
             members.push_back(gate->uuid);
         }
     }
@@ -114,7 +112,7 @@ FailureScopes::FailureScopes(const model::Cluster& cluster, const plan::KernelSt
 void FailureScopes::add_exports(const plan::KernelState& state) {
     for (const auto& [nqn, subsystem] : state.subsystems) {
         for (const auto& [nsid, ns] : subsystem.namespaces) {
-            const auto frontend = model::parse_dm_uuid(ns.device_uuid);
+            const auto frontend = plan::parse_dm_uuid(ns.device_uuid);
             if (frontend && volumes_.contains(frontend->uuid)) {
                 volumes_[nqn] = volumes_.at(frontend->uuid);
             } else if (frontend) {
@@ -195,7 +193,7 @@ std::string FailureScopes::volume_of(const std::string& identity) const {
 }
 
 std::string FailureScopes::device(const std::string& dm_uuid) const {
-    const auto identity = model::parse_dm_uuid(dm_uuid);
+    const auto identity = plan::parse_dm_uuid(dm_uuid);
     return identity ? volume_of(identity->uuid) : dm_uuid;
 }
 

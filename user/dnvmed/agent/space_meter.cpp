@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/space_meter.h"
 
-#include "model/names.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
 
@@ -16,7 +16,7 @@ void SpaceMeter::refresh(const plan::KernelState& actual) {
     auto next = actual.dm.upper_bound(last_);
     for (; next != actual.dm.end() && clock_() < began + kLongestRound; ++next) {
         last_ = next->first;
-        if (!model::is_kind(last_, {model::DmKind::pool, model::DmKind::thin})) {
+        if (!plan::is_kind(last_, plan::kPoolKind, plan::kThinKind)) {
             continue;
         }
         if (auto used = kernel_.space_used(last_)) {

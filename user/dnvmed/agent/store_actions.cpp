@@ -15,10 +15,10 @@
 #include "model/migration.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
-#include "model/pool_layout.h"
 #include "model/ports.h"
 #include "model/snapshots.h"
 #include "model/tie_breaker.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "plan/policy/members.h"
 #include "scheduler/grow_legs.h"
 #include "store/batches.h"
@@ -244,7 +244,7 @@ Status reserve_space(Draft& draft, v1::Volume source, const plan::RecordSnapshot
     used.set_data_bytes(std::min(action.used_data_bytes, source.legs(0).pool_data_bytes()));
     used.set_metadata_bytes(
         std::min(action.used_metadata_bytes, source.legs(0).pool_metadata_bytes()));
-    model::note_snapshot_space(draft.cluster(), source, used);
+    plan::note_snapshot_space(draft.cluster(), source, used);
     return plan::fit_pools(draft.cluster(), source, /*is_generous=*/true)
         .map([&](const auto& grown) { draft.put(grown.volume); });
 }

@@ -12,6 +12,7 @@
 #include "core/daemon.h"
 #include "model/find_uuid.h"
 #include "model/md_superblock.h"
+#include "plan/layers/frontend/frontend.h"
 #include "status/remote_status.h"
 #include "sys/os/text_file.h"
 
@@ -80,7 +81,7 @@ Result<std::string> Daemon::read_superblock(const v1::SuperblockQuery& query) {
     }
     std::packaged_task<Result<std::string>(std::string)> task(read_second_block);
     auto block = task.get_future();
-    std::thread(std::move(task), model::dm_uuid(model::DmKind::frontend, owner.uuid())).detach();
+    std::thread(std::move(task), plan::kFrontendKind.dm_uuid(owner.uuid())).detach();
     if (block.wait_for(kSuperblockTimeout) != std::future_status::ready) {
         return fail(Code::conflict, "its disk does not answer");
     }

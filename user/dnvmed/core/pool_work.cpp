@@ -5,7 +5,7 @@
 
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
-#include "model/names.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/os/thread_pool.h"
 
 namespace dnvme::daemon {
@@ -72,7 +72,7 @@ Result<v1::PoolAnswer> PoolWork::measure_pools(const std::string& leg_set) {
     v1::PoolAnswer answer;
     v1::PoolSpace& most = *answer.mutable_used();
     for (const v1::Leg& leg : base->legs()) {
-        const auto used = kernel_.space_used(model::dm_uuid(model::DmKind::pool, leg.uuid()));
+        const auto used = kernel_.space_used(plan::kPoolKind.dm_uuid(leg.uuid()));
         if (!used) {
             return fail(Code::conflict, used.error().message());
         }

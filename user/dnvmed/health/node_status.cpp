@@ -16,6 +16,7 @@
 #include "model/names.h"
 #include "model/topology.h"
 #include "plan/layers/copy/copy.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
@@ -70,7 +71,7 @@ v1::VolumeStatus make_volume(const Observation& seen, const v1::Volume& volume) 
         *status.mutable_resumption() = opened->second;
     }
     status.set_built(std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return seen.kernel.dm.contains(model::dm_uuid(model::DmKind::thin, leg.uuid()));
+        return seen.kernel.dm.contains(plan::kThinKind.dm_uuid(leg.uuid()));
     }));
     return status;
 }

@@ -3,16 +3,14 @@
 
 #include <algorithm>
 
-#include "model/names.h"
-#include "plan/layers/layer.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
 
 std::optional<std::uint64_t> mapped_bytes(const Observation& seen, const v1::Volume& volume) {
     std::uint64_t bytes = 0;
     for (const v1::Leg& leg : volume.legs()) {
-        const auto reading =
-            seen.space.find(model::dm_uuid(model::DmKind::thin, plan::thin_uuid(volume, leg)));
+        const auto reading = seen.space.find(plan::kThinKind.dm_uuid(plan::thin_uuid(volume, leg)));
         if (reading == seen.space.end()) {
             return std::nullopt;
         }
@@ -27,7 +25,7 @@ std::optional<v1::PoolUsage> pool_usage(const Observation& seen, const v1::Volum
     }
     v1::PoolUsage usage;
     for (const v1::Leg& leg : volume.legs()) {
-        const std::string uuid = model::dm_uuid(model::DmKind::pool, leg.uuid());
+        const std::string uuid = plan::kPoolKind.dm_uuid(leg.uuid());
         const auto reading = seen.space.find(uuid);
         const auto pool = seen.kernel.dm.find(uuid);
         if (reading == seen.space.end() || pool == seen.kernel.dm.end()) {

@@ -20,40 +20,23 @@
 #include "model/slices.h"
 #include "model/topology.h"
 #include "model/validity.h"
-#include "plan/layers/copy/copy.h"
-#include "plan/layers/layer.h"
+#include "plan/layers/gate/status.h"
+#include "plan/layers/stack.h"
 #include "plan/policy/leg_paths.h"
-#include "plan/state/references.h"
-#include "sys/dm/dm_text.h"
 
 namespace dnvme::daemon {
 
 namespace {
 
-using model::DmKind;
-
-/// Whether @p gate is above a leg volume that this node serves.
-bool stands_on_frontend(const plan::DmDevice& gate) {
-    const auto below = plan::dm_devices_below(gate);
-    return std::ranges::any_of(
-        below, [](const std::string& uuid) { return model::is_kind(uuid, {DmKind::frontend}); });
-}
-
 /// Whether the member's gate holds I/O until the member returns or is marked stale.
 bool is_held(const Observation& seen, const v1::LogicalDisk& member) {
-    const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
-    return gate != seen.kernel.dm.end() && gate->second.leg == DNVME_STATE_HELD;
-}
-
-bool is_damaged(const Observation& seen, const v1::Leg& leg) {
-    const auto pool = seen.kernel.dm.find(model::dm_uuid(DmKind::pool, leg.uuid()));
-    return pool != seen.kernel.dm.end() && pool->second.is_damaged;
+    const plan::DmDevice* gate = plan::kRdataKind.find(seen.kernel, model::gate_uuid(member));
+    return gate != nullptr && gate->leg == DNVME_STATE_HELD;
 }
 
 bool is_absent(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
-    const auto thin =
-        seen.kernel.dm.find(model::dm_uuid(DmKind::thin, plan::thin_uuid(volume, leg)));
-    return thin != seen.kernel.dm.end() && plan::is_absent_thin(thin->second);
+    const plan::DmDevice* thin = plan::kThinKind.find(seen.kernel, plan::thin_uuid(volume, leg));
+    return thin != nullptr && plan::is_absent_thin(*thin);
 }
 
 /// Why a thin device of the volume fails all I/O.
@@ -74,24 +57,12 @@ std::optional<std::string> why_absent(const Observation& seen, const v1::Volume&
     return std::nullopt;
 }
 
-std::optional<std::string> pool_problem(const Observation& seen, const v1::Volume& volume) {
-    const std::string command = "dnvmectl volume check-pool " + model::name_of_whole(volume);
-    const Status built = seen.last.of({volume.uuid()});
-    for (const v1::Leg& leg : volume.legs()) {
-        if (is_damaged(seen, leg)) {
-            return fmt::format(
-                "a thin pool has failed or is read-only, so hosts get I/O errors: see the kernel "
-                "log on node {}, and run '{}'",
-                seen.node, command);
-        }
-        if (!built && leg.formatted() &&
-            seen.kernel.dm.contains(model::dm_uuid(DmKind::tdata, leg.uuid())) &&
-            !seen.kernel.dm.contains(model::dm_uuid(DmKind::thin, plan::thin_uuid(volume, leg)))) {
-            return fmt::format("{}; to check its thin pool, run '{}'", built.error().message(),
-                               command);
-        }
-    }
-    return std::nullopt;
+/// Whether the devices of a formatted leg end below its thin device.
+bool has_unopened_pool(const Observation& seen, const v1::Volume& volume) {
+    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
+        return leg.formatted() && plan::kTdataKind.find(seen.kernel, leg.uuid()) != nullptr &&
+               plan::kThinKind.find(seen.kernel, plan::thin_uuid(volume, leg)) == nullptr;
+    });
 }
 
 bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
@@ -99,15 +70,14 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
     if (remote != seen.kernel.connections.end()) {
         return remote->second.live;
     }
-    const auto above = seen.kernel.dm.find(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
-    if (above != seen.kernel.dm.end()) {
-        if (const auto* path = plan::connection_below(above->second, seen.kernel)) {
+    if (const auto* above = plan::kRdataKind.find(seen.kernel, model::gate_uuid(member))) {
+        if (const auto* path = plan::connection_below(*above, seen.kernel)) {
             return path->live;
         }
     }
-    const auto gate = seen.kernel.dm.find(model::dm_uuid(DmKind::gate, member.uuid()));
-    if (gate != seen.kernel.dm.end() && stands_on_frontend(gate->second)) {
-        return gate->second.leg != DNVME_STATE_DEAD;
+    const plan::DmDevice* gate = plan::kGateKind.find(seen.kernel, member.uuid());
+    if (gate != nullptr && plan::is_gate_over_frontend(*gate)) {
+        return gate->leg != DNVME_STATE_DEAD;
     }
     return model::all_disks(member,
                             [&](const std::string& uuid) { return seen.disks.is_sound(uuid); });
@@ -115,8 +85,8 @@ bool is_there(const Observation& seen, const v1::LogicalDisk& member) {
 
 /// The location and the fault reason of the first local disk of the member that is not sound. If
 /// there is none, the location of the member.
-std::pair<std::string, std::string> culprit_of(const Observation& seen,
-                                               const v1::LogicalDisk& member) {
+std::pair<std::string, std::string> faulty_disk_of(const Observation& seen,
+                                                   const v1::LogicalDisk& member) {
     const model::Topology topology(seen.cluster);
     for (const std::string& uuid : model::disks_of(member)) {
         if (topology.node_of(member) == seen.node && !seen.disks.is_sound(uuid)) {
@@ -128,15 +98,7 @@ std::pair<std::string, std::string> culprit_of(const Observation& seen,
 
 bool has_lapsed(const Observation& seen, const v1::Volume& volume) {
     return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return seen.lapsed.contains(model::dm_uuid(DmKind::leg, plan::thin_uuid(volume, leg)));
-    });
-}
-
-/// Whether an array is suspended or stuck while suspending. Its member states are then meaningless.
-bool has_stopped_array(const Observation& seen, const v1::Volume& volume) {
-    return std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        const auto array = seen.kernel.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
-        return array != seen.kernel.dm.end() && (array->second.suspended || array->second.is_busy);
+        return seen.lapsed.contains(plan::kLegKind.dm_uuid(plan::thin_uuid(volume, leg)));
     });
 }
 
@@ -150,23 +112,24 @@ bool survives(const Observation& seen, const v1::Volume& volume, const v1::Leg& 
     return model::survives(volume.redundancy(), there);
 }
 
-bool is_live(const plan::KernelState& kernel, DmKind kind, const std::string& uuid) {
-    const auto device = kernel.dm.find(model::dm_uuid(kind, uuid));
-    return device != kernel.dm.end() && !device->second.suspended;
+bool is_live(const plan::KernelState& kernel, const plan::DeviceKind& kind,
+             const std::string& uuid) {
+    const plan::DmDevice* device = kind.find(kernel, uuid);
+    return device != nullptr && !device->suspended;
 }
 
 /// Whether the device that the frontend uses for this leg is live.
 bool is_leg_live(const Observation& seen, const v1::Volume& volume, const v1::Leg& leg) {
     return model::is_multi_active(volume)
-               ? is_live(seen.kernel, DmKind::rdata, model::gate_uuid(leg.members(0)))
-               : is_live(seen.kernel, DmKind::thin, plan::thin_uuid(volume, leg));
+               ? is_live(seen.kernel, plan::kRdataKind, model::gate_uuid(leg.members(0)))
+               : is_live(seen.kernel, plan::kThinKind, plan::thin_uuid(volume, leg));
 }
 
 /// A frontend without legs is a standby and holds I/O. One whose epoch differs from the record is
 /// fenced or about to be, because an owner change is in progress.
 bool serves(const plan::DmDevice& frontend, const v1::Volume& volume) {
     const auto table =
-        sys::parse_dnvme_table(frontend.table.empty() ? "" : frontend.table[0].params);
+        plan::parse_dnvme_table(frontend.table.empty() ? "" : frontend.table[0].params);
     return table && !table->legs.empty() &&
            (volume.standbys().empty() || table->epoch == volume.epoch());
 }
@@ -176,8 +139,8 @@ bool frontend_serves(const plan::KernelState& kernel, const v1::Volume& volume) 
         return false;
     }
     const std::string owner = model::owner_of(volume).uuid();
-    return is_live(kernel, DmKind::frontend, owner) &&
-           serves(kernel.dm.at(model::dm_uuid(DmKind::frontend, owner)), volume);
+    return is_live(kernel, plan::kFrontendKind, owner) &&
+           serves(kernel.dm.at(plan::kFrontendKind.dm_uuid(owner)), volume);
 }
 
 bool runs(const Observation& seen, const v1::Volume& volume) {
@@ -185,15 +148,15 @@ bool runs(const Observation& seen, const v1::Volume& volume) {
         return false;
     }
     return frontend_serves(seen.kernel, volume) && !has_lapsed(seen, volume) &&
-           !has_stopped_array(seen, volume) &&
            std::ranges::all_of(volume.legs(), [&](const v1::Leg& leg) {
-               return is_leg_live(seen, volume, leg) && !is_damaged(seen, leg) &&
-                      !is_absent(seen, volume, leg) && survives(seen, volume, leg);
+               return is_leg_live(seen, volume, leg) && !is_absent(seen, volume, leg) &&
+                      survives(seen, volume, leg);
            });
 }
 
 /// The most informative reason why the volume is down.
-std::string why_down(const Observation& seen, const v1::Volume& volume) {
+std::string why_down(const Observation& seen, const v1::Volume& volume,
+                     const plan::LayerHealth& layers) {
     if (const auto waits = seen.down.find(volume.uuid()); waits != seen.down.end()) {
         return waits->second;
     }
@@ -207,7 +170,7 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     for (const auto& leg : volume.legs()) {
         for (const auto& member : leg.members()) {
             if (!is_there(seen, member) || is_held(seen, member)) {
-                const auto [where, fault_reason] = culprit_of(seen, member);
+                const auto [where, fault_reason] = faulty_disk_of(seen, member);
                 return fmt::format("waits for {}{}{}", where, fault_reason.empty() ? "" : ": ",
                                    fault_reason);
             }
@@ -216,17 +179,14 @@ std::string why_down(const Observation& seen, const v1::Volume& volume) {
     if (has_lapsed(seen, volume)) {
         return "holds all I/O: a member has not answered for longer than the lease";
     }
-    if (has_stopped_array(seen, volume)) {
-        return "holds I/O: a RAID array is stuck in a reconfiguration, probably because a member "
-               "does not answer; if this persists although all members answer, see the kernel log "
-               "on node " +
-               seen.node;
-    }
-    if (auto problem = pool_problem(seen, volume)) {
-        return *problem;
+    if (layers.health == v1::HEALTH_DOWN) {
+        return layers.reason;
     }
     if (auto failed = seen.last.of({volume.uuid()}); !failed) {
-        return failed.error().message();
+        return has_unopened_pool(seen, volume)
+                   ? fmt::format("{}; to check its thin pool, run '{}'", failed.error().message(),
+                                 plan::check_pool_command(volume))
+                   : failed.error().message();
     }
     return "some of its devices are missing: see the log of dnvmed";
 }
@@ -271,7 +231,7 @@ std::optional<std::string> member_problem(const Observation& seen, const v1::Log
         return sync;
     }
     if (!is_there(seen, member)) {
-        const auto [where, fault_reason] = culprit_of(seen, member);
+        const auto [where, fault_reason] = faulty_disk_of(seen, member);
         return lack_words(where, fault_reason);
     }
     if (letter == plan::RaidHealth::kFailed) {
@@ -292,12 +252,6 @@ std::string settled_letters(std::string letters) {
     return letters;
 }
 
-/// Null if there is no array, or if it reports no health.
-const plan::RaidHealth* raid_of(const Observation& seen, const v1::Leg& leg) {
-    const auto raid = seen.kernel.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
-    return raid == seen.kernel.dm.end() || !raid->second.raid ? nullptr : &*raid->second.raid;
-}
-
 /// A move that is making progress is not a problem, because the leg has its requested redundancy.
 std::optional<std::string> move_problem(const Observation& seen, const v1::LogicalDisk& member) {
     const v1::LogicalDisk& successor = member.successor();
@@ -314,7 +268,7 @@ std::optional<std::string> move_problem(const Observation& seen, const v1::Logic
 }
 
 std::optional<std::string> leg_problem(const Observation& seen, const v1::Leg& leg) {
-    const plan::RaidHealth* raid = raid_of(seen, leg);
+    const plan::RaidHealth* raid = plan::raid_health(seen.kernel, leg);
     const std::string letters = raid == nullptr ? "" : settled_letters(raid->letters);
     for (int i = 0; i < leg.members_size(); ++i) {
         const auto at = static_cast<std::size_t>(i);
@@ -356,7 +310,7 @@ std::vector<v1::MemberProgress> rebuilds_of(const Observation& seen, const v1::V
         added.set_percent(static_cast<std::uint32_t>(done * 100 / total));
     };
     for (const auto& leg : volume.legs()) {
-        const plan::RaidHealth* raid = raid_of(seen, leg);
+        const plan::RaidHealth* raid = plan::raid_health(seen.kernel, leg);
         const bool is_busy = raid != nullptr && !raid->idle && raid->total_sectors != 0;
         if (is_busy && raid->resyncs) {
             add(leg.uuid(), raid->synced_sectors, raid->total_sectors);
@@ -396,12 +350,13 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
                 failed ? kBeingDeleted
                        : fmt::format("{}: {}", kBeingDeleted, failed.error().message())};
     }
+    const plan::LayerHealth layers = plan::health_of_layers(seen.kernel, volume, seen.node);
     if (seen.down.contains(volume.uuid()) &&
         model::is_invalid(model::Topology(seen.cluster), volume)) {
-        return {v1::HEALTH_UNKNOWN, why_down(seen, volume)};
+        return {v1::HEALTH_UNKNOWN, why_down(seen, volume, layers)};
     }
-    if (!runs(seen, volume)) {
-        return {v1::HEALTH_DOWN, why_down(seen, volume)};
+    if (layers.health == v1::HEALTH_DOWN || !runs(seen, volume)) {
+        return {v1::HEALTH_DOWN, why_down(seen, volume, layers)};
     }
     for (const auto& leg : volume.legs()) {
         if (auto problem = leg_problem(seen, leg)) {
@@ -411,7 +366,7 @@ VolumeHealth volume_health(const Observation& seen, const v1::Volume& volume) {
     if (auto problem = unfinished(seen, volume)) {
         return {v1::HEALTH_DEGRADED, *problem};
     }
-    return {v1::HEALTH_OK, ""};
+    return {layers.health, layers.reason};
 }
 
 std::uint64_t served_bytes(const Observation& seen, const v1::Volume& volume) {

@@ -8,10 +8,10 @@
 
 #include "model/find_uuid.h"
 #include "model/layout.h"
-#include "model/names.h"
 #include "model/owner_change.h"
 #include "model/pool_repair.h"
 #include "model/topology.h"
+#include "plan/layers/thin/thin.h"
 #include "store/records.h"
 #include "sys/dm/dm_client.h"
 #include "sys/os/thread_pool.h"
@@ -72,7 +72,7 @@ void PoolChecker::cancel_obsolete(const model::Cluster& cluster) {
 thin::PoolJob PoolChecker::job_for(const model::Cluster& cluster, const v1::Volume& base,
                                    const v1::Leg& leg) const {
     thin::PoolJob job{.leg = leg.uuid(),
-                      .device = sys::dm_path(model::dm_name(model::DmKind::tmeta, leg.uuid())),
+                      .device = sys::dm_path(plan::kTmetaKind.dm_name(leg.uuid())),
                       .node = node_,
                       .directory = kImageDirectory};
     for (const auto& [id, name] : model::expected_thins(cluster, base.uuid())) {
@@ -126,10 +126,10 @@ void PoolChecker::start_repair(const model::Cluster& cluster, const v1::Volume& 
     }
     for (const v1::Leg& leg : base.legs()) {
         const auto task = repairs_.find(leg.uuid());
-        const auto data = kernel.dm.find(model::dm_uuid(model::DmKind::tdata, leg.uuid()));
+        const auto data = kernel.dm.find(plan::kTdataKind.dm_uuid(leg.uuid()));
         if (!leg.repair().active() || data == kernel.dm.end() ||
-            !kernel.dm.contains(model::dm_uuid(model::DmKind::tmeta, leg.uuid())) ||
-            kernel.dm.contains(model::dm_uuid(model::DmKind::pool, leg.uuid())) ||
+            !kernel.dm.contains(plan::kTmetaKind.dm_uuid(leg.uuid())) ||
+            kernel.dm.contains(plan::kPoolKind.dm_uuid(leg.uuid())) ||
             (task != repairs_.end() &&
              task->second.repair_id == leg.repair().requested_unix_ms())) {
             continue;

@@ -7,12 +7,11 @@
 #include <spdlog/spdlog.h>
 
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/roles.h"
 #include "model/topology.h"
-#include "plan/layers/layer.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/os/thread_pool.h"
 #include "thin/metadata_snapshot.h"
 
@@ -46,7 +45,7 @@ bool owns_pools(const model::Topology& topology, const v1::Volume& base, const s
 
 bool are_pools_running(const v1::Volume& base, const plan::KernelState& kernel) {
     return model::has_served(base) && std::ranges::all_of(base.legs(), [&](const v1::Leg& leg) {
-               return kernel.dm.contains(model::dm_uuid(model::DmKind::pool, leg.uuid()));
+               return kernel.dm.contains(plan::kPoolKind.dm_uuid(leg.uuid()));
            });
 }
 
@@ -110,8 +109,8 @@ std::map<std::string, PoolInspector::Contents> PoolInspector::contents_of(
         contents.is_changing |= volume.has_pending_thin() || !volume.deleted_thin_ids().empty();
         for (const v1::Leg& leg : volume.legs()) {
             for (const std::string& device :
-                 {model::dm_uuid(model::DmKind::pool, leg.uuid()),
-                  model::dm_uuid(model::DmKind::thin, plan::thin_uuid(volume, leg))}) {
+                 {plan::kPoolKind.dm_uuid(leg.uuid()),
+                  plan::kThinKind.dm_uuid(plan::thin_uuid(volume, leg))}) {
                 const auto used = space.find(device);
                 contents.used_bytes.push_back(used == space.end() ? 0 : used->second.data_bytes());
             }

@@ -12,10 +12,10 @@
 #include "base/number.h"
 #include "base/words.h"
 #include "model/controllers.h"
-#include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/status.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_task.h"
-#include "sys/dm/dm_text.h"
 #include "sys/os/text_file.h"
 
 namespace dnvme::daemon {
@@ -55,7 +55,7 @@ std::uint64_t held_below(const plan::KernelState& kernel, const std::string& uui
     std::uint64_t held = 0;
     for (const std::string& below : plan::dm_devices_below(kernel.dm.at(uuid))) {
         const auto device = kernel.dm.find(below);
-        if (device == kernel.dm.end() || model::is_kind(below, {model::DmKind::frontend}) ||
+        if (device == kernel.dm.end() || plan::is_kind(below, plan::kFrontendKind) ||
             !visited.insert(below).second) {
             continue;
         }
@@ -78,7 +78,7 @@ void read_controllers(const plan::KernelState& kernel, const v1::Volume& part,
     std::uint32_t next = model::frontend_number(part);
     for (const v1::Controller& controller : model::controllers_of(part)) {
         const std::uint32_t number = next++;
-        const std::string uuid = model::dm_uuid(model::DmKind::frontend, controller.uuid());
+        const std::string uuid = plan::kFrontendKind.dm_uuid(controller.uuid());
         const auto frontend = kernel.dm.contains(uuid) ? read(uuid) : std::nullopt;
         if (!frontend) {
             continue;
@@ -108,9 +108,9 @@ std::optional<GateReading> read_kernel_gate(const std::string& dm_uuid) {
     }
     GateReading reading;
     for (const plan::DmTarget& target : task.targets()) {
-        reading.held += sys::parse_dnvme_status(target.params).value_or(sys::DnvmeStatus()).held;
+        reading.held += plan::parse_dnvme_status(target.params).value_or(plan::DnvmeStatus()).held;
     }
-    if (model::is_kind(dm_uuid, {model::DmKind::frontend})) {
+    if (plan::is_kind(dm_uuid, plan::kFrontendKind)) {
         reading.block_stat = sys::text_of("/sys/dev/block/" + info->number + "/stat");
         if (reading.block_stat.empty()) {
             return std::nullopt;

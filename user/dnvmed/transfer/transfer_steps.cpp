@@ -11,7 +11,6 @@
 #include "model/flatten.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
-#include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/snapshots.h"
@@ -23,6 +22,7 @@
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/design.h"
 #include "operations/volume/volumes.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/grow_legs.h"
 #include "status/space.h"
 
@@ -149,7 +149,7 @@ Status reserve_imported(model::Cluster& cluster, const v1::Snapshot& snapshot,
     const v1::Volume& volume = *model::find_uuid(cluster.volumes, snapshot.volume_uuid());
     for (std::size_t i = 0; i < used.size(); ++i) {
         v1::Volume source = *model::pooled_parts(cluster, volume).at(i);
-        model::note_snapshot_space(cluster, source, used[i]);
+        plan::note_snapshot_space(cluster, source, used[i]);
         model::Cluster after = cluster;
         after.snapshots[snapshot.name()] = snapshot;
         std::erase_if(after.volumes, [&](const auto& entry) {

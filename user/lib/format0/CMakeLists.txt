@@ -15,5 +15,5 @@ target_include_directories(dnvme_format0_records SYSTEM PUBLIC ${generated})
 target_link_libraries(dnvme_format0_records PUBLIC dnvme_rpc)
 
 dnvme_add_component(format0
-    USES store
+    USES plan_layers store
     LIBRARIES dnvme_format0_records)

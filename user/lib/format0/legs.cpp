@@ -8,6 +8,8 @@
 #include "format0/wire.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
+#include "plan/layers/raid/raid.h"
+#include "plan/layers/thin/layout.h"
 
 namespace dnvme::format0 {
 
@@ -36,7 +38,7 @@ std::uint64_t data_area(const v0::LegSizes& sizes, std::uint64_t block) {
 
 std::uint64_t capacity(std::uint64_t member_bytes, const model::Shape& shape) {
     return model::has_raid(shape.redundancy)
-               ? model::raid_bytes(std::max(member_bytes, model::kRaidMetadata), shape)
+               ? plan::raid_bytes(std::max(member_bytes, plan::kRaidMetadata), shape)
                : member_bytes;
 }
 
@@ -89,8 +91,7 @@ Status check_history(const v0::Leg& leg) {
 
 Status check_pool(const v0::Leg& leg, const model::Shape& shape) {
     const std::uint64_t block = leg.pool_block_bytes();
-    if (!std::has_single_bit(block) || block < model::kMinPoolBlock ||
-        block > model::kMaxPoolBlock) {
+    if (!std::has_single_bit(block) || block < plan::kMinPoolBlock || block > plan::kMaxPoolBlock) {
         return fail(Code::invalid, "a pool has an impossible block size");
     }
     std::uint64_t metadata = model::kSector;

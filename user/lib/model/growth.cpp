@@ -4,8 +4,6 @@
 #include <algorithm>
 
 #include "model/controllers.h"
-#include "model/pool_layout.h"
-#include "model/slices.h"
 
 namespace dnvme::model {
 namespace {
@@ -20,18 +18,6 @@ std::vector<v1::PoolSpace> pool_history(const v1::Leg& leg) {
     now.set_metadata_bytes(leg.pool_metadata_bytes());
     now.set_data_bytes(leg.pool_data_bytes());
     return history;
-}
-
-/// A lower bound for the size with which the members of the volume were created.
-std::uint64_t least_member_bytes(const v1::Volume& volume) {
-    const v1::Leg& leg = volume.legs(0);
-    if (is_multi_active(volume))
-        return (was_resized(volume) ? volume.earlier_sizes(0).size_bytes() : volume.size_bytes()) /
-               static_cast<std::uint64_t>(volume.legs_size());
-    LegLayout least{};
-    least.pool_metadata = pool_history(leg).front().metadata_bytes();
-    least.pool_data = leg.pool_block_bytes();
-    return member_bytes(least, *shape_of(volume));
 }
 
 void add_piece(std::vector<Piece>& pieces, Piece piece) {
@@ -63,27 +49,6 @@ v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes) {
     for (v1::Leg& leg : *volume.mutable_legs())
         leg.set_size_bytes(size_bytes / static_cast<std::uint64_t>(volume.legs_size()));
     return volume;
-}
-
-v1::Volume on_members_of(v1::Volume volume, std::uint64_t member_bytes) {
-    // A member that is smaller than the initial member size is only partly built.
-    if (member_bytes >= volume.legs(0).members(0).size_bytes() ||
-        member_bytes < least_member_bytes(volume))
-        return volume;
-    const std::uint64_t capacity =
-        has_raid(volume.redundancy()) ? raid_bytes(member_bytes, *shape_of(volume)) : member_bytes;
-    for (v1::Leg& leg : *volume.mutable_legs()) {
-        for (v1::LogicalDisk& member : *leg.mutable_members())
-            cut_member(member, member_bytes);
-        if (!is_multi_active(volume))
-            cut_pool(leg, capacity);
-    }
-    const auto pending = std::ranges::find_if(volume.earlier_sizes(), [&](const auto& earlier) {
-        return earlier.until_member_bytes() > member_bytes;
-    });
-    const std::uint64_t size =
-        pending == volume.earlier_sizes().end() ? volume.size_bytes() : pending->size_bytes();
-    return with_size(std::move(volume), size);
 }
 
 void note_resize(v1::Volume& volume, std::uint64_t member_bytes) {

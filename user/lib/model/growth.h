@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "model/layout.h"
 
-/// The extents of pools, and the progress of a resize. Pure. pool_layout.h decides how
-/// much a pool grows.
+/// The extents of pools, and the progress of a resize. Pure. The thin layer decides how much a
+/// pool grows.
 namespace dnvme::model {
 
 /// An extent of a device, in bytes.
@@ -26,11 +26,6 @@ std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint6
 
 /// Returns the volume with a size of @p size_bytes.
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes);
-
-/// Returns the volume as it can be built while its members have only @p member_bytes: with smaller
-/// members and pools, and with the size that it had before the resizes that need more. The devices
-/// built from the result are a subset of those built from the full record.
-v1::Volume on_members_of(v1::Volume volume, std::uint64_t member_bytes);
 
 /// Call before the size changes. The new size needs members of @p member_bytes.
 void note_resize(v1::Volume& volume, std::uint64_t member_bytes);

@@ -10,8 +10,7 @@
 #include "model/cluster.h"
 #include "model/redundancy.h"
 
-/// Size arithmetic: the disk space that a volume of a given size needs. Pure; all values are
-/// 64-bit.
+/// Units and limits of sizes. The block layers compute the space that a volume needs.
 namespace dnvme::model {
 
 inline constexpr std::uint64_t kSector = 512;
@@ -20,68 +19,18 @@ inline constexpr std::uint64_t kMiB = 1ULL << 20;
 inline constexpr std::uint64_t kGiB = 1ULL << 30;
 /// Space reserved for the disk label, and the alignment of slices. Data starts at this offset.
 inline constexpr std::uint64_t kDiskDataOffset = 1 * kMiB;
-/// Space for the dm-raid superblock and write-intent bitmap at the start of each RAID member.
-inline constexpr std::uint64_t kRaidMetadata = 4 * kMiB;
 inline constexpr std::uint32_t kMaxLegs = 64;
 inline constexpr std::uint64_t kMinChunk = 4096;
 inline constexpr std::uint64_t kMaxChunk = kGiB;
 inline constexpr std::uint64_t kDefaultChunk = 65536;
 
-/// Limits of the dm-thin block size and of the number of blocks in a new leg.
-inline constexpr std::uint64_t kMinPoolBlock = 65536;
-inline constexpr std::uint64_t kMaxPoolBlock = kGiB;
-inline constexpr std::uint64_t kMaxPoolBlocks = 1ULL << 22;
-/// Block limit of a resized leg. The pool metadata takes 4 GiB at this limit.
-inline constexpr std::uint64_t kMaxGrownPoolBlocks = 1ULL << 26;
-/// Maximum leg size, 4 PiB. It follows from the block limits of one thin pool.
-inline constexpr std::uint64_t kMaxLeg = kMaxPoolBlock * kMaxPoolBlocks;
-
-/// Maximum number of regions per leg in md's write-intent bitmap.
-inline constexpr std::uint64_t kMaxRegions = 1ULL << 21;
-
-/// Sizes of one leg, all in bytes.
-struct LegLayout {
-    std::uint64_t size;           ///< thin volume
-    std::uint64_t pool_block;     ///< power of two, at least 64 KiB
-    std::uint64_t pool_metadata;  ///< multiple of 1 MiB
-    std::uint64_t pool_data;      ///< whole blocks; covers pool_demand unless `thin` is set
-    bool thin;                    ///< pool_data starts smaller and grows on demand
-    std::uint64_t member;  ///< size of each logical disk, including RAID metadata and redundancy
-    std::uint64_t pool_spare = 0;   ///< whole blocks beyond pool_data that replace leaked blocks
-    std::uint64_t pool_demand = 0;  ///< see v1::Leg.pool_demand_bytes
-};
-
-struct VolumeLayout {
-    std::uint64_t size;  ///< size that hosts see: legs * leg.size, at least the requested size
-    LegLayout leg;
-};
-
-/// Computes the layout of a volume. @p pool_block is the block size of an existing volume; 0
-/// selects a size that gives a leg at most 2^22 blocks. Errors: invalid (size is zero; legs is not
-/// 1-64; the chunk size is out of range or not a power of two; a leg exceeds 4 PiB).
-Result<VolumeLayout> layout_volume(std::uint64_t size_bytes, std::uint32_t legs,
-                                   std::uint64_t chunk_bytes, const Shape& shape,
-                                   std::uint64_t pool_block = 0);
-
-/// Returns the initial thin layout of @p leg, whose pool has two pool_share() increments.
-LegLayout thin_layout(LegLayout leg, const Shape& shape);
-/// Returns the increment by which a thin pool grows: 1/16 of the leg and at least 64 MiB, in whole
-/// blocks. The pool grows when its free space falls to this amount.
-std::uint64_t pool_share(std::uint64_t leg_bytes, std::uint64_t pool_block);
+inline std::uint64_t divide_up(std::uint64_t value, std::uint64_t divisor) {
+    return value / divisor + (value % divisor != 0 ? 1 : 0);
+}
 
 /// Rounds @p bytes up to a multiple of @p block.
-std::uint64_t whole_blocks(std::uint64_t bytes, std::uint64_t block);
-/// Returns the member size that the leg needs to hold its pool.
-std::uint64_t member_bytes(const LegLayout& leg, const Shape& shape);
-/// Returns the usable capacity of a RAID array with members of this size.
-std::uint64_t raid_bytes(std::uint64_t member_bytes, const Shape& shape);
-/// Returns the region size of the write-intent bitmap for a new leg, in bytes.
-std::uint64_t raid_region(const LegLayout& leg, const Shape& shape);
-
-/// Returns the most pool metadata that the mappings of @p blocks blocks can take.
-std::uint64_t mapping_bytes(std::uint64_t blocks);
-
-/// Returns the size of a metadata area for @p blocks mappings, beside @p held_bytes of metadata.
-std::uint64_t pool_metadata_for(std::uint64_t blocks, std::uint64_t held_bytes = 0);
+inline std::uint64_t whole_blocks(std::uint64_t bytes, std::uint64_t block) {
+    return divide_up(bytes, block) * block;
+}
 
 }  // namespace dnvme::model

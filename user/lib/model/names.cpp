@@ -3,25 +3,16 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 #include <absl/strings/ascii.h>
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include "base/uuid.h"
-#include "base/words.h"
 
 namespace dnvme::model {
 namespace {
 
-using namespace std::string_view_literals;
-
-/// Indexed by DmKind.
-constexpr std::array kDmKinds = {"slices"sv, "gate"sv,   "rmeta"sv, "rdata"sv, "raid"sv,
-                                 "crypt"sv,  "tmeta"sv,  "tdata"sv, "pool"sv,  "thin"sv,
-                                 "leg"sv,    "stripe"sv, "link"sv,  "copy"sv,  "frontend"sv};
-constexpr std::string_view kUuidPrefix = "DNVME-";
 constexpr std::string_view kNqnUuidPrefix = "nqn.2014-08.org.nvmexpress:uuid:";
 constexpr std::string_view kHeadPrefix = "dnvme-";
 constexpr std::string_view kLegHeadPrefix = "dnvme-leg-";
@@ -76,38 +67,6 @@ tl::unexpected<Error> bad_nqn(std::string_view nqn, std::string_view why) {
             why));
 }
 
-}  // namespace
-
-std::string_view to_string(DmKind kind) {
-    return kDmKinds.at(static_cast<std::size_t>(kind));
-}
-
-std::string dm_uuid(DmKind kind, std::string_view uuid) {
-    return concat({kUuidPrefix, to_string(kind), "-", uuid});
-}
-
-std::string dm_name(DmKind kind, std::string_view uuid) {
-    return concat({"dnvme-", to_string(kind), "-", uuid});
-}
-
-namespace {
-
-/// Returns kind and uuid like parse_dm_uuid(), but without copying: this is called often for every
-/// device.
-std::optional<std::pair<DmKind, std::string_view>> split_dm_uuid(std::string_view dm_uuid) {
-    if (!dm_uuid.starts_with(kUuidPrefix))
-        return std::nullopt;
-    dm_uuid.remove_prefix(kUuidPrefix.size());
-    const std::size_t hyphen = dm_uuid.find('-');
-    const auto* const kind = std::find(kDmKinds.begin(), kDmKinds.end(), dm_uuid.substr(0, hyphen));
-    if (hyphen == std::string_view::npos || kind == kDmKinds.end())
-        return std::nullopt;
-    const std::string_view uuid = dm_uuid.substr(hyphen + 1);
-    if (!is_uuid(uuid))
-        return std::nullopt;
-    return std::pair(static_cast<DmKind>(kind - kDmKinds.begin()), uuid);
-}
-
 std::optional<std::string> uuid_behind(std::string_view prefix, std::string_view name) {
     if (!name.starts_with(prefix) || !is_uuid(name.substr(prefix.size())))
         return std::nullopt;
@@ -115,25 +74,6 @@ std::optional<std::string> uuid_behind(std::string_view prefix, std::string_view
 }
 
 }  // namespace
-
-std::optional<DmIdentity> parse_dm_uuid(std::string_view dm_uuid) {
-    const auto parts = split_dm_uuid(dm_uuid);
-    if (!parts)
-        return std::nullopt;
-    return DmIdentity{parts->first, std::string(parts->second)};
-}
-
-bool is_kind(std::string_view dm_uuid, std::initializer_list<DmKind> kinds) {
-    // Compares the kind before parsing: this is called often for every device, and most do not
-    // match.
-    const std::string_view rest = dm_uuid.substr(std::min(kUuidPrefix.size(), dm_uuid.size()));
-    return std::ranges::any_of(kinds, [&](DmKind kind) {
-        if (!rest.starts_with(kDmKinds.at(static_cast<std::size_t>(kind))))
-            return false;
-        const auto parts = split_dm_uuid(dm_uuid);
-        return parts && parts->first == kind;
-    });
-}
 
 std::string subsystem_nqn(std::string_view controller_uuid) {
     return fmt::format("{}{}", kNqnUuidPrefix, controller_uuid);

@@ -2,54 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 
-/// Builds and parses the names that dnvme gives to kernel objects. Pure.
+/// Builds and parses the names that dnvme gives to kernel objects other than dm devices. Pure.
 namespace dnvme::model {
-
-/// The role of a dnvme device-mapper device. It is part of the device's name and uuid.
-enum class DmKind {
-    slices,
-    gate,
-    rmeta,
-    rdata,
-    raid,
-    crypt,
-    tmeta,
-    tdata,
-    pool,
-    thin,
-    leg,
-    stripe,
-    link,
-    copy,
-    frontend
-};
-
-std::string_view to_string(DmKind kind);
-
-/// Returns "DNVME-<kind>-<uuid>". slices and gate use the uuid of the logical disk, and rmeta and
-/// rdata its gate_uuid(). raid, crypt, tmeta, tdata, pool, thin and leg use the uuid of the leg.
-/// frontend uses the uuid of the controller, which is the volume's uuid for controller 0. stripe
-/// and copy use the uuid of the volume or the logical disk that receives the copy. During a
-/// migration, they and link use v1::Migration.mirror.
-std::string dm_uuid(DmKind kind, std::string_view uuid);
-/// Returns "dnvme-<kind>-<uuid>", the name under /dev/mapper.
-std::string dm_name(DmKind kind, std::string_view uuid);
-
-struct DmIdentity {
-    DmKind kind;
-    std::string uuid;
-};
-/// Inverse of dm_uuid(). Returns nullopt if the device does not belong to dnvme.
-std::optional<DmIdentity> parse_dm_uuid(std::string_view dm_uuid);
-/// Whether the device belongs to dnvme and has one of these kinds.
-bool is_kind(std::string_view dm_uuid, std::initializer_list<DmKind> kinds);
 
 /// "nqn.2014-08.org.nvmexpress:uuid:<controller uuid>" (NVMe base specification 2.0, 4.5).
 std::string subsystem_nqn(std::string_view controller_uuid);

@@ -8,9 +8,9 @@
 #include "base/size.h"
 #include "model/growth.h"
 #include "model/moves.h"
-#include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/allocator.h"
 
 namespace dnvme::plan {
@@ -84,8 +84,8 @@ void end_rebuilds(v1::Volume& volume) {
     }
 }
 
-Result<GrownVolume> grow(const model::Cluster& cluster, v1::Volume volume,
-                         const model::LegLayout& layout, Stale stale) {
+Result<GrownVolume> grow(const model::Cluster& cluster, v1::Volume volume, const LegLayout& layout,
+                         Stale stale) {
     const bool grows = std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
         return leg.members(0).size_bytes() < layout.member;
     });
@@ -95,16 +95,16 @@ Result<GrownVolume> grow(const model::Cluster& cluster, v1::Volume volume,
     if (grows)
         end_rebuilds(volume);
     for (v1::Leg& leg : *volume.mutable_legs())
-        model::set_pool_sizes(leg, layout);
+        set_pool_sizes(leg, layout);
     return grow_members(cluster, std::move(volume), layout.member, stale);
 }
 
 Result<v1::Volume> refill(const model::Cluster& cluster, const v1::Volume& volume, Stale stale) {
     constexpr std::uint64_t kLeast = 4 * model::kMiB;
     const bool is_spare = model::has_all_blocks(volume.legs(0));
-    for (std::uint64_t bytes = model::pool_increment(volume.legs(0));; bytes /= 2) {
+    for (std::uint64_t bytes = pool_increment(volume.legs(0));; bytes /= 2) {
         auto grown =
-            (is_spare ? model::layout_with_spare(volume) : model::layout_filled(volume, bytes))
+            (is_spare ? layout_with_spare(volume) : layout_filled(volume, bytes))
                 .and_then([&](const auto& layout) { return grow(cluster, volume, layout, stale); });
         if (grown || is_spare || grown.error().code() != Code::no_space || bytes <= kLeast)
             return grown.map(&GrownVolume::volume);
@@ -114,22 +114,21 @@ Result<v1::Volume> refill(const model::Cluster& cluster, const v1::Volume& volum
 }  // namespace
 
 Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
-                               const model::LegLayout& layout) {
+                               const LegLayout& layout) {
     return grow(cluster, std::move(volume), layout, Stale::must_grow);
 }
 
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
-                              const model::VolumeLayout& layout) {
+                              const VolumeLayout& layout) {
     model::note_resize(volume, layout.leg.member);
     return grow_pools(cluster, model::with_size(std::move(volume), layout.size), layout.leg);
 }
 
 Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& volume,
                               bool is_generous) {
-    auto grown =
-        model::layout_needed(cluster, volume, is_generous).and_then([&](const auto& layout) {
-            return grow_pools(cluster, volume, layout);
-        });
+    auto grown = layout_needed(cluster, volume, is_generous).and_then([&](const auto& layout) {
+        return grow_pools(cluster, volume, layout);
+    });
     return !grown && is_generous ? fit_pools(cluster, volume) : grown;
 }
 

@@ -6,6 +6,7 @@
 
 #include "model/cluster.h"
 #include "model/layout.h"
+#include "plan/layers/thin/pool_layout.h"
 
 /// Allocates space for a growing volume. Pure.
 namespace dnvme::plan {
@@ -21,13 +22,13 @@ struct GrownVolume {
 /// no_space (names the member, the disk and the missing amount), precondition (a member's disk has
 /// no record; a member of a parity leg is not in-sync).
 Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
-                               const model::LegLayout& layout);
+                               const LegLayout& layout);
 
 /// Like grow_pools(), and also resizes the volume.
 Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
-                              const model::VolumeLayout& layout);
+                              const VolumeLayout& layout);
 
-/// Grows the pools to model::layout_needed(), if they are smaller. With @p is_generous, adds some
+/// Grows the pools to layout_needed(), if they are smaller. With @p is_generous, adds some
 /// space for later if the disks have it. Errors: as these two functions.
 Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& volume,
                               bool is_generous = false);

@@ -8,8 +8,9 @@
 
 #include "base/size.h"
 #include "base/uuid.h"
-#include "model/pool_layout.h"
 #include "placement/place.h"
+#include "plan/layers/raid/raid.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/cluster_inventory.h"
 
 namespace dnvme::plan {
@@ -34,13 +35,13 @@ Result<placement::Request> make_request(const model::Cluster& cluster, const Leg
 
 v1::Leg make_leg(const model::Cluster& cluster, const LegsWanted& wanted,
                  const placement::Leg& placed) {
-    const model::LegLayout& layout = wanted.layout;
+    const LegLayout& layout = wanted.layout;
     v1::Leg leg;
     leg.set_uuid(make_uuid());
     leg.set_epoch(1);
     leg.set_size_bytes(layout.size);
-    model::set_pool_sizes(leg, layout);
-    leg.set_region_bytes(model::raid_region(layout, wanted.shape));
+    set_pool_sizes(leg, layout);
+    leg.set_region_bytes(raid_region(layout, wanted.shape));
     leg.set_sector_bytes(wanted.sector_bytes);
     for (const placement::Member& place : placed.members) {
         v1::LogicalDisk* member = leg.add_members();

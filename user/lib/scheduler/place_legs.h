@@ -8,6 +8,7 @@
 #include "model/layout.h"
 #include "model/sectors.h"
 #include "placement/place_one.h"
+#include "plan/layers/thin/layout.h"
 
 /// Places new legs by translating between the cluster records and the placement library. Pure,
 /// except that it generates uuids.
@@ -31,7 +32,7 @@ Result<Pins> make_pins(const std::vector<Pin>& pins, std::uint32_t legs, std::ui
 struct LegsWanted {
     std::uint32_t legs = 1;
     model::Shape shape;
-    model::LegLayout layout;
+    LegLayout layout;
     v1::PlacementRules rules;
     Pins pins;
     /// Whether members of a leg may share a node if there are too few nodes.

@@ -9,6 +9,7 @@
 #include "base/size.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
+#include "plan/layers/raid/raid.h"
 
 namespace dnvme::scrub {
 namespace {
@@ -45,7 +46,7 @@ std::uint32_t percent_done(const v1::Volume& volume) {
         return 100;
     const v1::Leg& leg = volume.legs(static_cast<int>(current.leg()));
     const std::uint64_t size = model::has_parity(volume.redundancy()) && !leg.members().empty()
-                                   ? leg.members(0).size_bytes() - model::kRaidMetadata
+                                   ? leg.members(0).size_bytes() - plan::kRaidMetadata
                                    : leg.pool_data_bytes();
     const double share =
         current.in_data() && current.position_bytes() < size

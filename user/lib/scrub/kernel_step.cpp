@@ -10,13 +10,12 @@
 
 #include "base/fd.h"
 #include "model/layout.h"
-#include "model/names.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
+#include "plan/layers/raid/raid.h"
 #include "scrub/step.h"
 #include "scrub/thin_metadata.h"
 #include "sys/dm/dm_task.h"
-#include "sys/dm/dm_text.h"
 #include "sys/os/stuck_threads.h"
 
 namespace dnvme::scrub {
@@ -26,7 +25,7 @@ namespace {
 constexpr const char* kStatsProgram = "dnvme-scrub";
 
 std::string array_of(const v1::Leg& leg) {
-    return model::dm_uuid(model::DmKind::raid, leg.uuid());
+    return plan::kRaidKind.dm_uuid(leg.uuid());
 }
 
 Result<std::string> message_array(const v1::Leg& leg, const std::string& text) {
@@ -43,7 +42,7 @@ Status check_array(const Step& step) {
     const auto targets = sys::ask_targets(DM_DEVICE_STATUS, array_of(step.leg));
     if (!targets || targets->size() != 1)
         return fail(Code::unavailable, "the array is not running");
-    const auto status = sys::parse_raid_status(targets->front().params);
+    const auto status = plan::parse_raid_status(targets->front().params);
     if (!status)
         return pass(status.error());
     if (status->sync_action != "idle" || status->synced_sectors < status->total_sectors)
@@ -53,7 +52,7 @@ Status check_array(const Step& step) {
     const model::Shape shape{.redundancy = step.redundancy,
                              .members = static_cast<std::uint32_t>(step.members.size())};
     if (targets->front().length_sectors * model::kSector !=
-        model::raid_bytes(step.leg.members(0).size_bytes(), shape))
+        plan::raid_bytes(step.leg.members(0).size_bytes(), shape))
         return fail(Code::unavailable, "the volume is being resized");
     return {};
 }

@@ -14,6 +14,7 @@
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/slices.h"
+#include "plan/layers/raid/raid.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
@@ -119,12 +120,12 @@ class LegScan {
 
 /// Parity covers unallocated blocks too, and a rebuild depends on them, so all stripes count.
 Status LegScan::scan_stripes() {
-    const std::uint64_t size = step_.leg.members(0).size_bytes() - model::kRaidMetadata;
+    const std::uint64_t size = step_.leg.members(0).size_bytes() - plan::kRaidMetadata;
     pass_.set_in_data(true);
     while (pass_.position_bytes() < size && has_budget()) {
         const Extent stripe{.first_member = 0,
                             .members = step_.members.size(),
-                            .offset = model::kRaidMetadata + pass_.position_bytes(),
+                            .offset = plan::kRaidMetadata + pass_.position_bytes(),
                             .size = kRaidChunk,
                             .metadata_block = {}};
         if (Status checked = check(stripe); !checked)
@@ -196,7 +197,7 @@ Result<Extent> LegScan::pool_extent(bool is_data, std::uint64_t offset) const {
         extent.members = 2;
         extent.offset = chunk / pairs * kRaidChunk + *in_array % kRaidChunk;
     }
-    extent.offset += model::has_raid(step_.redundancy) ? model::kRaidMetadata : 0;
+    extent.offset += model::has_raid(step_.redundancy) ? plan::kRaidMetadata : 0;
     return extent;
 }
 
@@ -246,7 +247,7 @@ std::optional<Fault> LegScan::compare(const Extent& extent, const Blocks& blocks
     if (step_.redundancy == v1::REDUNDANCY_RAID5)
         return compare_raid5(blocks);
     if (step_.redundancy == v1::REDUNDANCY_RAID6)
-        return compare_raid6(blocks, (extent.offset - model::kRaidMetadata) / kRaidChunk);
+        return compare_raid6(blocks, (extent.offset - plan::kRaidMetadata) / kRaidChunk);
     return compare_copies(blocks, extent.metadata_block);
 }
 

@@ -14,6 +14,7 @@
 #include "base/number.h"
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/references.h"
 #include "sim/sim_rules.h"
@@ -26,8 +27,7 @@ namespace {
 /// A failed copy device also fails the writes that a gate retries.
 bool holds_again(const plan::KernelState& kernel, const std::string& uuid) {
     const auto gate = kernel.dm.find(uuid);
-    return gate != kernel.dm.end() &&
-           model::is_kind(uuid, {model::DmKind::rmeta, model::DmKind::rdata}) &&
+    return gate != kernel.dm.end() && plan::is_kind(uuid, plan::kRmetaKind, plan::kRdataKind) &&
            std::ranges::any_of(plan::dm_devices_below(gate->second), [&](const auto& below) {
                const auto copy = kernel.dm.find(below);
                return copy != kernel.dm.end() && copy->second.copy.state == DNVME_COPY_FAILED;
@@ -140,7 +140,7 @@ Status Simulator::run(const plan::Action& action) {
     if (Status allowed = check_action(view, action); !allowed)
         return pass(allowed.error(), description);
     if (const auto* check = std::get_if<plan::HoldErrors>(&action);
-        check != nullptr && model::is_kind(check->uuid, {model::DmKind::raid}) &&
+        check != nullptr && plan::is_kind(check->uuid, plan::kRaidKind) &&
         health(kernel_.dm.at(check->uuid)).letters.find(plan::RaidHealth::kFailed) !=
             std::string::npos)
         return refused(EIO, description);
@@ -303,9 +303,8 @@ void Simulator::fail_member(const std::string& raid_uuid, std::size_t index) {
 }
 
 void Simulator::err_member(const std::string& member_uuid) {
-    std::set<std::string> failing{
-        plan::dm_reference(model::dm_uuid(model::DmKind::gate, member_uuid)),
-        plan::nvme_reference(member_uuid)};
+    std::set<std::string> failing{plan::dm_reference(plan::kGateKind.dm_uuid(member_uuid)),
+                                  plan::nvme_reference(member_uuid)};
     for (auto& [uuid, device] : kernel_.dm) {
         if (device.copy.state == 0)
             continue;
@@ -319,7 +318,7 @@ void Simulator::err_member(const std::string& member_uuid) {
     }
     for (const auto& [uuid, device] : kernel_.dm) {
         const auto is_below = [&device = device](const auto& one) { return holds(device, one); };
-        if (model::is_kind(uuid, {model::DmKind::rmeta, model::DmKind::rdata}) &&
+        if (plan::is_kind(uuid, plan::kRmetaKind, plan::kRdataKind) &&
             (uuid.ends_with(member_uuid) || std::ranges::any_of(failing, is_below)))
             gates_fenced_.try_emplace(uuid, DNVME_STATE_HELD);
     }

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
+#include "base/word_reader.h"
 #include "plan/layers/gate_table.h"
 #include "sys/os/kernel_error.h"
-#include "sys/os/word_reader.h"
 
 namespace dnvme::sys {
 
@@ -17,7 +17,7 @@ Result<std::uint64_t> SimGates::epoch_of(const std::string& uuid) const {
     if (device == kernel_.dm.end()) {
         return refused(ENXIO, "dm device " + uuid);
     }
-    if (device->second.table.empty() || device->second.table[0].type != "dnvme") {
+    if (device->second.table.empty() || device->second.table[0].type != DNVME_TARGET_NAME) {
         return refused(EINVAL, fmt::format("dm device {} is not a gate", uuid));
     }
     if (const auto fenced = fenced_.find(uuid); fenced != fenced_.end()) {

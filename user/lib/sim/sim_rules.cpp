@@ -13,7 +13,6 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "plan/actions/heads.h"
-#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/stack.h"
 #include "plan/state/portals.h"
 #include "plan/state/references.h"
@@ -23,19 +22,13 @@
 namespace dnvme::sys {
 namespace {
 
-std::uint64_t sectors_of(const plan::DmDevice& device) {
-    std::uint64_t sectors = 0;
-    for (const plan::DmTarget& target : device.table)
-        sectors += target.length_sectors;
-    return sectors;
-}
-
 bool has_enabled_path(const plan::Head& head) {
     return std::any_of(head.paths.begin(), head.paths.end(),
                        [](const auto& path) { return path.second.enabled; });
 }
 
-/// One rule for each action, which rejects what the kernel would reject.
+/// One rule for each action, which rejects what the kernel would reject. The block layers add the
+/// rules of their own targets.
 class Rules {
   public:
     explicit Rules(const SimView& view) : view_(view), kernel_(view.kernel) {}
@@ -43,7 +36,7 @@ class Rules {
     Status operator()(const plan::LoadModule&) const { return {}; }
     Status operator()(const plan::CreateDm& a) const;
     Status operator()(const plan::ReloadDm& a) const;
-    Status operator()(const plan::Fence&) const { return not_mine(); }
+    Status operator()(const plan::Fence&) const { return not_a_kernel_step(); }
     Status operator()(const plan::FailAll& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::ResumeDm& a) const { return device_exists(a.uuid); }
     Status operator()(const plan::RemoveDm& a) const { return device_closed(a.uuid); }
@@ -54,8 +47,8 @@ class Rules {
     Status operator()(const plan::FailMember& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::ReleaseMember& a) const { return gate_exists(a.uuid); }
     Status operator()(const plan::HoldErrors& a) const { return device_exists(a.uuid); }
-    Status operator()(const plan::CreateThin& a) const;
-    Status operator()(const plan::DeleteThin& a) const;
+    Status operator()(const plan::CreateThin& /*a*/) const { return {}; }
+    Status operator()(const plan::DeleteThin& /*a*/) const { return {}; }
     Status operator()(const plan::Pause& a) const;
     Status operator()(const plan::Unpause& a) const;
     Status operator()(const plan::Preallocate& a) const { return gate_exists(a.uuid); }
@@ -96,10 +89,10 @@ class Rules {
     Status operator()(const plan::EnablePath& a) const;
     Status operator()(const plan::DisablePath& a) const { return path_exists(a.head, a.path); }
     Status operator()(const plan::RemovePath& a) const { return path_exists(a.head, a.path); }
-    Status operator()(const plan::StoreStep auto&) const { return not_mine(); }
+    Status operator()(const plan::StoreStep auto&) const { return not_a_kernel_step(); }
 
   private:
-    static Status not_mine() {
+    static Status not_a_kernel_step() {
         return fail(Code::internal, "a store action was passed to the kernel");
     }
     [[nodiscard]] Status device_exists(const std::string& uuid) const;
@@ -109,10 +102,6 @@ class Rules {
     [[nodiscard]] Status target_loads(const plan::DmTarget& target) const;
     [[nodiscard]] Status linear_fits(const plan::DmTarget& target) const;
     [[nodiscard]] Status parts_fit(const plan::DmTarget& target) const;
-    [[nodiscard]] Status thin_exists(const plan::DmTarget& target) const;
-    [[nodiscard]] const plan::DmDevice* device_of_thin(const std::string& pool_uuid,
-                                                       std::uint32_t id) const;
-    [[nodiscard]] bool takes_writes(const std::string& uuid) const;
     [[nodiscard]] std::uint64_t size_of(const std::string& reference) const;
     [[nodiscard]] Status head_exists(const std::string& head) const;
     [[nodiscard]] Status path_exists(const std::string& head, const std::string& path) const;
@@ -154,7 +143,7 @@ Status Rules::device_closed(const std::string& uuid) const {
 std::uint64_t Rules::size_of(const std::string& reference) const {
     for (const std::string& uuid : uuids_in(reference, "dm")) {
         if (const auto device = kernel_.dm.find(uuid); device != kernel_.dm.end())
-            return sectors_of(device->second) * model::kSector;
+            return device->second.sectors() * model::kSector;
     }
     if (const auto members = uuids_in(reference, "head"); !members.empty())
         return view_.heads.size_of(model::leg_head_dir(members[0]));
@@ -180,31 +169,12 @@ Status Rules::parts_fit(const plan::DmTarget& target) const {
     return {};
 }
 
-Status Rules::thin_exists(const plan::DmTarget& target) const {
-    const auto words = split_words(target.params);
-    const auto id = words.size() >= 2 ? to_number<std::uint32_t>(words[1]) : std::nullopt;
-    if (!id)
-        return refused(EINVAL, "thin: Invalid argument count");
-    if (view_.remotes.has_network())
-        return {};  // another process may have created it
-    for (const std::string& uuid : uuids_in(words[0], "dm")) {
-        const auto thins = view_.thins.find(pool_metadata(kernel_, uuid));
-        if (thins != view_.thins.end() && thins->second.contains(*id))
-            return {};
-    }
-    return refused(ENODATA, fmt::format("thin: Couldn't open thin internal device {}", *id));
-}
-
 Status Rules::target_loads(const plan::DmTarget& target) const {
     for (const std::string& reference : references_in(target.params)) {
         if (size_of(reference) == 0)
             return refused(ENXIO, fmt::format("{}: device {}", target.type, reference));
     }
-    if (target.type == "linear")
-        return linear_fits(target);
-    if (target.type == "thin")
-        return thin_exists(target);
-    return parts_fit(target);
+    return target.type == "linear" ? linear_fits(target) : parts_fit(target);
 }
 
 Status Rules::table_loads(const std::vector<plan::DmTarget>& table) const {
@@ -226,13 +196,13 @@ Status Rules::operator()(const plan::CreateDm& a) const {
         if (uuid == a.device.uuid || device.name == a.device.name)
             return refused(EEXIST, "dm device " + a.device.name);
     }
-    return plan::check_key(a.device).and_then([&] { return table_loads(a.device.table); });
+    return table_loads(a.device.table);
 }
 
 Status Rules::operator()(const plan::ReloadDm& a) const {
     if (Status exists = device_exists(a.device.uuid); !exists)
         return exists;
-    return plan::check_key(a.device).and_then([&] { return table_loads(a.device.table); });
+    return table_loads(a.device.table);
 }
 
 Status Rules::operator()(const plan::WipeDm& a) const {
@@ -275,51 +245,6 @@ Status Rules::operator()(const plan::Disconnect& a) const {
     if (!a.is_below_gate && plan::is_held(kernel_, model::uuid_in_nqn(a.nqn).value_or("")))
         return refused(EBUSY, "connection to " + a.nqn);
     return {};
-}
-
-/// The dm device of a thin volume, or null.
-const plan::DmDevice* Rules::device_of_thin(const std::string& pool_uuid, std::uint32_t id) const {
-    const std::string params = fmt::format("{} {}", plan::dm_reference(pool_uuid), id);
-    for (const auto* thin : plan::devices_above(kernel_, model::DmKind::thin, pool_uuid)) {
-        if (thin->table[0].params == params)
-            return thin;
-    }
-    return nullptr;
-}
-
-/// Whether a frontend that is not paused can write to the device.
-bool Rules::takes_writes(const std::string& uuid) const {
-    const auto leases = plan::devices_above(kernel_, model::DmKind::leg, uuid);
-    return std::ranges::any_of(plan::devices_above(kernel_, model::DmKind::frontend, uuid),
-                               [](const auto* frontend) { return !frontend->is_paused; }) ||
-           std::ranges::any_of(leases,
-                               [this](const auto* gate) { return takes_writes(gate->uuid); });
-}
-
-/// The kernel does not refuse the snapshot of a device in use, but would corrupt that device.
-Status Rules::operator()(const plan::CreateThin& a) const {
-    const std::string metadata = pool_metadata(kernel_, a.pool_uuid);
-    if (metadata.empty())
-        return refused(ENXIO, "thin pool " + a.pool_uuid);
-    const auto has = [&](std::uint32_t id) {
-        return view_.thins.contains(metadata) && view_.thins.at(metadata).contains(id);
-    };
-    if (has(a.thin_id))
-        return a.is_live() ? refused(EEXIST, "thin volume") : Status();
-    if (!a.origin_id)
-        return {};
-    if (!has(*a.origin_id))
-        return refused(ENODATA, "origin of the thin volume");
-    const plan::DmDevice* origin = device_of_thin(a.pool_uuid, *a.origin_id);
-    return origin != nullptr && takes_writes(origin->uuid) ? refused(EBUSY, "the origin is in use")
-                                                           : Status();
-}
-
-Status Rules::operator()(const plan::DeleteThin& a) const {
-    if (pool_metadata(kernel_, a.pool_uuid).empty())
-        return refused(ENXIO, "thin pool " + a.pool_uuid);
-    return device_of_thin(a.pool_uuid, a.thin_id) != nullptr ? refused(EBUSY, "thin volume")
-                                                             : Status();
 }
 
 Status Rules::operator()(const plan::Pause& a) const {
@@ -566,16 +491,13 @@ Status Rules::operator()(const plan::EnablePath& a) const {
 }  // namespace
 
 Status check_action(const SimView& view, const plan::Action& action) {
-    return std::visit(Rules(view), action);
-}
-
-std::string pool_metadata(const plan::KernelState& kernel, const std::string& pool_uuid) {
-    const auto pool = kernel.dm.find(pool_uuid);
-    if (pool == kernel.dm.end() || pool->second.table.size() != 1 ||
-        pool->second.table[0].type != "thin-pool")
-        return "";
-    const auto references = references_in(pool->second.table[0].params);
-    return references.empty() ? "" : references[0];
+    const plan::SimulatedNode node{view.kernel, view.thins, view.remotes.has_network()};
+    return std::visit(Rules(view), action).and_then([&] {
+        return plan::simulate(node, action).map_error([](const Error& error) {
+            const int number = error.sys_errno();
+            return number == 0 ? error : Error(code_of(number), error.message(), number);
+        });
+    });
 }
 
 }  // namespace dnvme::sys

@@ -29,7 +29,4 @@ struct SimView {
 /// Rejects the tables and messages that the real kernel would reject. Pure.
 Status check_action(const SimView& view, const plan::Action& action);
 
-/// Returns the reference of the metadata device of pool @p pool_uuid. Empty if that is not a pool.
-std::string pool_metadata(const plan::KernelState& kernel, const std::string& pool_uuid);
-
 }  // namespace dnvme::sys

@@ -8,7 +8,7 @@
 
 #include "base/words.h"
 #include "model/layout.h"
-#include "model/names.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/os/stuck_threads.h"
 #include "thin/listing.h"
 #include "thin/metadata_image.h"
@@ -228,7 +228,7 @@ Result<PoolCheck> check_pool(const PoolJob& job, sys::ToolRunner& runner) {
 }
 
 Result<PoolCheck> check_device(const PoolJob& job, sys::ToolRunner& runner) {
-    const sys::StepMark mark(model::dm_uuid(model::DmKind::pool, job.leg));
+    const sys::StepMark mark(plan::kPoolKind.dm_uuid(job.leg));
     return conclude(job, MetadataDevice::open(job.device, false).and_then([&](const auto& device) {
         return check_copy(job, device, runner);
     }));
@@ -236,7 +236,7 @@ Result<PoolCheck> check_device(const PoolJob& job, sys::ToolRunner& runner) {
 
 /// If this thread outlives its daemon, the open device keeps the pool and other repairs away.
 Result<PoolCheck> repair_device(const PoolJob& job, sys::ToolRunner& runner) {
-    const sys::StepMark mark(model::dm_uuid(model::DmKind::pool, job.leg));
+    const sys::StepMark mark(plan::kPoolKind.dm_uuid(job.leg));
     return conclude(job, MetadataDevice::open(job.device, true).and_then([&](const auto& device) {
         return Repair(job, device, runner).run();
     }));

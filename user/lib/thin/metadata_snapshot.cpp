@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/words.h"
-#include "model/names.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/dm/dm_client.h"
 #include "sys/dm/dm_task.h"
 #include "sys/os/stuck_threads.h"
@@ -71,7 +71,7 @@ Status release_if_held(const std::string& pool, sys::ToolRunner& runner) {
 
 Status inspect_pool(const std::string& leg, sys::ToolRunner& runner,
                     std::vector<std::string> arguments, const sys::OutputSink& sink) {
-    const std::string pool = model::dm_uuid(model::DmKind::pool, leg);
+    const std::string pool = plan::kPoolKind.dm_uuid(leg);
     const PoolLock lock(pool);
     const sys::StepMark mark(pool);
     if (Status reserved = release_if_held(pool, runner).and_then([&] {
@@ -80,7 +80,7 @@ Status inspect_pool(const std::string& leg, sys::ToolRunner& runner,
         !reserved)
         return reserved;
     arguments.emplace_back("--metadata-snap");
-    arguments.push_back(sys::dm_path(model::dm_name(model::DmKind::tmeta, leg)));
+    arguments.push_back(sys::dm_path(plan::kTmetaKind.dm_name(leg)));
     const Status ran = runner.run(std::move(arguments), sink);
     // This also proves that the snapshot existed for as long as the tool ran.
     const Status released = send_to_pool(pool, runner, "release_metadata_snap");
@@ -88,7 +88,7 @@ Status inspect_pool(const std::string& leg, sys::ToolRunner& runner,
 }
 
 Status release_leftover(const std::string& leg, sys::ToolRunner& runner) {
-    const std::string pool = model::dm_uuid(model::DmKind::pool, leg);
+    const std::string pool = plan::kPoolKind.dm_uuid(leg);
     const PoolLock lock(pool);
     const sys::StepMark mark(pool);
     return release_if_held(pool, runner);

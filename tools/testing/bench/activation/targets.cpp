@@ -8,8 +8,8 @@
 #include <libdevmapper.h>
 #include <linux/dm-dnvme.h>
 
+#include "plan/layers/gate/status.h"
 #include "sys/dm/dm_task.h"
-#include "sys/dm/dm_text.h"
 
 namespace dnvme::bench {
 namespace {
@@ -38,7 +38,7 @@ Result<Targets::Owner> Targets::owner(std::uint32_t nsid) {
             return pass(asked.error());
         }
         const auto targets = task.targets();
-        const auto status = sys::parse_dnvme_status(targets.empty() ? "" : targets[0].params);
+        const auto status = plan::parse_dnvme_status(targets.empty() ? "" : targets[0].params);
         if (!status) {
             return pass(status.error());
         }

@@ -9,6 +9,7 @@
 #include "format0/backup.h"
 #include "model/growth.h"
 #include "model/validity.h"
+#include "plan/layers/raid/raid.h"
 #include "samples.h"
 
 namespace dnvme::format0 {
@@ -141,7 +142,7 @@ void expect_pools_on_members(const v1::Volume& volume) {
     for (const v1::Leg& leg : volume.legs()) {
         const std::uint64_t member = leg.members(0).size_bytes();
         const std::uint64_t capacity = model::has_raid(volume.redundancy())
-                                           ? model::raid_bytes(member, *model::shape_of(volume))
+                                           ? plan::raid_bytes(member, *model::shape_of(volume))
                                            : member;
         for (const model::Piece& piece : model::pool_areas(leg).data) {
             EXPECT_LE(piece.size, capacity);

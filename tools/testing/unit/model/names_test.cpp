@@ -14,38 +14,6 @@ using testing::HasSubstr;
 
 const std::string kUuid = "0b5bf8a4-6a2c-4a45-9d1e-8d3ae02a4c11";
 
-constexpr DmKind kAllKinds[] = {DmKind::slices, DmKind::gate,    DmKind::rmeta, DmKind::rdata,
-                                DmKind::raid,   DmKind::tmeta,   DmKind::tdata, DmKind::pool,
-                                DmKind::thin,   DmKind::frontend};
-
-TEST(DmNames, ContainKindAndUuid) {
-    EXPECT_EQ(dm_uuid(DmKind::gate, kUuid), "DNVME-gate-" + kUuid);
-    EXPECT_EQ(dm_name(DmKind::frontend, kUuid), "dnvme-frontend-" + kUuid);
-}
-
-TEST(DmNames, ParseBackToKindAndUuid) {
-    std::set<std::string> seen;
-    for (const DmKind kind : kAllKinds) {
-        const std::string uuid = dm_uuid(kind, kUuid);
-        EXPECT_TRUE(seen.insert(uuid).second) << uuid;
-        const auto identity = parse_dm_uuid(uuid);
-        ASSERT_TRUE(identity) << uuid;
-        EXPECT_EQ(identity->kind, kind);
-        EXPECT_EQ(identity->uuid, kUuid);
-        // The kernel limits both names and uuids to 128 bytes, including the terminating NUL.
-        EXPECT_LT(uuid.size(), 128U);
-    }
-}
-
-TEST(DmNames, ForeignAndMalformedUuidsAreRejected) {
-    for (const std::string& uuid :
-         {std::string(), std::string("DNVME-"), std::string("DNVME-gate"),
-          std::string("DNVME-gate-"), "LVM-" + kUuid, "DNVME-disk-" + kUuid, "dnvme-gate-" + kUuid,
-          "DNVME-gate-" + kUuid + "x", "xDNVME-gate-" + kUuid, "DNVME--" + kUuid,
-          "DNVME-gate-real-" + kUuid})
-        EXPECT_FALSE(parse_dm_uuid(uuid)) << uuid;
-}
-
 TEST(Subsystem, IsNamedAfterTheVolume) {
     EXPECT_EQ(subsystem_nqn(kUuid), "nqn.2014-08.org.nvmexpress:uuid:" + kUuid);
     EXPECT_EQ(subsystem_serial(kUuid), "0b5bf8a46a2c4a459d1e");

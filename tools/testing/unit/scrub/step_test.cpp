@@ -14,6 +14,7 @@
 #include "model/encryption.h"
 #include "model/layout.h"
 #include "model/slices.h"
+#include "plan/layers/raid/raid.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
@@ -38,7 +39,7 @@ void put(std::string& block, std::size_t at, Number number) {
 /// Its snapshot 8 shares one of these leaves, and maps one more block.
 class MirrorScrub : public testing::Test, public LegIo {
   protected:
-    static constexpr std::uint64_t kMetadata = model::kRaidMetadata;
+    static constexpr std::uint64_t kMetadata = plan::kRaidMetadata;
     static constexpr std::uint64_t kData = kMetadata + kMiB;
     static constexpr std::uint64_t kAllocated = 12 * kBlock + 5 * kRaidChunk;
 

@@ -11,16 +11,15 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_refs.h"
 
 namespace dnvme::lives {
 namespace {
 
-using model::DmKind;
-
 std::string id_of(const plan::DmDevice& device) {
-    return model::parse_dm_uuid(device.uuid)->uuid;
+    return plan::parse_dm_uuid(device.uuid)->uuid;
 }
 
 v1::Redundancy redundancy_of(const plan::DmDevice& array) {
@@ -43,7 +42,7 @@ bool is_move(const plan::DmDevice& copy) {
 }
 
 ThinLedger::Thin thin_of(const plan::DmDevice& thin) {
-    return {model::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid,
+    return {plan::parse_dm_uuid(*plan::dm_devices_below(thin).begin())->uuid,
             static_cast<std::uint32_t>(std::stoul(split_words(thin.table[0].params).at(1)))};
 }
 
@@ -53,30 +52,25 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
     plan::DmDevice& device = machine.kernel.dm.at(uuid);
     if (device.leg == DNVME_STATE_DEAD)
         return Fate::fails;
-    switch (model::parse_dm_uuid(uuid)->kind) {
-        case DmKind::frontend:
-            return through_frontend(machine, device);
-        case DmKind::copy:
-            return through_copy(machine, device);
-        case DmKind::gate:
-            if (machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos)
-                return Fate::fails;
-            return plan::dm_devices_below(device).empty() ? to_disk(machine, device)
-                                                          : send_below(machine, device);
-        case DmKind::slices:
-            return to_disk(machine, device);
-        case DmKind::rmeta:
-        case DmKind::rdata:
-            return through_member_gate(machine, device);
-        case DmKind::raid:
-            return through_array(machine, device);
-        case DmKind::thin:
-            return through_thin(machine, device);
-        case DmKind::leg:
-            return through_lease(machine, device);
-        default:
-            return send_below(machine, device);
-    }
+    if (plan::is_kind(uuid, plan::kFrontendKind))
+        return through_frontend(machine, device);
+    if (plan::is_kind(uuid, plan::kCopyKind))
+        return through_copy(machine, device);
+    if (plan::is_member_gate(uuid))
+        return through_member_gate(machine, device);
+    if (plan::is_kind(uuid, plan::kRaidKind))
+        return through_array(machine, device);
+    if (plan::is_kind(uuid, plan::kThinKind))
+        return through_thin(machine, device);
+    if (plan::is_kind(uuid, plan::kLegKind))
+        return through_lease(machine, device);
+    if (plan::is_kind(uuid, plan::kGateKind) &&
+        (machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos))
+        return Fate::fails;
+    return plan::has_property(uuid, &plan::DeviceKind::maps_disks) &&
+                   plan::dm_devices_below(device).empty()
+               ? to_disk(machine, device)
+               : send_below(machine, device);
 }
 
 DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& device) {
@@ -175,7 +169,7 @@ DataPath::Fate DataPath::through_copy(Machine& machine, plan::DmDevice& copy) {
         return through_move(machine, copy);
     const Fate fate = network_.protections.mirrors
                           ? send_below(machine, copy)
-                          : send(machine, model::dm_uuid(DmKind::stripe, id_of(copy)));
+                          : send(machine, plan::kStripeKind.dm_uuid(id_of(copy)));
     if (fate == Fate::fails)
         copy.copy = {.state = DNVME_COPY_FAILED, .sys_errno = EIO};
     return fate;
@@ -185,7 +179,7 @@ DataPath::Fate DataPath::through_copy(Machine& machine, plan::DmDevice& copy) {
 DataPath::Fate DataPath::through_move(Machine& machine, plan::DmDevice& copy) {
     const auto to_side = [&](std::size_t side) {
         sent_.member = logical_disk_at(copy, side);
-        const std::string gate = model::dm_uuid(DmKind::gate, sent_.member);
+        const std::string gate = plan::kGateKind.dm_uuid(sent_.member);
         return plan::dm_devices_below(copy).contains(gate) ? send(machine, gate)
                                                            : to_remote(machine, sent_.member);
     };
@@ -228,8 +222,8 @@ DataPath::Fate DataPath::through_array(Machine& machine, plan::DmDevice& array) 
     bool waits = false;
     for (std::size_t i = 0; i < members.size(); i++) {
         Fate fate = Fate::done;
-        for (const DmKind kind : {DmKind::rmeta, DmKind::rdata}) {
-            const std::string gate = model::dm_uuid(kind, members[i]);
+        for (const plan::DeviceKind& kind : {plan::kRmetaKind, plan::kRdataKind}) {
+            const std::string gate = kind.dm_uuid(members[i]);
             if (letters[i] != kFailed && !members[i].empty() && machine.kernel.dm.contains(gate))
                 fate = std::max(fate, send(machine, gate));
         }
@@ -257,11 +251,11 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
     if (!is_of_host_)
         return fate;
     const std::string leg = thin_of(thin).first;
-    const std::string crypt = model::dm_uuid(DmKind::crypt, leg);
+    const std::string crypt = plan::kCryptKind.dm_uuid(leg);
     const plan::DmDevice& data = machine.kernel.dm.at(
-        machine.kernel.dm.contains(crypt) ? crypt : model::dm_uuid(DmKind::tdata, leg));
+        machine.kernel.dm.contains(crypt) ? crypt : plan::kTdataKind.dm_uuid(leg));
     may_fail_ |= fate == Fate::fails &&
-                 model::is_kind(*plan::dm_devices_below(data).begin(), {DmKind::gate});
+                 plan::is_kind(*plan::dm_devices_below(data).begin(), plan::kGateKind);
     Ledger::Members read = took_;
     std::erase_if(read, [&](const std::string& member) { return rebuilt_.contains(member); });
     network_.ledger.read(leg, read);
@@ -276,7 +270,7 @@ DataPath::Fate DataPath::through_thin(Machine& machine, const plan::DmDevice& th
 bool DataPath::are_probes_answered(Machine& machine, const plan::DmDevice& gate) {
     bool all = true;
     for (const std::string& below : plan::dm_devices_below(gate)) {
-        if (model::is_kind(below, {DmKind::rdata}))
+        if (plan::is_kind(below, plan::kRdataKind))
             all &= DataPath(network_).touch(machine, below);
     }
     return all || !network_.protections.leases;
@@ -285,7 +279,7 @@ bool DataPath::are_probes_answered(Machine& machine, const plan::DmDevice& gate)
 /// The lease expires as soon as a member does not answer.
 DataPath::Fate DataPath::through_lease(Machine& machine, plan::DmDevice& gate) {
     gate.leg = are_probes_answered(machine, gate) ? DNVME_STATE_LIVE : DNVME_STATE_EXPIRED;
-    return gate.leg == DNVME_STATE_LIVE ? send(machine, model::dm_uuid(DmKind::thin, id_of(gate)))
+    return gate.leg == DNVME_STATE_LIVE ? send(machine, plan::kThinKind.dm_uuid(id_of(gate)))
                                         : Fate::waits;
 }
 
@@ -326,12 +320,12 @@ bool DataPath::touch(Machine& machine, const std::string& uuid) {
 
 void DataPath::format(Machine& machine, const std::string& pool) {
     send(machine, pool);
-    network_.ledger.format(model::parse_dm_uuid(pool)->uuid, took_);
+    network_.ledger.format(plan::parse_dm_uuid(pool)->uuid, took_);
 }
 
 void DataPath::probe_members(Machine& machine) {
     for (const auto& [uuid, device] : machine.kernel.dm) {
-        if (model::is_kind(uuid, {DmKind::leg}) && device.leg != DNVME_STATE_DEAD)
+        if (plan::is_kind(uuid, plan::kLegKind) && device.leg != DNVME_STATE_DEAD)
             are_probes_answered(machine, device);
     }
 }
@@ -349,17 +343,17 @@ void DataPath::finish_copy(Machine& machine, plan::DmDevice& copy) {
     copy.copy = {.state = DNVME_COPY_SYNCED, .copied_sectors = copy.sectors()};
     if (is_move(copy))
         return network_.ledger.copy(logical_disk_at(copy, 0), logical_disk_at(copy, 1));
-    const auto thins_below = [&](DmKind kind) {
+    const auto thins_below = [&](const plan::DeviceKind& kind) {
         std::vector<ThinLedger::Thin> thins;
-        const auto& legs = machine.kernel.dm.at(model::dm_uuid(kind, id_of(copy)));
+        const auto& legs = machine.kernel.dm.at(kind.dm_uuid(id_of(copy)));
         for (const std::string& leg : plan::dm_devices_below(legs)) {
-            thins.push_back(thin_of(machine.kernel.dm.at(
-                model::dm_uuid(DmKind::thin, model::parse_dm_uuid(leg)->uuid))));
+            thins.push_back(thin_of(
+                machine.kernel.dm.at(plan::kThinKind.dm_uuid(plan::parse_dm_uuid(leg)->uuid))));
         }
         return thins;
     };
-    for (const ThinLedger::Thin& destination : thins_below(DmKind::frontend))
-        network_.thin_ledger.flatten(thins_below(DmKind::stripe).front(), destination);
+    for (const ThinLedger::Thin& destination : thins_below(plan::kFrontendKind))
+        network_.thin_ledger.flatten(thins_below(plan::kStripeKind).front(), destination);
 }
 
 void DataPath::finish_rebuilds(Machine& machine) {

@@ -10,6 +10,7 @@
 #include "base/words.h"
 #include "data_path.h"
 #include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "sim/sim_rules.h"
 #include "sys/dm/dm_refs.h"
@@ -17,8 +18,6 @@
 
 namespace dnvme::lives {
 namespace {
-
-using model::DmKind;
 
 /// The device whose I/O a step waits for; empty if there is none.
 std::string drained_by(const plan::Action& action) {
@@ -31,10 +30,10 @@ std::string drained_by(const plan::Action& action) {
 /// Whether a frontend is stacked on thin devices in the pools of another volume.
 bool is_clone(const plan::KernelState& kernel, const std::string& uuid) {
     return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
-        if (model::is_kind(below, {DmKind::copy}))
+        if (plan::is_kind(below, plan::kCopyKind))
             return true;
-        return model::is_kind(below, {DmKind::leg, DmKind::thin}) &&
-               !kernel.dm.contains(model::dm_uuid(DmKind::pool, model::parse_dm_uuid(below)->uuid));
+        return plan::is_kind(below, plan::kLegKind, plan::kThinKind) &&
+               !kernel.dm.contains(plan::kPoolKind.dm_uuid(plan::parse_dm_uuid(below)->uuid));
     });
 }
 
@@ -42,7 +41,7 @@ bool is_clone(const plan::KernelState& kernel, const std::string& uuid) {
 std::set<std::string> used_by(const plan::Action& action) {
     const auto* create = std::get_if<plan::CreateDm>(&action);
     if (create != nullptr &&
-        model::is_kind(create->device.uuid, {DmKind::raid, DmKind::pool, DmKind::thin}))
+        plan::is_kind(create->device.uuid, plan::kRaidKind, plan::kPoolKind, plan::kThinKind))
         return plan::dm_devices_below(create->device);
     if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
         return {wipe->uuid};
@@ -64,7 +63,7 @@ std::vector<std::string> members_of(const plan::DmDevice& array) {
     std::vector<std::string> members;
     for (std::size_t i = std::stoul(words.at(1)) + 4; i < words.size(); i += 2) {
         const auto gates = sys::uuids_in(words[i], "dm");
-        members.push_back(gates.empty() ? "" : model::parse_dm_uuid(*gates.begin())->uuid);
+        members.push_back(gates.empty() ? "" : plan::parse_dm_uuid(*gates.begin())->uuid);
     }
     return members;
 }
@@ -74,19 +73,19 @@ std::string logical_disk_at(const plan::DmDevice& device, std::size_t index) {
     if (const auto remote = sys::uuids_in(word, "nvme"); !remote.empty())
         return *remote.begin();
     const auto local = sys::uuids_in(word, "dm");
-    return local.empty() || !model::is_kind(*local.begin(), {DmKind::gate})
+    return local.empty() || !plan::is_kind(*local.begin(), plan::kGateKind)
                ? ""
-               : model::parse_dm_uuid(*local.begin())->uuid;
+               : plan::parse_dm_uuid(*local.begin())->uuid;
 }
 
 std::string Machine::member_behind(const std::string& id) const {
-    for (const DmKind kind : {DmKind::rdata, DmKind::rmeta}) {
-        const auto gate = kernel.dm.find(model::dm_uuid(kind, id));
+    for (const plan::DeviceKind& kind : {plan::kRdataKind, plan::kRmetaKind}) {
+        const auto gate = kernel.dm.find(kind.dm_uuid(id));
         if (gate == kernel.dm.end())
             continue;
         std::string member = logical_disk_at(gate->second, 3);
         for (const std::string& below : plan::dm_devices_below(gate->second)) {
-            if (model::is_kind(below, {DmKind::copy}))
+            if (plan::is_kind(below, plan::kCopyKind))
                 member = logical_disk_at(kernel.dm.at(below), 0);
         }
         return network_.successors.contains(member) ? member : id;
@@ -170,7 +169,7 @@ void Machine::ask_members(plan::KernelState& state) {
 
 bool Machine::holds_below(const std::string& uuid, bool in_other_volumes) const {
     return std::ranges::any_of(plan::dm_devices_below(kernel.dm.at(uuid)), [&](const auto& below) {
-        if (!in_other_volumes && model::is_kind(below, {DmKind::frontend}))
+        if (!in_other_volumes && plan::is_kind(below, plan::kFrontendKind))
             return false;
         const char state = kernel.dm.at(below).leg;
         return state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED ||
@@ -223,7 +222,7 @@ Status Machine::do_io(const plan::Action& action) {
             return sys::refused(EIO, uuid);
     }
     if (const std::string uuid = drained_by(action); !uuid.empty()) {
-        if (model::is_kind(uuid, {DmKind::raid, DmKind::pool}))
+        if (plan::is_kind(uuid, plan::kRaidKind, plan::kPoolKind))
             path.touch(*this, uuid);
         path.renew_leases(*this);
         if (holds_below(uuid))
@@ -256,13 +255,13 @@ void Machine::apply(const plan::Action& action) {
     const auto* create = std::get_if<plan::CreateDm>(&action);
     const auto* reload = std::get_if<plan::ReloadDm>(&action);
     if (const auto* wipe = std::get_if<plan::WipeDm>(&action))
-        network_.ledger.wipe(member_behind(model::parse_dm_uuid(wipe->uuid)->uuid));
-    if (create != nullptr && model::is_kind(create->device.uuid, {DmKind::copy}))
+        network_.ledger.wipe(member_behind(plan::parse_dm_uuid(wipe->uuid)->uuid));
+    if (create != nullptr && plan::is_kind(create->device.uuid, plan::kCopyKind))
         network_.successors.insert(logical_disk_at(create->device, 1));
     if (const auto* thin = std::get_if<plan::CreateThin>(&action))
         create_thin(*thin);
     if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
-        network_.thins[sys::pool_metadata(kernel, thin->pool_uuid)].erase(thin->thin_id);
+        network_.thins[plan::pool_metadata(kernel, thin->pool_uuid)].erase(thin->thin_id);
     if (const auto* limit = std::get_if<plan::Unpause>(&action);
         limit != nullptr && limit->after_ms != 0)
         pause_limits_.emplace(limit->uuid, 2);
@@ -270,9 +269,9 @@ void Machine::apply(const plan::Action& action) {
         cut != nullptr && network_.protections.fences)
         late_writes.erase(cut->nqn);
     gates_.forget(drained_by(action));
-    if (create != nullptr && model::is_kind(create->device.uuid, {DmKind::raid}))
+    if (create != nullptr && plan::is_kind(create->device.uuid, plan::kRaidKind))
         load_array(create->device, nullptr);
-    else if (reload != nullptr && model::is_kind(reload->device.uuid, {DmKind::raid}))
+    else if (reload != nullptr && plan::is_kind(reload->device.uuid, plan::kRaidKind))
         load_array(reload->device, reload);
     else
         plan::apply_to(kernel, action);
@@ -280,9 +279,9 @@ void Machine::apply(const plan::Action& action) {
 }
 
 void Machine::create_thin(const plan::CreateThin& action) {
-    const std::string leg = model::parse_dm_uuid(action.pool_uuid)->uuid;
+    const std::string leg = plan::parse_dm_uuid(action.pool_uuid)->uuid;
     const bool is_new =
-        network_.thins[sys::pool_metadata(kernel, action.pool_uuid)].insert(action.thin_id).second;
+        network_.thins[plan::pool_metadata(kernel, action.pool_uuid)].insert(action.thin_id).second;
     if (action.thin_id == 0)
         DataPath(network_).format(*this, action.pool_uuid);
     else if (is_new && action.origin_id)
@@ -367,7 +366,7 @@ void Machine::lose_power() {
 
 void Machine::fill_pools() {
     for (auto& [uuid, device] : kernel.dm) {
-        if (model::is_kind(uuid, {DmKind::pool}))
+        if (plan::is_kind(uuid, plan::kPoolKind))
             device.is_low = split_words(device.table[0].params).at(3) != "0";
     }
 }

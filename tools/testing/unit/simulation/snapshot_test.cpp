@@ -18,6 +18,7 @@
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "plan/layers/copy/copy.h"
 #include "planner_for.h"
 #include "requests.h"
 #include "status/view.h"
@@ -511,7 +512,7 @@ class Flatten : public Snapshots {
         EXPECT_TRUE(serves("c1") && serves("v1"));
         for (const auto& [name, node] : cluster_->nodes) {
             for (const auto& [uuid, device] : node.machine.kernel.dm)
-                EXPECT_FALSE(model::is_kind(uuid, {model::DmKind::copy, model::DmKind::stripe}));
+                EXPECT_FALSE(plan::is_kind(uuid, plan::kCopyKind, plan::kStripeKind));
         }
     }
     void flatten_with_fault_at_each_step(const std::function<void(Node&)>& fault) {

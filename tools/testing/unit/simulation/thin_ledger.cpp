@@ -9,8 +9,8 @@
 #include "model/controllers.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "model/snapshots.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 
 namespace dnvme::lives {
@@ -72,7 +72,7 @@ void ThinLedger::expect(const model::Cluster& cluster, const std::vector<daemon:
 }
 
 std::set<std::uint32_t> ThinLedger::ids_in(const std::string& leg) const {
-    const auto pool = pools_.find(plan::dm_reference(model::dm_uuid(model::DmKind::tmeta, leg)));
+    const auto pool = pools_.find(plan::dm_reference(plan::kTmetaKind.dm_uuid(leg)));
     return pool == pools_.end() ? std::set<std::uint32_t>() : pool->second;
 }
 

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "model/names.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -45,7 +45,7 @@ class PoolInspectorTest : public testing::Test {
     }
     std::uint64_t exclusive() { return inspector_.usage(cluster_).at("v").at(0).exclusive_bytes(); }
 
-    const std::string pool_ = model::dm_uuid(model::DmKind::pool, "leg");
+    const std::string pool_ = plan::kPoolKind.dm_uuid("leg");
     model::Cluster cluster_;
     plan::KernelState kernel_;
     std::map<std::string, v1::PoolSpace> space_;

@@ -21,6 +21,7 @@
 #include "operations/snapshot/flatten.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
+#include "plan/layers/thin/layout.h"
 #include "scheduler/grow_legs.h"
 
 namespace dnvme::daemon {
@@ -188,14 +189,14 @@ Result<std::uint64_t> size_of_clone(const model::Cluster& cluster, const v1::Vol
     }
     const v1::Volume whole = model::gathered(cluster, source);
     const auto layout =
-        model::layout_volume(requested, static_cast<std::uint32_t>(whole.legs_size()),
-                             whole.chunk_bytes(), *model::shape_of(whole));
+        plan::layout_volume(requested, static_cast<std::uint32_t>(whole.legs_size()),
+                            whole.chunk_bytes(), *model::shape_of(whole));
     if (layout && layout->size < origin.size_bytes()) {
         return fail(Code::invalid,
                     fmt::format("a clone cannot be smaller than its source, which has {}",
                                 format_size(origin.size_bytes())));
     }
-    return layout.map(&model::VolumeLayout::size);
+    return layout.map(&plan::VolumeLayout::size);
 }
 
 /// Rounds @p size up until it suits the legs of @p source and those that @p request asks for.
@@ -205,14 +206,14 @@ Result<std::uint64_t> size_for_both(const v1::Volume& source,
     const model::Shape plain{.redundancy = v1::REDUNDANCY_NONE, .members = 1};
     while (true) {
         const auto layout =
-            model::layout_volume(
+            plan::layout_volume(
                 size, request.legs() == 0 ? legs : request.legs(),
                 request.chunk_bytes() == 0 ? source.chunk_bytes() : request.chunk_bytes(), plain)
-                .and_then([&](const model::VolumeLayout& wanted) {
-                    return model::layout_volume(wanted.size, legs, source.chunk_bytes(), plain);
+                .and_then([&](const plan::VolumeLayout& wanted) {
+                    return plan::layout_volume(wanted.size, legs, source.chunk_bytes(), plain);
                 });
         if (!layout || layout->size == size) {
-            return layout.map(&model::VolumeLayout::size);
+            return layout.map(&plan::VolumeLayout::size);
         }
         size = layout->size;
     }

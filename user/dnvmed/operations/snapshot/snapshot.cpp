@@ -10,13 +10,13 @@
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
-#include "model/pool_layout.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "operations/completion.h"
 #include "operations/labels.h"
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/volumes.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/grow_legs.h"
 #include "status/space.h"
 
@@ -51,7 +51,7 @@ Status check_space(const Context& context, model::Cluster cluster, const v1::Vol
         if (const auto* usage = reported_usage(context.cluster, context.statuses, source)) {
             used.set_data_bytes(usage->fullest_leg_bytes());
         }
-        model::note_snapshot_space(cluster, source, used);
+        plan::note_snapshot_space(cluster, source, used);
         const auto grown = plan::fit_pools(cluster, source);
         if (!grown) {
             return pass(grown.error(),

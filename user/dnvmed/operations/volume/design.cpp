@@ -24,6 +24,7 @@
 #include "operations/volume/multi_active_design.h"
 #include "operations/volume/standbys.h"
 #include "placement/request.h"
+#include "plan/layers/thin/layout.h"
 #include "scheduler/place_legs.h"
 
 namespace dnvme::daemon {
@@ -209,7 +210,7 @@ v1::PlacementRules requested_rules(const v1::VolumeSpec& spec) {
 }
 
 Result<plan::PlacedLegs> place(const Context& context, const v1::VolumeSpec& spec,
-                               const Geometry& geometry, const model::VolumeLayout& layout) {
+                               const Geometry& geometry, const plan::VolumeLayout& layout) {
     const auto pins = pins_of(spec, geometry);
     if (!pins) {
         return pass(pins.error());
@@ -409,12 +410,12 @@ Result<VolumeDesign> design_volume(const Context& context, const std::string& na
                     "a volume cannot be both thin and preallocated: use --thin or --preallocate");
     }
     auto layout =
-        model::layout_volume(spec.size_bytes(), geometry->legs, geometry->chunk, geometry->shape);
+        plan::layout_volume(spec.size_bytes(), geometry->legs, geometry->chunk, geometry->shape);
     if (!layout) {
         return pass(layout.error());
     }
     if (spec.thin()) {
-        layout->leg = model::thin_layout(layout->leg, geometry->shape);
+        layout->leg = plan::thin_layout(layout->leg, geometry->shape);
     }
     if (auto there = check_first_node(context, spec); !there) {
         return pass(there.error());

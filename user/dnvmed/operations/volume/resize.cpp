@@ -7,7 +7,6 @@
 #include "model/frontends.h"
 #include "model/growth.h"
 #include "model/multi_active.h"
-#include "model/pool_layout.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
 #include "operations/completion.h"
@@ -15,6 +14,7 @@
 #include "operations/snapshot/snapshots.h"
 #include "operations/volume/replicas.h"
 #include "operations/volume/volumes.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/grow_legs.h"
 #include "status/remote_status.h"
 
@@ -65,7 +65,7 @@ Result<plan::GrownVolume> grow(const Context& context, const v1::Volume& volume,
     if (auto synced = plan::check_whole(whole); !synced) {
         return pass(synced.error());
     }
-    const auto layout = model::layout_grown(context.cluster, whole, *bytes);
+    const auto layout = plan::layout_grown(context.cluster, whole, *bytes);
     if (!layout) {
         return pass(layout.error());
     }

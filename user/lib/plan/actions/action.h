@@ -15,6 +15,6 @@ std::string describe(const Action& action);
 /// actual state into the desired state; a property test checks this.
 void apply_to(KernelState& state, const Action& action);
 /// Restores from @p before the parts of @p state that the action may have changed.
-void take_back(KernelState& state, const KernelState& before, const Action& action);
+void undo(KernelState& state, const KernelState& before, const Action& action);
 
 }  // namespace dnvme::plan

@@ -16,12 +16,7 @@ DmDevice as_probed(DmDevice device) {
     for (DmTarget& target : device.table)
         target.params = normalise_params(target.type, target.params);
     device.suspended = false;
-    device.leg = 0;
-    device.raid.reset();
-    if (model::is_kind(device.uuid, {model::DmKind::copy}))
-        device.copy = {.state = device.table.at(0).params.ends_with(DNVME_COPY_OPT_TRACKED)
-                                    ? DNVME_COPY_DETACHED
-                                    : DNVME_COPY_IDLE};
+    reset_status(device);
     return device;
 }
 
@@ -228,7 +223,7 @@ void apply_to(KernelState& state, const Action& action) {
     std::visit(Applier(state), action);
 }
 
-void take_back(KernelState& state, const KernelState& before, const Action& action) {
+void undo(KernelState& state, const KernelState& before, const Action& action) {
     std::visit(Restorer(state, before), action);
 }
 

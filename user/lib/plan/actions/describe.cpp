@@ -6,8 +6,8 @@
 #include <fmt/ranges.h>
 
 #include "base/size.h"
-#include "model/names.h"
 #include "plan/actions/action.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::plan {
 namespace {
@@ -26,8 +26,8 @@ std::string table(const DmDevice& device) {
 
 /// The name of the device under /dev/mapper.
 std::string name_of(const std::string& dm_uuid) {
-    const auto identity = model::parse_dm_uuid(dm_uuid);
-    return identity ? model::dm_name(identity->kind, identity->uuid) : dm_uuid;
+    const auto identity = parse_dm_uuid(dm_uuid);
+    return identity ? identity->kind.dm_name(identity->uuid) : dm_uuid;
 }
 
 /// Formats the address of a port or of a connection.
@@ -89,7 +89,7 @@ std::string sentence(const TrustParity& a) {
 }
 
 std::string sentence(const FailMember& a) {
-    const bool leg = model::is_kind(a.uuid, {model::DmKind::leg});
+    const bool leg = is_kind(a.uuid, kLegKind);
     return fmt::format("fail all I/O to {} gate {}", leg ? "leg" : "member", name_of(a.uuid));
 }
 

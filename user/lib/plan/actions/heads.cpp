@@ -55,8 +55,8 @@ class Planner {
     void bring(const std::string& name, const Head& wanted, const Head* actual);
     void set_attributes(const std::string& name, const Head& wanted, const Head& actual);
     void remove_paths(const std::string& name, const Head& wanted, const Head& actual);
-    void bring_path(const std::string& name, const std::string& path, const HeadPath& wanted,
-                    const HeadPath* actual);
+    void reconcile_path(const std::string& name, const std::string& path, const HeadPath& wanted,
+                        const HeadPath* actual);
 
     std::vector<Action> plan_;
 };
@@ -69,7 +69,7 @@ void Planner::remove(const std::string& name, const Head& head) {
     add(RemoveHead{.head = name});
 }
 
-bool must_go(const HeadPath& actual, const HeadPath* wanted) {
+bool needs_removal(const HeadPath& actual, const HeadPath* wanted) {
     return wanted == nullptr || wanted->identity != actual.identity;
 }
 
@@ -82,7 +82,7 @@ const HeadPath* path_of(const Head* head, const std::string& name) {
 
 void Planner::remove_paths(const std::string& name, const Head& wanted, const Head& actual) {
     for (const auto& [path, state] : actual.paths) {
-        if (must_go(state, path_of(&wanted, path)))
+        if (needs_removal(state, path_of(&wanted, path)))
             add(RemovePath{.head = name, .path = path});
     }
 }
@@ -108,8 +108,8 @@ void Planner::bring(const std::string& name, const Head& wanted, const Head* act
     }
     for (const auto& [path, state] : wanted.paths) {
         const HeadPath* there = path_of(actual, path);
-        bring_path(name, path, state,
-                   there != nullptr && must_go(*there, &state) ? nullptr : there);
+        reconcile_path(name, path, state,
+                       there != nullptr && needs_removal(*there, &state) ? nullptr : there);
     }
     const bool any = std::any_of(wanted.paths.begin(), wanted.paths.end(),
                                  [](const auto& path) { return path.second.enabled; });
@@ -117,8 +117,8 @@ void Planner::bring(const std::string& name, const Head& wanted, const Head* act
         add(EnableHead{.head = name});
 }
 
-void Planner::bring_path(const std::string& name, const std::string& path, const HeadPath& wanted,
-                         const HeadPath* actual) {
+void Planner::reconcile_path(const std::string& name, const std::string& path,
+                             const HeadPath& wanted, const HeadPath* actual) {
     if (actual == nullptr)
         add(CreatePath{
             .head = name, .path = path, .identity = wanted.identity, .priority = wanted.priority});

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "model/names.h"
+#include "plan/layers/device.h"
 #include "plan/layers/gate_table.h"
 
 namespace dnvme::plan {
@@ -24,20 +24,19 @@ const DmDevice* slice_in_the_way(const Action& action, const KernelState& actual
     const DmDevice* device = device_of(action);
     const std::vector<Extent> extents =
         device == nullptr ? std::vector<Extent>() : disk_extents(*device);
-    const auto self = extents.empty() ? std::nullopt : model::parse_dm_uuid(device->uuid);
+    const auto self = extents.empty() ? std::nullopt : parse_dm_uuid(device->uuid);
     if (!self)
         return nullptr;
     // A failover recreates gates over the same sectors, and need not wait for the scan below.
     if (const auto old = actual.dm.find(device->uuid);
         old != actual.dm.end() && disk_extents(old->second) == extents)
         return nullptr;
-    for (const model::DmKind kind : {model::DmKind::gate, model::DmKind::slices}) {
-        const std::string prefix = model::dm_uuid(kind, "");
-        for (auto other = actual.dm.lower_bound(prefix);
-             other != actual.dm.end() && other->first.starts_with(prefix); ++other) {
-            if (!other->first.ends_with(self->uuid) &&
-                overlap(extents, disk_extents(other->second)))
-                return &other->second;
+    for (const DeviceKind& kind : all_kinds()) {
+        if (!kind.maps_disks)
+            continue;
+        for (const DmDevice* other : kind.all_in(actual)) {
+            if (!other->uuid.ends_with(self->uuid) && overlap(extents, disk_extents(*other)))
+                return other;
         }
     }
     return nullptr;

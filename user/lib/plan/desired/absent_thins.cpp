@@ -5,14 +5,14 @@
 
 #include "base/words.h"
 #include "model/pool_repair.h"
-#include "plan/layers/layer.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
 namespace {
 
 std::string pool_of(const v1::Leg& leg) {
-    return model::dm_uuid(model::DmKind::pool, leg.uuid());
+    return kPoolKind.dm_uuid(leg.uuid());
 }
 
 bool has_lost_origin(const v1::Volume& volume, const std::set<ThinId>& lost) {
@@ -23,7 +23,7 @@ bool has_lost_origin(const v1::Volume& volume, const std::set<ThinId>& lost) {
 }
 
 void fail_io(const v1::Volume& volume, const v1::Leg& leg, KernelState& kernel) {
-    const auto thin = kernel.dm.find(model::dm_uuid(model::DmKind::thin, thin_uuid(volume, leg)));
+    const auto thin = kernel.dm.find(kThinKind.dm_uuid(thin_uuid(volume, leg)));
     if (thin != kernel.dm.end())
         thin->second.table = {
             {.length_sectors = thin->second.sectors(), .type = "error", .params = ""}};

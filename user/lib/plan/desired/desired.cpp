@@ -18,6 +18,7 @@
 #include "model/validity.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/stack.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -57,7 +58,7 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
         build_exports(volume, topology().node_of(volume, volume.owner_change().from()));
     add_fences(volume);
     add_connections(volume);
-    accept_invitations(volume);
+    add_preconnects(volume);
     add_origin(volume);
     report_absent(volume);
     std::string why = why_down(volume);
@@ -76,7 +77,7 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     }
     desired_.down[volume.uuid()] = std::move(why);
     for (const v1::Leg& leg : volume.legs())
-        lead_back(volume, leg);
+        reattach_members(volume, leg);
 }
 
 /// A volume on the leg set of another one, which was built before. It follows that base volume.
@@ -136,23 +137,29 @@ void DesiredBuilder::keep_grown(const v1::Volume& volume) {
         }
         if (model::is_base(volume)) {
             add_entering_whole(volume, leg, remote);
-            add_whole_slices(leg);
+            add_whole_members(volume, leg);
         }
     }
 }
 
-/// The device below a gate is never truncated, so it suits a gate of any size.
-void DesiredBuilder::add_whole_slices(const v1::Leg& leg) {
+/// The devices below a gate are never truncated, so they suit a gate of any size.
+void DesiredBuilder::add_whole_members(const v1::Volume& volume, const v1::Leg& leg) {
     const LeftOut without = left_out(leg);
     for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
         if (reach_.has(member) && reach_.is_there(member) && !without.contains(member.uuid()))
-            add_slices(member);
+            add_below_gate(volume, leg, member);
     }
 }
 
-void DesiredBuilder::add_slices(const v1::LogicalDisk& member) {
-    if (auto slices = slices_device(member))
-        add(*std::move(slices));
+/// A member that is a leg volume has no such devices.
+void DesiredBuilder::add_below_gate(const v1::Volume& volume, const v1::Leg& leg,
+                                    const v1::LogicalDisk& member) {
+    if (model::is_multi_active(volume))
+        return;
+    std::vector<DmDevice> devices = disk_devices({.volume = volume, .leg = leg}, member);
+    devices.pop_back();
+    for (DmDevice& device : devices)
+        add(std::move(device));
 }
 
 /// Adds the rebuilding members of a parity leg at full size, because the array may have grown
@@ -163,7 +170,7 @@ void DesiredBuilder::add_entering_whole(const v1::Volume& volume, const v1::Leg&
     for (const v1::LogicalDisk& member : leg.members()) {
         if (!model::has_parity(volume.redundancy()) ||
             member.sync() != v1::LogicalDisk::REBUILDING || without.contains(member.uuid()) ||
-            !reach_.is_there(member) || !reach_.has_grown(member))
+            !reach_.is_there(member) || !reach_.has_grown(volume, member))
             continue;
         for (DmDevice& device : devices_on(volume, leg, member, remote))
             add(std::move(device));
@@ -215,7 +222,7 @@ void DesiredBuilder::report_absent(const v1::Volume& volume) {
 
 /// Points gates that hold I/O back at members that have returned, possibly under another device
 /// number. The gates keep their sizes, because the devices below may not have grown yet.
-void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
+void DesiredBuilder::reattach_members(const v1::Volume& volume, const v1::Leg& leg) {
     const RemoteMembers remote = topology().remote_members(volume);
     for (const v1::LogicalDisk& member : leg.members()) {
         const bool fenced =
@@ -227,7 +234,7 @@ void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
             in_use += sectors_there(gate);
         std::vector<DmDevice> devices = devices_on(volume, leg, member, remote);
         // The gate of a move that has ended must complete its I/O before it can be removed.
-        DmDevice gate = only_member_gate(leg, member, member_reference(member, remote));
+        DmDevice gate = only_member_gate(volume, leg, member, member_reference(member, remote));
         if (reach_.has_gate(member, DNVME_STATE_HELD) &&
             std::ranges::count(devices, gate.uuid, &DmDevice::uuid) == 0)
             devices.push_back(std::move(gate));
@@ -236,7 +243,7 @@ void DesiredBuilder::lead_back(const v1::Volume& volume, const v1::Leg& leg) {
             add(cut_to(std::move(device), sectors != 0 ? sectors : in_use));
         }
         if (reach_.has(member))
-            add_slices(member);
+            add_below_gate(volume, leg, member);
     }
 }
 
@@ -252,17 +259,24 @@ std::vector<DmDevice> DesiredBuilder::devices_on(const v1::Volume& volume, const
                                .drain_ms = settings_.drain_ms},
                               member);
     if (const auto paths = reach_.paths_to(member))
-        return {only_member_gate(leg, member, paths->reference())};
-    return {only_member_gate(leg, member, member_reference(member, remote)), offered(leg, member)};
+        return {only_member_gate(volume, leg, member, paths->reference())};
+    return {only_member_gate(volume, leg, member, member_reference(member, remote)),
+            gate_of(volume, leg, member)};
 }
 
 /// The gate through which the volume's owner accesses a member on this node.
-DmDevice DesiredBuilder::offered(const v1::Leg& leg, const v1::LogicalDisk& member) const {
-    if (const v1::Volume* served = topology().leg(member))
-        return gate_over_frontend(
-            leg, member, model::dm_uuid(model::DmKind::frontend, model::owner_of(*served).uuid()),
-            settings_.drain_ms);
-    return gate_device(leg, member, settings_.drain_ms);
+DmDevice DesiredBuilder::gate_of(const v1::Volume& volume, const v1::Leg& leg,
+                                 const v1::LogicalDisk& member) const {
+    if (topology().leg(member) != nullptr)
+        return gate_over_leg(leg, member);
+    return disk_devices({.volume = volume, .leg = leg, .drain_ms = settings_.drain_ms}, member)
+        .back();
+}
+
+/// Precondition: @p member is a leg volume.
+DmDevice DesiredBuilder::gate_over_leg(const v1::Leg& leg, const v1::LogicalDisk& member) const {
+    const std::string frontend = model::owner_of(*topology().leg(member)).uuid();
+    return gate_over_frontend(leg, member, kFrontendKind.dm_uuid(frontend), settings_.drain_ms);
 }
 
 /// Handles a volume whose owner is on another node or has no legs. The members belong to the
@@ -290,7 +304,7 @@ void DesiredBuilder::add_fences(const v1::Volume& volume) {
     if (!model::is_release_settled(volume))
         return;
     for (const RecordReceipt& receipt : pending_receipts(volume))
-        desired_.fence[model::dm_uuid(model::DmKind::gate, receipt.member_uuid)] = receipt;
+        desired_.fence[kGateKind.dm_uuid(receipt.member_uuid)] = receipt;
 }
 
 /// The receipts that the members on this node have yet to provide.
@@ -322,15 +336,17 @@ void DesiredBuilder::release(const v1::Volume& volume) {
 /// md cannot grow a degraded parity array, because the parity of the new part must be computed.
 std::uint64_t DesiredBuilder::usable_member_bytes(const v1::Volume& volume, const v1::Leg& leg,
                                                   std::set<std::string>& late) const {
-    const std::uint64_t array = sectors_there(model::dm_uuid(model::DmKind::raid, leg.uuid()));
+    const std::uint64_t array = sectors_there(kRaidKind.dm_uuid(leg.uuid()));
+    const model::Shape shape = model::shape_of(volume).value();
     std::uint64_t usable = leg.members(0).size_bytes();
     for (const v1::LogicalDisk& member : leg.members()) {
         std::uint64_t bytes = member.size_bytes();
         if (member.sync() == v1::LogicalDisk::IN_SYNC)
-            bytes = reach_.size_there(member);
+            bytes = reach_.size_there(volume, member);
         else if (model::has_parity(volume.redundancy()) && array != 0)
-            bytes = model::kRaidMetadata +
-                    array * model::kSector / model::data_members(model::shape_of(volume).value());
+            bytes = member_bytes_for(
+                shape, Scope::disk,
+                kRaidMetadata + array * model::kSector / model::data_members(shape));
         if (bytes < member.size_bytes())
             late.insert(reach_.where(member));
         usable = std::min(usable, bytes);
@@ -355,7 +371,7 @@ v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
     if (!late.empty())
         desired_.growing[volume.uuid()] =
             fmt::format("waits until its {} have grown: {}", what, fmt::join(late, ", "));
-    v1::Volume grown = model::on_members_of(volume, member_bytes);
+    v1::Volume grown = on_members_of(volume, member_bytes);
     hold_locked_pools(grown);
     report_growth(volume, std::nullopt, grown.size_bytes());
     return grown;
@@ -380,11 +396,10 @@ void DesiredBuilder::report_growth(const v1::Volume& volume,
 /// first have reached its recorded size.
 void DesiredBuilder::fill(const v1::Volume& volume) {
     const auto runs_full = [&](const v1::Leg& leg) {
-        const auto pool = reach_.actual().dm.find(model::dm_uuid(model::DmKind::pool, leg.uuid()));
-        return pool != reach_.actual().dm.end() &&
-               (pool->second.is_exhausted ||
-                (pool->second.is_low && !model::has_all_blocks(leg))) &&
-               pool->second.sectors() == leg.pool_data_bytes() / model::kSector;
+        const DmDevice* pool = kPoolKind.find(reach_.actual(), leg.uuid());
+        return pool != nullptr &&
+               (pool->is_exhausted || (pool->is_low && !model::has_all_blocks(leg))) &&
+               pool->sectors() == leg.pool_data_bytes() / model::kSector;
     };
     if (std::any_of(volume.legs().begin(), volume.legs().end(), runs_full))
         desired_.filling.push_back({.volume_uuid = volume.uuid(),
@@ -397,8 +412,7 @@ void DesiredBuilder::fill(const v1::Volume& volume) {
 /// A standby loads the modules for the legs in advance, so that hosts do not wait for them in a
 /// failover.
 void DesiredBuilder::need_for_legs(const v1::Volume& volume) {
-    for (const char* module : modules_of(volume))
-        need({module});
+    need(modules_of(volume));
     for (const v1::Leg& leg : volume.legs()) {
         for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
             if (topology().node_of(member) != settings_.node)
@@ -456,7 +470,7 @@ void DesiredBuilder::keep(const v1::LogicalDisk& member) {
         keep_device(uuid);
 }
 
-/// Includes the devices of a move that are below it.
+/// Includes the devices below it, such as those of a move. A frontend belongs to another volume.
 void DesiredBuilder::keep_device(const std::string& uuid) {
     const auto there = reach_.actual().dm.find(uuid);
     if (there == reach_.actual().dm.end())
@@ -464,8 +478,7 @@ void DesiredBuilder::keep_device(const std::string& uuid) {
     add(there->second);
     desired_.kernel.dm.at(uuid).suspended = false;
     for (const std::string& below : dm_devices_below(there->second)) {
-        if (model::is_kind(below,
-                           {model::DmKind::copy, model::DmKind::gate, model::DmKind::slices}))
+        if (!is_kind(below, kFrontendKind))
             keep_device(below);
     }
 }

@@ -119,15 +119,18 @@ class DesiredBuilder {
     [[nodiscard]] std::set<std::string> missing(const v1::Volume& volume, const v1::Leg& leg) const;
     [[nodiscard]] std::set<std::string> missing_to_start(const v1::Volume& volume,
                                                          const v1::Leg& leg) const;
-    [[nodiscard]] std::set<std::string> missing_to_go_on(const v1::Volume& volume,
-                                                         const v1::Leg& leg) const;
+    [[nodiscard]] std::set<std::string> missing_to_continue(const v1::Volume& volume,
+                                                            const v1::Leg& leg) const;
     [[nodiscard]] LeftOut left_out(const v1::Leg& leg) const;
     [[nodiscard]] std::vector<DmDevice> devices_on(const v1::Volume& volume, const v1::Leg& leg,
                                                    const v1::LogicalDisk& member,
                                                    const RemoteMembers& remote) const;
-    void add_whole_slices(const v1::Leg& leg);
-    void add_slices(const v1::LogicalDisk& member);
-    [[nodiscard]] DmDevice offered(const v1::Leg& leg, const v1::LogicalDisk& member) const;
+    void add_whole_members(const v1::Volume& volume, const v1::Leg& leg);
+    void add_below_gate(const v1::Volume& volume, const v1::Leg& leg,
+                        const v1::LogicalDisk& member);
+    [[nodiscard]] DmDevice gate_of(const v1::Volume& volume, const v1::Leg& leg,
+                                   const v1::LogicalDisk& member) const;
+    [[nodiscard]] DmDevice gate_over_leg(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     [[nodiscard]] v1::Volume as_far_as_grown(const v1::Volume& volume);
     void add_entering_whole(const v1::Volume& volume, const v1::Leg& leg,
                             const RemoteMembers& remote);
@@ -147,7 +150,7 @@ class DesiredBuilder {
     void add(DmDevice device) { desired_.kernel.dm[device.uuid] = std::move(device); }
     void keep(const v1::LogicalDisk& member);
     void keep_device(const std::string& uuid);
-    void lead_back(const v1::Volume& volume, const v1::Leg& leg);
+    void reattach_members(const v1::Volume& volume, const v1::Leg& leg);
     void add_controller(const v1::Volume& recorded, std::uint32_t number, std::uint64_t most);
     void add_member(const v1::Volume& volume, const v1::Leg& leg, const v1::LogicalDisk& recorded,
                     const v1::Node& client);
@@ -161,7 +164,7 @@ class DesiredBuilder {
     void keep_port(std::uint32_t port_offset, std::size_t portals);
     [[nodiscard]] std::vector<const v1::LogicalDisk*> preconnect_of(const v1::Volume& volume) const;
     void preconnect(const v1::Volume& volume);
-    void accept_invitations(const v1::Volume& volume);
+    void add_preconnects(const v1::Volume& volume);
     void add_connections(const v1::Volume& volume);
     void add_connection(const v1::LogicalDisk& member, const std::string& name,
                         const std::string& nqn, bool tls);
@@ -170,7 +173,7 @@ class DesiredBuilder {
     void export_path(const v1::Leg& above, const v1::Node& client);
     void add_paths(const v1::LogicalDisk& member, const LegPaths& paths, bool tls);
     void need_for_legs(const v1::Volume& volume);
-    void need(std::initializer_list<const char*> modules) {
+    void need(const std::vector<const char*>& modules) {
         desired_.kernel.modules.insert(modules.begin(), modules.end());
     }
 
@@ -179,7 +182,7 @@ class DesiredBuilder {
     const Settings& settings_;
     const std::set<std::string>& leased_;  ///< see MemberDecisions::leased
     std::vector<v1::Portal> portals_;      ///< this node's portals
-    /// The existing gates of the kind DmKind::gate, by the dm uuid of the device below them.
+    /// The existing disk gates, by the dm uuid of the device below them.
     std::map<std::string, std::set<std::string>> gates_above_;
     Secrets secrets_;
     Desired desired_;

@@ -34,11 +34,10 @@ Export export_of(const v1::Volume& volume, const v1::LogicalDisk& member, const 
     return {.uuid = member.uuid(),
             .nqn = model::logical_disk_nqn(member.uuid()),
             .serial = model::logical_disk_serial(member.uuid()),
-            .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
+            .device_uuid = kGateKind.dm_uuid(member.uuid()),
             .nguid = member.uuid(),
             .hosts = {model::node_nqn(client.uuid())},
             .port_offset = member.port_offset(),
-            .size_bytes = member.size_bytes(),
             .tls = model::has_tls_between_nodes(volume)};
 }
 
@@ -111,8 +110,7 @@ void DesiredBuilder::build_exports(const v1::Volume& volume, const std::string& 
 v1::Volume DesiredBuilder::as_far_as_shown(const v1::Volume& volume, std::uint32_t number,
                                            std::uint64_t most) const {
     const std::string uuid = model::controllers_of(volume)[number].uuid();
-    const std::uint64_t there =
-        sectors_there(model::dm_uuid(model::DmKind::frontend, uuid)) * model::kSector;
+    const std::uint64_t there = sectors_there(kFrontendKind.dm_uuid(uuid)) * model::kSector;
     const std::uint64_t size =
         std::min({most, volume.size_bytes(), std::max(there, model::size_to_show(volume, number))});
     return size == volume.size_bytes() ? volume : model::with_size(volume, size);
@@ -151,7 +149,7 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
     add_export({.uuid = identity.uuid(),
                 .nqn = identity.subsystem_nqn(),
                 .serial = identity.serial(),
-                .device_uuid = model::dm_uuid(model::DmKind::frontend, controller.uuid()),
+                .device_uuid = kFrontendKind.dm_uuid(controller.uuid()),
                 .nguid = identity.nguid(),
                 .hosts = model::attached_hosts(cluster_, volume),
                 .port_offset = controller.port_offset(),
@@ -173,21 +171,21 @@ void DesiredBuilder::add_controller(const v1::Volume& recorded, std::uint32_t nu
 /// earlier owner change. A reload would reopen it, so it keeps its table.
 void DesiredBuilder::add_member(const v1::Volume& volume, const v1::Leg& leg,
                                 const v1::LogicalDisk& recorded, const v1::Node& client) {
-    need({"dm_dnvme"});
+    need(modules_of(volume, Scope::disk));
     v1::LogicalDisk member = recorded;
     if (topology().leg(member) != nullptr)
-        member.set_size_bytes(reach_.size_there(member));
-    DmDevice gate = offered(leg, member);
+        member.set_size_bytes(reach_.size_there(volume, member));
+    DmDevice gate = gate_of(volume, leg, member);
     const auto there = reach_.actual().dm.find(gate.uuid);
     if (!model::is_release_settled(volume) && member.sync() == v1::LogicalDisk::STALE &&
-        there != reach_.actual().dm.end() && !there->second.table.empty()) {
+        there != reach_.actual().dm.end() && !there->second.table.empty())
         gate.table = there->second.table;
-        member.set_size_bytes(gate.sectors() * model::kSector);
-    }
-    add_slices(recorded);
+    add_below_gate(volume, leg, recorded);
+    Export exported = export_of(volume, member, client);
+    exported.size_bytes = gate.sectors() * model::kSector;
     add(std::move(gate));
     if (client.name() != settings_.node)
-        add_export(export_of(volume, member, client));
+        add_export(exported);
 }
 
 /// The members on the node of an owner whose release is pending. Other members are exported to it.
@@ -217,7 +215,7 @@ void DesiredBuilder::preconnect(const v1::Volume& volume) {
     }
 }
 
-void DesiredBuilder::accept_invitations(const v1::Volume& volume) {
+void DesiredBuilder::add_preconnects(const v1::Volume& volume) {
     for (const v1::LogicalDisk* member : preconnect_of(volume)) {
         const std::string node = topology().node_of(*member);
         if (reach_.is_offline(node))
@@ -230,8 +228,7 @@ void DesiredBuilder::accept_invitations(const v1::Volume& volume) {
 
 /// The desired size of the owner's frontend.
 std::uint64_t DesiredBuilder::served_bytes(const v1::Volume& volume) const {
-    const std::string frontend =
-        model::dm_uuid(model::DmKind::frontend, model::owner_of(volume).uuid());
+    const std::string frontend = kFrontendKind.dm_uuid(model::owner_of(volume).uuid());
     return desired_.kernel.dm.at(frontend).sectors() * model::kSector;
 }
 

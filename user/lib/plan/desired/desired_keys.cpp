@@ -6,8 +6,10 @@
 #include <fmt/format.h>
 
 #include "model/cluster_keys.h"
-#include "model/pool_layout.h"
 #include "plan/desired/desired_builder.h"
+#include "plan/layers/crypt/crypt.h"
+#include "plan/layers/thin/pool_layout.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::plan {
 
@@ -37,7 +39,7 @@ std::string DesiredBuilder::why_no_key(const v1::Leg& leg) const {
 /// A crypt device that exists has its key, so only a volume that starts needs the cluster key.
 std::string DesiredBuilder::why_locked(const v1::Volume& volume) const {
     for (const v1::Leg& leg : volume.legs()) {
-        if (!leg.has_key() || sectors_there(model::dm_uuid(model::DmKind::crypt, leg.uuid())) != 0)
+        if (!leg.has_key() || sectors_there(kCryptKind.dm_uuid(leg.uuid())) != 0)
             continue;
         if (std::string why = why_no_key(leg); !why.empty())
             return why;
@@ -53,15 +55,15 @@ void DesiredBuilder::hold_locked_pools(v1::Volume& volume) {
         if (!leg.has_key())
             return;
         const std::uint64_t capacity =
-            sectors_there(model::dm_uuid(model::DmKind::crypt, leg.uuid())) * model::kSector;
+            sectors_there(kCryptKind.dm_uuid(leg.uuid())) * model::kSector;
         if (capacity == 0 || capacity >= leg.pool_metadata_bytes() + leg.pool_data_bytes())
             continue;
         std::string why = why_no_key(leg);
         if (why.empty())
             continue;
         desired_.growing[volume.uuid()] = std::move(why);
-        model::cut_pool(leg, capacity);
-        const std::string thin = model::dm_uuid(model::DmKind::thin, thin_uuid(volume, leg));
+        cut_pool(leg, capacity);
+        const std::string thin = kThinKind.dm_uuid(thin_uuid(volume, leg));
         if (const std::uint64_t sectors = sectors_there(thin); sectors != 0)
             leg_bytes = std::min({leg_bytes, leg.size_bytes(), sectors * model::kSector});
     }

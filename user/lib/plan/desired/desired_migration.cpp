@@ -11,8 +11,7 @@
 #include "model/migration.h"
 #include "model/tls.h"
 #include "plan/desired/desired_builder.h"
-#include "plan/layers/copy/copy.h"
-#include "plan/layers/gate/gate.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -21,7 +20,7 @@ namespace {
 using MigrationStep = RecordMigration::Step;
 
 std::string owner_frontend(const v1::Volume& volume) {
-    return model::dm_uuid(model::DmKind::frontend, model::owner_of(volume).uuid());
+    return kFrontendKind.dm_uuid(model::owner_of(volume).uuid());
 }
 
 /// Whether writes may have bypassed the copy device, or may have reached one side unnoticed.
@@ -45,12 +44,9 @@ std::string failure_of(const CopyStatus& copy) {
 }  // namespace
 
 void DesiredBuilder::find_link_gates() {
-    const std::string gates = model::dm_uuid(model::DmKind::gate, "");
-    const auto& devices = reach_.actual().dm;
-    for (auto gate = devices.lower_bound(gates);
-         gate != devices.end() && gate->first.starts_with(gates); ++gate) {
-        for (const std::string& below : dm_devices_below(gate->second))
-            gates_above_[below].insert(gate->first);
+    for (const DmDevice* gate : kGateKind.all_in(reach_.actual())) {
+        for (const std::string& below : dm_devices_below(*gate))
+            gates_above_[below].insert(gate->uuid);
     }
 }
 

@@ -44,8 +44,8 @@ std::set<std::string> DesiredBuilder::missing_to_start(const v1::Volume& volume,
 /// An array may have failed a member during assembly, before the gates held errors. No frontend
 /// gets that array until the member is recorded as stale (invariant 2), which cannot happen while
 /// the other members are missing.
-std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Volume& volume,
-                                                       const v1::Leg& leg) const {
+std::set<std::string> DesiredBuilder::missing_to_continue(const v1::Volume& volume,
+                                                          const v1::Leg& leg) const {
     std::set<std::string> held;
     for (int i = 0; i < leg.members_size(); i++) {
         const v1::LogicalDisk& member = leg.members(i);
@@ -67,7 +67,7 @@ std::set<std::string> DesiredBuilder::missing_to_go_on(const v1::Volume& volume,
 }
 
 std::set<std::string> DesiredBuilder::missing(const v1::Volume& volume, const v1::Leg& leg) const {
-    return leg.formatted() && reach_.runs(leg) ? missing_to_go_on(volume, leg)
+    return leg.formatted() && reach_.runs(leg) ? missing_to_continue(volume, leg)
                                                : missing_to_start(volume, leg);
 }
 
@@ -127,7 +127,7 @@ std::string DesiredBuilder::why_unreachable(const v1::Volume& volume) const {
 
 std::string DesiredBuilder::why_not_exported(const v1::LogicalDisk& member) const {
     if (!reach_.has(member))
-        return reach_.what_lacks(member);
+        return reach_.missing_disk(member);
     return why_not_served(member.port_offset());
 }
 

@@ -36,12 +36,12 @@ void DesiredBuilder::export_path(const v1::Leg& above, const v1::Node& client) {
         return;
     need({"dm_dnvme"});
     const bool serves = reach_.has(member);
-    add(serves ? offered(above, member) : standby_gate(above, member, settings_.drain_ms));
+    add(serves ? gate_over_leg(above, member) : standby_gate(above, member, settings_.drain_ms));
     const std::string uuid = model::path_uuid(above, settings_.node);
     add_export({.uuid = uuid,
                 .nqn = model::logical_disk_nqn(uuid),
                 .serial = model::logical_disk_serial(member.uuid()),
-                .device_uuid = model::dm_uuid(model::DmKind::gate, member.uuid()),
+                .device_uuid = kGateKind.dm_uuid(member.uuid()),
                 .nguid = std::string(model::no_nguid),
                 .hosts = {model::node_nqn(client.uuid())},
                 .port_offset = member.port_offset(),

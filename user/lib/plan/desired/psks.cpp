@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 
 namespace dnvme::plan {
 namespace {
@@ -20,7 +20,7 @@ std::set<std::string> subsystems_with_tls(const KernelState& state) {
 
 bool serves_hosts(const NvmetSubsystem& subsystem) {
     return std::ranges::any_of(subsystem.namespaces, [](const auto& ns) {
-        return model::is_kind(ns.second.device_uuid, {model::DmKind::frontend});
+        return is_kind(ns.second.device_uuid, kFrontendKind);
     });
 }
 

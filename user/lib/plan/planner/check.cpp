@@ -27,12 +27,12 @@ tl::unexpected<Error> not_ours(std::string_view what) {
 }
 
 bool is_frontend(const std::string& uuid) {
-    return model::is_kind(uuid, {model::DmKind::frontend});
+    return is_kind(uuid, kFrontendKind);
 }
 
 bool is_ours(const std::string& uuid, const std::string& name) {
-    const auto identity = model::parse_dm_uuid(uuid);
-    return identity && model::dm_name(identity->kind, identity->uuid) == name;
+    const auto identity = parse_dm_uuid(uuid);
+    return identity && identity->kind.dm_name(identity->uuid) == name;
 }
 
 /// A raw device number such as "8:16", which may later be reused for another device.
@@ -78,7 +78,7 @@ class Checker {
     /// Undoes the effects of @p plan before the next part is checked.
     void forget(const std::vector<Action>& plan) {
         for (const Action& action : plan)
-            take_back(state_, actual_, action);
+            undo(state_, actual_, action);
         fenced_.clear();
     }
 
@@ -139,7 +139,7 @@ Status Checker::table_is_ours(const DmDevice& device) {
             return not_ours("device " + *number);
     }
     for (const std::string& below : dm_devices_below(device)) {
-        if (!model::parse_dm_uuid(below))
+        if (!parse_dm_uuid(below))
             return not_ours("dm device " + below);
     }
     return {};
@@ -154,7 +154,7 @@ Status Checker::is_ours_alone(const std::string& uuid) const {
     if (!holders_)
         holders_ = count_holders(actual_);
     const auto holders = static_cast<std::int32_t>((*holders_)[uuid]);
-    if (device->second.opens == holders + 1 && model::is_kind(uuid, {model::DmKind::rmeta}))
+    if (device->second.opens == holders + 1 && is_kind(uuid, kRmetaKind))
         return refuse(
             fmt::format("it is still open: dnvmed is waiting for that member, or another process "
                         "uses /dev/mapper/{}",
@@ -185,9 +185,9 @@ Status Checker::is_cut(const std::string& nqn) const {
 /// only writer is the frontend above its copy device.
 Status Checker::is_only_frontend(const DmDevice& frontend) const {
     for (const std::string& leg : dm_devices_below(frontend)) {
-        for (const DmDevice* other : devices_above(state_, model::DmKind::frontend, leg)) {
+        for (const DmDevice* other : devices_above(state_, kFrontendKind, leg)) {
             if (other->uuid != frontend.uuid &&
-                devices_above(actual_, model::DmKind::copy, other->uuid).empty())
+                devices_above(actual_, kCopyKind, other->uuid).empty())
                 return refuse(fmt::format("{} still has its legs", other->name));
         }
     }
@@ -234,7 +234,7 @@ Status Checker::operator()(const ReloadDm& a) const {
 }
 
 Status Checker::operator()(const Fence& a) {
-    if (!is_capable(a.uuid, &DeviceKind::can_fence))
+    if (!has_property(a.uuid, &DeviceKind::can_fence))
         return not_ours("dm device " + a.uuid);
     fenced_.insert(a.uuid);
     return {};
@@ -242,7 +242,7 @@ Status Checker::operator()(const Fence& a) {
 
 /// A connected host would pass the I/O errors on to its applications.
 Status Checker::operator()(const FailAll& a) const {
-    if (!is_capable(a.uuid, &DeviceKind::can_fence))
+    if (!has_property(a.uuid, &DeviceKind::can_fence))
         return not_ours("dm device " + a.uuid);
     for (const auto& [nqn, subsystem] : state_.subsystems) {
         for (const auto& [nsid, ns] : subsystem.namespaces) {
@@ -256,14 +256,14 @@ Status Checker::operator()(const FailAll& a) const {
 }
 
 Status Checker::operator()(const RemoveDm& a) const {
-    if (!model::parse_dm_uuid(a.uuid))
+    if (!parse_dm_uuid(a.uuid))
         return not_ours("dm device " + a.name);
     return is_ours_alone(a.uuid);
 }
 
-/// Only gates and crypt devices are ever wiped, and only while nothing is stacked on them.
+/// A device is wiped only while nothing is stacked on it.
 Status Checker::operator()(const WipeDm& a) const {
-    if (!is_capable(a.uuid, &DeviceKind::can_wipe))
+    if (!has_property(a.uuid, &DeviceKind::can_wipe))
         return not_ours("dm device " + a.uuid);
     if (count_holders(state_, a.uuid) != 0)
         return refuse("another device is stacked on it");
@@ -278,7 +278,7 @@ Status Checker::operator()(const WipeRemote& a) const {
 
 /// A running array keeps its superblocks in memory, and would overwrite changes made below it.
 Status Checker::operator()(const ResyncDirty& a) const {
-    if (!model::is_kind(a.rmeta_uuid, {model::DmKind::rmeta}))
+    if (!is_kind(a.rmeta_uuid, kRmetaKind))
         return not_ours("dm device " + a.rmeta_uuid);
     if (count_holders(state_, a.rmeta_uuid) != 0)
         return refuse("its array is running");
@@ -286,12 +286,12 @@ Status Checker::operator()(const ResyncDirty& a) const {
 }
 
 Status Checker::operator()(const FailMember& a) const {
-    const bool gate = is_capable(a.uuid, &DeviceKind::can_fail);
+    const bool gate = has_property(a.uuid, &DeviceKind::can_fail);
     return gate ? Status() : not_ours("dm device " + a.uuid);
 }
 
 Status Checker::operator()(const ReleaseMember& a) const {
-    const bool gate = is_capable(a.uuid, &DeviceKind::can_release);
+    const bool gate = has_property(a.uuid, &DeviceKind::can_release);
     return gate ? Status() : not_ours("dm device " + a.uuid);
 }
 

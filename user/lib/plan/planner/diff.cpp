@@ -13,7 +13,6 @@
 #include "model/redundancy.h"
 #include "model/validity.h"
 #include "plan/desired/psks.h"
-#include "plan/layers/copy/copy.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -33,7 +32,7 @@ class Keeper {
         if (const DmDevice* copy = find_copy(actual_, volume))
             keep_device(copy->uuid);
         if (const std::string link = model::link_to_export(volume.migration()); !link.empty()) {
-            keep_device(model::dm_uuid(model::DmKind::gate, link));
+            keep_device(kGateKind.dm_uuid(link));
             keep_member(model::logical_disk_nqn(link));
         }
         for (const v1::Controller& controller : model::controllers_of(volume)) {
@@ -46,7 +45,7 @@ class Keeper {
             return;
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
-                if (!desired_.fence.contains(model::dm_uuid(model::DmKind::gate, member.uuid())))
+                if (!desired_.fence.contains(kGateKind.dm_uuid(member.uuid())))
                     keep_member(model::logical_disk_nqn(member.uuid()));
             }
         }
@@ -71,10 +70,9 @@ class Keeper {
         const auto& [kept, is_new] = wanted_.dm.insert(*there);
         for (const std::string& below : dm_devices_below(kept->second))
             keep_device(below);
-        if (model::is_kind(uuid, {model::DmKind::rdata}))
-            keep_member(model::logical_disk_nqn(model::parse_dm_uuid(uuid)->uuid));
-        if (model::is_kind(uuid,
-                           {model::DmKind::rmeta, model::DmKind::link, model::DmKind::copy})) {
+        if (is_kind(uuid, kRdataKind)) {
+            keep_member(model::logical_disk_nqn(parse_dm_uuid(uuid)->uuid));
+        } else {
             for (const std::string& member : logical_disks_below(kept->second))
                 keep_member(model::logical_disk_nqn(member));
         }

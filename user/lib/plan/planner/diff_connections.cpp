@@ -6,7 +6,7 @@ namespace dnvme::plan {
 namespace {
 
 /// A live connection stays even if its parameters differ, because its leg may be using it.
-bool must_go(const KernelState& wanted, const Connection& connection) {
+bool needs_removal(const KernelState& wanted, const Connection& connection) {
     const auto same = wanted.connections.find(connection.nqn);
     return same == wanted.connections.end() || (same->second != connection && !connection.live);
 }
@@ -20,7 +20,7 @@ void diff_connections(Diff& diff, const std::string& node_nqn, const KernelState
                connection.host_nqn == connection.nqn;
     };
     for (const auto& [nqn, connection] : actual.connections) {
-        if (is_ours(connection) && must_go(diff.wanted, connection))
+        if (is_ours(connection) && needs_removal(diff.wanted, connection))
             diff.disconnect.insert(nqn);
     }
     for (const auto& [nqn, wanted] : diff.wanted.connections) {

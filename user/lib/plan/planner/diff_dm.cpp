@@ -5,11 +5,9 @@
 
 #include "model/controllers.h"
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "plan/desired/absent_thins.h"
-#include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/diff.h"
@@ -46,30 +44,28 @@ std::set<std::string> half_built(const model::Cluster& cluster, const Desired& d
 /// The leg behind a path has moved to another node. Commands left in a connection must not reach
 /// the leg if it returns (invariant 6).
 bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
-    return model::is_kind(actual.uuid, {model::DmKind::gate}) && actual.table != wanted.table &&
-           dm_devices_below(wanted).empty() &&
-           std::ranges::any_of(dm_devices_below(actual), [](const std::string& below) {
-               return model::is_kind(below, {model::DmKind::frontend});
-           });
+    return actual.table != wanted.table && is_gate_over_frontend(actual) &&
+           dm_devices_below(wanted).empty();
 }
 
 /// Whether @p uuid holds the slices of a gate that stays. If a restored record lacks the slices,
 /// the smaller gate is then rejected instead of recreated.
 bool carries_gate(const Diff& diff, const KernelState& actual, const std::string& uuid) {
-    return model::is_kind(uuid, {model::DmKind::slices}) && !diff.wanted.dm.contains(uuid) &&
-           std::ranges::any_of(
-               devices_above(actual, model::DmKind::gate, uuid),
-               [&](const DmDevice* gate) { return diff.wanted.dm.contains(gate->uuid); });
+    return is_kind(uuid, kSlicesKind) && !diff.wanted.dm.contains(uuid) &&
+           std::ranges::any_of(devices_above(actual, kGateKind, uuid), [&](const DmDevice* gate) {
+               return diff.wanted.dm.contains(gate->uuid);
+           });
 }
 
 /// A device with the wrong name is recreated, not renamed. So is a thin device that becomes absent
 /// or returns, because the devices above it inherit its queue limits.
-bool must_go(const Diff& diff, const std::set<std::string>& half_built, const DmDevice& device) {
+bool needs_removal(const Diff& diff, const std::set<std::string>& half_built,
+                   const DmDevice& device) {
     const auto wanted = diff.wanted.dm.find(device.uuid);
     return wanted == diff.wanted.dm.end() || wanted->second.name != device.name ||
            half_built.contains(device.uuid) ||
            (is_absent_thin(device) != is_absent_thin(wanted->second) &&
-            model::is_kind(device.uuid, {model::DmKind::thin})) ||
+            is_kind(device.uuid, kThinKind)) ||
            becomes_standby_gate(device, wanted->second);
 }
 
@@ -94,8 +90,8 @@ std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const K
                                           const KernelState& wanted) {
     std::set<std::string> frontends;
     for (const auto& [uuid, device] : actual.dm) {
-        if (model::is_kind(uuid, {model::DmKind::frontend}) && stands_on_copy(device) &&
-            wanted.dm.contains(uuid) && leaves_copy(device, wanted.dm.at(uuid)))
+        if (is_kind(uuid, kFrontendKind) && stands_on_copy(device) && wanted.dm.contains(uuid) &&
+            leaves_copy(device, wanted.dm.at(uuid)))
             frontends.insert(uuid);
     }
     for (const auto& [name, volume] : cluster.volumes) {
@@ -112,10 +108,9 @@ std::set<std::string> frontends_that_stay(const model::Cluster& cluster, const K
 bool is_releasing(const Diff& diff, const std::set<std::string>& frontends,
                   const std::string& holder, const std::string& uuid) {
     const auto wanted = diff.wanted.dm.find(holder);
-    const bool goes_on = frontends.contains(holder) ||
-                         model::is_kind(holder, {model::DmKind::raid, model::DmKind::leg,
-                                                 model::DmKind::rmeta, model::DmKind::rdata});
-    return goes_on && wanted != diff.wanted.dm.end() &&
+    const bool can_stay =
+        frontends.contains(holder) || has_property(holder, &DeviceKind::can_drop_base);
+    return can_stay && wanted != diff.wanted.dm.end() &&
            !dm_devices_below(wanted->second).contains(uuid);
 }
 
@@ -130,12 +125,10 @@ bool leads_to(const Holders& holders, const std::string& uuid, const std::string
 
 /// A pool continues on the same blocks when the devices of a move between it and a member are
 /// removed.
-bool steps_down(const Diff& diff, const Holders& holders, const std::string& holder,
-                const std::string& uuid) {
+bool bypasses(const Diff& diff, const Holders& holders, const std::string& holder,
+              const std::string& uuid) {
     const auto wanted = diff.wanted.dm.find(holder);
-    return model::is_kind(holder,
-                          {model::DmKind::crypt, model::DmKind::tmeta, model::DmKind::tdata}) &&
-           wanted != diff.wanted.dm.end() &&
+    return has_property(holder, &DeviceKind::can_bypass_base) && wanted != diff.wanted.dm.end() &&
            std::ranges::any_of(dm_devices_below(wanted->second), [&](const std::string& base) {
                return leads_to(holders, uuid, base);
            });
@@ -149,7 +142,7 @@ void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std:
     if (const auto above = holders.find(uuid); above != holders.end()) {
         for (const std::string& holder : above->second) {
             if (!is_releasing(diff, frontends, holder, uuid) &&
-                !steps_down(diff, holders, holder, uuid))
+                !bypasses(diff, holders, holder, uuid))
                 remove_with_holders(diff, holders, frontends, holder);
         }
     }
@@ -160,23 +153,18 @@ void remove_with_holders(Diff& diff, const Holders& holders, const std::set<std:
 void remove_gates_of_frontends(Diff& diff, const KernelState& actual) {
     std::set<std::string> gates;
     for (const std::string& uuid : diff.remove_dm) {
-        if (model::is_kind(uuid, {model::DmKind::frontend}))
+        if (is_kind(uuid, kFrontendKind))
             gates.merge(dm_devices_below(actual.dm.at(uuid)));
     }
     for (const std::string& gate : gates) {
-        if (model::is_kind(gate, {model::DmKind::rdata}))
+        if (is_kind(gate, kRdataKind))
             diff.remove_dm.insert(gate);
     }
 }
 
 /// Whether a lease gate was failed for an owner change that was then reverted. A reload revives it.
 bool is_dead_lease(const DmDevice& device) {
-    return device.leg == DNVME_STATE_DEAD && model::is_kind(device.uuid, {model::DmKind::leg});
-}
-
-bool is_tracked_copy(const DmDevice& device) {
-    return model::is_kind(device.uuid, {model::DmKind::copy}) &&
-           device.table.at(0).params.ends_with(DNVME_COPY_OPT_TRACKED);
+    return device.leg == DNVME_STATE_DEAD && is_kind(device.uuid, kLegKind);
 }
 
 /// Whether a reload leaves a frontend with the same data under the same epoch, such as for a
@@ -225,17 +213,17 @@ void fence_frontends(Diff& diff, const v1::Volume& volume, const KernelState& ac
 
 void diff_dm(Diff& diff, const model::Cluster& cluster, const Desired& desired,
              const KernelState& actual) {
-    const std::set<std::string> anew = half_built(cluster, desired);
-    std::vector<std::string> goes;
+    const std::set<std::string> unformatted = half_built(cluster, desired);
+    std::vector<std::string> obsolete;
     for (const auto& [uuid, device] : actual.dm) {
-        if ((must_go(diff, anew, device) && !carries_gate(diff, actual, uuid)) ||
+        if ((needs_removal(diff, unformatted, device) && !carries_gate(diff, actual, uuid)) ||
             desired.fence.contains(uuid))
-            goes.push_back(uuid);
+            obsolete.push_back(uuid);
     }
-    if (!goes.empty()) {
+    if (!obsolete.empty()) {
         const Holders holders = holders_in(actual);
         const std::set<std::string> frontends = frontends_that_stay(cluster, actual, diff.wanted);
-        for (const std::string& uuid : goes)
+        for (const std::string& uuid : obsolete)
             remove_with_holders(diff, holders, frontends, uuid);
         remove_gates_of_frontends(diff, actual);
     }

@@ -48,16 +48,16 @@ class NvmetDiff {
     void link(const NvmetPort& port);
     void change_hosts();
 
-    [[nodiscard]] bool must_go(const NvmetSubsystem& subsystem) const;
+    [[nodiscard]] bool needs_removal(const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool changes_owner(const NvmetSubsystem& subsystem) const;
-    [[nodiscard]] bool must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) const;
+    [[nodiscard]] bool needs_removal(const NvmetSubsystem& subsystem, std::uint32_t nsid) const;
     [[nodiscard]] bool has_served(const std::string& nqn, const std::string& frontend) const;
-    [[nodiscard]] bool must_go(const NvmetPort& port) const;
+    [[nodiscard]] bool needs_removal(const NvmetPort& port) const;
     [[nodiscard]] bool yields(const NvmetPort& port) const;
     [[nodiscard]] bool replaces_removed_portal(const NvmetPort& port) const;
     [[nodiscard]] bool keeps_address(const NvmetPort& port) const;
     [[nodiscard]] bool is_postponed(const NvmetPort& port) const;
-    [[nodiscard]] bool can_go(const NvmetPort& port) const;
+    [[nodiscard]] bool is_removable(const NvmetPort& port) const;
     [[nodiscard]] bool waits_for_address(const NvmetPort& port) const;
     [[nodiscard]] bool can_evict(const NvmetSubsystem& subsystem) const;
     [[nodiscard]] bool must_cut(const std::string& nqn) const;
@@ -73,7 +73,7 @@ class NvmetDiff {
     std::set<std::string> postponed_;  ///< NQNs of subsystems that stay on their present ports
 };
 
-bool NvmetDiff::must_go(const NvmetSubsystem& subsystem) const {
+bool NvmetDiff::needs_removal(const NvmetSubsystem& subsystem) const {
     const auto wanted = wanted_.subsystems.find(subsystem.nqn);
     return wanted == wanted_.subsystems.end() || subsystem.serial != wanted->second.serial ||
            wanted->second.ids != subsystem.ids || changes_owner(subsystem);
@@ -85,13 +85,12 @@ bool NvmetDiff::must_go(const NvmetSubsystem& subsystem) const {
 bool NvmetDiff::changes_owner(const NvmetSubsystem& subsystem) const {
     if (desired_.preconnects.contains(subsystem.nqn))
         return !subsystem.namespaces.empty();
-    return std::ranges::any_of(wanted_.subsystems.at(subsystem.nqn).namespaces,
-                               [&](const auto& ns) {
-                                   const std::string& device = ns.second.device_uuid;
-                                   return desired_.fence.contains(device) ||
-                                          (diff_.remove_dm.contains(device) &&
-                                           model::is_kind(device, {model::DmKind::gate}));
-                               });
+    return std::ranges::any_of(
+        wanted_.subsystems.at(subsystem.nqn).namespaces, [&](const auto& ns) {
+            const std::string& device = ns.second.device_uuid;
+            return desired_.fence.contains(device) ||
+                   (diff_.remove_dm.contains(device) && is_kind(device, kGateKind));
+        });
 }
 
 /// Whether this is the export of a releasing owner that is fenced now or was cut in an earlier run.
@@ -103,9 +102,9 @@ bool NvmetDiff::has_served(const std::string& nqn, const std::string& frontend) 
            (diff_.fence.contains(frontend) || std::ranges::none_of(actual_.ports, is_linked));
 }
 
-bool NvmetDiff::must_go(const NvmetSubsystem& subsystem, std::uint32_t nsid) const {
+bool NvmetDiff::needs_removal(const NvmetSubsystem& subsystem, std::uint32_t nsid) const {
     const NvmetNamespace& ns = subsystem.namespaces.at(nsid);
-    if (must_go(subsystem) || diff_.remove_dm.contains(ns.device_uuid) ||
+    if (needs_removal(subsystem) || diff_.remove_dm.contains(ns.device_uuid) ||
         has_served(subsystem.nqn, ns.device_uuid))
         return true;
     const auto& wanted = wanted_.subsystems.at(subsystem.nqn).namespaces;
@@ -119,7 +118,7 @@ bool NvmetDiff::keeps_address(const NvmetPort& port) const {
            wanted->second.service == port.service;
 }
 
-bool NvmetDiff::must_go(const NvmetPort& port) const {
+bool NvmetDiff::needs_removal(const NvmetPort& port) const {
     return !keeps_address(port) || wanted_.ports.at(port.id).tls != port.tls || yields(port) ||
            replaces_removed_portal(port);
 }
@@ -153,16 +152,16 @@ bool NvmetDiff::yields(const NvmetPort& port) const {
 
 /// The kernel removes a port only after all closing connections on this node have ended, and blocks
 /// other port changes until then. So the port stays, closed, while a member gate holds I/O.
-bool NvmetDiff::can_go(const NvmetPort& port) const {
+bool NvmetDiff::is_removable(const NvmetPort& port) const {
     return wanted_.ports.contains(port.id) || !holds_io(actual_);
 }
 
 void NvmetDiff::remove_from(const NvmetSubsystem& subsystem) {
-    const bool whole = must_go(subsystem);
+    const bool whole = needs_removal(subsystem);
     if (whole)
         diff_.remove_subsystems.insert(subsystem.nqn);
     for (const auto& [nsid, ns] : subsystem.namespaces) {
-        if (must_go(subsystem, nsid))
+        if (needs_removal(subsystem, nsid))
             diff_.remove_namespaces.emplace(subsystem.nqn, nsid);
     }
     for (const std::string& host : subsystem.allowed_hosts) {
@@ -180,9 +179,9 @@ void NvmetDiff::remove_from(const NvmetSubsystem& subsystem) {
 /// the cut of a fenced frontend must not wait for an eviction.
 bool NvmetDiff::can_evict(const NvmetSubsystem& subsystem) const {
     const auto is_frontend = [](const auto& ns) {
-        return model::is_kind(ns.second.device_uuid, {model::DmKind::frontend});
+        return is_kind(ns.second.device_uuid, kFrontendKind);
     };
-    return actual_.connected_hosts && !is_fenced(subsystem.nqn) && !must_go(subsystem) &&
+    return actual_.connected_hosts && !is_fenced(subsystem.nqn) && !needs_removal(subsystem) &&
            std::ranges::any_of(subsystem.namespaces, is_frontend);
 }
 
@@ -228,8 +227,8 @@ bool NvmetDiff::is_postponed(const NvmetPort& port) const {
 void NvmetDiff::cut(const NvmetPort& port) {
     if (is_postponed(port))
         return;
-    const bool whole = must_go(port);
-    if (whole && can_go(port))
+    const bool whole = needs_removal(port);
+    if (whole && is_removable(port))
         diff_.remove_ports.insert(port.id);
     for (const std::string& nqn : port.subsystems) {
         if (whole || must_cut(nqn) || !wanted_.ports.at(port.id).subsystems.contains(nqn))

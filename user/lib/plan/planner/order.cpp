@@ -12,7 +12,6 @@
 #include "model/snapshots.h"
 #include "model/topology.h"
 #include "plan/desired/secrets.h"
-#include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/orderer.h"
@@ -20,14 +19,12 @@
 
 namespace dnvme::plan {
 
-using model::DmKind;
-
 namespace {
 
 /// Whether this is a frontend without legs, as of a standby. It need not be in any record.
 bool is_bare_frontend(const KernelState& state, const std::string& uuid) {
     const auto device = state.dm.find(uuid);
-    return device != state.dm.end() && model::is_kind(uuid, {DmKind::frontend}) &&
+    return device != state.dm.end() && is_kind(uuid, kFrontendKind) &&
            dm_devices_below(device->second).empty();
 }
 
@@ -73,14 +70,11 @@ void Orderer::load_modules() {
 /// Runs early, because any step that waits for I/O would block forever above a suspended device.
 /// Resumes bottom-up, so that no I/O is released into a device that is still suspended.
 void Orderer::resume() {
-    std::map<DmKind, std::vector<std::string>> by_kind;
-    for (const std::string& uuid : diff_.resume_dm) {
-        if (const auto identity = model::parse_dm_uuid(uuid))
-            by_kind[identity->kind].push_back(uuid);
-    }
-    for (const auto& [kind, uuids] : by_kind) {
-        for (const std::string& uuid : uuids)
-            add(ResumeDm{.uuid = uuid});
+    for (const DeviceKind& kind : all_kinds()) {
+        for (const std::string& uuid : diff_.resume_dm) {
+            if (is_kind(uuid, kind))
+                add(ResumeDm{.uuid = uuid});
+        }
     }
 }
 
@@ -93,9 +87,8 @@ bool Orderer::leads_to_a_standby(const std::string& uuid) const {
             const v1::Volume* leg = topology.below(above);
             if (leg == nullptr)
                 continue;
-            const auto gate =
-                actual_.dm.find(model::dm_uuid(DmKind::rdata, above.members(0).uuid()));
-            if (gate != actual_.dm.end() && logical_disks_below(gate->second).contains(uuid))
+            const DmDevice* gate = kRdataKind.find(actual_, above.members(0).uuid());
+            if (gate != nullptr && logical_disks_below(*gate).contains(uuid))
                 return !model::is_ready_as_leg(*leg) ||
                        uuid != model::path_uuid(above, topology.node_of(*leg));
         }
@@ -106,13 +99,13 @@ bool Orderer::leads_to_a_standby(const std::string& uuid) const {
 /// Whether this is an obsolete connection below a gate that holds failed I/O.
 bool Orderer::is_left_below(const std::string& nqn) const {
     const std::string uuid = model::uuid_in_nqn(nqn).value_or("");
-    const auto goes_on = [&](const auto& entry) {
+    const auto stays = [&](const auto& entry) {
         const auto& [name, device] = entry;
         return !logical_disks_below(device).contains(uuid) ||
                (diff_.wanted.dm.contains(name) && !diff_.remove_dm.contains(name));
     };
     return is_held(actual_, uuid) && !is_exposed(actual_, uuid) &&
-           (std::ranges::all_of(actual_.dm, goes_on) || leads_to_a_standby(uuid));
+           (std::ranges::all_of(actual_.dm, stays) || leads_to_a_standby(uuid));
 }
 
 /// Fails the I/O of gates that are open over a frontend without legs. This state remains if a plan
@@ -120,11 +113,10 @@ bool Orderer::is_left_below(const std::string& nqn) const {
 /// repeated before a gate is removed, because a daemon may have died between the two steps.
 void Orderer::fence_unserved() {
     std::set<std::string> frontends;
-    for (const auto& [uuid, device] : actual_.dm) {
-        if (!model::is_kind(uuid, {DmKind::gate}) ||
-            (device.leg == DNVME_STATE_DEAD && !diff_.remove_dm.contains(uuid)))
+    for (const DmDevice* gate : kGateKind.all_in(actual_)) {
+        if (gate->leg == DNVME_STATE_DEAD && !diff_.remove_dm.contains(gate->uuid))
             continue;
-        for (const std::string& below : dm_devices_below(device)) {
+        for (const std::string& below : dm_devices_below(*gate)) {
             if (is_bare_frontend(actual_, below))
                 frontends.insert(below);
         }
@@ -145,7 +137,7 @@ void Orderer::relocate() {
                            .is_below_gate = true});
     }
     for (const std::string& gate : diff_.reload_dm) {
-        if (!model::is_kind(gate, {DmKind::rdata}) || !devices_.loses_base(gate) ||
+        if (!is_kind(gate, kRdataKind) || !devices_.loses_base(gate) ||
             stands_on_copy(actual_.dm.at(gate)))
             continue;
         add(ReloadDm{.device = diff_.wanted.dm.at(gate)});
@@ -174,8 +166,8 @@ void Orderer::evict() {
 }
 
 /// Whether this is a frontend that is removed without draining its in-flight I/O.
-bool Orderer::goes_undrained(const std::string& uuid) const {
-    return diff_.remove_dm.contains(uuid) && model::is_kind(uuid, {DmKind::frontend}) &&
+bool Orderer::is_removed_undrained(const std::string& uuid) const {
+    return diff_.remove_dm.contains(uuid) && is_kind(uuid, kFrontendKind) &&
            !diff_.fence.contains(uuid);
 }
 
@@ -184,7 +176,7 @@ bool Orderer::goes_undrained(const std::string& uuid) const {
 /// others.
 void Orderer::cut(bool of_undrained) {
     const auto is_undrained = [this](const auto& ns) {
-        return goes_undrained(ns.second.device_uuid);
+        return is_removed_undrained(ns.second.device_uuid);
     };
     for (const auto& [port, nqn] : diff_.unlink) {
         if (std::ranges::any_of(actual_.subsystems.at(nqn).namespaces, is_undrained) ==
@@ -203,8 +195,8 @@ void Orderer::fail_all() {
     }
     // The frontend of a leg may have been fenced for a planned change, before that was forced.
     for (const std::string& frontend : diff_.remove_dm) {
-        if (goes_undrained(frontend) && !is_bare_frontend(actual_, frontend) &&
-            !devices_above(actual_, DmKind::gate, frontend).empty())
+        if (is_removed_undrained(frontend) && !is_bare_frontend(actual_, frontend) &&
+            !devices_above(actual_, kGateKind, frontend).empty())
             add(FailAll{.uuid = frontend});
     }
     // An owner that was replaced by force keeps writing.
@@ -236,7 +228,7 @@ void Orderer::fail_late() {
 /// Lets the client of a leg volume learn immediately that it is not served here. I/O in a frontend
 /// without legs would wait forever.
 void Orderer::fence_above(const std::string& frontend) {
-    for (const DmDevice* gate : devices_above(actual_, DmKind::gate, frontend)) {
+    for (const DmDevice* gate : devices_above(actual_, kGateKind, frontend)) {
         if (gate->leg != DNVME_STATE_DEAD)
             add(FailMember{.uuid = gate->uuid});
         devices_.fenced_above.insert(gate->uuid);
@@ -245,7 +237,7 @@ void Orderer::fence_above(const std::string& frontend) {
 
 /// The devices to remove, and all devices below the frontend of a deleted volume. Its leg volumes
 /// are removed only after it, and its removal would wait for any I/O that they hold.
-std::set<std::string> Orderer::devices_given_up() const {
+std::set<std::string> Orderer::abandoned_devices() const {
     std::set<std::string> devices = diff_.remove_dm;
     for (const auto& [name, volume] : cluster_.volumes) {
         if (!volume.deleting())
@@ -258,12 +250,12 @@ std::set<std::string> Orderer::devices_given_up() const {
     return devices;
 }
 
-/// The member and leg gates among devices_given_up() that hold I/O and have no decision yet.
+/// The member and leg gates among abandoned_devices() that hold I/O and have no decision yet.
 std::set<std::string> Orderer::gates_that_hold() const {
     std::set<std::string> gates;
-    for (const std::string& uuid : devices_given_up()) {
+    for (const std::string& uuid : abandoned_devices()) {
         const char state = actual_.dm.at(uuid).leg;
-        if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) &&
+        if (has_property(uuid, &DeviceKind::holds_io) &&
             (state == DNVME_STATE_HELD || state == DNVME_STATE_EXPIRED) &&
             !devices_.decided.contains(uuid))
             gates.insert(uuid);
@@ -276,8 +268,8 @@ std::set<std::string> Orderer::gates_that_hold() const {
 std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) const {
     std::set<std::string> beside;
     for (const std::string& uuid : diff_.remove_dm) {
-        const bool is_undrained = goes_undrained(uuid);
-        if (!is_undrained && !model::is_kind(uuid, {DmKind::raid}))
+        const bool is_undrained = is_removed_undrained(uuid);
+        if (!is_undrained && !is_kind(uuid, kRaidKind))
             continue;
         std::set<std::string> below = dm_devices_below(actual_.dm.at(uuid));
         if (is_undrained ||
@@ -293,16 +285,16 @@ std::set<std::string> Orderer::gates_beside(const std::set<std::string>& gates) 
 /// Gates that hold are failed last. An array that sees an error continues on its other members,
 /// which would get writes that the bitmap of the failed member does not record. In this order the
 /// array stops as in a crash.
-void Orderer::fail_what_goes() {
+void Orderer::fail_removed_gates() {
     if (diff_.remove_dm.empty())
         return;
     const std::set<std::string> holding = gates_that_hold();
-    const std::set<std::string> taken = gates_taken();
+    const std::set<std::string> taken = gates_of_previous_owner();
     std::set<std::string> others = gates_beside(holding);
     others.insert(taken.begin(), taken.end());
     for (const std::string& gate : others) {
         if (diff_.remove_dm.contains(gate) && !holding.contains(gate) &&
-            (taken.contains(gate) || model::is_kind(gate, {DmKind::rmeta, DmKind::rdata})))
+            (taken.contains(gate) || is_member_gate(gate)))
             devices_.fail_gate(gate);
     }
     for (const std::string& gate : holding)
@@ -311,7 +303,7 @@ void Orderer::fail_what_goes() {
 
 /// The head of a leg is removed only after its gate is reloaded or removed. That step would wait
 /// for the I/O that the head has queued, and may need one of its paths.
-void Orderer::hurry_heads() {
+void Orderer::expire_head_queues() {
     for (const auto& [name, head] : actual_.heads) {
         if (!model::member_of_head(name) || diff_.wanted.heads.contains(name))
             continue;
@@ -336,7 +328,7 @@ void Orderer::bare_frontends() {
 
 /// The gates in the legs of volumes that changed their owner. If one is removed although its leg
 /// was not released, the change was forced.
-std::set<std::string> Orderer::gates_taken() const {
+std::set<std::string> Orderer::gates_of_previous_owner() const {
     std::set<std::string> gates;
     for (const auto& [name, volume] : cluster_.volumes) {
         if ((volume.deleting() && model::is_base(volume)) || !volume.has_owner_change() ||
@@ -349,7 +341,7 @@ std::set<std::string> Orderer::gates_taken() const {
                 for (std::string& gate : member_gates(member))
                     gates.insert(std::move(gate));
             }
-            gates.insert(model::dm_uuid(DmKind::leg, thin_uuid(volume, leg)));
+            gates.insert(kLegKind.dm_uuid(thin_uuid(volume, leg)));
         }
     }
     return gates;
@@ -368,7 +360,7 @@ void Orderer::begin_owner_change() {
         add(receipt);
 }
 
-void Orderer::take_export_down() {
+void Orderer::remove_exports() {
     fail_late();
     for (const std::uint16_t id : diff_.remove_ports)
         add(RemovePort{.id = id});
@@ -386,7 +378,7 @@ void Orderer::take_export_down() {
         add(RemoveNvmetHost{.nqn = nqn});
 }
 
-void Orderer::take_devices_down() {
+void Orderer::remove_devices() {
     for (const std::string& uuid : diff_.remove_dm)
         holders_.try_emplace(uuid);
     for (const std::string& uuid : diff_.remove_dm) {
@@ -439,7 +431,7 @@ void Orderer::set_view(const std::string& nqn, const std::string& host) {
     add(std::move(step));
 }
 
-void Orderer::put_export_up() {
+void Orderer::create_exports() {
     for (const std::string& nqn : diff_.create_hosts)
         add(CreateNvmetHost{.nqn = nqn});
     for (const std::string& nqn : diff_.set_secrets)

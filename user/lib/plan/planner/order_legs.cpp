@@ -7,15 +7,13 @@
 #include "model/controllers.h"
 #include "model/leg_sets.h"
 #include "model/migration.h"
-#include "plan/layers/copy/copy.h"
 #include "plan/layers/gate_table.h"
+#include "plan/layers/stack.h"
 #include "plan/planner/orderer.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
-
-using model::DmKind;
 
 LegSpec Orderer::spec_of(const v1::Volume& volume, const v1::Leg& leg) const {
     return {.volume = volume,
@@ -43,13 +41,12 @@ void Orderer::release() {
         for (const v1::Leg& leg : volume.legs()) {
             for (const v1::LogicalDisk& member : leg.members()) {
                 // The I/O held for a leg volume is failed instead if its gate is removed.
-                const bool goes =
-                    model::is_multi_active(volume) &&
-                    diff_.remove_dm.contains(model::dm_uuid(DmKind::rdata, member.uuid()));
-                if (!decisions_.release.contains(member.uuid()) || goes)
+                const bool is_removed = model::is_multi_active(volume) &&
+                                        diff_.remove_dm.contains(kRdataKind.dm_uuid(member.uuid()));
+                if (!decisions_.release.contains(member.uuid()) || is_removed)
                     continue;
                 if (!model::is_multi_active(volume))
-                    follow_disk(leg, member);
+                    follow_disk(volume, leg, member);
                 for (const std::string& gate : member_gates(member))
                     release(gate);
             }
@@ -63,21 +60,23 @@ void Orderer::release() {
 ///
 /// Invariant 1: a reload would reopen a fenced gate. A gate is therefore skipped if it awaits a
 /// fence or has the epoch of a previous owner.
-void Orderer::follow_disk(const v1::Leg& leg, const v1::LogicalDisk& member) {
-    const std::string uuid = model::dm_uuid(DmKind::gate, member.uuid());
+void Orderer::follow_disk(const v1::Volume& volume, const v1::Leg& leg,
+                          const v1::LogicalDisk& member) {
+    const std::string uuid = kGateKind.dm_uuid(member.uuid());
     const auto there = actual_.dm.find(uuid);
     if (there == actual_.dm.end() || desired_.fence.contains(uuid) || !has_legs(there->second) ||
         !there->second.table[0].params.starts_with(std::to_string(leg.epoch()) + " "))
         return;
     // A gate that does not use the further slices yet is within the first one.
     v1::LogicalDisk mapped = member;
-    const auto slices = actual_.dm.find(model::dm_uuid(DmKind::slices, member.uuid()));
+    const auto slices = actual_.dm.find(kSlicesKind.dm_uuid(member.uuid()));
     const bool on_slices = slices != actual_.dm.end() && !dm_devices_below(there->second).empty();
     if (!on_slices)
         mapped.clear_further_slices();
     const DmDevice& old = on_slices ? slices->second : there->second;
     const DmDevice device = cut_to(
-        slices_device(mapped).value_or(gate_device(leg, mapped, desired_.drain_ms)), old.sectors());
+        disk_devices({.volume = volume, .leg = leg, .drain_ms = desired_.drain_ms}, mapped).front(),
+        old.sectors());
     if (device.uuid != old.uuid || disk_extents(device) == disk_extents(old))
         return;
     add(ReloadDm{.device = device});
@@ -100,7 +99,7 @@ void Orderer::release(const std::string& gate) {
 /// held I/O on the other side have been failed.
 void Orderer::leave_copies() {
     for (const std::string& uuid : diff_.reload_dm) {
-        if (model::is_kind(uuid, {DmKind::frontend}) &&
+        if (is_kind(uuid, kFrontendKind) &&
             leaves_copy(actual_.dm.at(uuid), diff_.wanted.dm.at(uuid))) {
             add(ReloadDm{.device = diff_.wanted.dm.at(uuid)});
             devices_.moved.insert(uuid);
@@ -132,7 +131,7 @@ void Orderer::build(const v1::Volume& volume) {
             open_early(frontend);
     }
     if (volume.has_migration())
-        devices_.build(model::dm_uuid(DmKind::gate, model::link_to_export(volume.migration())));
+        devices_.build(kGateKind.dm_uuid(model::link_to_export(volume.migration())));
     finish_thins(volume);
 }
 

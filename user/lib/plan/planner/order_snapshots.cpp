@@ -4,6 +4,7 @@
 
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/planner/orderer.h"
 #include "plan/policy/reach.h"
 
@@ -55,8 +56,7 @@ void Orderer::delete_thins() {
         const auto& ids = volume.deleted_thin_ids();
         for (const std::uint32_t id : ids) {
             for (const v1::Leg& leg : volume.legs())
-                add(DeleteThin{.pool_uuid = model::dm_uuid(model::DmKind::pool, leg.uuid()),
-                               .thin_id = id});
+                add(DeleteThin{.pool_uuid = kPoolKind.dm_uuid(leg.uuid()), .thin_id = id});
         }
         add(ForgetThins{
             .volume_uuid = volume.uuid(), .thin_ids = {ids.begin(), ids.end()}, .volume = name});

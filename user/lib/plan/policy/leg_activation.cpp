@@ -14,6 +14,7 @@
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
 #include "model/topology.h"
+#include "plan/layers/gate/gate.h"
 #include "plan/policy/reach.h"
 #include "plan/state/references.h"
 
@@ -21,9 +22,9 @@ namespace dnvme::plan {
 namespace {
 
 /// The daemon delays this answer for a while, and a head stays on the path that returns it.
-constexpr ActivationAnswer kOnItsWay{.status = NVME_MPATH_EXT_SC_IN_PROGRESS,
-                                     .state = NVME_MPATH_EXT_STATE_ACTIVATING,
-                                     .retry_100ms = 1};
+constexpr ActivationAnswer kInProgress{.status = NVME_MPATH_EXT_SC_IN_PROGRESS,
+                                       .state = NVME_MPATH_EXT_STATE_ACTIVATING,
+                                       .retry_100ms = 1};
 
 class LegDecision {
   public:
@@ -36,39 +37,39 @@ class LegDecision {
           leg_(*topology.leg(member)),
           readiness_(readiness) {}
 
-    /// @p asker is the name of the requesting node.
-    [[nodiscard]] Verdict decide(const std::string& asker) const {
-        if (asker.empty() || !topology_.has_legs_on(top_, asker))
+    /// @p requester is the name of the requesting node.
+    [[nodiscard]] Verdict decide(const std::string& requester) const {
+        if (requester.empty() || !topology_.has_legs_on(top_, requester))
             return {{.status = final(NVME_MPATH_EXT_SC_REFUSED)}};
-        ActivationAnswer answer = as_it_is();
+        ActivationAnswer answer = current_answer();
         if (command_.action == NVME_MPATH_EXT_QUERY)
             return {{.state = answer.state, .epoch = answer.epoch}};
         if (answer.state != NVME_MPATH_EXT_STATE_STANDBY)
             return {answer};
         if (readiness_.busy.contains(leg_.uuid()))
-            return {kOnItsWay};
+            return {kInProgress};
         const auto number = own_controller();
-        if (!number || !has_lost_the_owner() || !may_go_to(*number) || stays_with_winner(asker))
+        if (!number || !has_lost_the_owner() || !may_move_to(*number) ||
+            stays_with_winner(requester))
             return {answer};
-        return {kOnItsWay, {moved(*number, asker)}};
+        return {kInProgress, {moved(*number, requester)}};
     }
 
   private:
-    [[nodiscard]] ActivationAnswer as_it_is() const {
+    [[nodiscard]] ActivationAnswer current_answer() const {
         if (topology_.node_of(leg_) != readiness_.node)
             return {.status = final(NVME_MPATH_EXT_SC_REFUSED),
                     .state = NVME_MPATH_EXT_STATE_STANDBY};
         if (!serves())
-            return kOnItsWay;
+            return kInProgress;
         return {.state = NVME_MPATH_EXT_STATE_ACTIVE, .epoch = leg_.epoch()};
     }
     /// Ignores other failures of the leg, such as a full pool.
     [[nodiscard]] bool serves() const {
         if (readiness_.kernel == nullptr || live_frontend(leg_, *readiness_.kernel) == nullptr)
             return false;
-        const auto& devices = readiness_.kernel->dm;
-        const auto gate = devices.find(model::dm_uuid(model::DmKind::gate, member_.uuid()));
-        return gate != devices.end() && !dm_devices_below(gate->second).empty();
+        const DmDevice* gate = kGateKind.find(*readiness_.kernel, member_.uuid());
+        return gate != nullptr && !dm_devices_below(*gate).empty();
     }
     [[nodiscard]] std::optional<std::uint32_t> own_controller() const {
         for (std::uint32_t number = 0; model::has_controller(leg_, number); number++) {
@@ -83,7 +84,7 @@ class LegDecision {
                model::is_release_settled(top_) && !top_.fenced() && !top_.deleting();
     }
     /// Only a switchover is allowed here. The leader decides every change that excludes a node.
-    [[nodiscard]] bool may_go_to(std::uint32_t number) const {
+    [[nodiscard]] bool may_move_to(std::uint32_t number) const {
         const auto is_at_hand = [this](const v1::LogicalDisk& member) {
             return member.sync() != v1::LogicalDisk::IN_SYNC ||
                    readiness_.online.contains(topology_.node_of(member));
@@ -97,20 +98,20 @@ class LegDecision {
     }
     /// A node that has lost contact with the winning side of the tie-breaker takes no leg from it.
     /// The leader moves the volume instead.
-    [[nodiscard]] bool stays_with_winner(const std::string& asker) const {
+    [[nodiscard]] bool stays_with_winner(const std::string& requester) const {
         const model::TieBreaker winner(topology_, leg_);
         return winner.has(topology_.node_of(leg_)) && !winner.has(readiness_.node) &&
-               !winner.has(asker);
+               !winner.has(requester);
     }
     /// Records the change as an automatic move, which the leader reverts if the leg is not served.
-    [[nodiscard]] v1::Volume moved(std::uint32_t number, const std::string& asker) const {
+    [[nodiscard]] v1::Volume moved(std::uint32_t number, const std::string& requester) const {
         v1::Volume leg = leg_;
         model::change_owner(leg, number);
         const model::TieBreaker winner(topology_, leg_);
         if (winner.is_entered_at(readiness_.node, [](const auto&) { return true; }))
             model::force_owner_change(leg);
-        leg.mutable_owner_change()->set_reason(
-            fmt::format("node {} has lost its path to node {}", asker, topology_.node_of(leg_)));
+        leg.mutable_owner_change()->set_reason(fmt::format("node {} has lost its path to node {}",
+                                                           requester, topology_.node_of(leg_)));
         model::note_own_move(leg, readiness_.now_unix_ms);
         model::record_decision(leg, readiness_.now_unix_ms);
         return leg;

@@ -8,6 +8,7 @@
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "plan/actions/heads.h"
+#include "plan/layers/gate/gate.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -56,7 +57,7 @@ LegPaths::LegPaths(const model::Topology& topology, const v1::Leg& above, const 
       actual_(actual),
       owner_(topology.node_of(leg_)),
       nodes_(topology.controller_nodes(leg_)),
-      gate_(entry_of(actual.dm, model::dm_uuid(model::DmKind::rdata, above.members(0).uuid()))),
+      gate_(kRdataKind.find(actual, above.members(0).uuid())),
       head_(entry_of(actual.heads, model::leg_head_dir(above.members(0).uuid()))) {
     nodes_.erase(node);
     has_head_ = wants_head(offline.contains(owner_));

@@ -17,8 +17,7 @@
 #include "model/redundancy.h"
 #include "model/tie_breaker.h"
 #include "model/validity.h"
-#include "plan/layers/copy/copy.h"
-#include "plan/layers/gate/gate.h"
+#include "plan/layers/stack.h"
 #include "plan/policy/preallocation.h"
 #include "plan/state/portals.h"
 
@@ -56,16 +55,16 @@ class LegJudge {
     void judge_in_sync(int index);
     void judge_rebuilding(int index);
     void judge_stale(int index);
-    void ask_once_more(const LogicalDisk& member);
+    void retry_once(const LogicalDisk& member);
     [[nodiscard]] bool is_sound(int index) const;
     [[nodiscard]] bool is_failed(int index) const;
-    [[nodiscard]] bool errs_on_entry(const LogicalDisk& member) const;
+    [[nodiscard]] bool has_failed_to_join(const LogicalDisk& member) const;
     [[nodiscard]] bool is_lost(int index) const;
     [[nodiscard]] bool is_with_loser(const LogicalDisk& member) const;
     [[nodiscard]] std::optional<std::chrono::milliseconds> fencing_delay(int index) const;
     [[nodiscard]] bool waits_for(const LogicalDisk& member) const;
-    [[nodiscard]] bool goes_on_without(int index) const;
-    [[nodiscard]] bool may_take_back(const LogicalDisk& member) const;
+    [[nodiscard]] bool survives_without(int index) const;
+    [[nodiscard]] bool may_rejoin(const LogicalDisk& member) const;
     [[nodiscard]] char letter(int index) const;
     [[nodiscard]] LogicalDisk::FaultReason fault_reason_of(const LogicalDisk& member) const {
         return reach_.is_there(member) && !reach_.is_incomplete(member) ? LogicalDisk::ERRORS
@@ -103,7 +102,7 @@ bool LegJudge::is_failed(int index) const {
 }
 
 /// Whether an I/O error kept the member from joining the array. Gates do not hold such errors.
-bool LegJudge::errs_on_entry(const LogicalDisk& member) const {
+bool LegJudge::has_failed_to_join(const LogicalDisk& member) const {
     return reach_.has_passed_error(member) && reach_.is_there(member) &&
            !reach_.is_in_array(leg_, member);
 }
@@ -111,10 +110,10 @@ bool LegJudge::errs_on_entry(const LogicalDisk& member) const {
 bool LegJudge::is_sound(int index) const {
     const LogicalDisk& member = leg_.members(index);
     return member.sync() == LogicalDisk::IN_SYNC && reach_.is_there(member) && !holds(member) &&
-           !is_failed(index) && !errs_on_entry(member) && !reach_.is_incomplete(member);
+           !is_failed(index) && !has_failed_to_join(member) && !reach_.is_incomplete(member);
 }
 
-bool LegJudge::goes_on_without(int index) const {
+bool LegJudge::survives_without(int index) const {
     std::vector<bool> rest = sound_;
     rest[static_cast<std::size_t>(index)] = false;
     return model::survives(volume_.redundancy(), rest);
@@ -162,7 +161,7 @@ void LegJudge::judge_in_sync(int index) {
     const LogicalDisk& member = leg_.members(index);
     if (waits_for(member))
         decisions_.absent.insert(member.uuid());
-    if (is_lost(index) && goes_on_without(index)) {
+    if (is_lost(index) && survives_without(index)) {
         const auto start = fencing_delay(index);
         if (start)
             decisions_.fencing_delays.emplace(member.uuid(), *start);
@@ -170,8 +169,8 @@ void LegJudge::judge_in_sync(int index) {
             record(member, LogicalDisk::STALE, fault_reason_of(member));
         return;
     }
-    if (reach_.is_there(member) && (holds(member) || is_dead(member) || errs_on_entry(member)))
-        ask_once_more(member);
+    if (reach_.is_there(member) && (holds(member) || is_dead(member) || has_failed_to_join(member)))
+        retry_once(member);
 }
 
 /// The member has missed no write yet, so another owner could continue with it. An owner that got
@@ -189,7 +188,8 @@ std::optional<std::chrono::milliseconds> LegJudge::fencing_delay(int index) cons
         return std::nullopt;
     const bool is_used = topology.has_hosts(volume_) || volume_.has_leg_of();
     if (is_used && !is_reached(member) &&
-        !topology.has_legs_on(volume_, topology.node_of(member)) && hears_nobody(reach_.actual()))
+        !topology.has_legs_on(volume_, topology.node_of(member)) &&
+        are_all_peers_silent(reach_.actual()))
         return timers::kIsolatedFencingDelay;
     const model::TieBreaker winner(topology, volume_);
     if (winner.has(topology.node_of(member)) && winner.is_out_of_reach(is_reached) &&
@@ -199,7 +199,7 @@ std::optional<std::chrono::milliseconds> LegJudge::fencing_delay(int index) cons
 }
 
 /// The member may have been missing only briefly and be back by now.
-void LegJudge::ask_once_more(const LogicalDisk& member) {
+void LegJudge::retry_once(const LogicalDisk& member) {
     decisions_.holds = true;
     if (!history_.released.contains(member.uuid()))
         decisions_.release.insert(member.uuid());
@@ -217,7 +217,7 @@ bool LegJudge::is_lost(int index) const {
         return true;
     if (holds(member))
         return !reach_.is_there(member) || history_.released.contains(member.uuid());
-    if (errs_on_entry(member))
+    if (has_failed_to_join(member))
         return model::may_start_degraded(volume_) && history_.released.contains(member.uuid());
     return waits_for(member) && (history_.given_up.contains(member.uuid()) ||
                                  (history_.late.contains(member.uuid()) && is_with_loser(member)));
@@ -235,15 +235,16 @@ void LegJudge::judge_rebuilding(int index) {
     const LogicalDisk& member = leg_.members(index);
     const bool begun = reach_.is_in_array(leg_, member);
     const bool fails =
-        begun ? is_lost(index) : errs_on_entry(member) && history_.released.contains(member.uuid());
+        begun ? is_lost(index)
+              : has_failed_to_join(member) && history_.released.contains(member.uuid());
     const bool gone = !begun && !reach_.is_there(member);
     if (!reach_.runs(leg_) || fails || gone) {
         record(member, LogicalDisk::STALE,
                fails || gone ? fault_reason_of(member) : LogicalDisk::FAULT_REASON_UNSPECIFIED);
         return;
     }
-    if ((begun && holds(member)) || errs_on_entry(member))
-        return ask_once_more(member);
+    if ((begun && holds(member)) || has_failed_to_join(member))
+        return retry_once(member);
     const RaidHealth* raid = reach_.raid(leg_);
     if (!begun || raid == nullptr || !raid->idle || letter(index) != RaidHealth::kInSync)
         return;
@@ -255,13 +256,14 @@ void LegJudge::judge_rebuilding(int index) {
         record(member, LogicalDisk::IN_SYNC, LogicalDisk::FAULT_REASON_UNSPECIFIED);
 }
 
-bool LegJudge::may_take_back(const LogicalDisk& member) const {
+bool LegJudge::may_rejoin(const LogicalDisk& member) const {
     const bool rested = member.fault_reason() != LogicalDisk::ERRORS ||
                         member.sync_since_unix_s() <= history_.rested_unix_s ||
                         member.sync_since_unix_s() > history_.implausible_unix_s;
     return rested && !history_.flapping.contains(member.uuid()) && reach_.runs(leg_) &&
-           reach_.is_there(member) && !reach_.is_incomplete(member) && reach_.has_grown(member) &&
-           !reach_.is_in_array(leg_, member) && find_copy_to(reach_.actual(), member) == nullptr;
+           reach_.is_there(member) && !reach_.is_incomplete(member) &&
+           reach_.has_grown(volume_, member) && !reach_.is_in_array(leg_, member) &&
+           find_copy_to(reach_.actual(), member) == nullptr;
 }
 
 /// Stale members are rebuilt one at a time, and only after the array's own resync has finished: a
@@ -281,7 +283,7 @@ void LegJudge::judge_stale(int index) {
         leg_.members().begin(), leg_.members().end(),
         [](const LogicalDisk& other) { return other.sync() == LogicalDisk::REBUILDING; });
     if (quiet && !busy && !rebuilds && model::survives(volume_.redundancy(), sound_) &&
-        may_take_back(member))
+        may_rejoin(member))
         record(member, LogicalDisk::REBUILDING, member.fault_reason());
 }
 
@@ -298,8 +300,8 @@ bool LegJudge::judge_move(int index) {
         return gate != reach_.actual().dm.end() && stands_on_copy(gate->second);
     });
     if (model::is_release_settled(volume_) && sound_[static_cast<std::size_t>(index)] &&
-        !has_old_copy && reach_.has_grown(member) && !reach_.passes_errors(member) &&
-        may_take_back(member.successor()))
+        !has_old_copy && reach_.has_grown(volume_, member) && !reach_.passes_errors(member) &&
+        may_rejoin(member.successor()))
         record(member.successor(), LogicalDisk::REBUILDING, member.successor().fault_reason());
     return false;
 }
@@ -323,10 +325,10 @@ bool LegJudge::judge_copy(int index) {
     }
     if (!is_usable || (has_failed && !copy.has_source_failed)) {
         record(successor, LogicalDisk::STALE, fault_reason_of(successor));
-    } else if (copy.copied_sectors * model::kSector == member.size_bytes() &&
+    } else if (copy.copied_sectors * model::kSector == gate_bytes(volume_, member) &&
                reach_.is_mirrored(leg_, member)) {
         record(successor, LogicalDisk::IN_SYNC, LogicalDisk::FAULT_REASON_UNSPECIFIED);
-    } else if (has_failed && reach_.is_there(member) && goes_on_without(index)) {
+    } else if (has_failed && reach_.is_there(member) && survives_without(index)) {
         record(member, LogicalDisk::STALE, LogicalDisk::ERRORS);
         sound_[static_cast<std::size_t>(index)] = false;
     } else if (has_failed || !reach_.is_there(member)) {

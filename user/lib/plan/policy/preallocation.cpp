@@ -8,17 +8,12 @@
 #include "base/words.h"
 #include "model/controllers.h"
 #include "model/layout.h"
-#include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/thin/thin.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 namespace {
-
-using model::DmKind;
-
-const DmDevice* find_device(const KernelState& state, const std::string& uuid) {
-    const auto found = state.dm.find(uuid);
-    return found == state.dm.end() ? nullptr : &found->second;
-}
 
 /// The first pass starts where a sequential one would be by now, which is exact after a resize. The
 /// second pass finds what the first has skipped.
@@ -42,17 +37,13 @@ std::optional<Preallocate> step_for(const DmDevice& frontend, std::uint32_t leg,
 
 /// A leg is its thin device or the lease gate on it. Both have the uuid of the leg.
 std::vector<std::string> preallocated_thins(const DmDevice& frontend) {
-    constexpr std::string_view kPrefix = "{dm:";
     if (frontend.table.empty() ||
         frontend.table[0].params.find(DNVME_OPT_PREALLOCATE) == std::string::npos)
         return {};
     std::vector<std::string> thins;
     for (const std::string& word : split_words(frontend.table[0].params)) {
-        if (!word.starts_with(kPrefix))
-            continue;
-        if (const auto leg =
-                model::parse_dm_uuid(word.substr(kPrefix.size(), word.size() - kPrefix.size() - 1)))
-            thins.push_back(model::dm_uuid(DmKind::thin, leg->uuid));
+        if (const auto leg = parse_dm_uuid(dm_uuid_in(word)))
+            thins.push_back(kThinKind.dm_uuid(leg->uuid));
     }
     return thins;
 }
@@ -65,8 +56,9 @@ std::vector<Preallocate> preallocation_steps(const KernelState& actual, const Dm
         return {};
     std::vector<Preallocate> steps;
     for (std::uint32_t leg = 0; leg < thins.size(); leg++) {
-        const DmDevice* thin = find_device(actual, thins[leg]);
-        if (auto step = thin == nullptr ? std::nullopt : step_for(frontend, leg, *thin))
+        const auto thin = actual.dm.find(thins[leg]);
+        if (auto step =
+                thin == actual.dm.end() ? std::nullopt : step_for(frontend, leg, thin->second))
             steps.push_back(*std::move(step));
     }
     return steps;
@@ -84,8 +76,7 @@ std::optional<std::uint64_t> preallocation_left(const KernelState& actual,
                                                 const v1::Volume& volume) {
     if (!model::has_controller(volume, volume.owner()))
         return std::nullopt;
-    const DmDevice* frontend =
-        find_device(actual, model::dm_uuid(DmKind::frontend, model::owner_of(volume).uuid()));
+    const DmDevice* frontend = kFrontendKind.find(actual, model::owner_of(volume).uuid());
     if (frontend == nullptr || frontend->preallocation.empty() ||
         std::ssize(frontend->preallocation) != volume.legs_size())
         return std::nullopt;
@@ -98,7 +89,7 @@ std::optional<std::uint64_t> preallocation_left(const KernelState& actual,
             left += leg.size_bytes() - std::min(leg.size_bytes(), exposed);
             continue;
         }
-        const DmDevice* thin = find_device(actual, model::dm_uuid(DmKind::thin, leg.uuid()));
+        const DmDevice* thin = kThinKind.find(actual, leg.uuid());
         if (thin == nullptr || !thin->mapped_sectors)
             return std::nullopt;
         left += leg.size_bytes() -

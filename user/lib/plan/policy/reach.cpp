@@ -11,14 +11,10 @@
 #include "model/moves.h"
 #include "model/names.h"
 #include "model/owner_change.h"
-#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
-
-using model::dm_uuid;
-using model::DmKind;
 
 namespace {
 
@@ -39,10 +35,8 @@ bool is_passing(const DmDevice& gate) {
 const DmDevice* built_frontend(const v1::Volume& volume, const KernelState& actual) {
     if (!model::has_controller(volume, volume.owner()))
         return nullptr;
-    const auto frontend = actual.dm.find(dm_uuid(DmKind::frontend, model::owner_of(volume).uuid()));
-    const bool built = frontend != actual.dm.end() && !frontend->second.table.empty() &&
-                       !dm_devices_below(frontend->second).empty();
-    return built ? &frontend->second : nullptr;
+    const DmDevice* frontend = kFrontendKind.find(actual, model::owner_of(volume).uuid());
+    return frontend != nullptr && !dm_devices_below(*frontend).empty() ? frontend : nullptr;
 }
 
 /// A leg that gets its first standby while it holds I/O is not fenced until the hold ends, because
@@ -83,7 +77,7 @@ Reach::Reach(const model::Cluster& cluster, std::set<std::string> disks, std::st
             if (topology_.below(leg) != nullptr)
                 above_[leg.members(0).uuid()] = &leg;
             if (!model::is_base(volume))
-                further_leases_.emplace(leg.uuid(), dm_uuid(DmKind::leg, thin_uuid(volume, leg)));
+                further_leases_.emplace(leg.uuid(), kLegKind.dm_uuid(thin_uuid(volume, leg)));
         }
         if (!model::is_release_settled(volume) && topology_.has_legs_on(volume, node_))
             continue;
@@ -119,23 +113,23 @@ std::uint64_t Reach::size_seen(const v1::LogicalDisk& member) const {
 }
 
 /// The devices above an unreachable member cannot grow.
-std::uint64_t Reach::size_there(const v1::LogicalDisk& member) const {
-    if (!is_there(member) &&
-        actual_.dm.contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)))) {
+std::uint64_t Reach::size_there(const v1::Volume& volume, const v1::LogicalDisk& member) const {
+    const model::Shape shape = model::shape_of(volume).value_or(model::Shape());
+    if (!is_there(member) && actual_.dm.contains(kRdataKind.dm_uuid(model::gate_uuid(member)))) {
         std::uint64_t sectors = 0;
         for (const std::string& uuid : member_gates(member)) {
             if (const auto gate = actual_.dm.find(uuid); gate != actual_.dm.end())
                 sectors += gate->second.sectors();
         }
-        return sectors * model::kSector;
+        return member_bytes_for(shape, Scope::disk, sectors * model::kSector);
     }
     if (const auto leg = served_.find(member.disk_uuid()); leg != served_.end())
         return std::min(leg->second, member.size_bytes());
     const std::uint64_t seen = size_seen(member);
-    return seen != 0 ? seen : member.size_bytes();
+    return seen != 0 ? member_bytes_for(shape, Scope::disk, seen) : member.size_bytes();
 }
 
-std::string Reach::what_lacks(const v1::LogicalDisk& member) const {
+std::string Reach::missing_disk(const v1::LogicalDisk& member) const {
     for (const std::string& uuid : model::disks_of(member)) {
         if (!found_.contains(uuid))
             return topology_.where(member, uuid);
@@ -164,7 +158,7 @@ bool Reach::is_incomplete(const v1::LogicalDisk& member) const {
 std::string Reach::why_absent(const v1::LogicalDisk& member) const {
     const std::string node = topology_.node_of(member);
     if (node.empty() || (node == node_ && !has(member)))
-        return what_lacks(member);
+        return missing_disk(member);
     if (unfenced_.contains(member.uuid()))
         return fmt::format("the receipt of {}", where(member));
     if (node != node_ && !is_connected(member))
@@ -185,15 +179,15 @@ bool Reach::holds_origin(const v1::Volume& volume) const {
 }
 
 bool Reach::runs(const v1::Leg& leg) const {
-    const bool has_thin = actual_.dm.contains(dm_uuid(DmKind::thin, leg.uuid()));
+    const bool has_thin = actual_.dm.contains(kThinKind.dm_uuid(leg.uuid()));
     if (has_array(leg) || leg.members().empty())
         return has_thin;
     return (has_thin || topology_.below(leg) != nullptr) &&
-           actual_.dm.contains(dm_uuid(DmKind::rdata, model::gate_uuid(leg.members(0))));
+           actual_.dm.contains(kRdataKind.dm_uuid(model::gate_uuid(leg.members(0))));
 }
 
 bool Reach::has_array(const v1::Leg& leg) const {
-    return actual_.dm.contains(dm_uuid(DmKind::raid, leg.uuid()));
+    return actual_.dm.contains(kRaidKind.dm_uuid(leg.uuid()));
 }
 
 bool Reach::is_mirrored(const v1::Leg& leg, const v1::LogicalDisk& member) const {
@@ -204,8 +198,8 @@ bool Reach::is_mirrored(const v1::Leg& leg, const v1::LogicalDisk& member) const
                    dm_devices_below(part->second).contains(below);
         });
     };
-    const std::string copy = dm_uuid(DmKind::copy, member.successor().uuid());
-    const std::string gate = dm_uuid(DmKind::rdata, model::gate_uuid(member));
+    const std::string copy = kCopyKind.dm_uuid(member.successor().uuid());
+    const std::string gate = kRdataKind.dm_uuid(model::gate_uuid(member));
     return has_array(leg) ? all_on(member_gates(member), copy)
                           : all_on({gate}, copy) && all_on(array_holders(leg), gate);
 }
@@ -216,20 +210,14 @@ bool Reach::has_part(const v1::Leg& leg) const {
                        [&](const std::string& uuid) { return actual_.dm.contains(uuid); });
 }
 
-bool Reach::is_below(DmKind kind, const v1::Leg& leg, const v1::LogicalDisk& member) const {
-    const auto device = actual_.dm.find(dm_uuid(kind, leg.uuid()));
-    return device != actual_.dm.end() &&
-           dm_devices_below(device->second)
-               .contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)));
-}
-
 bool Reach::is_probed(const v1::Leg& leg, const v1::LogicalDisk& member) const {
+    const std::string probed = kRdataKind.dm_uuid(model::gate_uuid(member));
+    const DmDevice* lease = kLegKind.find(actual_, leg.uuid());
     const auto [first, last] = further_leases_.equal_range(leg.uuid());
-    return is_below(DmKind::leg, leg, member) && std::all_of(first, last, [&](const auto& entry) {
+    return lease != nullptr && is_stacked_on(*lease, probed) &&
+           std::all_of(first, last, [&](const auto& entry) {
                const auto gate = actual_.dm.find(entry.second);
-               return gate == actual_.dm.end() ||
-                      dm_devices_below(gate->second)
-                          .contains(dm_uuid(DmKind::rdata, model::gate_uuid(member)));
+               return gate == actual_.dm.end() || is_stacked_on(gate->second, probed);
            });
 }
 
@@ -250,12 +238,6 @@ bool Reach::has_failed(const v1::Leg& leg, int index) const {
     const RaidHealth* health = raid(leg);
     return health != nullptr && index < std::ssize(health->letters) &&
            health->letters[static_cast<std::size_t>(index)] == RaidHealth::kFailed;
-}
-
-const RaidHealth* Reach::raid(const v1::Leg& leg) const {
-    const auto array = actual_.dm.find(dm_uuid(DmKind::raid, leg.uuid()));
-    const bool known = array != actual_.dm.end() && array->second.raid;
-    return known ? &*array->second.raid : nullptr;
 }
 
 }  // namespace dnvme::plan

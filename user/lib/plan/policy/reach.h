@@ -11,6 +11,8 @@
 #include "model/names.h"
 #include "model/slices.h"
 #include "model/topology.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/raid/raid.h"
 #include "plan/policy/leg_paths.h"
 #include "plan/state/kernel_state.h"
 
@@ -34,7 +36,7 @@ class Reach {
         return model::is_within(member, found_) || served_.contains(member.disk_uuid());
     }
     /// Describes the first disk that has() does not find.
-    [[nodiscard]] std::string what_lacks(const v1::LogicalDisk& member) const;
+    [[nodiscard]] std::string missing_disk(const v1::LogicalDisk& member) const;
     /// Whether the member has several disks, one of which its node does not find. I/O to the other
     /// disks still succeeds, so it may not reveal the loss.
     [[nodiscard]] bool is_incomplete(const v1::LogicalDisk& member) const;
@@ -58,10 +60,12 @@ class Reach {
         return why_absent(member).empty();
     }
     /// Returns the currently usable size of a member in bytes: the exported size if it is remote,
-    /// the size of its existing devices if it is missing, and the full size if it is local.
-    [[nodiscard]] std::uint64_t size_there(const v1::LogicalDisk& member) const;
-    [[nodiscard]] bool has_grown(const v1::LogicalDisk& member) const {
-        return size_there(member) >= member.size_bytes();
+    /// the size of its existing devices if it is missing, and the full size if it is local. It
+    /// includes the space of the layers below the disk gate.
+    [[nodiscard]] std::uint64_t size_there(const v1::Volume& volume,
+                                           const v1::LogicalDisk& member) const;
+    [[nodiscard]] bool has_grown(const v1::Volume& volume, const v1::LogicalDisk& member) const {
+        return size_there(volume, member) >= member.size_bytes();
     }
     /// Describes the location of a member, such as "disk d2 on node n1".
     [[nodiscard]] std::string where(const v1::LogicalDisk& member) const {
@@ -81,7 +85,7 @@ class Reach {
     [[nodiscard]] bool is_mirrored(const v1::Leg& leg, const v1::LogicalDisk& member) const;
     /// Whether the member is in the table of the leg's array, even if the array is not in use yet.
     [[nodiscard]] bool is_in_array(const v1::Leg& leg, const v1::LogicalDisk& member) const {
-        return is_below(model::DmKind::raid, leg, member);
+        return plan::is_in_array(actual_, leg, member);
     }
     /// Whether the lease gates of all volumes on the leg probe the member, so that its loss ends
     /// their leases (invariant 5).
@@ -96,15 +100,14 @@ class Reach {
     /// Whether dm-raid has failed member @p index, which is in its table.
     [[nodiscard]] bool has_failed(const v1::Leg& leg, int index) const;
     /// Returns the health of the leg's array, or null if it has no array.
-    [[nodiscard]] const RaidHealth* raid(const v1::Leg& leg) const;
+    [[nodiscard]] const RaidHealth* raid(const v1::Leg& leg) const {
+        return raid_health(actual_, leg);
+    }
 
   private:
     [[nodiscard]] bool is_connected(const v1::LogicalDisk& member) const;
     /// Size of the local device that leads to a remote member. 0: unknown.
     [[nodiscard]] std::uint64_t size_seen(const v1::LogicalDisk& member) const;
-    /// Whether the table of the leg's device of this kind refers to the member.
-    [[nodiscard]] bool is_below(model::DmKind kind, const v1::Leg& leg,
-                                const v1::LogicalDisk& member) const;
 
     const model::Topology topology_;
     std::set<std::string> unfenced_;  ///< members to which a previous owner may still write

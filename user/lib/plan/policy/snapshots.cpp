@@ -10,9 +10,10 @@
 #include "model/controllers.h"
 #include "model/failover_timers.h"
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::plan {
 namespace {
@@ -26,12 +27,12 @@ struct Source {
     const v1::Volume* volume;  ///< null if the records are damaged
 
     [[nodiscard]] std::string frontend() const {
-        return model::dm_uuid(model::DmKind::frontend, model::owner_of(*volume).uuid());
+        return kFrontendKind.dm_uuid(model::owner_of(*volume).uuid());
     }
     [[nodiscard]] std::vector<std::string> pools() const {
         std::vector<std::string> uuids;
         for (const v1::Leg& leg : volume->legs())
-            uuids.push_back(model::dm_uuid(model::DmKind::pool, leg.uuid()));
+            uuids.push_back(kPoolKind.dm_uuid(leg.uuid()));
         return uuids;
     }
 };

@@ -78,6 +78,8 @@ struct DmDevice {
     std::string preallocation{};
     /// Thin devices whose preallocation is not complete. nullopt: not read, or no response.
     std::optional<std::uint64_t> mapped_sectors{};
+    /// Status values of a layer that has no field of its own here, by names that the layer defines.
+    std::map<std::string, std::uint64_t> counters{};
     /// Desired state only, and not compared: the key that the table of a crypt device names. Empty
     /// if this node cannot unwrap it.
     keys::Secret key{};

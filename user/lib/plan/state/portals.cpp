@@ -64,7 +64,7 @@ std::set<std::string> hosts_at(const NvmetPort& port, const KernelState& actual)
     return hosts;
 }
 
-bool hears_nobody(const KernelState& actual) {
+bool are_all_peers_silent(const KernelState& actual) {
     const auto is_silent = [](const auto& peer) { return peer.second >= kSilent; };
     return actual.peers && std::ranges::all_of(*actual.peers, [&](const auto& port) {
                return std::ranges::all_of(port.second, is_silent);

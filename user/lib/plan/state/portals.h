@@ -27,7 +27,7 @@ bool has_address(const NvmetPort& port, const KernelState& actual);
 std::set<std::string> hosts_at(const NvmetPort& port, const KernelState& actual);
 
 /// Whether no port has received any data for several seconds. False if unknown.
-bool hears_nobody(const KernelState& actual);
+bool are_all_peers_silent(const KernelState& actual);
 
 /// Returns the index of the port to open among the @p ports of one controller (one per portal).
 /// Among the ports whose address exists, this is the currently open one or else the first, unless

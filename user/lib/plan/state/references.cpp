@@ -37,13 +37,6 @@ std::set<std::string> all_below(const DmDevice& device, std::string_view prefix)
     return below;
 }
 
-bool names(const DmDevice& device, std::string_view dm_uuid) {
-    bool found = false;
-    each_below(device, kDmPrefix,
-               [&](std::string_view below) { found = found || below == dm_uuid; });
-    return found;
-}
-
 /// Whether some table line refers to the logical disk and satisfies @p is.
 template <class Is>
 bool any_on(const KernelState& state, std::string_view logical_disk_uuid, const Is& is) {
@@ -78,6 +71,12 @@ std::string device_reference(std::string_view path) {
     return concat({"{dev:", path, "}"});
 }
 
+std::string dm_uuid_in(std::string_view word) {
+    return word.starts_with(kDmPrefix)
+               ? std::string(word.substr(kDmPrefix.size(), word.size() - kDmPrefix.size() - 1))
+               : "";
+}
+
 bool is_disk_reference(std::string_view word) {
     return word.starts_with(kDiskPrefix);
 }
@@ -94,34 +93,11 @@ std::set<std::string> heads_below(const DmDevice& device) {
     return all_below(device, kHeadPrefix);
 }
 
-/// The map is sorted by dm uuid, so the devices of one kind are adjacent.
-std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
-                                           std::string_view dm_uuid) {
-    const std::string prefix = model::dm_uuid(kind, "");
-    std::vector<const DmDevice*> above;
-    for (auto entry = state.dm.lower_bound(prefix);
-         entry != state.dm.end() && entry->first.starts_with(prefix); ++entry) {
-        if (names(entry->second, dm_uuid))
-            above.push_back(&entry->second);
-    }
-    return above;
-}
-
-bool is_array(const DmDevice& device) {
-    return device.table.size() == 1 && device.table[0].type == "raid";
-}
-
-std::vector<std::string> raid_metadata(const DmTarget& raid) {
-    // <type> <#params> [<param>...] <#members> [<metadata> <data>]...
-    const std::vector<std::string> words = split_words(raid.params);
-    std::vector<std::string> metadata;
-    for (std::size_t i = 3 + std::stoul(words.at(1)); i < words.size(); i += 2) {
-        const bool is_there = words[i].starts_with(kDmPrefix);
-        metadata.push_back(
-            is_there ? words[i].substr(kDmPrefix.size(), words[i].size() - kDmPrefix.size() - 1)
-                     : "");
-    }
-    return metadata;
+bool is_stacked_on(const DmDevice& device, std::string_view dm_uuid) {
+    bool found = false;
+    each_below(device, kDmPrefix,
+               [&](std::string_view below) { found = found || below == dm_uuid; });
+    return found;
 }
 
 bool is_held(const KernelState& state, std::string_view logical_disk_uuid) {
@@ -152,7 +128,7 @@ std::map<std::string, std::size_t, std::less<>> count_holders(const KernelState&
 std::size_t count_holders(const KernelState& state, std::string_view dm_uuid) {
     std::size_t holders = 0;
     for (const auto& [uuid, device] : state.dm)
-        holders += names(device, dm_uuid) ? 1 : 0;
+        holders += is_stacked_on(device, dm_uuid) ? 1 : 0;
     for (const auto& [nqn, subsystem] : state.subsystems) {
         for (const auto& [nsid, ns] : subsystem.namespaces)
             holders += ns.enabled && ns.device_uuid == dm_uuid ? 1 : 0;

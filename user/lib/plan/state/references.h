@@ -25,6 +25,8 @@ std::string nvme_reference(std::string_view logical_disk_uuid);
 std::string head_reference(std::string_view member_uuid);
 /// Returns "{dev:<canonical path>}".
 std::string device_reference(std::string_view path);
+/// Inverse of dm_reference(). Empty for any other word.
+std::string dm_uuid_in(std::string_view word);
 /// Whether @p word has the form that disk_reference() returns.
 bool is_disk_reference(std::string_view word);
 
@@ -34,16 +36,8 @@ std::set<std::string> dm_devices_below(const DmDevice& device);
 std::set<std::string> logical_disks_below(const DmDevice& device);
 /// Returns the uuids of the members whose heads @p device holds open.
 std::set<std::string> heads_below(const DmDevice& device);
-/// Returns the devices of @p kind that hold the device @p dm_uuid open. It scans only that kind,
-/// because a plan may call it for every volume.
-std::vector<const DmDevice*> devices_above(const KernelState& state, model::DmKind kind,
-                                           std::string_view dm_uuid);
-
-/// Whether the device has a dm-raid table.
-bool is_array(const DmDevice& device);
-/// Returns the dm uuids of an array's metadata devices by member position, with "" for an omitted
-/// member. Precondition: dnvme built the table.
-std::vector<std::string> raid_metadata(const DmTarget& raid);
+/// Whether @p device holds the dm device @p dm_uuid open.
+bool is_stacked_on(const DmDevice& device, std::string_view dm_uuid);
 
 /// Whether any dm device holds this remote logical disk open.
 bool is_held(const KernelState& state, std::string_view logical_disk_uuid);

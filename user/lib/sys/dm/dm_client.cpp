@@ -19,9 +19,8 @@
 #include "base/fd.h"
 #include "base/number.h"
 #include "base/words.h"
-#include "model/names.h"
-#include "plan/layers/crypt/crypt.h"
 #include "plan/layers/gate_table.h"
+#include "plan/layers/stack.h"
 #include "sys/dm/dm_names.h"
 #include "sys/dm/logon_key.h"
 #include "sys/os/kernel_error.h"
@@ -69,7 +68,7 @@ Holders holders_of(const DmInfo& device) {
 }
 
 /// A flushing suspend would fail the held I/O, so dm-raid would fail a member or a host its write.
-bool keeps_what_it_holds(const plan::DmDevice& device) {
+bool keeps_held_io(const plan::DmDevice& device) {
     return std::any_of(device.table.begin(), device.table.end(), [](const auto& target) {
         const auto words = split_words(target.params);
         const auto has = [&](const char* option) {
@@ -112,16 +111,16 @@ Status resume_with_new_table(const std::string& uuid) {
 }
 
 /// A frontend that leaves its copy device must retry the I/O that it holds with its new table.
-bool passes_on_what_it_holds(const plan::DmDevice& device) {
-    if (!model::is_kind(device.uuid, {model::DmKind::frontend}) || !plan::has_legs(device))
+bool retries_held_io(const plan::DmDevice& device) {
+    if (!plan::is_kind(device.uuid, plan::kFrontendKind) || !plan::has_legs(device))
         return false;
     const auto live = ask_targets(DM_DEVICE_TABLE, device.uuid);
-    return !live || keeps_what_it_holds({.uuid = device.uuid, .name = device.name, .table = *live});
+    return !live || keeps_held_io({.uuid = device.uuid, .name = device.name, .table = *live});
 }
 
 Status suspend_and_resume(const plan::DmDevice& device) {
     DmTask suspend = DmTask::by_uuid(DM_DEVICE_SUSPEND, device.uuid);
-    if (keeps_what_it_holds(device) || passes_on_what_it_holds(device))
+    if (keeps_held_io(device) || retries_held_io(device))
         suspend.no_flush();
     if (Status suspended = suspend.run(); !suspended) {
         // A later resume must not activate the inactive table.
@@ -153,20 +152,20 @@ std::vector<std::string> devices_named(const plan::DmDevice& device) {
     return uuids;
 }
 
-/// Formatting a pool whose superblock was lost would overwrite metadata that can still be repaired.
-/// Succeeds for other kinds of device.
-Status check_pool_exists(const std::string& dm_uuid) {
+/// A target that formats itself after its superblock was lost would overwrite metadata that can
+/// still be repaired.
+Status check_formatted(const std::string& dm_uuid) {
     constexpr std::size_t kSuperblockBytes = 4096;
-    const auto pool = model::parse_dm_uuid(dm_uuid);
-    if (!pool || pool->kind != model::DmKind::pool)
+    const auto device = plan::parse_dm_uuid(dm_uuid);
+    if (!device || device->kind.metadata == nullptr)
         return {};
-    const std::string path = dm_path(model::dm_name(model::DmKind::tmeta, pool->uuid));
+    const std::string path = dm_path(device->kind.metadata->dm_name(device->uuid));
     const Fd metadata(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
     alignas(kSuperblockBytes) std::array<char, kSuperblockBytes> block{};
     if (metadata.get() < 0 || ::pread(metadata.get(), block.data(), block.size(), 0) < 0)
         return refused(errno, "read " + path);
     return std::ranges::all_of(block, [](char byte) { return byte == 0; })
-               ? refused(EILSEQ, "the superblock of the pool is zero")
+               ? refused(EILSEQ, fmt::format("the superblock of the {} is zero", device->kind.name))
                : Status();
 }
 
@@ -197,8 +196,7 @@ std::vector<std::string> gates_in(std::vector<dev_t> todo) {
         if (!seen.insert(number).second || !task.run())  // a disk has nothing below it
             continue;
         if (const auto device = task.info();
-            device && model::is_kind(device->uuid, {model::DmKind::rmeta, model::DmKind::rdata,
-                                                    model::DmKind::leg}))
+            device && plan::has_property(device->uuid, &plan::DeviceKind::holds_io))
             gates.push_back(device->uuid);
         const std::vector<dev_t> below = task.below();
         todo.insert(todo.end(), below.begin(), below.end());
@@ -225,7 +223,7 @@ Result<std::optional<ListedDm>> ask_for_table(const std::string& name) {
     Result<DmInfo> device = asked ? question.info() : pass(asked.error());
     if (!device && device.error().code() != Code::not_found)
         return pass(device.error(), "dm device " + name);
-    if (!device || !model::parse_dm_uuid(device->uuid))
+    if (!device || !plan::parse_dm_uuid(device->uuid))
         return std::nullopt;
     return ListedDm{.info = *std::move(device), .table = question.targets()};
 }
@@ -315,7 +313,7 @@ void DmClient::forget(const DmInfo& device) {
 
 std::int32_t DmClient::opens(const std::string& uuid) {
     const Result<DmInfo> device = info(uuid);
-    const int ours = model::is_kind(uuid, {model::DmKind::raid}) && is_busy(uuid) ? 1 : 0;
+    const int ours = plan::is_kind(uuid, plan::kRaidKind) && is_busy(uuid) ? 1 : 0;
     return device ? std::max(0, device->opens - holders_of(*device).leaving - ours) : 0;
 }
 
@@ -358,7 +356,7 @@ Result<DnvmeStatus> DmClient::gate_status(const std::string& uuid) {
         return pass(targets.error());
     if (targets->empty() || targets->front().type != DNVME_TARGET_NAME)
         return fail(Code::invalid, uuid + " is not a gate");
-    return parse_dnvme_status(targets->front().params);
+    return plan::parse_dnvme_status(targets->front().params);
 }
 
 /// Waiting for I/O below a gate that holds means waiting for the daemon itself. Waiting for a hung
@@ -389,14 +387,14 @@ Result<std::vector<plan::DmTarget>> DmClient::pool_status(const std::string& uui
 Status DmClient::start(const plan::DmDevice& device, bool may_format) {
     const auto made = std::make_shared<DmInfo>();
     const auto step = [device, made, may_format] {
-        return (may_format ? Status() : check_pool_exists(device.uuid))
+        return (may_format ? Status() : check_formatted(device.uuid))
             .and_then([&] { return load_and_resume(device); })
             .map([&](DmInfo live) { *made = std::move(live); });
     };
     const auto began = Clock::now();
     const auto is_stuck = [&] { return is_any_stuck(numbers_named(device), began); };
-    const bool is_thin = !device.table.empty() && device.table[0].type.starts_with("thin");
-    return (is_thin ? slow_.run(device.uuid, step, is_stuck) : step()).map([&] { forget(*made); });
+    const bool is_slow = plan::has_property(device.uuid, &plan::DeviceKind::is_slow);
+    return (is_slow ? slow_.run(device.uuid, step, is_stuck) : step()).map([&] { forget(*made); });
 }
 
 Status DmClient::create(const plan::DmDevice& device, bool may_format) {

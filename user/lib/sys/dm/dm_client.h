@@ -65,8 +65,8 @@ class DmClient {
     std::int32_t opens(const std::string& uuid);
 
     /// Creates, loads and resumes a device. On success the device node exists; on failure nothing
-    /// is left. For a thin pool or thin volume this is a slow step; see is_busy(). A thin pool
-    /// whose superblock is zero is created only with @p may_format.
+    /// is left. For a plan::DeviceKind::is_slow this is a slow step; see is_busy(). A device
+    /// whose plan::DeviceKind::metadata is zero is created only with @p may_format.
     Status create(const plan::DmDevice& device, bool may_format = true);
     /// Loads a table, then suspends and resumes the device. On failure the old table stays live.
     /// The gate of a member or leg keeps its held I/O across the reload. A slow step; see

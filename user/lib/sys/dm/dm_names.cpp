@@ -10,7 +10,7 @@
 
 #include <sys/ioctl.h>
 
-#include "model/names.h"
+#include "plan/layers/device.h"
 #include "sys/dm/dm_control.h"
 #include "sys/os/kernel_error.h"
 
@@ -61,7 +61,7 @@ std::string uuid_of_name(const std::string& name) {
     if (!name.starts_with(kPrefix))
         return "";
     const std::string uuid = "DNVME-" + name.substr(kPrefix.size());
-    return model::parse_dm_uuid(uuid) ? uuid : "";
+    return plan::parse_dm_uuid(uuid) ? uuid : "";
 }
 
 }  // namespace dnvme::sys

@@ -24,7 +24,7 @@ constexpr std::uint16_t kPrivate = DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG |
                                    DM_UDEV_DISABLE_OTHER_RULES_FLAG;
 
 /// The messages that libdevmapper has logged in this thread since the last clear.
-std::string& library_words() {
+std::string& library_messages() {
     thread_local std::string words;
     return words;
 }
@@ -42,7 +42,7 @@ void keep_words(int level, const char* /*file*/, int /*line*/, int /*dm_errno*/,
     std::vsnprintf(text.data(), text.size(), format, arguments);
     va_end(arguments);
     const std::string line(text.data());
-    std::string& words = library_words();
+    std::string& words = library_messages();
     if (!words.ends_with(line))  // each retry repeats the message
         words += (words.empty() ? "" : "; ") + line;
 }
@@ -64,8 +64,9 @@ class Cookie {
 };
 
 Status task_failed(int sys_errno, std::optional<KernelLog>& kernel_log) {
-    const Status failed = refused(sys_errno == 0 ? EIO : sys_errno,
-                                  library_words().empty() ? "device-mapper" : library_words());
+    const Status failed =
+        refused(sys_errno == 0 ? EIO : sys_errno,
+                library_messages().empty() ? "device-mapper" : library_messages());
     return kernel_log ? kernel_log->explain(failed) : failed;
 }
 
@@ -73,7 +74,7 @@ Status task_failed(int sys_errno, std::optional<KernelLog>& kernel_log) {
 
 DmTask::DmTask(int type) : type_(type), ready_(true) {
     dm_log_with_errno_init(keep_words);
-    library_words().clear();
+    library_messages().clear();
     task_.reset(dm_task_create(type));
     ready_ = task_ != nullptr;
 }
@@ -142,7 +143,7 @@ Status DmTask::run() {
     if (ready_ && has_node())
         ready_ = cookie.attach(get());
     if (!ready_)
-        return refused(ENOMEM, "libdevmapper: " + library_words());
+        return refused(ENOMEM, "libdevmapper: " + library_messages());
     if (type_ == DM_DEVICE_REMOVE)  // a scanner may have it open for a moment
         dm_task_retry_remove(get());
     if (dm_task_run(get()) != 1)
@@ -153,7 +154,7 @@ Status DmTask::run() {
 Result<DmInfo> DmTask::info() const {
     dm_info raw{};
     if (dm_task_get_info(get(), &raw) != 1)
-        return refused(EIO, "libdevmapper: " + library_words());
+        return refused(EIO, "libdevmapper: " + library_messages());
     if (raw.exists == 0)
         return refused(ENXIO, "dm device");
     return DmInfo{.name = dm_task_get_name(get()),

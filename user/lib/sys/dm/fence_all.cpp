@@ -59,7 +59,7 @@ FenceResult ask_for_receipt(GateMessages& gates, const std::string& uuid, const 
     if (!answer) {
         return pass(answer.error(), fmt::format("message '{}' to {}", text, uuid));
     }
-    return parse_fence_receipt(*answer);
+    return plan::parse_fence_receipt(*answer);
 }
 
 std::vector<FenceResult> fence_all(GateMessages& gates, const std::vector<plan::Fence>& fences) {

@@ -6,9 +6,12 @@
 
 #include "base/result.h"
 #include "plan/actions/action.h"
-#include "sys/dm/dm_text.h"
+#include "plan/layers/gate/status.h"
 
 namespace dnvme::sys {
+
+using plan::DnvmeStatus;
+using plan::FenceReceipt;
 
 /// The receipt of one gate.
 using FenceResult = Result<FenceReceipt>;

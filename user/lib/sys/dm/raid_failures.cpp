@@ -10,10 +10,9 @@
 
 #include "base/fd.h"
 #include "model/redundancy.h"
-#include "plan/state/references.h"
+#include "plan/layers/raid/raid.h"
 #include "sys/dm/dm_client.h"
 #include "sys/dm/dm_task.h"
-#include "sys/dm/dm_text.h"
 
 namespace dnvme::sys {
 namespace {
@@ -23,11 +22,11 @@ constexpr std::size_t kReadBytes = 4096;
 constexpr std::size_t kReadsForEachMember = 16;
 
 /// Whether md still uses a member for which @p wanted has no metadata device.
-bool counts_on_leaving(const std::string& uuid, const std::vector<std::string>& wanted) {
+bool uses_omitted_member(const std::string& uuid, const std::vector<std::string>& wanted) {
     const auto targets = ask_targets(DM_DEVICE_STATUS, uuid);
     if (!targets || targets->empty())
         return false;
-    const auto status = parse_raid_status(targets->front().params);
+    const auto status = plan::parse_raid_status(targets->front().params);
     if (!status || status->health.size() != wanted.size())
         return false;
     for (std::size_t i = 0; i < wanted.size(); i++) {
@@ -51,7 +50,7 @@ void show_failures_to(const plan::DmDevice& wanted) {
     const Fd array(::open(dm_path(wanted.name).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
     for (std::size_t chunk = 0; chunk < kReadsForEachMember * members.size(); chunk++) {
         // Read once more after md has seen the failure: that read waits for the superblock writes.
-        const bool knows = !counts_on_leaving(wanted.uuid, members);
+        const bool knows = !uses_omitted_member(wanted.uuid, members);
         if (!read_in_chunk(array, chunk) || knows)
             return;
     }

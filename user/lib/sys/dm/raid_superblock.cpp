@@ -14,6 +14,7 @@
 
 #include "base/fd.h"
 #include "model/layout.h"
+#include "plan/layers/raid/raid.h"
 #include "sys/os/kernel_error.h"
 
 namespace dnvme::sys {
@@ -63,7 +64,7 @@ bool put(RaidSuperblock& superblock, std::size_t at, T value) {
 /// The part of a metadata device that md uses. The bitmap has one bit for each region.
 struct RaidMetadata {
     static constexpr std::size_t kPages =
-        (kBitmapSuperblockBytes + model::kMaxRegions / 8) / kRaidSuperblockBytes;
+        (kBitmapSuperblockBytes + plan::kMaxRegions / 8) / kRaidSuperblockBytes;
     RaidHead head;
     std::array<std::uint8_t, kPages * kRaidSuperblockBytes> further_marks{};
 };

@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "sys/blockdev/zero.h"
 #include "sys/dm/dm_refs.h"
@@ -40,7 +41,7 @@ std::string message_leg(const char* verb) {
     return fmt::format("{} 0 {}", DNVME_MSG_LEG, verb);
 }
 
-Status not_mine() {
+Status not_a_single_step() {
     return fail(Code::internal, "the action must run in a batch, or is a store action");
 }
 
@@ -66,7 +67,7 @@ struct LinuxKernel::Runner {
         const auto prepare = kernel.preparing(a);
         if (Status prepared = prepare ? (*prepare)() : pass(prepare.error()); !prepared)
             return prepared;
-        if (model::is_kind(a.device.uuid, {model::DmKind::pool}))
+        if (plan::is_kind(a.device.uuid, plan::kPoolKind))
             limit_wait_for_space();
         return kernel.dm_.create(*device, a.may_format);
     }
@@ -80,7 +81,7 @@ struct LinuxKernel::Runner {
         return plan::is_array(a.device) ? kernel.reload_array(a, *device)
                                         : kernel.dm_.reload(*device);
     }
-    Status operator()(const plan::Fence&) const { return not_mine(); }
+    Status operator()(const plan::Fence&) const { return not_a_single_step(); }
     Status operator()(const plan::FailAll& a) const { return kernel.fail_all(a.uuid); }
     Status operator()(const plan::ResumeDm& a) const { return kernel.dm_.resume(a.uuid); }
     Status operator()(const plan::RemoveDm& a) const { return kernel.dm_.remove(a.uuid); }
@@ -201,7 +202,7 @@ struct LinuxKernel::Runner {
     Status operator()(const plan::EnablePath& a) const { return kernel.heads_.enable_path(a); }
     Status operator()(const plan::DisablePath& a) const { return kernel.heads_.disable_path(a); }
     Status operator()(const plan::RemovePath& a) const { return kernel.heads_.remove_path(a); }
-    Status operator()(const plan::StoreStep auto&) const { return not_mine(); }
+    Status operator()(const plan::StoreStep auto&) const { return not_a_single_step(); }
 };
 
 LinuxKernel::LinuxKernel(DmClient::Clock::duration hung_after)
@@ -229,8 +230,7 @@ Status LinuxKernel::wipe(const plan::WipeDm& a) {
     if (!device)
         return pass(device.error());
     const std::string path = dm_path(device->name);
-    const Status tried =
-        model::is_kind(a.uuid, {model::DmKind::rmeta}) ? try_member(path) : Status();
+    const Status tried = plan::is_kind(a.uuid, plan::kRmetaKind) ? try_member(path) : Status();
     return tried ? zero_device(path, a.offset_bytes, a.length_bytes) : tried;
 }
 

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "plan/state/references.h"
+#include "plan/layers/raid/raid.h"
 #include "sys/dm/raid_failures.h"
 #include "sys/dm/raid_superblock.h"
 #include "sys/executor/executor.h"
@@ -53,13 +53,8 @@ Result<MetadataPaths> metadata_paths(DmClient& dm, const plan::DmDevice& array) 
 }
 
 RaidSizes sizes_of(const plan::DmDevice& array) {
-    const std::uint64_t sectors = array.table[0].length_sectors;
-    const std::size_t members = plan::raid_metadata(array.table[0]).size();
-    if (has_level(array, "raid10"))
-        return {.array = sectors, .member = sectors * 2 / members};
-    if (has_level(array, "raid1"))
-        return {.array = sectors, .member = sectors};
-    return {.array = sectors, .member = sectors / (members - (has_level(array, "raid6") ? 2 : 1))};
+    return {.array = array.table[0].length_sectors,
+            .member = plan::raid_member_sectors(array.table[0])};
 }
 
 bool lacks_member(const plan::DmDevice& array) {
@@ -80,7 +75,7 @@ std::vector<std::string> all_of(const MetadataPaths& paths) {
 }
 
 /// For RAID10: clears the failure flags of the members whose mirror partner is missing.
-Status take_back_lone_members(const MetadataPaths& paths) {
+Status readmit_lone_members(const MetadataPaths& paths) {
     std::uint64_t lone = 0;
     for (const auto& [position, path] : paths)
         lone |= paths.contains(position ^ 1) ? 0 : std::uint64_t{1} << position;
@@ -94,7 +89,7 @@ Status prepare_start(const plan::DmDevice& array, const MetadataPaths& paths) {
         if (Status reported = set_sizes_on(path, sizes_of(array)); !reported)
             return reported;
     }
-    return has_level(array, "raid10") ? take_back_lone_members(paths) : Status();
+    return has_level(array, "raid10") ? readmit_lone_members(paths) : Status();
 }
 
 Status prepare_reload(const plan::DmDevice& array, const MetadataPaths& paths,

@@ -6,8 +6,7 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
-#include "model/names.h"
-#include "sys/dm/dm_text.h"
+#include "plan/layers/device.h"
 #include "sys/executor/executor.h"
 
 namespace dnvme::sys {
@@ -77,7 +76,7 @@ Status LinuxKernel::release_exported() {
         return pass(devices.error());
     for (const ListedDm& device : *devices) {
         const std::string& uuid = device.info.uuid;
-        if (!model::is_kind(uuid, {model::DmKind::frontend, model::DmKind::gate}))
+        if (!plan::has_property(uuid, &plan::DeviceKind::can_fence))
             continue;
         const auto gate = dm_.gate_status(uuid);
         if (!gate || gate->state != DNVME_STATE_HELD || gate->legs.empty() || gate->is_paused)

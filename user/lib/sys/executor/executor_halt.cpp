@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
-#include "sys/dm/dm_text.h"
 #include "sys/executor/executor.h"
 
 namespace dnvme::sys {

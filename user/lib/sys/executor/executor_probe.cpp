@@ -5,11 +5,7 @@
 
 #include <linux/dm-dnvme.h>
 
-#include "base/number.h"
-#include "base/words.h"
 #include "model/names.h"
-#include "plan/layers/copy/copy.h"
-#include "plan/layers/gate/gate.h"
 #include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/policy/preallocation.h"
@@ -18,7 +14,6 @@
 #include "sys/blockdev/foreign.h"
 #include "sys/dm/dm_names.h"
 #include "sys/dm/dm_refs.h"
-#include "sys/dm/dm_text.h"
 #include "sys/executor/executor.h"
 #include "sys/nvmet/views_device.h"
 #include "sys/os/modules.h"
@@ -30,35 +25,6 @@
 
 namespace dnvme::sys {
 namespace {
-
-plan::RaidHealth health_of(const RaidStatus& status) {
-    return {.letters = status.health,
-            .idle = status.sync_action == "idle",
-            .synced_sectors = status.synced_sectors,
-            .total_sectors = status.total_sectors,
-            .resyncs = status.sync_action == "resync" || status.sync_action == "repair"};
-}
-
-/// Of the gates at the disks, only one over the frontend of a leg is ever set to fail its I/O.
-bool is_gate_that_may_die(const plan::DmDevice& device) {
-    using model::DmKind;
-    if (!model::is_kind(device.uuid, {DmKind::gate}))
-        return model::is_kind(device.uuid, {DmKind::rmeta, DmKind::rdata, DmKind::leg}) ||
-               plan::stands_on_copy(device);
-    const auto below = plan::dm_devices_below(device);
-    return std::any_of(below.begin(), below.end(), [](const std::string& uuid) {
-        return model::is_kind(uuid, {DmKind::frontend});
-    });
-}
-
-/// The low water mark of a thin pool in blocks; 0 if it has none.
-std::uint64_t low_water_mark(const plan::DmDevice& device) {
-    constexpr std::size_t kMark = 3;
-    if (!model::is_kind(device.uuid, {model::DmKind::pool}) || device.table.empty())
-        return 0;
-    const std::vector<std::string> words = split_words(device.table[0].params);
-    return words.size() > kMark ? to_number<std::uint64_t>(words[kMark]).value_or(0) : 0;
-}
 
 /// The device below the gate of an origin, which can be of any type. nullopt for other devices.
 std::optional<DeviceMap> map_origin(const plan::DmDevice& device) {
@@ -111,41 +77,14 @@ DeviceMap LinuxKernel::map_devices(const std::vector<ListedDm>& dm,
 }
 
 Status LinuxKernel::read_status(plan::DmDevice& device, bool has_had_event) {
-    const bool raid = model::is_kind(device.uuid, {model::DmKind::raid});
-    const bool gate = is_gate_that_may_die(device);
-    const std::uint64_t mark = low_water_mark(device);
-    // A pool raises an event when it changes its mode, and there are too many to ask them all.
-    const bool pool =
-        mark != 0 || (has_had_event && model::is_kind(device.uuid, {model::DmKind::pool}));
-    if (!raid && !gate && !pool && !model::is_kind(device.uuid, {model::DmKind::copy}))
+    if (!plan::needs_status(device, has_had_event))
         return {};
-    const auto targets = pool ? dm_.pool_status(device.uuid) : dm_.status(device.uuid);
+    const auto targets = plan::has_property(device.uuid, &plan::DeviceKind::is_slow)
+                             ? dm_.pool_status(device.uuid)
+                             : dm_.status(device.uuid);
     if (!targets || targets->empty())  // gone since it was listed, not built yet, or stuck
         return {};
-    const plan::DmTarget& target = targets->front();
-    if (raid) {
-        const auto status = parse_raid_status(target.params);
-        if (!status)
-            return pass(status.error(), device.name);
-        device.raid = health_of(*status);
-    } else if (pool) {
-        const auto status = parse_pool_status(target.params);
-        if (!status)
-            return pass(status.error(), device.name);
-        device.is_low = mark != 0 && !status->failed &&
-                        status->total_data_blocks - status->used_data_blocks <= mark;
-        device.is_exhausted = status->mode == "out_of_data_space";
-        device.is_damaged = status->failed || status->mode == "ro" || status->needs_check;
-    } else if (target.type == DNVME_COPY_TARGET) {
-        return parse_copy_status(target.params).map([&](auto status) { device.copy = status; });
-    } else if (target.type == DNVME_TARGET_NAME) {
-        const auto status = parse_dnvme_status(target.params);
-        if (!status)
-            return pass(status.error(), device.name);
-        device.leg = status->legs.size() == 1 ? status->legs[0].state : '\0';
-        device.has_erred = status->legs.size() == 1 && status->legs[0].errors != 0;
-    }
-    return {};
+    return plan::read_status(targets->front(), device);
 }
 
 /// A thin device responds no sooner than its pool, so it is read only while that is needed.
@@ -166,7 +105,7 @@ void LinuxKernel::read_preallocation(plan::KernelState& state) {
             const auto targets = dm_.pool_status(thins[leg]);
             if (!targets || targets->empty())
                 continue;
-            if (const auto status = parse_thin_status(targets->front().params);
+            if (const auto status = plan::parse_thin_status(targets->front().params);
                 status && !status->failed)
                 thin->second.mapped_sectors = status->mapped_sectors;
         }
@@ -326,8 +265,8 @@ Result<plan::KernelState> LinuxKernel::probe_connections() {
 }
 
 bool LinuxKernel::reaches_any(const std::vector<v1::Portal>& portals) {
-    constexpr std::chrono::milliseconds kUntilAskedTwice{1500};
-    return probe_portals(portals, kUntilAskedTwice);
+    constexpr std::chrono::milliseconds kProbeTimeout{1500};
+    return probe_portals(portals, kProbeTimeout);
 }
 
 void LinuxKernel::count_opens(plan::KernelState& state, const std::set<std::string>& uuids) {

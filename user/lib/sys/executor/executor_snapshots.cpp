@@ -6,10 +6,8 @@
 #include <linux/dm-dnvme.h>
 #include <unistd.h>
 
-#include "base/number.h"
-#include "base/words.h"
 #include "model/failover_timers.h"
-#include "model/layout.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/executor/executor.h"
 
 namespace dnvme::sys {
@@ -67,26 +65,9 @@ void LinuxKernel::read_pauses(plan::KernelState& state) {
 }
 
 Result<v1::PoolSpace> LinuxKernel::space_used(const std::string& dm_uuid) {
-    constexpr std::uint64_t kMetadataBlock = 4096;
-    const auto targets = dm_.pool_status(dm_uuid);
-    if (!targets)
-        return pass(targets.error());
-    v1::PoolSpace space;
-    const plan::DmTarget target = targets->empty() ? plan::DmTarget() : targets->front();
-    if (target.type == "thin") {
-        if (const auto thin = parse_thin_status(target.params); thin && !thin->failed) {
-            space.set_data_bytes(thin->mapped_sectors * model::kSector);
-            return space;
-        }
-    } else if (const auto pool = parse_pool_status(target.params);
-               pool && !pool->failed && pool->total_data_blocks != 0) {
-        const std::uint64_t block =
-            target.length_sectors / pool->total_data_blocks * model::kSector;
-        space.set_data_bytes(pool->used_data_blocks * block);
-        space.set_metadata_bytes(pool->used_metadata_blocks * kMetadataBlock);
-        return space;
-    }
-    return fail(Code::unavailable, "the pool has failed");
+    return dm_.pool_status(dm_uuid).and_then([](const std::vector<plan::DmTarget>& targets) {
+        return plan::space_in_use(targets.empty() ? plan::DmTarget() : targets.front());
+    });
 }
 
 }  // namespace dnvme::sys

@@ -10,6 +10,7 @@
 
 #include "base/number.h"
 #include "model/names.h"
+#include "plan/layers/device.h"
 #include "sys/dm/dm_client.h"
 #include "sys/nvmet/hosts_device.h"
 #include "sys/nvmet/nvmet_names.h"
@@ -49,8 +50,8 @@ bool poll_until(std::chrono::milliseconds timeout, const Condition& is_done) {
 }
 
 std::string path_of_uuid(const std::string& dm_uuid) {
-    const auto identity = model::parse_dm_uuid(dm_uuid);
-    return identity ? "/dev/mapper/" + model::dm_name(identity->kind, identity->uuid) : "";
+    const auto identity = plan::parse_dm_uuid(dm_uuid);
+    return identity ? "/dev/mapper/" + identity->kind.dm_name(identity->uuid) : "";
 }
 
 }  // namespace

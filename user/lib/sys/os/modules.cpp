@@ -11,10 +11,10 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/word_reader.h"
 #include "base/words.h"
 #include "sys/os/kernel_error.h"
 #include "sys/os/text_file.h"
-#include "sys/os/word_reader.h"
 
 namespace dnvme::sys {
 namespace {

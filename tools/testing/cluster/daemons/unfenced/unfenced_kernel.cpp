@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "model/names.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::test {
 
@@ -15,10 +16,9 @@ concept OnExport = plan::OneOf<A, plan::RemoveNamespace, plan::DisallowHost, pla
 
 /// The export of a member by its gate; empty for any other device.
 std::string export_of(const std::string& gate) {
-    const auto identity = model::parse_dm_uuid(gate);
-    return identity && identity->kind == model::DmKind::gate
-               ? model::logical_disk_nqn(identity->uuid)
-               : "";
+    const auto identity = plan::parse_dm_uuid(gate);
+    return identity && identity->kind == plan::kGateKind ? model::logical_disk_nqn(identity->uuid)
+                                                         : "";
 }
 
 }  // namespace
@@ -46,8 +46,7 @@ struct UnfencedKernel::Runner {
     /// A link has no fence request. Its removal starts with this step and drains it.
     Status operator()(const plan::UnlinkSubsystem& a) const {
         if (kernel.links_.contains(a.nqn)) {
-            kernel.left_.insert(
-                model::dm_uuid(model::DmKind::gate, model::uuid_in_nqn(a.nqn).value_or("")));
+            kernel.left_.insert(plan::kGateKind.dm_uuid(model::uuid_in_nqn(a.nqn).value_or("")));
             kernel.exports_.insert(a.nqn);
         }
         return kernel.exports_.contains(a.nqn) ? Status() : kernel.machine().run(a);
@@ -86,8 +85,8 @@ Status UnfencedKernel::run(const plan::Action& action) {
 std::vector<sys::FenceResult> UnfencedKernel::fence_all(const std::vector<plan::Fence>& fences) {
     std::vector<sys::FenceResult> receipts;
     for (const plan::Fence& fence : fences) {
-        const auto identity = model::parse_dm_uuid(fence.uuid);
-        if (!identity || identity->kind != model::DmKind::gate) {
+        const auto identity = plan::parse_dm_uuid(fence.uuid);
+        if (!identity || identity->kind != plan::kGateKind) {
             return machine().fence_all(fences);
         }
         left_.insert(fence.uuid);

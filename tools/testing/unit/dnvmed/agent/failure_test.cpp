@@ -8,6 +8,7 @@
 
 #include "fixtures/machine.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 #include "store/forwarding.h"
 
 namespace dnvme::daemon {
@@ -157,8 +158,7 @@ TEST_F(Failures, FailedRollbackIsReportedAndFinishedLater) {
 TEST_F(Failures, FailedTeardownDoesNotBlockOtherVolumes) {
     furnish_volumes();
     ASSERT_DONE(create());
-    const std::string frontend =
-        model::dm_name(model::DmKind::frontend, cluster().volumes.at("v1").uuid());
+    const std::string frontend = plan::kFrontendKind.dm_name(cluster().volumes.at("v1").uuid());
     sim_.fail_matching("remove dm device " + frontend, EBUSY);
     ASSERT_FALSE(delete_volume("v1"));
 

@@ -5,7 +5,8 @@
 #include <gmock/gmock.h>
 
 #include "fixtures/machine.h"
-#include "model/names.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/raid/raid.h"
 #include "status/view.h"
 #include "store/forwarding.h"
 
@@ -53,14 +54,13 @@ class MemberLoss : public Machine {
     }
     char gate(int index) {
         const auto state = sim_.state();
-        const auto found =
-            state.dm.find(model::dm_uuid(model::DmKind::rdata, member(index).uuid()));
+        const auto found = state.dm.find(plan::kRdataKind.dm_uuid(member(index).uuid()));
         return found == state.dm.end() ? '-' : found->second.leg;
     }
     std::string letters() {
         const std::string leg = cluster().volumes.at("v1").legs(0).uuid();
         const auto state = sim_.state();
-        const auto raid = state.dm.find(model::dm_uuid(model::DmKind::raid, leg));
+        const auto raid = state.dm.find(plan::kRaidKind.dm_uuid(leg));
         return raid == state.dm.end() ? "" : raid->second.raid->letters;
     }
     /// Unplugs the disk of a member during a write.
@@ -127,7 +127,7 @@ TEST_F(MemberLoss, MemberIsRecordedStaleBeforeGateFailsIo) {
 /// A scanner or a table load that has the gate open may be waiting for the held I/O.
 TEST_F(MemberLoss, LegDegradesEvenIfGateCannotBeRemoved) {
     furnish_mirror();
-    const std::string open = model::dm_uuid(model::DmKind::rdata, member(1).uuid());
+    const std::string open = plan::kRdataKind.dm_uuid(member(1).uuid());
     sim_.open_device(open);
     lose(1);
     MuteStore store(*store_);

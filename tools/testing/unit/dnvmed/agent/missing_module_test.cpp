@@ -5,6 +5,8 @@
 #include "fixtures/machine.h"
 #include "model/controllers.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -18,8 +20,8 @@ class MissingModule : public Machine {
         sim_.fail_matching("load module " + module, ENOENT);
     }
     std::string first_frontend() {
-        return model::dm_uuid(model::DmKind::frontend,
-                              model::controllers_of(cluster().volumes.at("v1")).at(0).uuid());
+        return plan::kFrontendKind.dm_uuid(
+            model::controllers_of(cluster().volumes.at("v1")).at(0).uuid());
     }
     /// How many steps so far have @p text in their description.
     std::ptrdiff_t steps_with(const std::string& text) {
@@ -36,7 +38,7 @@ TEST_F(MissingModule, HeldMemberIsReleased) {
     lose_module(model::command_module);
     sim_.err_member(member);
     EXPECT_FALSE(agent_->reconcile().settled());
-    EXPECT_EQ(sim_.state().dm.at(model::dm_uuid(model::DmKind::rdata, member)).leg, 'L');
+    EXPECT_EQ(sim_.state().dm.at(plan::kRdataKind.dm_uuid(member)).leg, 'L');
 }
 
 TEST_F(MissingModule, SuspendedDeviceIsResumed) {

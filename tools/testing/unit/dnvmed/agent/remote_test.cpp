@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/machine.h"
-#include "model/names.h"
 #include "operations/intent.h"
+#include "plan/layers/frontend/frontend.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -186,8 +186,7 @@ TEST_F(Remote, FrontendGrowsOnlyAfterRemoteMembersHaveGrown) {
     offer();
     EXPECT_TRUE(agent_->reconcile().settled());
     EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
-    const auto frontend =
-        model::dm_uuid(model::DmKind::frontend, cluster().volumes.at("v1").uuid());
+    const auto frontend = plan::kFrontendKind.dm_uuid(cluster().volumes.at("v1").uuid());
     EXPECT_EQ(sim_.state().dm.at(frontend).table.at(0).length_sectors, 2ULL << 21);
 }
 

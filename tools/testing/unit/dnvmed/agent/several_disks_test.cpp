@@ -5,9 +5,9 @@
 
 #include "fixtures/machine.h"
 #include "health/node_status.h"
-#include "model/names.h"
 #include "model/slices.h"
 #include "model/topology.h"
+#include "plan/layers/thin/thin.h"
 #include "rebalance/auto_rebuild.h"
 #include "scheduler/grow_legs.h"
 #include "status/space.h"
@@ -91,7 +91,7 @@ class SeveralDisks : public Machine {
         const model::Cluster records = cluster();
         return model::Topology(records).disk_names(member(index));
     }
-    std::string pool() { return model::dm_uuid(model::DmKind::pool, volume().legs(0).uuid()); }
+    std::string pool() { return plan::kPoolKind.dm_uuid(volume().legs(0).uuid()); }
     std::uint64_t pool_bytes() { return sim_.state().dm.at(pool()).sectors() * 512; }
     std::string problem() { return view_volume(observe(), volume()).problem(); }
 };

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // A volume that takes space from its disks as it fills.
+#include "plan/layers/thin/thin.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "fixtures/machine.h"
 #include "model/growth.h"
-#include "model/names.h"
 #include "model/slices.h"
 #include "model/topology.h"
+#include "plan/layers/frontend/frontend.h"
 #include "scheduler/cluster_inventory.h"
 #include "scheduler/grow_legs.h"
 #include "scheduler/place_legs.h"
@@ -31,12 +33,10 @@ class ThinTest : public Machine {
         return run(daemon::create_volume, request);
     }
     v1::Volume volume() { return cluster().volumes.at("v1"); }
-    std::string pool(int leg = 0) {
-        return model::dm_uuid(model::DmKind::pool, volume().legs(leg).uuid());
-    }
+    std::string pool(int leg = 0) { return plan::kPoolKind.dm_uuid(volume().legs(leg).uuid()); }
     std::uint64_t pool_bytes() { return sim_.state().dm.at(pool()).sectors() * 512; }
     std::uint64_t frontend_bytes() {
-        const std::string frontend = model::dm_uuid(model::DmKind::frontend, volume().uuid());
+        const std::string frontend = plan::kFrontendKind.dm_uuid(volume().uuid());
         return sim_.state().dm.at(frontend).sectors() * 512;
     }
 };
@@ -120,7 +120,7 @@ TEST_F(ThinTest, PoolsThatGrowInOneRunDoNotOverlap) {
     ASSERT_DONE(run(daemon::create_volume, request));
     for (const char* name : {"v1", "v2"}) {
         const v1::Volume filled = cluster().volumes.at(name);
-        sim_.fill_pool(model::dm_uuid(model::DmKind::pool, filled.legs(0).uuid()));
+        sim_.fill_pool(plan::kPoolKind.dm_uuid(filled.legs(0).uuid()));
     }
     agent_->reconcile();
     const model::Cluster all = cluster();

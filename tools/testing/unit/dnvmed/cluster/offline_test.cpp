@@ -10,6 +10,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/topology.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -420,8 +421,7 @@ TEST_F(OfflineTest, OfflineOwnerIsDrainedAndDeleted) {
 
 /// The disk of the stale member hangs, but the volume does not need that member.
 TEST_F(OfflineTest, StandbyServesThoughItsStaleMemberDoesNotDrain) {
-    const std::string gate =
-        model::dm_uuid(model::DmKind::gate, make_stale(v1::LogicalDisk::ERRORS));
+    const std::string gate = plan::kGateKind.dm_uuid(make_stale(v1::LogicalDisk::ERRORS));
     node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 1); });
     EXPECT_TRUE(is_given_to(1, false)) << view().problem();
     EXPECT_FALSE(model::is_over(volume())) << "the stale member has no receipt yet";

@@ -14,6 +14,7 @@
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "plan/layers/frontend/frontend.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -160,7 +161,7 @@ TEST_F(ActivationsTest, ActivatingCurrentOwnerSucceedsWithoutChange) {
 
 TEST_F(ActivationsTest, ReportsNotFencedAndKeepsEpochUntilReceipt) {
     furnish_volume(1);
-    const std::string frontend = model::dm_uuid(model::DmKind::frontend, volume().uuid());
+    const std::string frontend = plan::kFrontendKind.dm_uuid(volume().uuid());
     sim_.leave_in_flight(frontend, 1);
     for (int times = 0; times < 3; ++times) {
         const auto answer = ask(NVME_MPATH_EXT_ACTIVATE, 1);
@@ -178,7 +179,7 @@ TEST_F(ActivationsTest, ReportsNotFencedAndKeepsEpochUntilReceipt) {
 
 TEST_F(ActivationsTest, ReactivatingOldOwnerFailsUntilItHasDrained) {
     furnish_volume(1);
-    sim_.leave_in_flight(model::dm_uuid(model::DmKind::frontend, volume().uuid()), 1);
+    sim_.leave_in_flight(plan::kFrontendKind.dm_uuid(volume().uuid()), 1);
     for (const std::uint32_t controller : {1U, 0U, 0U}) {
         EXPECT_NE(ask(NVME_MPATH_EXT_ACTIVATE, controller).status, 0);
     }
@@ -275,7 +276,7 @@ struct PatientTest : ActivationsTest {
 /// The host does not have to retry or to wait for a retry interval.
 TEST_F(PatientTest, CommandIsAnsweredAsSoonAsItsChangeIsDone) {
     furnish_volume(1);
-    const std::string frontend = model::dm_uuid(model::DmKind::frontend, volume().uuid());
+    const std::string frontend = plan::kFrontendKind.dm_uuid(volume().uuid());
     sim_.leave_in_flight(frontend, 1);
     send(command(NVME_MPATH_EXT_ACTIVATE, 1));
     activations_.serve();

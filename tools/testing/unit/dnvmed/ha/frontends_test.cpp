@@ -14,6 +14,7 @@
 #include "model/failover_timers.h"
 #include "model/layout.h"
 #include "model/owner_change.h"
+#include "plan/layers/frontend/frontend.h"
 #include "rebalance/drain.h"
 
 namespace dnvme::daemon {
@@ -60,7 +61,7 @@ class FrontendsTest : public ThreeNodes {
         std::vector<std::uint64_t> sizes;
         const plan::KernelState kernel = node(name).kernel();
         for (const auto& [uuid, device] : kernel.dm) {
-            if (uuid.starts_with(model::dm_uuid(model::DmKind::frontend, ""))) {
+            if (uuid.starts_with(plan::kFrontendKind.dm_uuid(""))) {
                 sizes.push_back(device.sectors() * model::kSector);
             }
         }

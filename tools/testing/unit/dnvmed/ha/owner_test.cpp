@@ -4,8 +4,8 @@
 
 #include "fixtures/machine.h"
 #include "model/controllers.h"
-#include "model/names.h"
 #include "operations/completion.h"
+#include "plan/layers/frontend/frontend.h"
 #include "status/view.h"
 
 namespace dnvme::daemon {
@@ -20,8 +20,7 @@ class OwnerOfAVolume : public Machine {
     v1::Volume volume() { return cluster().volumes.at("v1"); }
     v1::VolumeView view() { return view_volume(observe(), volume()); }
     std::string frontend(std::uint32_t controller) {
-        return model::dm_uuid(model::DmKind::frontend,
-                              model::controllers_of(volume()).at(controller).uuid());
+        return plan::kFrontendKind.dm_uuid(model::controllers_of(volume()).at(controller).uuid());
     }
 };
 

@@ -7,6 +7,7 @@
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "plan/layers/gate/gate.h"
 #include "status/jobs.h"
 
 namespace dnvme::daemon {
@@ -89,7 +90,7 @@ TEST_F(DiskFaultTest, DiskThatFailedWhileBeingUnpluggedIsRebuiltWhenItReturns) {
 }
 
 TEST_F(DiskFaultTest, VolumeIsDownWhileItsLeaseIsNotRenewed) {
-    const std::string gate = model::dm_uuid(model::DmKind::leg, volume().legs(0).uuid());
+    const std::string gate = plan::kLegKind.dm_uuid(volume().legs(0).uuid());
     node("n1").hurt([&](sys::Simulator& sim) { sim.expire_lease(gate); });
     node("n1").look_around();
     ASSERT_TRUE(becomes(v1::HEALTH_DOWN));

@@ -5,15 +5,13 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
-#include "model/names.h"
 #include "model/roles.h"
 #include "monitoring/volume_io.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::daemon {
 namespace {
-
-using model::DmKind;
 
 void expect_samples(const std::string& text, std::initializer_list<std::string> samples) {
     for (const std::string& sample : samples) {
@@ -36,9 +34,9 @@ class VolumeIoTest : public testing::Test {
     }
 
     /// Returns the dm uuid. Without a reading, the device is not a gate.
-    std::string add_device(DmKind kind, char digit, const std::string& below,
+    std::string add_device(const plan::DeviceKind& kind, char digit, const std::string& below,
                            const std::optional<GateReading>& reading) {
-        std::string id = model::dm_uuid(kind, uuid(digit));
+        std::string id = kind.dm_uuid(uuid(digit));
         seen_.kernel.dm[id] = {
             .uuid = id,
             .name = "",
@@ -64,9 +62,9 @@ class VolumeIoTest : public testing::Test {
 TEST_F(VolumeIoTest, CountsFrontendIoAndHeldIoBelowIt) {
     add_volume("v1", '1');
     add_volume("elsewhere", '2');
-    const std::string member = add_device(DmKind::rdata, '1', "", GateReading{.held = 4});
-    const std::string thin = add_device(DmKind::thin, '1', member, std::nullopt);
-    add_device(DmKind::frontend, '1', thin, GateReading{.held = 1, .block_stat = busy_});
+    const std::string member = add_device(plan::kRdataKind, '1', "", GateReading{.held = 4});
+    const std::string thin = add_device(plan::kThinKind, '1', member, std::nullopt);
+    add_device(plan::kFrontendKind, '1', thin, GateReading{.held = 1, .block_stat = busy_});
     const std::string text = metrics();
     const auto of = [](const std::string& operation) {
         return R"({controller="0",node="n1",operation=")" + operation + R"(",volume="v1"} )";
@@ -82,8 +80,8 @@ TEST_F(VolumeIoTest, CountsFrontendIoAndHeldIoBelowIt) {
 TEST_F(VolumeIoTest, LegAddsHeldIoButNoTraffic) {
     model::make_leg_of(add_volume("v1/0", '2'), add_volume("v1", '1'), 0);
     const std::string leg =
-        add_device(DmKind::frontend, '2', "", GateReading{.held = 2, .block_stat = busy_});
-    add_device(DmKind::frontend, '1', leg, GateReading{.held = 1, .block_stat = busy_});
+        add_device(plan::kFrontendKind, '2', "", GateReading{.held = 2, .block_stat = busy_});
+    add_device(plan::kFrontendKind, '1', leg, GateReading{.held = 1, .block_stat = busy_});
     expect_samples(metrics(), {R"(volume_held_requests{node="n1",volume="v1"} 3)"});
     const auto read = [this](const std::string& id) { return std::optional(gates_.at(id)); };
     EXPECT_EQ(read_volume_io(seen_, read).volumes(0).controllers_size(), 1);

@@ -15,6 +15,7 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/frontend/frontend.h"
 #include "status/jobs.h"
 
 namespace dnvme::daemon {
@@ -119,7 +120,7 @@ class DeathsOfOne : public ThreeNodes, public testing::WithParamInterface<Victim
         for (std::uint32_t number = 0; number < controllers.size(); ++number) {
             const auto kernel = node(model::Topology(cluster).node_of(wanted, number)).kernel();
             const auto frontend =
-                kernel.dm.find(model::dm_uuid(model::DmKind::frontend, controllers[number].uuid()));
+                kernel.dm.find(plan::kFrontendKind.dm_uuid(controllers[number].uuid()));
             const auto exported =
                 kernel.subsystems.find(model::exported_nqn(wanted, controllers[number]));
             const bool has_hosts = exported != kernel.subsystems.end() &&

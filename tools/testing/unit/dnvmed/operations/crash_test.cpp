@@ -11,6 +11,7 @@
 #include "fixtures/single_node.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 #include "plan/state/references.h"
 #include "status/view.h"
 #include "store/forwarding.h"
@@ -73,7 +74,7 @@ class MortalKernel : public sys::Kernel {
         std::set<std::string> legs;
         const auto state = below_.probe({}).value();
         for (const auto& [uuid, device] : state.dm) {
-            if (model::parse_dm_uuid(uuid)->kind != model::DmKind::frontend) {
+            if (plan::parse_dm_uuid(uuid)->kind != plan::kFrontendKind) {
                 continue;
             }
             for (const auto& leg : plan::dm_devices_below(device)) {
@@ -217,8 +218,7 @@ TEST_F(Deaths, ResizeSurvivesCrashAtAnyStep) {
         const v1::Volume volume = cluster().volumes.at("v1");
         EXPECT_EQ(volume.size_bytes(), before + (steps == 0 ? 0 : request.add_bytes()));
         before = volume.size_bytes();
-        const auto frontend =
-            sim_.state().dm.at(model::dm_uuid(model::DmKind::frontend, volume.uuid()));
+        const auto frontend = sim_.state().dm.at(plan::kFrontendKind.dm_uuid(volume.uuid()));
         EXPECT_EQ(frontend.sectors() * model::kSector, before);
         ++steps;
     }

@@ -5,6 +5,7 @@
 
 #include "fixtures/machine.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -92,7 +93,7 @@ TEST_F(OperationsTest, VolumeIsBuiltInTheOrderOfThePlan) {
     EXPECT_TRUE(volume.legs(0).formatted());
     EXPECT_TRUE(volume.legs(1).formatted());
     EXPECT_THAT(sim_.state().dm,
-                testing::Contains(Key(model::dm_uuid(model::DmKind::frontend, volume.uuid()))));
+                testing::Contains(Key(plan::kFrontendKind.dm_uuid(volume.uuid()))));
     EXPECT_EQ(last_.events.back().volume().health(), v1::HEALTH_OK)
         << last_.events.back().volume().problem();
 }
@@ -181,8 +182,7 @@ TEST_F(OperationsTest, CreatesVolumeLargerThanSixteenTebibytes) {
     ASSERT_DONE(create_volume("v1", 20ULL << 40));
     const v1::Volume volume = cluster().volumes.at("v1");
     EXPECT_EQ(volume.size_bytes(), 20ULL << 40);
-    const auto frontend =
-        sim_.state().dm.at(model::dm_uuid(model::DmKind::frontend, volume.uuid()));
+    const auto frontend = sim_.state().dm.at(plan::kFrontendKind.dm_uuid(volume.uuid()));
     EXPECT_EQ(frontend.table.at(0).length_sectors, (20ULL << 40) / 512);
 }
 

@@ -8,7 +8,8 @@
 
 #include "api/inventory.h"
 #include "fixtures/machine.h"
-#include "model/names.h"
+#include "plan/layers/raid/raid.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -74,7 +75,7 @@ TEST_F(Views, FailedMemberIsDegraded) {
     furnish();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     const std::string leg = cluster().volumes.at("v1").legs(0).uuid();
-    sim_.fail_member(model::dm_uuid(model::DmKind::raid, leg), 0);
+    sim_.fail_member(plan::kRaidKind.dm_uuid(leg), 0);
     EXPECT_EQ(volume("v1").health(), v1::HEALTH_DEGRADED);
     EXPECT_EQ(volume("v1").problem(), "disk " + path_of_member(0).substr(5) + " on node n1 failed");
 }
@@ -94,7 +95,7 @@ TEST_F(Views, VolumeWithADamagedPoolIsDown) {
     ASSERT_DONE(create_volume("v1"));
     Observation seen = observe();
     const v1::Volume& record = seen.cluster.volumes.at("v1");
-    seen.kernel.dm.at(model::dm_uuid(model::DmKind::pool, record.legs(0).uuid())).is_damaged = true;
+    seen.kernel.dm.at(plan::kPoolKind.dm_uuid(record.legs(0).uuid())).is_damaged = true;
     EXPECT_EQ(view_volume(seen, record).health(), v1::HEALTH_DOWN);
     EXPECT_THAT(view_volume(seen, record).problem(), HasSubstr("a thin pool has failed"));
 }

@@ -6,6 +6,7 @@
 #include "model/layout.h"
 #include "model/names.h"
 #include "plan/layers/stack.h"
+#include "plan/layers/thin/layout.h"
 #include "plan/planner/planner.h"
 #include "scheduler/place_legs.h"
 
@@ -19,8 +20,8 @@ using testing::Pair;
 
 constexpr std::uint64_t kTiB = 1ULL << 40;
 
-DmTarget line(const Desired& desired, model::DmKind kind, const std::string& uuid) {
-    return desired.kernel.dm.at(model::dm_uuid(kind, uuid)).table.at(0);
+DmTarget line(const Desired& desired, const DeviceKind& kind, const std::string& uuid) {
+    return desired.kernel.dm.at(kind.dm_uuid(uuid)).table.at(0);
 }
 
 TEST(Desired, IsEmptyWithoutVolumes) {
@@ -159,11 +160,10 @@ TEST(Desired, EveryRedundancyHasItsRaidLine) {
         model::Cluster cluster = sample_cluster();
         const v1::Leg leg = add_volume(cluster, "v0", 1, c.redundancy).legs(0);
         const Desired desired = desire(cluster);
-        const DmTarget raid = line(desired, model::DmKind::raid, leg.uuid());
+        const DmTarget raid = line(desired, kRaidKind, leg.uuid());
         EXPECT_THAT(raid.params, testing::StartsWith(c.head));
         const auto data = static_cast<std::uint64_t>(c.data_members);
-        EXPECT_EQ(raid.length_sectors * 512,
-                  (leg.members(0).size_bytes() - model::kRaidMetadata) * data);
+        EXPECT_EQ(raid.length_sectors * 512, (leg.members(0).size_bytes() - kRaidMetadata) * data);
         EXPECT_EQ(raid.length_sectors % (data * 128), 0U) << "dm-raid requires whole stripes";
         EXPECT_TRUE(desired.kernel.modules.contains(c.module));
     }
@@ -172,8 +172,11 @@ TEST(Desired, EveryRedundancyHasItsRaidLine) {
 TEST(Desired, OnlyMirrorsAreAssembledWithoutFirstSync) {
     model::Cluster cluster = sample_cluster();
     const auto first = [&](v1::Redundancy redundancy) {
-        const v1::Leg leg = add_volume(cluster, "v0", 1, redundancy).legs(0);
-        return for_first_assembly(raid_device(leg, redundancy), redundancy).table.at(0).params;
+        const v1::Volume& volume = add_volume(cluster, "v0", 1, redundancy);
+        return for_first_assembly(raid_device({.volume = volume, .leg = volume.legs(0)}),
+                                  redundancy)
+            .table.at(0)
+            .params;
     };
     EXPECT_THAT(first(v1::REDUNDANCY_RAID1), testing::StartsWith("raid1 4 0 nosync region_size "));
     EXPECT_THAT(first(v1::REDUNDANCY_RAID5), testing::StartsWith("raid5_ls 3 128 region_size "));
@@ -184,7 +187,7 @@ TEST(Desired, OnlyMirrorsAreAssembledWithoutFirstSync) {
 
 constexpr model::Shape kTwoCopies{v1::REDUNDANCY_RAID1, 2};
 
-v1::Leg place_mirror(const model::Cluster& cluster, const model::VolumeLayout& layout) {
+v1::Leg place_mirror(const model::Cluster& cluster, const VolumeLayout& layout) {
     return place_legs(
                cluster,
                {.legs = 1, .shape = kTwoCopies, .layout = layout.leg, .rules = {}, .pins = {}})
@@ -196,7 +199,7 @@ TEST(Desired, IsCorrectBeyond16TiB) {
     model::Cluster cluster = sample_cluster();
     for (auto& [name, disk] : cluster.disks)
         disk.set_size_bytes(100 * kTiB);
-    const auto layout = model::layout_volume(20 * kTiB, 1, model::kDefaultChunk, kTwoCopies);
+    const auto layout = layout_volume(20 * kTiB, 1, model::kDefaultChunk, kTwoCopies);
     add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
     v1::Volume& volume = cluster.volumes["v0"];
     const std::string uuid = volume.legs(0).uuid();
@@ -206,22 +209,21 @@ TEST(Desired, IsCorrectBeyond16TiB) {
 
     const Desired desired = desire(cluster);
     const v1::LogicalDisk& member = volume.legs(0).members(0);
-    EXPECT_EQ(line(desired, model::DmKind::gate, member.uuid()).length_sectors,
+    EXPECT_EQ(line(desired, kGateKind, member.uuid()).length_sectors,
               42949672960U + (164 + 4) * 2048);
-    const DmTarget raid = line(desired, model::DmKind::raid, uuid);
+    const DmTarget raid = line(desired, kRaidKind, uuid);
     EXPECT_EQ(raid.length_sectors, 42949672960U + 164 * 2048);
     EXPECT_THAT(raid.params, testing::StartsWith("raid1 3 0 region_size 2097152 2 "));
-    EXPECT_THAT(line(desired, model::DmKind::tdata, uuid).params, testing::EndsWith(" 335872"));
-    EXPECT_THAT(line(desired, model::DmKind::pool, uuid).params,
-                HasSubstr(" 16384 0 1 no_discard_passdown"));
-    EXPECT_EQ(line(desired, model::DmKind::frontend, volume.uuid()).length_sectors, 42949672960U);
+    EXPECT_THAT(line(desired, kTdataKind, uuid).params, testing::EndsWith(" 335872"));
+    EXPECT_THAT(line(desired, kPoolKind, uuid).params, HasSubstr(" 16384 0 1 no_discard_passdown"));
+    EXPECT_EQ(line(desired, kFrontendKind, volume.uuid()).length_sectors, 42949672960U);
 }
 
 /// A leg has 256 to 512 regions of 4 MiB to 1 GiB. Regions are larger only where md's limit on
 /// their number requires it.
 TEST(Desired, KeepsRegionsWithinTheBitmap) {
     for (std::uint64_t size = 1ULL << 20; size <= 1ULL << 52; size = size * 3 / 2) {
-        const auto layout = model::layout_volume(size, 1, model::kDefaultChunk, kTwoCopies);
+        const auto layout = layout_volume(size, 1, model::kDefaultChunk, kTwoCopies);
         model::Cluster cluster = sample_cluster();
         for (auto& [name, disk] : cluster.disks)
             disk.set_size_bytes(1ULL << 60);
@@ -229,7 +231,7 @@ TEST(Desired, KeepsRegionsWithinTheBitmap) {
         volume.set_uuid(sample_uuid("ee", 0));
         volume.set_redundancy(v1::REDUNDANCY_RAID1);
         *volume.add_legs() = place_mirror(cluster, *layout);
-        const DmTarget raid = line(desire(cluster), model::DmKind::raid, volume.legs(0).uuid());
+        const DmTarget raid = line(desire(cluster), kRaidKind, volume.legs(0).uuid());
         const std::uint64_t region =
             std::stoull(raid.params.substr(std::string("raid1 3 0 region_size ").size()));
         EXPECT_EQ(region & (region - 1), 0U);

@@ -16,7 +16,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
@@ -43,10 +42,14 @@ v1::LogicalDisk member_on(const Slices& slices, int id = 0) {
     return member;
 }
 
+std::vector<DmDevice> devices_on(const Slices& slices, int id = 0) {
+    return disk_devices({.volume = v1::Volume(), .leg = leg_at(7), .drain_ms = 3000},
+                        member_on(slices, id));
+}
+
 /// The device that maps the disks.
 DmDevice device_on(const Slices& slices, int id = 0) {
-    const v1::LogicalDisk member = member_on(slices, id);
-    return slices_device(member).value_or(gate_device(leg_at(7), member, 3000));
+    return devices_on(slices, id).front();
 }
 
 const Slices kSlices = {{"d", 2048, 1000}, {"e", 9000, 200}, {"d", 5000, 400}};
@@ -63,7 +66,7 @@ TEST(DiskGate, IsStackedOnALinearDeviceForSeveralSlices) {
     EXPECT_THAT(slices.table, ElementsAre(DmTarget{0, 1000, "linear", "{disk:d} 2048"},
                                           DmTarget{1000, 200, "linear", "{disk:e} 9000"},
                                           DmTarget{1200, 400, "linear", "{disk:d} 5000"}));
-    EXPECT_THAT(gate_device(leg_at(7), member_on(kSlices), 3000).table,
+    EXPECT_THAT(devices_on(kSlices).back().table,
                 ElementsAre(DmTarget{
                     0, 1600, "dnvme",
                     "7 8 1 {dm:" + slices.uuid + "} 0 4 write_through drain_ms 3000 idle_time"}));
@@ -98,7 +101,7 @@ TEST(DiskGate, IsNotLoadedOverSectorsOfAnotherMember) {
 /// A mirror on n1 and n2. The disk of a member has returned under another device number.
 struct ReturnedDisk : MultiNode {
     ReturnedDisk(const std::string& node, int number)
-        : uuid(model::dm_uuid(DmKind::gate, member(number).uuid())),
+        : uuid(kGateKind.dm_uuid(member(number).uuid())),
           before(kernels.at(node).dm.at(uuid)),
           reload("reload dm device " + before.name) {
         const std::string_view disk = leg_device(before);
@@ -106,8 +109,7 @@ struct ReturnedDisk : MultiNode {
         params.replace(params.find(disk), disk.size(), "259:9");
     }
     void hold(int number) {
-        kernels.at("n1").dm.at(model::dm_uuid(DmKind::rdata, member(number).uuid())).leg =
-            DNVME_STATE_HELD;
+        kernels.at("n1").dm.at(kRdataKind.dm_uuid(member(number).uuid())).leg = DNVME_STATE_HELD;
     }
     /// The plan of n1 if it retries the held I/O of member 0.
     std::vector<std::string> plan_with_release() {
@@ -142,7 +144,7 @@ std::string split_member(MultiNode& world) {
     v1::LogicalDisk& member = world.member(0);
     model::cut_member(member, member.size_bytes() - model::kMiB);
     model::add_slice(member, {member.disk_uuid(), 512 * model::kGiB, model::kMiB});
-    return model::dm_uuid(DmKind::slices, member.uuid());
+    return kSlicesKind.dm_uuid(member.uuid());
 }
 
 TEST(ReturnedDiskGate, HasItsSlicesReloadedBeforeHeldIoIsRetried) {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/sample.h"
-#include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/planner/planner.h"
 #include "plan/state/references.h"
 
@@ -64,7 +64,7 @@ TEST(Check, PlanPartsAreCheckedIndependently) {
 TEST(Check, DecisionsAboutMembersAreUrgent) {
     const KernelState actual = built(one_volume());
     const v1::Leg leg = one_volume().volumes.begin()->second.legs(0);
-    const std::string gate = model::dm_uuid(model::DmKind::gate, leg.members(0).uuid());
+    const std::string gate = kGateKind.dm_uuid(leg.members(0).uuid());
     const Action reload = ReloadDm{.device = actual.dm.at(gate)};
     const Action other = LoadModule{"raid1"};
     const auto urgent = [&](std::vector<Action> plan) {
@@ -88,14 +88,14 @@ TEST(Check, TakeBackRestoresTheStateBeforeAPlan) {
             apply_to(state, action);
         EXPECT_NE(state, before);
         for (const Action& action : plan)
-            take_back(state, before, action);
+            undo(state, before, action);
         EXPECT_EQ(state, before);
     }
 }
 
 TEST(Check, RefusesToRemoveADeviceThatIsOpenOutsideDnvme) {
     KernelState actual = with_opens(built(one_volume()));
-    const std::string frontend = model::dm_uuid(model::DmKind::frontend, sample_uuid("ee", 0));
+    const std::string frontend = kFrontendKind.dm_uuid(sample_uuid("ee", 0));
     actual.dm.at(frontend).opens++;
     const auto checked = check_plan(delete_plan(one_volume(), actual), actual);
     ASSERT_FALSE(checked);
@@ -135,10 +135,10 @@ TEST(Check, RefusesToCreateExistingObjects) {
 TEST(Check, WipesOnlyUnusedGates) {
     const KernelState actual = with_opens(built(one_volume()));
     const v1::Leg leg = one_volume().volumes.at("v0").legs(0);
-    const std::string gate = model::dm_uuid(model::DmKind::gate, leg.members(0).uuid());
+    const std::string gate = kGateKind.dm_uuid(leg.members(0).uuid());
     EXPECT_THAT(refusal({WipeDm{gate, 0, 4096}}, actual),
                 HasSubstr("another device is stacked on it"));
-    EXPECT_THAT(refusal({WipeDm{model::dm_uuid(model::DmKind::thin, leg.uuid()), 0, 1}}, actual),
+    EXPECT_THAT(refusal({WipeDm{kThinKind.dm_uuid(leg.uuid()), 0, 1}}, actual),
                 HasSubstr("does not belong to dnvme"));
 
     KernelState bare;
@@ -152,7 +152,7 @@ TEST(Check, WipesOnlyUnusedGates) {
 /// A late write of its superblock would undo the wipe.
 TEST(Check, RefusesToWipeAMemberWithAPendingStep) {
     const v1::Leg leg = one_volume().volumes.at("v0").legs(0);
-    const std::string rmeta = model::dm_uuid(model::DmKind::rmeta, leg.members(0).uuid());
+    const std::string rmeta = kRmetaKind.dm_uuid(leg.members(0).uuid());
     KernelState bare;
     bare.dm[rmeta].opens = 1;
     EXPECT_THAT(refusal({WipeDm{rmeta, 0, 4096}}, bare), HasSubstr("is waiting for that member"));

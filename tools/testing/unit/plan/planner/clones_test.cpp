@@ -14,7 +14,6 @@
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
-#include "plan/layers/device.h"
 #include "plan/layers/stack.h"
 #include "plan/policy/members.h"
 #include "plan/state/references.h"
@@ -22,7 +21,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::Contains;
 using testing::Each;
 using testing::ElementsAre;
@@ -71,9 +69,9 @@ struct Cloned : MultiNode {
         }
         return names;
     }
-    DmDevice& device(DmKind kind, const std::string& name) {
+    DmDevice& device(const DeviceKind& kind, const std::string& name) {
         const v1::Volume& of = store.volumes.at(name);
-        return kernels["n1"].dm.at(model::dm_uuid(kind, thin_uuid(of, of.legs(0))));
+        return kernels["n1"].dm.at(kind.dm_uuid(thin_uuid(of, of.legs(0))));
     }
     void expect_one_client() {
         EXPECT_THAT(exposed(), IsEmpty());
@@ -93,11 +91,11 @@ std::ptrdiff_t position(const std::vector<std::string>& plan, const std::string&
 TEST(Clones, ShareThePoolAndHaveTheirOwnThinDevicesAndExports) {
     Cloned world;
     EXPECT_THAT(world.served_by("n1"), ElementsAre("a", "v0", "z"));
-    const std::string pool = reference_to(DmKind::pool, world.volume().legs(0).uuid());
-    EXPECT_EQ(world.device(DmKind::thin, "v0").table.at(0).params, pool + " 0");
-    EXPECT_EQ(world.device(DmKind::thin, "a").table.at(0).params, pool + " 2");
-    EXPECT_EQ(world.device(DmKind::thin, "z").table.at(0).params, pool + " 3");
-    EXPECT_EQ(world.device(DmKind::pool, "v0").sectors(), 30 * model::kGiB / model::kSector);
+    const std::string pool = kPoolKind.reference(world.volume().legs(0).uuid());
+    EXPECT_EQ(world.device(kThinKind, "v0").table.at(0).params, pool + " 0");
+    EXPECT_EQ(world.device(kThinKind, "a").table.at(0).params, pool + " 2");
+    EXPECT_EQ(world.device(kThinKind, "z").table.at(0).params, pool + " 3");
+    EXPECT_EQ(world.device(kPoolKind, "v0").sectors(), 30 * model::kGiB / model::kSector);
     for (const auto& [name, volume] : world.store.volumes) {
         EXPECT_FALSE(volume.has_pending_thin()) << name;
         for (const char* node : {"n1", "n2", "n4"})
@@ -113,7 +111,7 @@ TEST(Clones, AreAllFencedBeforeTheLegsAreReleased) {
     const auto plan = world.sentences_of("n1");
     const auto release = position(plan, "record that this node has released volume v0");
     for (const char* name : Cloned::kVolumes) {
-        const std::string frontend = model::dm_name(DmKind::frontend, world.controller(name, 0));
+        const std::string frontend = kFrontendKind.dm_name(world.controller(name, 0));
         const auto fence = position(plan, "fence dm device " + frontend);
         EXPECT_LT(fence, position(plan, "remove dm device dnvme-thin-")) << name;
         EXPECT_LT(fence, release) << name;
@@ -128,7 +126,7 @@ TEST(Clones, ReleaseThatOverlooksACloneIsDetected) {
     Cloned world;
     world.move_to(2);
     KernelState kernel;
-    const DmDevice thin = world.device(DmKind::thin, "z");
+    const DmDevice thin = world.device(kThinKind, "z");
     kernel.dm[thin.uuid] = thin;
     EXPECT_EQ(StrictMachine(world.store, kernel)
                   .run(RecordRelease{world.volume().uuid(), world.volume().epoch(), "v0", "n1"}),
@@ -186,8 +184,7 @@ TEST(Clones, ReturnAfterAPowerLossOfTheirOwner) {
 
 TEST(Clones, ALostMemberIsRecordedOnce) {
     Cloned world;
-    world.kernels["n1"].dm.at(model::dm_uuid(DmKind::rdata, world.member(1).uuid())).leg =
-        DNVME_STATE_DEAD;
+    world.kernels["n1"].dm.at(kRdataKind.dm_uuid(world.member(1).uuid())).leg = DNVME_STATE_DEAD;
     const auto records = world.decide("n1").records;
     ASSERT_EQ(records.size(), 1U);
     EXPECT_EQ(records[0].volume_uuid, world.volume().uuid());
@@ -208,8 +205,8 @@ TEST(Clones, StopProbingALostMemberAfterADaemonCrashAtAnyStep) {
             world.run("n1", steps);
             world.settle();
             for (const char* name : Cloned::kVolumes)
-                EXPECT_THAT(world.device(DmKind::leg, name).table.at(0).params,
-                            Not(HasSubstr(world.part(DmKind::rdata, 1))))
+                EXPECT_THAT(world.device(kLegKind, name).table.at(0).params,
+                            Not(HasSubstr(world.part(kRdataKind, 1))))
                     << name << " after step " << steps;
         }
     }
@@ -220,14 +217,14 @@ TEST(Clones, MemberIsInSyncOnlyWhenAllClonesProbeIt) {
     Cloned world;
     world.set_sync(1, v1::LogicalDisk::STALE);
     world.settle();
-    const DmDevice without = world.device(DmKind::leg, "z");
+    const DmDevice without = world.device(kLegKind, "z");
     world.set_sync(1, v1::LogicalDisk::REBUILDING);
     world.settle();
-    world.device(DmKind::raid, "v0").raid = {.letters = "AA", .idle = true};
+    world.device(kRaidKind, "v0").raid = {.letters = "AA", .idle = true};
     MemberHistory history;
     history.synced = {world.member(1).uuid()};
     EXPECT_EQ(world.decide("n1", history).records.size(), 1U);
-    world.device(DmKind::leg, "z") = without;
+    world.device(kLegKind, "z") = without;
     EXPECT_THAT(world.decide("n1", history).records, IsEmpty());
 }
 
@@ -237,9 +234,9 @@ TEST(Clones, ResizingACloneKeepsTheSizeOfItsSource) {
     grow(world.store, "a", model::kGiB);
     world.settle();
     EXPECT_FALSE(world.store.volumes.at("a").has_growth());
-    EXPECT_EQ(world.device(DmKind::leg, "a").sectors(), 11 * model::kGiB / model::kSector);
-    EXPECT_EQ(world.device(DmKind::leg, "v0").sectors(), 10 * model::kGiB / model::kSector);
-    EXPECT_EQ(world.device(DmKind::pool, "v0").sectors(), 31 * model::kGiB / model::kSector);
+    EXPECT_EQ(world.device(kLegKind, "a").sectors(), 11 * model::kGiB / model::kSector);
+    EXPECT_EQ(world.device(kLegKind, "v0").sectors(), 10 * model::kGiB / model::kSector);
+    EXPECT_EQ(world.device(kPoolKind, "v0").sectors(), 31 * model::kGiB / model::kSector);
 }
 
 TEST(Clones, DeletingACloneDoesNotTouchTheOthers) {
@@ -249,8 +246,8 @@ TEST(Clones, DeletingACloneDoesNotTouchTheOthers) {
     world.store.volumes.at("a").set_deleting(true);
     const auto plan = world.sentences_of("n1");
     for (const std::string& uuid : base) {
-        const auto device = model::parse_dm_uuid(uuid);
-        EXPECT_THAT(plan, Each(Not(HasSubstr(model::dm_name(device->kind, device->uuid)))));
+        const auto device = parse_dm_uuid(uuid);
+        EXPECT_THAT(plan, Each(Not(HasSubstr(device->kind.dm_name(device->uuid)))));
     }
     world.run("n1");
     EXPECT_THAT(world.sentences_of("n1"),

@@ -21,7 +21,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::AllOf;
 using testing::Contains;
 using testing::HasSubstr;
@@ -47,8 +46,9 @@ void run_until(World& world, const std::string& node, const std::string& words) 
     world.run(node, steps_before(world, node, words).size());
 }
 
-DmDevice& device_of(World& world, const std::string& node, DmKind kind, const std::string& uuid) {
-    return world.kernels.at(node).dm.at(model::dm_uuid(kind, uuid));
+DmDevice& device_of(World& world, const std::string& node, const DeviceKind& kind,
+                    const std::string& uuid) {
+    return world.kernels.at(node).dm.at(kind.dm_uuid(uuid));
 }
 
 /// Otherwise the lease would expire, and the I/O held by its gate would keep the frontend from
@@ -80,8 +80,8 @@ TEST(WhileTheOwnerLetsGo, OtherMembersAreFailedBeforeALostMember) {
     MultiNode world;
     model::change_owner(world.volume(), 2);
     run_until(world, "n1", "remove dm device dnvme-pool-");
-    const DmDevice& lost = device_of(world, "n1", DmKind::rdata, world.member(1).uuid());
-    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    const DmDevice& lost = device_of(world, "n1", kRdataKind, world.member(1).uuid());
+    device_of(world, "n1", kRdataKind, world.member(1).uuid()).leg = DNVME_STATE_HELD;
     EXPECT_THAT(steps_before(world, "n1", "fail all I/O to member gate " + lost.name),
                 Contains(HasSubstr("dnvme-rdata-" + world.member(0).uuid())));
     world.settle();
@@ -94,7 +94,7 @@ TEST(WhileTheOwnerLetsGo, IoToAMovedLegIsFailedInsteadOfDrained) {
     MultiActiveWorld world;
     model::change_owner(world.leg(1), 1);
     world.run("n2");
-    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kRdataKind, world.member(1)).leg = DNVME_STATE_HELD;
     model::change_owner(world.top(), 1);
     EXPECT_THAT(
         steps_before(world, "n1", "fail all I/O to member gate dnvme-rdata-" + world.member(1)),
@@ -112,11 +112,11 @@ TEST(WhileTheOwnerLetsGo, IoToAMovedLegIsFailedInsteadOfDrained) {
 TEST(WhileTheOwnerLetsGo, CancelledChangeReloadsFailedGatesBeforeHostsConnect) {
     MultiNode world(v1::REDUNDANCY_NONE);
     const std::string leg = world.volume().legs(0).uuid();
-    device_of(world, "n1", DmKind::rdata, world.member(0).uuid()).leg = DNVME_STATE_HELD;
-    device_of(world, "n1", DmKind::leg, leg).leg = DNVME_STATE_EXPIRED;
+    device_of(world, "n1", kRdataKind, world.member(0).uuid()).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kLegKind, leg).leg = DNVME_STATE_EXPIRED;
     model::change_owner(world.volume(), 2);
     run_until(world, "n1", "remove dm device dnvme-leg-");
-    ASSERT_EQ(device_of(world, "n1", DmKind::leg, leg).leg, DNVME_STATE_DEAD);
+    ASSERT_EQ(device_of(world, "n1", kLegKind, leg).leg, DNVME_STATE_DEAD);
     model::change_owner(world.volume(), 0);
     EXPECT_THAT(world.decide("n1").release, Contains(world.member(0).uuid()));
     EXPECT_THAT(steps_before(world, "n1", "link"),
@@ -150,7 +150,7 @@ struct WhileAnArrayIsMade : testing::Test {
 /// store.
 TEST_F(WhileAnArrayIsMade, VolumeStaysDownUntilAFailedMemberIsRecordedStale) {
     run_until(world, "n4", "reload dm device dnvme-frontend-");
-    device_of(world, "n4", DmKind::raid, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
+    device_of(world, "n4", kRaidKind, world.volume().legs(0).uuid()).raid = {.letters = "DA"};
     world.lose_power("n2");
     ASSERT_TRUE(world.decide("n4").records.empty());
     world.run("n4");
@@ -195,8 +195,13 @@ TEST(WhileItGrows, NodeWithAnAlreadyGrownMemberCanBecomeTheOwner) {
         world.run(node);
     model::begin_growth(world.volume());
     grow(world.store, "v0", model::kGiB);
-    world.kernels["n2"].dm.at(model::dm_uuid(DmKind::gate, world.member(1).uuid())).table =
-        gate_device(world.volume().legs(0), world.member(1), world.desire("n2").drain_ms).table;
+    world.kernels["n2"].dm.at(kGateKind.dm_uuid(world.member(1).uuid())).table =
+        disk_devices({.volume = world.volume(),
+                      .leg = world.volume().legs(0),
+                      .drain_ms = world.desire("n2").drain_ms},
+                     world.member(1))
+            .back()
+            .table;
     for (int i = 0; i < 4; i++)
         world.run("n2");
     EXPECT_TRUE(world.has_legs("n2", 1));
@@ -208,7 +213,7 @@ TEST(WhileItGrows, HeldIoIsResubmittedWithoutAReload) {
     MultiNode world;
     model::begin_growth(world.volume());
     grow(world.store, "v0", model::kGiB);
-    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kRdataKind, world.member(1).uuid()).leg = DNVME_STATE_HELD;
     EXPECT_THAT(sentences(make_plan(world.store, world.desire("n1"), world.probe("n1"),
                                     world.decide("n1"))),
                 AllOf(Contains(HasSubstr("resubmit")), Not(Contains(StartsWith("reload")))));
@@ -219,7 +224,7 @@ TEST(WhileItGrows, HeldIoIsResubmittedWithoutAReload) {
 TEST(WhileALegThatIsAVolumeHolds, DeletingTheVolumeFailsHeldIoBeforeTheExportIsRemoved) {
     MultiActiveWorld world;
     const std::string member = world.leg(0).legs(0).members(0).uuid();
-    device_of(world, "n1", DmKind::rdata, member).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kRdataKind, member).leg = DNVME_STATE_HELD;
     const auto is_failed = StartsWith("fail all I/O to member gate dnvme-rdata-" + member);
     world.top().clear_hosts();
     EXPECT_THAT(sentences(world.plan("n1")), Not(Contains(is_failed)));
@@ -230,7 +235,7 @@ TEST(WhileALegThatIsAVolumeHolds, DeletingTheVolumeFailsHeldIoBeforeTheExportIsR
 /// Removing the lease gate also removes the export, which would wait for the expired lease.
 TEST(WhileTheLastStandbyGoes, StaleMemberIsNoLongerProbedBeforeTheExportIsRemoved) {
     MultiNode world;
-    device_of(world, "n1", DmKind::rdata, world.member(1).uuid()).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kRdataKind, world.member(1).uuid()).leg = DNVME_STATE_HELD;
     world.member(1).set_sync(v1::LogicalDisk::STALE);
     world.volume().clear_standbys();
     EXPECT_THAT(steps_before(world, "n1", "remove namespace"),
@@ -241,7 +246,7 @@ TEST(WhileTheLastStandbyGoes, StaleMemberIsNoLongerProbedBeforeTheExportIsRemove
 /// I/O that the other leg holds.
 TEST(WhileTheLastStandbyGoes, IoHeldForAnotherLegIsFailedBeforeTheExportIsRemoved) {
     MultiActiveWorld world;
-    device_of(world, "n1", DmKind::rdata, world.member(1)).leg = DNVME_STATE_HELD;
+    device_of(world, "n1", kRdataKind, world.member(1)).leg = DNVME_STATE_HELD;
     world.leg(0).clear_standbys();
     const MemberDecisions decisions = world.decide("n1");
     ASSERT_THAT(decisions.release, Contains(world.member(1)));

@@ -10,9 +10,10 @@
 #include "model/controllers.h"
 #include "model/names.h"
 #include "model/owner_change.h"
-#include "model/pool_layout.h"
 #include "model/slices.h"
 #include "model/topology.h"
+#include "plan/layers/stack.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "scheduler/cluster_inventory.h"
 #include "scheduler/grow_legs.h"
 #include "scheduler/place_legs.h"
@@ -20,7 +21,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using model::kGiB;
 using testing::Each;
 using testing::ElementsAre;
@@ -46,8 +46,9 @@ struct Resized {
     KernelState before;
 };
 
-std::vector<DmTarget> table(const KernelState& kernel, DmKind kind, const std::string& uuid) {
-    return kernel.dm.at(model::dm_uuid(kind, uuid)).table;
+std::vector<DmTarget> table(const KernelState& kernel, const DeviceKind& kind,
+                            const std::string& uuid) {
+    return kernel.dm.at(kind.dm_uuid(uuid)).table;
 }
 
 TEST(Growth, ReloadsDevicesBottomUp) {
@@ -86,16 +87,16 @@ TEST(Growth, AppendsNewMetadataAndDataAreas) {
     Resized volume(v1::REDUNDANCY_RAID1);
     const v1::Leg leg = volume.cluster.volumes.at("v0").legs(0);
     const KernelState after = built(volume.cluster);
-    const auto old_meta = table(volume.before, DmKind::tmeta, leg.uuid());
-    const auto old_data = table(volume.before, DmKind::tdata, leg.uuid());
-    const auto meta = table(after, DmKind::tmeta, leg.uuid());
-    const auto data = table(after, DmKind::tdata, leg.uuid());
+    const auto old_meta = table(volume.before, kTmetaKind, leg.uuid());
+    const auto old_data = table(volume.before, kTdataKind, leg.uuid());
+    const auto meta = table(after, kTmetaKind, leg.uuid());
+    const auto data = table(after, kTdataKind, leg.uuid());
     ASSERT_EQ(meta.size(), 2U);
     ASSERT_EQ(data.size(), 2U);
     EXPECT_EQ(meta[0], old_meta[0]);
     EXPECT_EQ(data[0], old_data[0]);
     const std::uint64_t end = old_meta[0].length_sectors + old_data[0].length_sectors;
-    const std::string raid = "{dm:" + model::dm_uuid(DmKind::raid, leg.uuid()) + "} ";
+    const std::string raid = "{dm:" + kRaidKind.dm_uuid(leg.uuid()) + "} ";
     EXPECT_EQ(meta[1].params, raid + std::to_string(end));
     EXPECT_EQ(data[1].params, raid + std::to_string(end + meta[1].length_sectors));
     EXPECT_EQ(data[1].length_sectors, kGiB / model::kSector);
@@ -110,7 +111,7 @@ TEST(Growth, AddsASliceIfAnotherVolumeIsAdjacent) {
     grow(cluster, "v0", kGiB);
     const v1::LogicalDisk member = cluster.volumes.at("v0").legs(0).members(0);
     ASSERT_EQ(member.further_slices_size(), 1);
-    const auto slices = [&] { return table(built(cluster), DmKind::slices, member.uuid()); };
+    const auto slices = [&] { return table(built(cluster), kSlicesKind, member.uuid()); };
     const v1::Slice& further = member.further_slices(0);
     const auto at = [&](std::uint64_t offset) {
         return "{disk:" + old.disk_uuid() + "} " + std::to_string(offset / model::kSector);
@@ -137,7 +138,7 @@ TEST(Growth, ErrorNamesTheDiskAndTheMissingSpace) {
     v1::Volume& volume = add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
     cluster.disks.at("d1").set_size_bytes(20 * kGiB);
     volume.mutable_placement()->set_pinned(true);
-    const auto layout = model::layout_grown(cluster, volume, 100 * kGiB);
+    const auto layout = layout_grown(cluster, volume, 100 * kGiB);
     ASSERT_TRUE(layout);
     const auto grown = grow_legs(cluster, volume, *layout);
     ASSERT_FALSE(grown);
@@ -175,8 +176,8 @@ TEST(Growth, UsesSeveralSlicesIfNoFreeExtentIsLargeEnough) {
                                              member.size_bytes() - 2 * gap}));
     world.settle();
     const KernelState& kernel = world.kernels.at("n1");
-    EXPECT_EQ(table(kernel, DmKind::slices, member.uuid()).size(), 3U);
-    EXPECT_EQ(table(kernel, DmKind::frontend, volume.uuid()).at(0).length_sectors,
+    EXPECT_EQ(table(kernel, kSlicesKind, member.uuid()).size(), 3U);
+    EXPECT_EQ(table(kernel, kFrontendKind, volume.uuid()).at(0).length_sectors,
               25 * kGiB / model::kSector);
 }
 
@@ -231,8 +232,7 @@ struct Remote : World {
         grow(store, "v0", kGiB);
     }
     std::uint64_t frontend_bytes() {
-        return table(kernels.at("n1"), DmKind::frontend, uuid).at(0).length_sectors *
-               model::kSector;
+        return table(kernels.at("n1"), kFrontendKind, uuid).at(0).length_sectors * model::kSector;
     }
 
     std::string uuid;

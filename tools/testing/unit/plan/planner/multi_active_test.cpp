@@ -10,15 +10,16 @@
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/owner_change.h"
-#include "model/pool_layout.h"
 #include "model/topology.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/thin/pool_layout.h"
 #include "plan/state/references.h"
 #include "scheduler/grow_legs.h"
 
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
@@ -51,7 +52,7 @@ TEST_P(MultiActiveLegs, ALegLeavesTheNodeOfTheVolumeAndReturns) {
     model::change_owner(world.leg(0), 1);
     world.settle_without_a_break();
     EXPECT_EQ(world.address("n1", 0), "192.0.2.3");
-    EXPECT_FALSE(world.kernels["n1"].dm.contains(model::dm_uuid(DmKind::gate, world.member(0))));
+    EXPECT_FALSE(world.kernels["n1"].dm.contains(kGateKind.dm_uuid(world.member(0))));
 
     model::change_owner(world.leg(0), 0);
     world.settle_without_a_break();
@@ -77,8 +78,8 @@ class LegThatFailsToStart : public testing::Test {
         world.kernels["n1"].dm.at(frontend_uuid()) = bare;
         ASSERT_THAT(world.way("n1", 0), HasSubstr(world.local(0)));
     }
-    std::string frontend_uuid() { return model::dm_uuid(DmKind::frontend, world.leg(0).uuid()); }
-    std::string gate_name() { return model::dm_name(DmKind::gate, world.member(0)); }
+    std::string frontend_uuid() { return kFrontendKind.dm_uuid(world.leg(0).uuid()); }
+    std::string gate_name() { return kGateKind.dm_name(world.member(0)); }
     /// The 1-based position of the first step in the plan of n1 that contains @p words; 0 if none.
     std::size_t position_of(const std::string& words) {
         const auto steps = world.plan("n1");
@@ -98,7 +99,7 @@ class LegThatFailsToStart : public testing::Test {
 TEST_F(LegThatFailsToStart, GateFailsIoUntilTheLegIsServed) {
     expect_that_nothing_waits_in_it();
     world.settle_without_a_break();
-    const DmDevice& gate = world.kernels["n1"].dm.at(model::dm_uuid(DmKind::gate, world.member(0)));
+    const DmDevice& gate = world.kernels["n1"].dm.at(kGateKind.dm_uuid(world.member(0)));
     EXPECT_EQ(gate.leg, DNVME_STATE_LIVE);
 }
 
@@ -127,7 +128,7 @@ TEST_P(MultiActiveLegs, TheVolumeMovesAndItsLegsStay) {
 /// The frontend of the leg was fenced and has not drained, so it still holds I/O from the volume.
 TEST_P(MultiActiveLegs, ForcingASwitchoverOfALegFailsItsHeldIo) {
     MultiActiveWorld world(GetParam());
-    const std::string frontend = model::dm_uuid(DmKind::frontend, world.leg(0).uuid());
+    const std::string frontend = kFrontendKind.dm_uuid(world.leg(0).uuid());
     model::change_owner(world.leg(0), 1);
     model::force_owner_change(world.leg(0));
     const auto steps = world.plan("n1");
@@ -171,13 +172,13 @@ TEST_P(MultiActiveLegs, ResizeGrowsTheVolumeAndItsLegs) {
     const std::uint64_t wanted = world.top().size_bytes() + model::kGiB;
     v1::Volume whole = model::gathered(world.store, world.top());
     model::begin_growth(whole);
-    const auto layout = model::layout_grown(world.store, whole, wanted);
+    const auto layout = layout_grown(world.store, whole, wanted);
     const auto grown = grow_legs(world.store, whole, layout.value());
     for (const v1::Volume& part : model::scattered(world.store, world.top(), grown.value().volume))
         world.store.volumes[part.name()] = part;
     world.settle_without_a_break();
     const KernelState& kernel = world.kernels["n1"];
-    const std::string frontend = model::dm_uuid(DmKind::frontend, world.top().uuid());
+    const std::string frontend = kFrontendKind.dm_uuid(world.top().uuid());
     EXPECT_GE(kernel.dm.at(frontend).sectors() * model::kSector, wanted);
     EXPECT_FALSE(world.top().has_growth());
     EXPECT_FALSE(world.leg(1).has_growth());

@@ -11,11 +11,12 @@
 #include "model/names.h"
 #include "model/topology.h"
 #include "plan/actions/batch.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -33,8 +34,8 @@ struct Mirror : World {
     std::string nqn() { return model::logical_disk_nqn(member(1).uuid()); }
 };
 
-std::string params(const KernelState& kernel, DmKind kind, const std::string& uuid) {
-    const auto device = kernel.dm.find(model::dm_uuid(kind, uuid));
+std::string params(const KernelState& kernel, const DeviceKind& kind, const std::string& uuid) {
+    const auto device = kernel.dm.find(kind.dm_uuid(uuid));
     return device == kernel.dm.end() ? "none" : device->second.table.at(0).params;
 }
 
@@ -44,15 +45,14 @@ TEST(Nodes, RemoteMemberIsExportedOnlyToTheOwner) {
     EXPECT_THAT(desired.down, IsEmpty());
     EXPECT_THAT(desired.unformatted, IsEmpty()) << "n2 would wipe data that n1 uses";
     EXPECT_EQ(desired.kernel.dm.size(), 1U);
-    EXPECT_THAT(params(desired.kernel, DmKind::gate, world.member(1).uuid()),
+    EXPECT_THAT(params(desired.kernel, kGateKind, world.member(1).uuid()),
                 testing::StartsWith("1 8 1 {disk:"));
     ASSERT_THAT(desired.kernel.subsystems, ElementsAre(Pair(world.nqn(), testing::_)));
     const NvmetSubsystem& subsystem = desired.kernel.subsystems.at(world.nqn());
     EXPECT_THAT(subsystem.allowed_hosts,
                 ElementsAre(model::node_nqn(world.store.nodes.at("n1").uuid())));
     EXPECT_EQ(subsystem.namespaces.at(1).uuid, world.member(1).uuid());
-    EXPECT_EQ(subsystem.namespaces.at(1).device_uuid,
-              model::dm_uuid(DmKind::gate, world.member(1).uuid()));
+    EXPECT_EQ(subsystem.namespaces.at(1).device_uuid, kGateKind.dm_uuid(world.member(1).uuid()));
     ASSERT_EQ(desired.kernel.ports.size(), 1U);
     const NvmetPort& port = desired.kernel.ports.begin()->second;
     EXPECT_EQ(port.address, "192.0.2.2");
@@ -140,11 +140,10 @@ TEST(Nodes, ArrayUsesTheLocalGateAndTheRemoteNvmeDevice) {
     Mirror world;
     world.settle();
     const KernelState& kernel = world.kernels.at("n1");
-    EXPECT_THAT(params(kernel, DmKind::rmeta, world.member(0).uuid()),
-                HasSubstr("{dm:DNVME-gate-"));
-    EXPECT_EQ(params(kernel, DmKind::rmeta, world.member(1).uuid()),
+    EXPECT_THAT(params(kernel, kRmetaKind, world.member(0).uuid()), HasSubstr("{dm:DNVME-gate-"));
+    EXPECT_EQ(params(kernel, kRmetaKind, world.member(1).uuid()),
               "1 8 1 {nvme:" + world.member(1).uuid() + "} 0 2 hold_on_error write_through");
-    EXPECT_EQ(params(kernel, DmKind::gate, world.member(1).uuid()), "none");
+    EXPECT_EQ(params(kernel, kGateKind, world.member(1).uuid()), "none");
     EXPECT_TRUE(world.volume().legs(0).formatted());
     EXPECT_THAT(world.desire("n1").down, IsEmpty());
 }
@@ -158,7 +157,7 @@ TEST(Nodes, AllMembersMayBeRemote) {
         const KernelState& kernel = world.kernels.at("n3");
         EXPECT_EQ(kernel.connections.size(),
                   static_cast<std::size_t>(volume.legs(0).members_size()));
-        EXPECT_NE(params(kernel, DmKind::frontend, volume.uuid()), "none");
+        EXPECT_NE(params(kernel, kFrontendKind, volume.uuid()), "none");
     }
 }
 
@@ -184,7 +183,7 @@ TEST(Nodes, MemberGateIsReloadedOntoANewConnection) {
     world.settle();
     KernelState& kernel = world.kernels.at("n1");
     kernel.connections.clear();
-    const std::string rdata = model::dm_uuid(DmKind::rdata, world.member(1).uuid());
+    const std::string rdata = kRdataKind.dm_uuid(world.member(1).uuid());
     kernel.dm.at(rdata).table.at(0).params = "1 8 1 259:7 8192 2 hold_on_error write_through";
     EXPECT_THAT(sentences(world.plan("n1")),
                 ElementsAre(testing::StartsWith("connect to nvmet subsystem " + world.nqn())));

@@ -21,7 +21,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::Contains;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -176,7 +175,7 @@ TEST(MultiNode, StrictMachineDetectsNewOwnerFailingAnInSyncMember) {
     world.settle();
     KernelState kernel = world.probe("n4");
     kernel.ports.clear();
-    const FailMember step{.uuid = model::dm_uuid(DmKind::rdata, world.member(0).uuid())};
+    const FailMember step{.uuid = kRdataKind.dm_uuid(world.member(0).uuid())};
     EXPECT_EQ(StrictMachine(world.store, kernel, "n4").run(step), "FAILS A MEMBER THAT IS IN-SYNC");
 }
 
@@ -238,10 +237,9 @@ TEST(MultiNode, DeletionCleansUpAllNodes) {
 
 TEST(MultiNode, AFrontendHasItsLegsThroughAGateThatProbesAllMembers) {
     MultiNode world(v1::REDUNDANCY_RAID1, 2);
-    EXPECT_EQ(world.lease("n1"),
-              "1 8 1 {dm:" + model::dm_uuid(DmKind::thin, world.volume().legs(0).uuid()) +
-                  "} 0 6 lease_ms 1000 probe 2 " + world.part(DmKind::rdata, 0) + " " +
-                  world.part(DmKind::rdata, 1));
+    EXPECT_EQ(world.lease("n1"), "1 8 1 {dm:" + kThinKind.dm_uuid(world.volume().legs(0).uuid()) +
+                                     "} 0 6 lease_ms 1000 probe 2 " + world.part(kRdataKind, 0) +
+                                     " " + world.part(kRdataKind, 1));
     EXPECT_THAT(world.lease("n1", 1), HasSubstr("probe 2"));
     EXPECT_EQ(world.lease("n2"), "") << "the standby has no leg";
 }
@@ -270,7 +268,7 @@ TEST(MultiNode, StaleMemberIsDroppedAfterADaemonCrashAtAnyStep) {
             MultiNode world = before;
             world.run("n1", steps);
             world.settle();
-            EXPECT_THAT(world.lease("n1"), testing::Not(HasSubstr(world.part(DmKind::rdata, 1))))
+            EXPECT_THAT(world.lease("n1"), testing::Not(HasSubstr(world.part(kRdataKind, 1))))
                 << "after step " << steps;
         }
     }
@@ -279,15 +277,15 @@ TEST(MultiNode, StaleMemberIsDroppedAfterADaemonCrashAtAnyStep) {
 /// Invariant 5: dm-thin answers a read of an unmapped block without reading a member.
 TEST(MultiNode, VolumeWithoutRedundancyHasLeaseAndMemberGates) {
     MultiNode world(v1::REDUNDANCY_NONE);
-    EXPECT_THAT(world.lease("n1"), testing::EndsWith("probe 1 " + world.part(DmKind::rdata, 0)));
+    EXPECT_THAT(world.lease("n1"), testing::EndsWith("probe 1 " + world.part(kRdataKind, 0)));
     model::change_owner(world.volume(), 2);
     world.settle();
-    const std::string gate = model::dm_uuid(DmKind::rdata, world.member(0).uuid());
+    const std::string gate = kRdataKind.dm_uuid(world.member(0).uuid());
     auto& devices = world.kernels["n4"].dm;
     EXPECT_THAT(devices.at(gate).table.at(0).params,
                 testing::EndsWith("2 hold_on_error pass_medium_errors"));
-    for (const DmKind kind : {DmKind::tmeta, DmKind::tdata}) {
-        const DmDevice& part = devices.at(model::dm_uuid(kind, world.volume().legs(0).uuid()));
+    for (const DeviceKind& kind : {kTmetaKind, kTdataKind}) {
+        const DmDevice& part = devices.at(kind.dm_uuid(world.volume().legs(0).uuid()));
         EXPECT_THAT(dm_devices_below(part), testing::ElementsAre(gate));
     }
 
@@ -316,7 +314,7 @@ TEST(MultiNode, StaleMemberIsNoLongerProbed) {
                             }),
               1);
     world.settle();
-    EXPECT_THAT(world.lease("n1"), testing::EndsWith("probe 1 " + world.part(DmKind::rdata, 0)));
+    EXPECT_THAT(world.lease("n1"), testing::EndsWith("probe 1 " + world.part(kRdataKind, 0)));
 
     world.member(1).set_sync(v1::LogicalDisk::REBUILDING);
     world.settle();
@@ -329,11 +327,11 @@ TEST(MultiNode, ResizeCompletesWhileAMemberIsLost) {
     grow(world.store, "v0", model::kGiB);
     world.member(1).set_sync(v1::LogicalDisk::STALE);
     world.run("n1");
-    const auto sectors = [&](DmKind kind) {
-        const std::string uuid = model::dm_uuid(kind, world.volume().legs(0).uuid());
+    const auto sectors = [&](const DeviceKind& kind) {
+        const std::string uuid = kind.dm_uuid(world.volume().legs(0).uuid());
         return world.kernels["n1"].dm.at(uuid).sectors();
     };
-    EXPECT_EQ(sectors(DmKind::leg), sectors(DmKind::thin));
+    EXPECT_EQ(sectors(kLegKind), sectors(kThinKind));
     EXPECT_THAT(world.lease("n1"), HasSubstr("probe 1"));
     EXPECT_THAT(world.sentences_of("n1"), IsEmpty());
 }
@@ -346,18 +344,18 @@ TEST(MultiNode, AMemberThatIsNotProbedIsNotRecordedInSync) {
     world.settle();
     KernelState& kernel = world.kernels["n1"];
     const std::string leg = world.volume().legs(0).uuid();
-    kernel.dm.at(model::dm_uuid(DmKind::raid, leg)).raid = {.letters = "AA", .idle = true};
+    kernel.dm.at(kRaidKind.dm_uuid(leg)).raid = {.letters = "AA", .idle = true};
     MemberHistory history;
     history.synced = {world.member(1).uuid()};
     ASSERT_THAT(world.decide("n1", history).records, testing::SizeIs(1));
 
-    DmDevice& gate = kernel.dm.at(model::dm_uuid(DmKind::leg, leg));
+    DmDevice& gate = kernel.dm.at(kLegKind.dm_uuid(leg));
     gate.table = lease_device({.volume = world.volume(), .leg = world.volume().legs(0)},
-                              reference_to(DmKind::thin, leg), {world.member(1).uuid()})
+                              kThinKind.reference(leg), {world.member(1).uuid()})
                      .table;
     EXPECT_THAT(world.decide("n1", history).records, IsEmpty());
     world.settle();
-    kernel.dm.at(model::dm_uuid(DmKind::raid, leg)).raid = {.letters = "AA", .idle = true};
+    kernel.dm.at(kRaidKind.dm_uuid(leg)).raid = {.letters = "AA", .idle = true};
     EXPECT_THAT(world.decide("n1", history).records, testing::SizeIs(1));
 }
 
@@ -367,9 +365,7 @@ struct Leaving : MultiNode {
         gate().leg = DNVME_STATE_HELD;
         model::change_owner(volume(), 2);
     }
-    DmDevice& gate() {
-        return kernels["n1"].dm.at(model::dm_uuid(DmKind::rdata, member(1).uuid()));
-    }
+    DmDevice& gate() { return kernels["n1"].dm.at(kRdataKind.dm_uuid(member(1).uuid())); }
     /// The plan of n1 with these member decisions, without its preconnect exports.
     std::vector<std::string> sentences_with(const MemberDecisions& decisions) {
         Desired desired = desire("n1");
@@ -628,7 +624,7 @@ TEST_P(FirstStandby, MayTakeOverOnlyAfterTheFrontendHasALeaseGate) {
         world.run("n1", steps);
         const auto is_leased = [&] {
             return dm_devices_below(world.kernels.at("n1").dm.at(world.frontend(0)))
-                .contains(model::dm_uuid(DmKind::leg, world.volume().legs(0).uuid()));
+                .contains(kLegKind.dm_uuid(world.volume().legs(0).uuid()));
         };
         EXPECT_TRUE(is_leased() || !model::may_change_owner(world.volume(), 1)) << steps;
         world.settle();

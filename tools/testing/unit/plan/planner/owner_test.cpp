@@ -9,6 +9,7 @@
 #include "fixtures/sample.h"
 #include "model/controllers.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 #include "plan/planner/planner.h"
 
 namespace dnvme::plan {
@@ -42,7 +43,7 @@ v1::Controller controller(const model::Cluster& cluster, std::uint32_t number) {
 }
 
 std::string frontend(const model::Cluster& cluster, std::uint32_t number) {
-    return model::dm_name(model::DmKind::frontend, controller(cluster, number).uuid());
+    return kFrontendKind.dm_name(controller(cluster, number).uuid());
 }
 
 std::string nqn(const model::Cluster& cluster, std::uint32_t number) {

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/sample.h"
-#include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/planner/planner.h"
 
 namespace dnvme::plan {
@@ -32,8 +32,8 @@ model::Cluster one_volume(const std::vector<std::string>& hosts) {
     return cluster;
 }
 
-std::string device(model::DmKind kind, const std::string& uuid) {
-    return model::dm_name(kind, uuid);
+std::string device(const DeviceKind& kind, const std::string& uuid) {
+    return kind.dm_name(uuid);
 }
 
 TEST(Plan, IsEmptyIfTheKernelMatches) {
@@ -113,12 +113,12 @@ TEST(Plan, DeleteRemovesDevicesTopDownAndTheRecordLast) {
                             "remove nvmet port 1", "remove namespace 1 of nvmet subsystem " + kNqn,
                             "disallow host " + kHost0 + " on nvmet subsystem " + kNqn,
                             "remove nvmet subsystem " + kNqn, "remove nvmet host " + kHost0,
-                            "remove dm device " + device(model::DmKind::frontend, volume.uuid()),
-                            "remove dm device " + device(model::DmKind::thin, leg),
-                            "remove dm device " + device(model::DmKind::pool, leg),
-                            "remove dm device " + device(model::DmKind::tdata, leg),
-                            "remove dm device " + device(model::DmKind::tmeta, leg),
-                            "remove dm device " + device(model::DmKind::gate, member),
+                            "remove dm device " + device(kFrontendKind, volume.uuid()),
+                            "remove dm device " + device(kThinKind, leg),
+                            "remove dm device " + device(kPoolKind, leg),
+                            "remove dm device " + device(kTdataKind, leg),
+                            "remove dm device " + device(kTmetaKind, leg),
+                            "remove dm device " + device(kGateKind, member),
                             "delete the record of volume v0"));
 }
 
@@ -167,10 +167,10 @@ TEST(Plan, SuspendedDevicesAreResumedFromTheBottom) {
     for (auto& [uuid, device] : actual.dm)
         device.suspended = device.table.at(0).type == "dnvme";
     const v1::Volume& volume = cluster.volumes.at("v0");
-    EXPECT_THAT(plan_for(cluster, actual),
-                ElementsAre("resume dm device " +
-                                device(model::DmKind::gate, volume.legs(0).members(0).uuid()),
-                            "resume dm device " + device(model::DmKind::frontend, volume.uuid())));
+    EXPECT_THAT(
+        plan_for(cluster, actual),
+        ElementsAre("resume dm device " + device(kGateKind, volume.legs(0).members(0).uuid()),
+                    "resume dm device " + device(kFrontendKind, volume.uuid())));
 }
 
 TEST(Plan, ChangedTableIsReloadedInPlace) {
@@ -188,9 +188,7 @@ TEST(Plan, NosyncFlagCausesNoReload) {
     add_volume(cluster, "v0", 1, v1::REDUNDANCY_RAID1);
     format_all(cluster);
     KernelState actual = built(cluster);
-    DmTarget& raid =
-        actual.dm.at(model::dm_uuid(model::DmKind::raid, cluster.volumes["v0"].legs(0).uuid()))
-            .table[0];
+    DmTarget& raid = actual.dm.at(kRaidKind.dm_uuid(cluster.volumes["v0"].legs(0).uuid())).table[0];
     raid.params.replace(0, std::string("raid1 3 0").size(), "raid1 4 0 nosync");
     EXPECT_THAT(plan_for(cluster, actual), IsEmpty());
 }
@@ -212,12 +210,12 @@ TEST(Plan, ReassemblyResynchronizesDirtyRegions) {
     format_all(cluster);
     const auto plan = plan_for(cluster, {});
     const auto raid = std::find_if(plan.begin(), plan.end(), [&](const std::string& sentence) {
-        return sentence.starts_with("create dm device " + device(model::DmKind::raid, leg.uuid()));
+        return sentence.starts_with("create dm device " + device(kRaidKind, leg.uuid()));
     });
     ASSERT_NE(raid, plan.end());
     for (int i = 0; i < 2; i++)
         EXPECT_EQ(raid[i - 2], "resynchronize the dirty regions of dm device " +
-                                   device(model::DmKind::rmeta, leg.members(i).uuid()));
+                                   device(kRmetaKind, leg.members(i).uuid()));
     EXPECT_THAT(plan_for(cluster, built(cluster)), IsEmpty());
 }
 
@@ -229,14 +227,13 @@ TEST(Plan, UnformattedLegIsRemovedDownToItsGatesAndRebuilt) {
     const auto plan = plan_for(cluster, actual);
     EXPECT_EQ(plan.front(), "unlink nvmet subsystem " + kNqn + " from port 1");
     EXPECT_EQ(plan.back(), "link nvmet subsystem " + kNqn + " to port 1");
-    const std::string gate = device(model::DmKind::gate, leg.members(0).uuid());
+    const std::string gate = device(kGateKind, leg.members(0).uuid());
     EXPECT_THAT(plan, Not(Contains("remove dm device " + gate)));
     const auto wipe =
         std::find(plan.begin(), plan.end(), "wipe dm device " + gate + ": 1 MiB from byte 0");
     ASSERT_NE(wipe, plan.end());
-    EXPECT_EQ(wipe[-1], "remove dm device " + device(model::DmKind::tmeta, leg.uuid()));
-    EXPECT_THAT(wipe[1],
-                StartsWith("create dm device " + device(model::DmKind::tmeta, leg.uuid())));
+    EXPECT_EQ(wipe[-1], "remove dm device " + device(kTmetaKind, leg.uuid()));
+    EXPECT_THAT(wipe[1], StartsWith("create dm device " + device(kTmetaKind, leg.uuid())));
 }
 
 TEST(Plan, PortIsRecreatedIfItsPortalChanges) {

@@ -6,14 +6,14 @@
 #include "fixtures/random_cluster.h"
 #include "fixtures/sample.h"
 #include "fixtures/world.h"
-#include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -33,7 +33,7 @@ struct Spread : World {
     v1::Volume& volume() { return store.volumes.at("v0"); }
     const v1::LogicalDisk& member(int number) { return volume().legs(0).members(number); }
     bool serves(const std::string& node) {
-        return kernels[node].dm.contains(model::dm_uuid(DmKind::frontend, volume().uuid()));
+        return kernels[node].dm.contains(kFrontendKind.dm_uuid(volume().uuid()));
     }
     std::string down(const std::string& node) {
         const Desired desired = desire(node);
@@ -72,7 +72,7 @@ TEST(Restart, WithoutBootIdsAnOldWriteCanReachAMember) {
     world.lose_power("n1");
     world.settle();
     EXPECT_TRUE(world.serves("n1"));
-    EXPECT_THAT(world.exposed(), ElementsAre(model::dm_uuid(DmKind::gate, world.member(1).uuid())));
+    EXPECT_THAT(world.exposed(), ElementsAre(kGateKind.dm_uuid(world.member(1).uuid())));
 }
 
 /// The recorded boot id does not matter, because the store may have been restored from a backup.

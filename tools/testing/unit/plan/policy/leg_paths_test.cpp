@@ -14,6 +14,7 @@
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "plan/layers/gate/gate.h"
 #include "plan/policy/activation.h"
 #include "plan/state/references.h"
 
@@ -241,8 +242,7 @@ TEST_F(HeadOverLeg, IsBypassedIfIoIsHeldAndTheOwnerDaemonIsOffline) {
     const auto steps_off = Contains(
         AllOf(HasSubstr("reload dm device dnvme-rdata-" + world.member(1)), HasSubstr("{nvme:")));
     EXPECT_THAT(steps({"n2"}), IsEmpty());
-    world.kernels["n1"].dm.at(model::dm_uuid(model::DmKind::rdata, world.member(1))).leg =
-        DNVME_STATE_HELD;
+    world.kernels["n1"].dm.at(kRdataKind.dm_uuid(world.member(1))).leg = DNVME_STATE_HELD;
     EXPECT_THAT(steps({}), Not(steps_off));
     EXPECT_THAT(steps({"n2"}), steps_off);
 }

@@ -8,7 +8,6 @@
 #include "fixtures/kernel_rules.h"
 #include "fixtures/sample.h"
 #include "model/failover_timers.h"
-#include "model/names.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/planner.h"
 #include "plan/state/references.h"
@@ -16,7 +15,6 @@
 namespace dnvme::plan {
 namespace {
 
-using model::DmKind;
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
@@ -53,9 +51,9 @@ class Members : public testing::Test {
     v1::Volume& volume() { return cluster_.volumes.at("v0"); }
     v1::Leg& leg() { return *volume().mutable_legs(0); }
     LogicalDisk& member(int index) { return *leg().mutable_members(index); }
-    DmDevice& raid() { return kernel_.dm.at(model::dm_uuid(DmKind::raid, leg().uuid())); }
-    DmDevice& gate(int index, DmKind kind = DmKind::rdata) {
-        return kernel_.dm.at(model::dm_uuid(kind, member(index).uuid()));
+    DmDevice& raid() { return kernel_.dm.at(kRaidKind.dm_uuid(leg().uuid())); }
+    DmDevice& gate(int index, const DeviceKind& kind = kRdataKind) {
+        return kernel_.dm.at(kind.dm_uuid(member(index).uuid()));
     }
     void letter(int index, char letter) {
         raid().raid->letters[static_cast<std::size_t>(index)] = letter;
@@ -63,10 +61,10 @@ class Members : public testing::Test {
     /// Reduces the kernel to the gates, as during assembly before the array exists.
     void stop_at_gates() {
         std::erase_if(kernel_.dm, [](const auto& entry) {
-            return !model::is_kind(entry.first, {DmKind::gate, DmKind::rmeta, DmKind::rdata});
+            return !is_kind(entry.first, kGateKind, kRmetaKind, kRdataKind);
         });
         for (auto& [uuid, device] : kernel_.dm) {
-            if (model::is_kind(uuid, {DmKind::rmeta, DmKind::rdata}))
+            if (is_kind(uuid, kRmetaKind, kRdataKind))
                 device = for_assembly(device);
         }
     }
@@ -251,7 +249,7 @@ TEST_F(FarMember, PreferredSiteStartsEarlyWithoutTheMemberAfterAFailover) {
 
 TEST_F(Members, HeldMetadataGateAlsoMakesAnAbsentMemberStale) {
     unplug(0);
-    gate(0, DmKind::rmeta).leg = 'H';
+    gate(0, kRmetaKind).leg = 'H';
     EXPECT_THAT(recorded(), ElementsAre("0 STALE ABSENT"));
 }
 
@@ -270,7 +268,7 @@ TEST_F(Members, StaleRecordPrecedesGateFailureAndArrayReload) {
     EXPECT_THAT(lines[3], testing::EndsWith(" - -"));
     carry_out();
     EXPECT_EQ(member(1).sync(), LogicalDisk::STALE);
-    EXPECT_FALSE(kernel_.dm.contains(model::dm_uuid(DmKind::gate, member(1).uuid())));
+    EXPECT_FALSE(kernel_.dm.contains(kGateKind.dm_uuid(member(1).uuid())));
     EXPECT_THAT(sentences(plan()), IsEmpty());
 }
 
@@ -374,8 +372,7 @@ TEST_F(Members, GateIsReloadedOntoAReturnedDiskBeforeIoIsResubmitted) {
     member(0).set_sync(LogicalDisk::STALE);
     run();
     unplug(0);
-    kernel_.dm.at(model::dm_uuid(DmKind::gate, member(1).uuid())).table[0].params =
-        "1 8 1 259:9 2048 0";
+    kernel_.dm.at(kGateKind.dm_uuid(member(1).uuid())).table[0].params = "1 8 1 259:9 2048 0";
     gate(1).leg = 'H';
     EXPECT_THAT(sentences(plan()),
                 ElementsAre(StartsWith("reload dm device dnvme-gate-" + member(1).uuid()),
@@ -437,7 +434,7 @@ TEST_F(Members, ALegWaitsForAMemberThatIsInSyncAndThenStartsWithoutIt) {
     EXPECT_THAT(recorded(), ElementsAre("1 STALE ABSENT"));
     carry_out();
     EXPECT_THAT(raid().table[0].params, testing::EndsWith(" - -"));
-    EXPECT_TRUE(kernel_.dm.contains(model::dm_uuid(DmKind::frontend, volume().uuid())));
+    EXPECT_TRUE(kernel_.dm.contains(kFrontendKind.dm_uuid(volume().uuid())));
 }
 
 TEST_F(Members, ALegNeverStartsWithOldData) {
@@ -475,7 +472,7 @@ TEST_F(Members, ParityLegStartsOnlyWithAllMembers) {
 // --- return ---
 
 TEST_F(Members, AnArrayNamesItsMembersByPosition) {
-    const auto rmeta = [this](int i) { return model::dm_uuid(DmKind::rmeta, member(i).uuid()); };
+    const auto rmeta = [this](int i) { return kRmetaKind.dm_uuid(member(i).uuid()); };
     make(v1::REDUNDANCY_RAID10);
     const DmDevice without = without_member(raid(), member(1));
     EXPECT_THAT(raid_metadata(without.table[0]), ElementsAre(rmeta(0), "", rmeta(2), rmeta(3)));
@@ -551,12 +548,12 @@ TEST_F(Members, MemberWithIoErrorsGetsAFullRebuild) {
 /// An example is a worn-out disk that rejects all writes.
 TEST_F(Members, MemberThatFailsToJoinBecomesStaleAgain) {
     member(1).set_sync(LogicalDisk::STALE);
-    const DmDevice meta = for_assembly(gate(1, DmKind::rmeta));
+    const DmDevice meta = for_assembly(gate(1, kRmetaKind));
     run();
     member(1).set_sync(LogicalDisk::REBUILDING);
     kernel_.dm[meta.uuid] = meta;
     EXPECT_THAT(decide().release, IsEmpty());
-    gate(1, DmKind::rmeta).has_erred = true;
+    gate(1, kRmetaKind).has_erred = true;
     EXPECT_THAT(recorded(), IsEmpty());
     EXPECT_THAT(decide().release, ElementsAre(member(1).uuid()));
     history_.released.insert(member(1).uuid());
@@ -565,26 +562,26 @@ TEST_F(Members, MemberThatFailsToJoinBecomesStaleAgain) {
 
 TEST_F(Members, LegStartsWithoutAMemberThatReturnsErrors) {
     stop_at_gates();
-    gate(1, DmKind::rmeta).has_erred = true;
+    gate(1, kRmetaKind).has_erred = true;
     EXPECT_THAT(recorded(), IsEmpty());
     EXPECT_THAT(decide().release, ElementsAre(member(1).uuid()));
     history_.released = {member(0).uuid(), member(1).uuid()};
     EXPECT_THAT(recorded(), ElementsAre("1 STALE ERRORS"));
-    gate(0, DmKind::rmeta).has_erred = true;
+    gate(0, kRmetaKind).has_erred = true;
     EXPECT_THAT(recorded(), IsEmpty()) << "both members have errors";
 }
 
 TEST_F(Members, ParityLegKeepsRetryingAMemberThatReturnsErrors) {
     make(v1::REDUNDANCY_RAID5);
     stop_at_gates();
-    gate(1, DmKind::rmeta).has_erred = true;
+    gate(1, kRmetaKind).has_erred = true;
     history_.released.insert(member(1).uuid());
     EXPECT_THAT(recorded(), IsEmpty());
 }
 
 /// While an array reads its superblocks, its gates pass errors up but still write through.
 TEST_F(Members, MemberGatesAlwaysWriteThrough) {
-    for (const DmKind part : {DmKind::rdata, DmKind::rmeta}) {
+    for (const DeviceKind& part : {kRdataKind, kRmetaKind}) {
         EXPECT_THAT(gate(1, part).table[0].params,
                     testing::EndsWith(" 2 hold_on_error write_through"));
         EXPECT_THAT(for_assembly(gate(1, part)).table[0].params,

@@ -9,9 +9,9 @@
 #include "fixtures/world.h"
 #include "model/controllers.h"
 #include "model/layout.h"
-#include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/stack.h"
 #include "plan/policy/members.h"
 
 namespace dnvme::plan {
@@ -38,8 +38,7 @@ struct Parity : World {
         return *volume().mutable_legs(0)->mutable_members(number);
     }
     bool runs(const std::string& node) {
-        return kernels[node].dm.contains(
-            model::dm_uuid(model::DmKind::thin, volume().legs(0).uuid()));
+        return kernels[node].dm.contains(kThinKind.dm_uuid(volume().legs(0).uuid()));
     }
     void trust() {
         model::restart(volume(), "");
@@ -93,7 +92,7 @@ TEST(Raid6, DegradedLegDoesNotGrow) {
     const auto leg = [&](int number) { return world.store.volumes.at("v0").mutable_legs(number); };
     const auto first_of = [&](int number) { return leg(number)->mutable_members(0); };
     const auto sectors = [&](int number) {
-        const std::string uuid = model::dm_uuid(model::DmKind::raid, leg(number)->uuid());
+        const std::string uuid = kRaidKind.dm_uuid(leg(number)->uuid());
         return world.kernels["n1"].dm.at(uuid).sectors();
     };
     const std::uint64_t before = sectors(1);
@@ -108,9 +107,7 @@ TEST(Raid6, DegradedLegDoesNotGrow) {
         first_of(0)->set_sync(sync);
         world.settle();
     }
-    EXPECT_EQ(world.kernels["n1"]
-                  .dm.at(model::dm_uuid(model::DmKind::gate, first_of(0)->uuid()))
-                  .sectors(),
+    EXPECT_EQ(world.kernels["n1"].dm.at(kGateKind.dm_uuid(first_of(0)->uuid())).sectors(),
               first_of(0)->size_bytes() / model::kSector);
     first_of(0)->set_sync(v1::LogicalDisk::IN_SYNC);
     first_of(1)->set_sync(v1::LogicalDisk::REBUILDING);

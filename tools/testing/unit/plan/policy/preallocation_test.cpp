@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 
 #include "model/layout.h"
-#include "plan/layers/device.h"
 #include "plan/layers/stack.h"
+#include "plan/layers/thin/layout.h"
 
 namespace dnvme::plan {
 namespace {
@@ -23,21 +23,17 @@ class PreallocationTest : public testing::Test {
             v1::Leg& leg = *volume_.add_legs();
             leg.set_uuid("aaaaaaaa-0000-4000-8000-00000000000" + number);
             leg.set_size_bytes(model::kMiB);
-            leg.set_pool_block_bytes(model::kMinPoolBlock);
+            leg.set_pool_block_bytes(kMinPoolBlock);
             leg.set_preallocate(true);
-            DmDevice thin = make_device(model::DmKind::thin, leg.uuid(), model::kMiB, "thin", "");
+            DmDevice thin = make_device(kThinKind, leg.uuid(), model::kMiB, "thin", "");
             thin.mapped_sectors = 0;
             actual_.dm[thin.uuid] = thin;
         }
         frontend() = frontend_device(volume_, 0, 0);
         frontend().preallocation = "--";
     }
-    DmDevice& frontend() {
-        return actual_.dm[model::dm_uuid(model::DmKind::frontend, volume_.uuid())];
-    }
-    DmDevice& thin(int leg) {
-        return actual_.dm.at(model::dm_uuid(model::DmKind::thin, volume_.legs(leg).uuid()));
-    }
+    DmDevice& frontend() { return actual_.dm[kFrontendKind.dm_uuid(volume_.uuid())]; }
+    DmDevice& thin(int leg) { return actual_.dm.at(kThinKind.dm_uuid(volume_.legs(leg).uuid())); }
     std::vector<Preallocate> steps() { return preallocation_steps(actual_, frontend()); }
     Preallocate step(std::uint32_t leg, std::uint64_t sector, bool is_complete = false) {
         return {.uuid = frontend().uuid, .leg = leg, .sector = sector, .is_complete = is_complete};

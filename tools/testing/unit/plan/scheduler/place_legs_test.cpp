@@ -10,6 +10,7 @@
 
 #include "base/uuid.h"
 #include "model/layout.h"
+#include "plan/layers/thin/layout.h"
 #include "scheduler/cluster_inventory.h"
 
 namespace dnvme::plan {
@@ -20,7 +21,6 @@ using model::kDefaultChunk;
 using model::kDiskDataOffset;
 using model::kGiB;
 using model::kMiB;
-using model::LegLayout;
 using model::Shape;
 
 using testing::AllOf;
@@ -35,7 +35,7 @@ constexpr Shape kShapes[] = {kPlain,
                              {v1::REDUNDANCY_RAID10, 4}};
 
 LegsWanted wanted(std::uint64_t size, std::uint32_t legs, const Shape& shape) {
-    const auto layout = model::layout_volume(size, legs, kDefaultChunk, shape);
+    const auto layout = layout_volume(size, legs, kDefaultChunk, shape);
     EXPECT_TRUE(layout) << layout.error().message();
     return {.legs = legs, .shape = shape, .layout = layout->leg, .rules = {}, .pins = {}};
 }

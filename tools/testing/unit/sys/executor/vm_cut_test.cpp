@@ -19,6 +19,8 @@
 #include "eventually.h"
 #include "executor/vm_node.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
 #include "sys/blockdev/zero.h"
 #include "sys/nvme_host/initiator.h"
 #include "sys/nvmet/nvmet_configfs.h"
@@ -194,13 +196,13 @@ class ExportOnKernel : public HostOnKernel {
     void SetUp() override { connect(v1::REDUNDANCY_RAID1); }
 
     [[nodiscard]] std::string frontend() const {
-        return model::dm_uuid(model::DmKind::frontend, volume_.uuid());
+        return plan::kFrontendKind.dm_uuid(volume_.uuid());
     }
     DnvmeStatus status_of_frontend() { return dm_.gate_status(frontend()).value(); }
     Status write_to_frontend() { return zero_device(frontend_path(volume_), 0, kBlock); }
     void tell_member(const std::string& verb) {
         const std::string& member = volume_.legs(0).members(0).uuid();
-        EXPECT_TRUE(dm_.message(model::dm_uuid(model::DmKind::rdata, member), "leg 0 " + verb));
+        EXPECT_TRUE(dm_.message(plan::kRdataKind.dm_uuid(member), "leg 0 " + verb));
     }
     /// Starts a host write that a member's gate holds. The write does not time out during the test.
     void have_a_write_held() {

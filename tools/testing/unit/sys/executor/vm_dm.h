@@ -11,9 +11,10 @@
 
 #include "base/uuid.h"
 #include "model/names.h"
+#include "plan/layers/copy/copy.h"
+#include "plan/layers/gate/status.h"
 #include "sys/blockdev/disks.h"
 #include "sys/dm/dm_client.h"
-#include "sys/dm/dm_text.h"
 
 namespace dnvme::sys {
 
@@ -30,22 +31,21 @@ class DmOnKernel : public ::testing::Test {
     }
     /// The default kind is one that DmClient does not treat specially.
     [[nodiscard]] plan::DmDevice device(const std::string& type, const std::string& params,
-                                        model::DmKind kind = model::DmKind::link) const {
-        return {.uuid = model::dm_uuid(kind, id),
-                .name = model::dm_name(kind, id),
-                .table = {{0, 2048, type, params}}};
+                                        const plan::DeviceKind& kind = plan::kLinkKind) const {
+        return {
+            .uuid = kind.dm_uuid(id), .name = kind.dm_name(id), .table = {{0, 2048, type, params}}};
     }
     [[nodiscard]] plan::DmDevice slice(std::uint64_t offset) const {
         return device("linear", fmt::format("{} {}", number, offset));
     }
     /// Creates an additional device.
-    DmInfo make(model::DmKind kind, const std::string& type, const std::string& params) {
+    DmInfo make(const plan::DeviceKind& kind, const std::string& type, const std::string& params) {
         const plan::DmDevice made = device(type, params, kind);
         EXPECT_TRUE(dm.create(made));
         return dm.info(made.uuid).value();
     }
     void wait_until_held(const std::string& gate) {
-        while (parse_dnvme_status(dm.status(gate).value().at(0).params)->held == 0)
+        while (plan::parse_dnvme_status(dm.status(gate).value().at(0).params)->held == 0)
             std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }
     void expect_live(std::uint64_t offset) {
@@ -54,7 +54,7 @@ class DmOnKernel : public ::testing::Test {
     }
 
     std::string id = make_uuid();
-    std::string uuid = model::dm_uuid(model::DmKind::link, id);
+    std::string uuid = plan::kLinkKind.dm_uuid(id);
     std::string number;
     DmClient dm;
 };

@@ -17,6 +17,8 @@
 #include "base/fd.h"
 #include "eventually.h"
 #include "executor/vm_dm.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/thin/thin.h"
 #include "sys/blockdev/zero.h"
 #include "sys/executor/executor.h"
 #include "sys/os/modules.h"
@@ -46,7 +48,7 @@ class HangOnKernel : public DmOnKernel {
         ASSERT_NO_FATAL_FAILURE(DmOnKernel::SetUp());
         ASSERT_TRUE(load_module("dm_dnvme"));
         const std::string on_slice = fmt::format("1 8 1 {} 0 0", dm.info(uuid).value().number);
-        gate = device("dnvme", on_slice, model::DmKind::gate);
+        gate = device("dnvme", on_slice, plan::kGateKind);
         ASSERT_TRUE(dm.create(gate));
     }
     void TearDown() override {
@@ -65,7 +67,7 @@ class HangOnKernel : public DmOnKernel {
     /// Creates a leg that is not open and whose probe hangs. Returns its uuid.
     std::string hang_below_a_leg() {
         hang();
-        const DmInfo leg = make(model::DmKind::leg, "dnvme",
+        const DmInfo leg = make(plan::kLegKind, "dnvme",
                                 fmt::format("1 8 1 {0} 0 5 lease_ms 300 probe 1 {0}",
                                             dm.info(gate.uuid).value().number));
         wait_for_io();
@@ -129,10 +131,10 @@ TEST_F(HangOnKernel, RemovalBlocksWithoutTimeout) {
 TEST_F(HangOnKernel, PoolCreationTimesOutAndCompletesWhenDiskResponds) {
     ASSERT_TRUE(load_module("dm_thin_pool"));
     ASSERT_TRUE(zero_device(dm_path(gate.name), 0, 4096));
-    const DmInfo data = make(model::DmKind::tdata, "linear", number + " 4096");
+    const DmInfo data = make(plan::kTdataKind, "linear", number + " 4096");
     const plan::DmDevice pool = device(
         "thin-pool", fmt::format("{} {} 128 0 0", dm.info(gate.uuid).value().number, data.number),
-        model::DmKind::pool);
+        plan::kPoolKind);
     DmClient client(kHungAfter);
     hang();
     EXPECT_TRUE(is_left(client.create(pool)));
@@ -173,7 +175,7 @@ TEST_F(HangOnKernel, SuperblockEditTimesOutAndHoldsMemberExclusively) {
 
 TEST_F(HangOnKernel, JoiningMemberIsNotReloadedWhileItsWipeHangs) {
     const plan::DmDevice member =
-        device("linear", dm.info(gate.uuid).value().number + " 0", model::DmKind::rmeta);
+        device("linear", dm.info(gate.uuid).value().number + " 0", plan::kRmetaKind);
     ASSERT_TRUE(dm.create(member));
     const plan::WipeDm wipe{.uuid = member.uuid, .length_bytes = 4096};
     LinuxKernel kernel;
@@ -320,11 +322,11 @@ TEST_F(DmOnKernel, InspectRejectsDnvmeDeviceAsDisk) {
 
 // An array would mistake the other device for its member.
 TEST_F(DmOnKernel, TableIsNotLoadedIfReferencedDeviceNumberWasReused) {
-    const DmInfo named = make(model::DmKind::rdata, "error", "");
+    const DmInfo named = make(plan::kRdataKind, "error", "");
     DmInfo other;
     const Status loaded = dm.reload_stopped(device("linear", named.number + " 0"), [&] {
         EXPECT_TRUE(dm.remove(named.uuid));
-        other = make(model::DmKind::rmeta, "error", "");
+        other = make(plan::kRmetaKind, "error", "");
         return Status();
     });
     EXPECT_EQ(other.number, named.number);

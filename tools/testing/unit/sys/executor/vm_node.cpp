@@ -6,7 +6,8 @@
 
 #include "base/uuid.h"
 #include "model/layout.h"
-#include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/thin/layout.h"
 #include "scheduler/place_legs.h"
 #include "sys/dm/dm_client.h"
 
@@ -60,7 +61,7 @@ VmNode::VmNode() {
 
 v1::Volume& VmNode::add_volume(std::uint32_t legs, v1::Redundancy redundancy) {
     const model::Shape shape = *model::make_shape(redundancy, 0);
-    const auto layout = model::layout_volume(legs * kLegBytes, legs, model::kDefaultChunk, shape);
+    const auto layout = plan::layout_volume(legs * kLegBytes, legs, model::kDefaultChunk, shape);
     const auto placed = plan::place_legs(
         cluster_, {.legs = legs, .shape = shape, .layout = layout->leg, .rules = {}, .pins = {}});
     std::uint32_t offset = 0;
@@ -156,7 +157,7 @@ void VmNode::tear_down() {
 }
 
 std::string frontend_path(const v1::Volume& volume) {
-    return dm_path(model::dm_name(model::DmKind::frontend, volume.uuid()));
+    return dm_path(plan::kFrontendKind.dm_name(volume.uuid()));
 }
 
 }  // namespace dnvme::sys

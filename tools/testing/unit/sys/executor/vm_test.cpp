@@ -22,11 +22,11 @@
 #include "executor/vm_dm.h"
 #include "executor/vm_node.h"
 #include "model/layout.h"
-#include "model/names.h"
 #include "model/redundancy.h"
+#include "plan/layers/gate/status.h"
+#include "plan/layers/stack.h"
 #include "sys/blockdev/zero.h"
 #include "sys/dm/dm_client.h"
-#include "sys/dm/dm_text.h"
 #include "sys/os/config_fs.h"
 #include "sys/os/modules.h"
 #include "sys/os/text_file.h"
@@ -136,7 +136,7 @@ TEST(PoolOnKernel, ReadOnlyPoolIsReportedAsDamaged) {
     VmNode node;
     const v1::Volume& volume = node.add_volume(1, v1::REDUNDANCY_NONE);
     node.reconcile();
-    const std::string uuid = model::dm_uuid(model::DmKind::pool, volume.legs(0).uuid());
+    const std::string uuid = plan::kPoolKind.dm_uuid(volume.legs(0).uuid());
     plan::DmDevice pool = node.actual().dm.at(uuid);
     EXPECT_FALSE(pool.is_damaged);
     std::string& params = pool.table.at(0).params;
@@ -169,9 +169,8 @@ TEST_P(VolumeOnKernel, NewEpochIsLoadedIntoTheLiveFrontend) {
     write_pattern(frontend_path(volume), 'y');
     volume.set_epoch(2);
     EXPECT_GT(node.reconcile(), 0U);
-    const auto frontend =
-        node.actual().dm.at(model::dm_uuid(model::DmKind::frontend, volume.uuid()));
-    EXPECT_EQ(parse_dnvme_table(frontend.table.at(0).params)->epoch, 2U);
+    const auto frontend = node.actual().dm.at(plan::kFrontendKind.dm_uuid(volume.uuid()));
+    EXPECT_EQ(plan::parse_dnvme_table(frontend.table.at(0).params)->epoch, 2U);
     EXPECT_FALSE(frontend.suspended);
     EXPECT_TRUE(read_pattern(frontend_path(volume)) == std::string(kPatternBytes, 'y'));
 }
@@ -199,8 +198,8 @@ TEST_F(DmOnKernel, RefusedReloadReportsReasonAndKeepsOldTable) {
 TEST_F(DmOnKernel, RefusedCreationLeavesNothing) {
     const std::string other = make_uuid();
     plan::DmDevice bad = device("linear", "0:0 0");
-    bad.uuid = model::dm_uuid(model::DmKind::gate, other);
-    bad.name = model::dm_name(model::DmKind::gate, other);
+    bad.uuid = plan::kGateKind.dm_uuid(other);
+    bad.name = plan::kGateKind.dm_name(other);
     EXPECT_FALSE(dm.create(bad));
     EXPECT_EQ(dm.list().value().size(), 1U);
     EXPECT_EQ(dm.info(bad.uuid).error().code(), Code::not_found);
@@ -220,15 +219,15 @@ TEST_F(DmOnKernel, HoldOnErrorMessageUpdatesTableAndKeepsGateHeld) {
     ASSERT_TRUE(dm.message(uuid, "hold"));
     ASSERT_TRUE(dm.message(uuid, DNVME_MSG_HOLD_ON_ERROR));
     EXPECT_EQ(dm.table(uuid).value(), gate("hold_on_error").table);
-    EXPECT_EQ(parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'H');
+    EXPECT_EQ(plan::parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'H');
     ASSERT_TRUE(dm.reload(gate("hold_on_error_later")));
-    EXPECT_EQ(parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'L')
+    EXPECT_EQ(plan::parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'L')
         << "a reload must reset the state";
 }
 
 /// A daemon may crash between creating a device and its node, and udev does not run here.
 TEST_F(DmOnKernel, StartupCheckCreatesMissingDeviceNode) {
-    const std::string path = dm_path(model::dm_name(model::DmKind::link, id));
+    const std::string path = dm_path(plan::kLinkKind.dm_name(id));
     ASSERT_EQ(::unlink(path.c_str()), 0);
     ASSERT_TRUE(DmClient().check());
     EXPECT_EQ(::access(path.c_str(), F_OK), 0);
@@ -236,7 +235,7 @@ TEST_F(DmOnKernel, StartupCheckCreatesMissingDeviceNode) {
 
 /// With udev, the node is a symbolic link. It must exist as soon as the device does.
 TEST_F(DmOnKernel, NodeComesAndGoesWithItsDevice) {
-    const std::string path = dm_path(model::dm_name(model::DmKind::link, id));
+    const std::string path = dm_path(plan::kLinkKind.dm_name(id));
     EXPECT_EQ(device_number(path).value(), dm.info(uuid)->number);
     EXPECT_EQ(std::filesystem::is_symlink(path), std::getenv("DM_DISABLE_UDEV") == nullptr);
     ASSERT_TRUE(dm.remove(uuid));
@@ -245,14 +244,14 @@ TEST_F(DmOnKernel, NodeComesAndGoesWithItsDevice) {
 }
 
 TEST_F(DmOnKernel, FenceAllIsIdempotentAndReportsMissingGate) {
-    const std::string none = model::dm_uuid(model::DmKind::gate, make_uuid());
+    const std::string none = plan::kGateKind.dm_uuid(make_uuid());
     ASSERT_TRUE(dm.reload(device("dnvme", fmt::format("1 8 1 {} 0 0", number))));
     const auto results = dm.fence_all({{uuid, 2, 60000}, {none, 2, 60000}});
     ASSERT_EQ(results.size(), 2U);
     ASSERT_TRUE(results[0]) << results[0].error().message();
     EXPECT_EQ(results[0]->epoch, 2U);
     EXPECT_EQ(results[1].error().code(), Code::not_found);
-    EXPECT_EQ(parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'F');
+    EXPECT_EQ(plan::parse_dnvme_status(dm.status(uuid).value().at(0).params)->state, 'F');
 
     const auto again = dm.fence_all({{uuid, 2}});
     ASSERT_TRUE(again[0]) << again[0].error().message();
@@ -260,7 +259,7 @@ TEST_F(DmOnKernel, FenceAllIsIdempotentAndReportsMissingGate) {
 }
 
 TEST_F(DmOnKernel, OpenDeviceIsNotRemoved) {
-    const Fd open(::open(dm_path(model::dm_name(model::DmKind::link, id)).c_str(), O_RDONLY));
+    const Fd open(::open(dm_path(plan::kLinkKind.dm_name(id)).c_str(), O_RDONLY));
     ASSERT_TRUE(open.valid());
     const Status removed = dm.remove(uuid);
     ASSERT_FALSE(removed);
@@ -269,7 +268,7 @@ TEST_F(DmOnKernel, OpenDeviceIsNotRemoved) {
 }
 
 TEST_F(DmOnKernel, RemovalBelowAnotherDeviceIsNotTried) {
-    const DmInfo above = make(model::DmKind::tdata, "linear", dm.info(uuid).value().number + " 0");
+    const DmInfo above = make(plan::kTdataKind, "linear", dm.info(uuid).value().number + " 0");
     const Status removed = dm.remove(uuid);
     EXPECT_TRUE(dm.remove(above.uuid));
     ASSERT_FALSE(removed);
@@ -281,7 +280,7 @@ TEST_F(DmOnKernel, RemovalBelowAnotherDeviceIsNotTried) {
 /// removal, which would otherwise block forever.
 TEST_F(DmOnKernel, FailAllUnblocksRemovalAboveFencedGate) {
     ASSERT_TRUE(dm.reload(device("dnvme", fmt::format("1 8 1 {} 0 0", number))));
-    const DmInfo leg = make(model::DmKind::leg, "dnvme",
+    const DmInfo leg = make(plan::kLegKind, "dnvme",
                             fmt::format("1 8 1 {0} 0 5 lease_ms 300 probe 1 {1}", number,
                                         dm.info(uuid).value().number));
     ASSERT_TRUE(dm.fence_all({{uuid, 2, 60000}})[0]);
@@ -294,10 +293,10 @@ TEST_F(DmOnKernel, FailAllUnblocksRemovalAboveFencedGate) {
 /// The node of a leg has lost its connection to a member. The gate of that member holds the last
 /// probe, and the removal of the leg waits for that probe.
 TEST_F(DmOnKernel, PendingRemovalDoesNotCountAsUserOfLowerDevice) {
-    const DmInfo lost = make(model::DmKind::gate, "error", "");
+    const DmInfo lost = make(plan::kGateKind, "error", "");
     const DmInfo gate =
-        make(model::DmKind::rdata, "dnvme", fmt::format("1 8 1 {} 0 1 hold_on_error", lost.number));
-    const DmInfo leg = make(model::DmKind::leg, "dnvme",
+        make(plan::kRdataKind, "dnvme", fmt::format("1 8 1 {} 0 1 hold_on_error", lost.number));
+    const DmInfo leg = make(plan::kLegKind, "dnvme",
                             fmt::format("1 8 1 {} 0 5 lease_ms 500 probe 1 {}",
                                         dm.info(uuid).value().number, gate.number));
     EXPECT_EQ(dm.opens(uuid), 1);
@@ -316,9 +315,9 @@ TEST_F(DmOnKernel, PendingRemovalDoesNotCountAsUserOfLowerDevice) {
 /// Only the daemon can release the gate, so it would deadlock if it waited for the pool.
 TEST_F(DmOnKernel, PoolStatusFailsInsteadOfBlockingOnHeldGate) {
     ASSERT_TRUE(load_module("dm_thin_pool"));
-    const DmInfo gate = make(model::DmKind::rdata, "dnvme", fmt::format("1 8 1 {} 2048 0", number));
+    const DmInfo gate = make(plan::kRdataKind, "dnvme", fmt::format("1 8 1 {} 2048 0", number));
     ASSERT_TRUE(zero_device(dm_path(gate.name), 0, 4096));
-    const DmInfo pool = make(model::DmKind::pool, "thin-pool",
+    const DmInfo pool = make(plan::kPoolKind, "thin-pool",
                              fmt::format("{} {} 128 1 0", gate.number, dm.info(uuid)->number));
     EXPECT_TRUE(dm.pool_status(pool.uuid));
     ASSERT_TRUE(dm.message(gate.uuid, "leg 0 hold"));

@@ -11,6 +11,7 @@
 
 #include "model/names.h"
 #include "nvmet/fake_nvmet.h"
+#include "plan/layers/frontend/frontend.h"
 
 namespace dnvme::sys {
 namespace {
@@ -28,7 +29,7 @@ const std::string kHostNqn = "nqn.2014-08.org.example:host1";
 const std::string kForeign = "nqn.2014-08.org.example:foreign";
 
 plan::NvmetNamespace frontend_namespace() {
-    return {.device_uuid = model::dm_uuid(model::DmKind::frontend, kUuid),
+    return {.device_uuid = plan::kFrontendKind.dm_uuid(kUuid),
             .uuid = kUuid,
             .nguid = kUuid,
             .enabled = true};

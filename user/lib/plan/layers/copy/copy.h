@@ -6,8 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "dnvme/v1/records.pb.h"
-#include "plan/state/kernel_state.h"
+#include "plan/layers/layer.h"
 
 /// The devices that copy data while it is in use. Pure. A volume that gets new legs has these:
 ///
@@ -24,6 +23,14 @@
 ///     member gates -> copy -> the member
 ///                          -> its successor
 namespace dnvme::plan {
+
+/// These devices have the uuid of the volume or the logical disk that receives the copy. During a
+/// migration, they have v1::Migration.mirror.
+inline constexpr DeviceKind kStripeKind{.name = "stripe"};
+inline constexpr DeviceKind kLinkKind{.name = "link"};
+inline constexpr DeviceKind kCopyKind{.name = "copy", .has_status = true};
+
+std::unique_ptr<Layer> make_copy_layer(const Layer* lower);
 
 /// The uuid that names the devices below the frontend of @p volume. Empty if it needs none.
 const std::string& copy_uuid(const v1::Volume& volume);
@@ -49,13 +56,15 @@ const DmDevice* find_copy(const KernelState& state, const v1::Volume& volume);
 /// How much of @p volume has been copied. nullopt: it has no copy device in @p state.
 std::optional<std::uint64_t> flattened_bytes(const KernelState& state, const v1::Volume& volume);
 
-/// The device that copies @p member of @p leg to its successor. @p from and @p to are their
-/// references.
-DmDevice member_copy_device(const v1::Leg& leg, const v1::LogicalDisk& member,
+/// The device that copies @p member to its successor. @p from and @p to are their references.
+DmDevice member_copy_device(const LegSpec& spec, const v1::LogicalDisk& member,
                             const std::string& from, const std::string& to);
 
 /// The device that copies to the logical disk @p successor, or null.
 const DmDevice* find_copy_to(const KernelState& state, const v1::LogicalDisk& successor);
+
+/// Whether @p device is a copy device that records the writes which its destination misses.
+bool is_tracked_copy(const DmDevice& device);
 
 /// Whether @p device is stacked directly on a copy device.
 bool stands_on_copy(const DmDevice& device);

@@ -7,10 +7,9 @@
 #include "model/encryption.h"
 #include "model/sectors.h"
 #include "plan/layers/device.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::plan {
-
-using model::DmKind;
 
 namespace {
 
@@ -34,22 +33,20 @@ std::string crypt_options(const v1::Leg& leg) {
 
 class CryptLayer : public Layer {
   public:
-    explicit CryptLayer(const Layer* lower)
-        : Layer(lower, Scope::leg, {{.kind = DmKind::crypt, .can_wipe = true}}) {}
+    explicit CryptLayer(const Layer* lower) : Layer(lower, Scope::leg, {kCryptKind}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
-        return spec.leg.has_key() ? reference_to(DmKind::crypt, spec.leg.uuid()) : below(spec);
+        return spec.leg.has_key() ? kCryptKind.reference(spec.leg.uuid()) : below(spec);
     }
 
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         const v1::Leg& leg = spec.leg;
         if (!leg.has_key())
             return;
-        const std::string params =
-            fmt::format("aes-xts-plain64 :{}:logon:{} 0 {} 0 {}", model::kPoolKeyBytes,
-                        key_description(model::dm_uuid(DmKind::crypt, leg.uuid())), below(spec),
-                        crypt_options(leg));
-        devices.push_back(make_device(DmKind::crypt, leg.uuid(),
+        const std::string params = fmt::format(
+            "aes-xts-plain64 :{}:logon:{} 0 {} 0 {}", model::kPoolKeyBytes,
+            key_description(kCryptKind.dm_uuid(leg.uuid())), below(spec), crypt_options(leg));
+        devices.push_back(make_device(kCryptKind, leg.uuid(),
                                       leg.pool_metadata_bytes() + leg.pool_data_bytes(), "crypt",
                                       params));
         devices.back().key = spec.key;
@@ -57,7 +54,7 @@ class CryptLayer : public Layer {
 
     /// The zeroes on the wiped members decrypt to random bytes, so the superblock is wiped again.
     void build(DevicePlan& plan, const LegSpec& spec) const override {
-        const std::string crypt = model::dm_uuid(DmKind::crypt, spec.leg.uuid());
+        const std::string crypt = kCryptKind.dm_uuid(spec.leg.uuid());
         plan.build(crypt);
         if (spec.is_unformatted && plan.create.contains(crypt))
             plan.add(
@@ -66,6 +63,11 @@ class CryptLayer : public Layer {
 
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& volume) const override {
         return model::is_encrypted(volume) ? std::vector{"dm_crypt"} : std::vector<const char*>();
+    }
+
+    Status simulate(const SimulatedNode& /*node*/, const Action& action) const override {
+        const DmDevice* device = device_of(action);
+        return device == nullptr ? Status() : check_key(*device);
     }
 
     [[nodiscard]] std::vector<SizeRequirement> requirements(const DmTarget& target) const override {
@@ -84,16 +86,16 @@ std::unique_ptr<Layer> make_crypt_layer(const Layer* lower) {
 
 std::vector<std::string> array_holders(const v1::Leg& leg) {
     if (leg.has_key())
-        return {model::dm_uuid(DmKind::crypt, leg.uuid())};
-    return {model::dm_uuid(DmKind::tmeta, leg.uuid()), model::dm_uuid(DmKind::tdata, leg.uuid())};
+        return {kCryptKind.dm_uuid(leg.uuid())};
+    return {kTmetaKind.dm_uuid(leg.uuid()), kTdataKind.dm_uuid(leg.uuid())};
 }
 
 std::string key_description(std::string_view dm_uuid) {
-    return "dnvme:" + model::parse_dm_uuid(dm_uuid).value().uuid;
+    return "dnvme:" + parse_dm_uuid(dm_uuid).value().uuid;
 }
 
 Status check_key(const DmDevice& device) {
-    if (!model::is_kind(device.uuid, {DmKind::crypt}) || !device.key.empty())
+    if (!is_kind(device.uuid, kCryptKind) || !device.key.empty())
         return {};
     return fail(Code::precondition,
                 "this node cannot unwrap the key of the pool: see 'dnvmectl status', and restore "

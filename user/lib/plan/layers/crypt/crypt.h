@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +10,8 @@
 /// The crypt layer: dm-crypt between the array and the pool of an encrypted leg. See
 /// Documentation/internals/encryption.md.
 namespace dnvme::plan {
+
+inline constexpr DeviceKind kCryptKind{.name = "crypt", .can_wipe = true, .can_bypass_base = true};
 
 std::unique_ptr<Layer> make_crypt_layer(const Layer* lower);
 

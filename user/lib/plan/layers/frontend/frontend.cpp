@@ -9,12 +9,12 @@
 #include "model/controllers.h"
 #include "model/layout.h"
 #include "model/sectors.h"
+#include "plan/layers/copy/copy.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
 
 namespace dnvme::plan {
 
-using model::DmKind;
 using model::kSector;
 
 namespace {
@@ -29,12 +29,22 @@ std::string thin_options(const v1::Volume& volume) {
     return options;
 }
 
+class FrontendLayer : public Layer {
+  public:
+    explicit FrontendLayer(const Layer* lower) : Layer(lower, Scope::controller, {kFrontendKind}) {}
+
+    /// A frontend holds failed I/O only above a copy device.
+    [[nodiscard]] bool needs_status(const DmDevice& device, bool /*has_had_event*/) const override {
+        return stands_on_copy(device);
+    }
+};
+
 }  // namespace
 
 std::vector<std::string> frontend_parts(const v1::Volume& volume) {
     std::vector<std::string> parts;
     for (const v1::Controller& controller : model::controllers_of(volume))
-        parts.push_back(model::dm_uuid(DmKind::frontend, controller.uuid()));
+        parts.push_back(kFrontendKind.dm_uuid(controller.uuid()));
     if (model::has_controller(volume, volume.owner()))
         std::rotate(parts.begin() + volume.owner(), parts.begin() + volume.owner() + 1,
                     parts.end());
@@ -54,16 +64,13 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
     // Only a frontend directly above the thin devices sees all their writes and discards.
     if (owner && !model::is_multi_active(volume) && !model::is_read_only(volume))
         options += thin_options(volume);
-    return make_device(DmKind::frontend, uuid, volume.size_bytes(), "dnvme",
+    return make_device(kFrontendKind, uuid, volume.size_bytes(), "dnvme",
                        fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
                                    legs, with_block_size(options, model::sector_of(volume))));
 }
 
 std::unique_ptr<Layer> make_frontend_layer(const Layer* lower) {
-    return std::make_unique<Layer>(
-        lower, Scope::controller,
-        std::vector<DeviceKind>{
-            {.kind = DmKind::frontend, .can_fence = true, .can_release = true}});
+    return std::make_unique<FrontendLayer>(lower);
 }
 
 }  // namespace dnvme::plan

@@ -2,12 +2,15 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 
 #include "plan/layers/layer.h"
 
 /// The frontend layer: the dm-dnvme stripe over the legs that a controller exports.
 namespace dnvme::plan {
+
+/// The uuid of controller 0 is that of its volume.
+inline constexpr DeviceKind kFrontendKind{
+    .name = "frontend", .can_fence = true, .can_release = true};
 
 std::unique_ptr<Layer> make_frontend_layer(const Layer* lower);
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <memory>
-#include <optional>
-
 #include "plan/layers/layer.h"
 
 /// The three layers of gates (dm-dnvme):
@@ -12,6 +9,34 @@
 /// - The lease gate, above the thin volume, holds I/O when the read lease has expired.
 namespace dnvme::plan {
 
+/// Concatenates the slices of a member. It is omitted if a gate is directly above a single slice.
+inline constexpr DeviceKind kSlicesKind{.name = "slices", .maps_disks = true};
+/// The disk gate.
+inline constexpr DeviceKind kGateKind{.name = "gate",
+                                      .can_fence = true,
+                                      .can_wipe = true,
+                                      .can_fail = true,
+                                      .can_release = true,
+                                      .maps_disks = true};
+/// The member gates over the RAID metadata and over the rest.
+inline constexpr DeviceKind kRmetaKind{.name = "rmeta",
+                                       .can_wipe = true,
+                                       .can_fail = true,
+                                       .can_release = true,
+                                       .holds_io = true,
+                                       .has_status = true,
+                                       .can_drop_base = true};
+inline constexpr DeviceKind kRdataKind{.name = "rdata",
+                                       .can_fail = true,
+                                       .can_release = true,
+                                       .holds_io = true,
+                                       .has_status = true,
+                                       .can_drop_base = true};
+/// The lease gate.
+inline constexpr DeviceKind kLegKind{
+    .name = "leg", .can_fail = true, .holds_io = true, .has_status = true, .can_drop_base = true};
+
+std::unique_ptr<Layer> make_slices_layer(const Layer* lower);
 std::unique_ptr<Layer> make_disk_gate_layer(const Layer* lower);
 std::unique_ptr<Layer> make_member_gate_layer(const Layer* lower);
 std::unique_ptr<Layer> make_lease_gate_layer(const Layer* lower);
@@ -25,11 +50,6 @@ std::string with_block_size(std::string options, std::uint32_t sector_bytes);
 /// Returns the reference through which a member is accessed: its gate, or its NVMe device if
 /// remote.
 std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote);
-/// The linear device that concatenates the slices of a member. Nullopt if it has only one.
-std::optional<DmDevice> slices_device(const v1::LogicalDisk& member);
-/// The gate of a member: a single-leg dnvme target with the leg's epoch, over its only slice or
-/// over slices_device().
-DmDevice gate_device(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
 /// The gate of a member that is a leg volume. It is stacked on the frontend with dm uuid @p
 /// frontend.
 DmDevice gate_over_frontend(const v1::Leg& leg, const v1::LogicalDisk& member,
@@ -37,13 +57,19 @@ DmDevice gate_over_frontend(const v1::Leg& leg, const v1::LogicalDisk& member,
 /// Like gate_over_frontend(), on a node that does not serve the leg volume. It has no device below.
 DmDevice standby_gate(const v1::Leg& leg, const v1::LogicalDisk& member, std::uint32_t drain_ms);
 
+/// Whether @p device is a disk gate over a frontend.
+bool is_gate_over_frontend(const DmDevice& device);
+
+inline bool is_member_gate(std::string_view dm_uuid) {
+    return is_kind(dm_uuid, kRmetaKind, kRdataKind);
+}
 /// The two gates of a member below dm-raid: rmeta, rdata.
 std::vector<std::string> member_gates(const v1::LogicalDisk& member);
 /// The member gate of a leg with a single member: a leg without redundancy, or a leg volume. It
 /// holds failed I/O until the member responds again, but passes media errors up. @p below is a
 /// reference.
-DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
-                          const std::string& below);
+DmDevice only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
+                          const v1::LogicalDisk& member, const std::string& below);
 /// The dm uuid of origin_gate(). Precondition: the volume has an origin.
 std::string origin_gate_uuid(const v1::Volume& volume);
 /// The gate over the origin of an imported volume, which is at @p path. It acts like the gate of an

@@ -7,23 +7,20 @@
 #include "model/owner_change.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
-
-using model::DmKind;
 
 namespace {
 
 class LeaseGateLayer : public Layer {
   public:
-    explicit LeaseGateLayer(const Layer* lower)
-        : Layer(lower, Scope::thin, {{.kind = DmKind::leg, .can_fail = true}}) {}
+    explicit LeaseGateLayer(const Layer* lower) : Layer(lower, Scope::thin, {kLegKind}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
-        return model::has_lease(spec.volume)
-                   ? reference_to(DmKind::leg, thin_uuid(spec.volume, spec.leg))
-                   : below(spec);
+        return model::has_lease(spec.volume) ? kLegKind.reference(thin_uuid(spec.volume, spec.leg))
+                                             : below(spec);
     }
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         if (model::has_lease(spec.volume))
@@ -37,8 +34,8 @@ class LeaseGateLayer : public Layer {
 void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
     const v1::Leg& leg = spec.leg;
     const std::string own = thin_uuid(spec.volume, leg);
-    const std::string uuid = model::dm_uuid(DmKind::leg, own);
-    const bool leg_stays = !plan.remove.contains(model::dm_uuid(DmKind::thin, own));
+    const std::string uuid = kLegKind.dm_uuid(own);
+    const bool leg_stays = !plan.remove.contains(kThinKind.dm_uuid(own));
     const bool drains =
         plan.remove.contains(uuid) && (!model::is_release_settled(spec.volume) || leg_stays);
     if (!drains && !plan.reload.contains(uuid))
@@ -47,7 +44,7 @@ void LeaseGateLayer::drop_members(DevicePlan& plan, const LegSpec& spec) const {
     const std::set<std::string> probed = dm_devices_below(there);
     LeftOut others;
     for (const v1::LogicalDisk& member : leg.members()) {
-        const std::string gate = model::dm_uuid(DmKind::rdata, model::gate_uuid(member));
+        const std::string gate = kRdataKind.dm_uuid(model::gate_uuid(member));
         const bool stays =
             drains ? member.sync() != v1::LogicalDisk::STALE : !plan.remove.contains(gate);
         if (!stays || !probed.contains(gate))
@@ -70,13 +67,13 @@ DmDevice lease_device(const LegSpec& spec, const std::string& below, const LeftO
     for (const v1::LogicalDisk& member : leg.members()) {
         if (left_out.contains(member.uuid()))
             continue;
-        probed += " " + reference_to(DmKind::rdata, model::gate_uuid(member));
+        probed += " " + kRdataKind.reference(model::gate_uuid(member));
         count++;
     }
     const std::string options = fmt::format(
         "{} {}{} {} {}{}", DNVME_OPT_LEASE_MS, model::lease_of(leg).count(),
         spec.confirm_reads ? " " DNVME_OPT_CONFIRM_READS : "", DNVME_OPT_PROBE, count, probed);
-    return make_device(DmKind::leg, thin_uuid(spec.volume, leg), leg.size_bytes(), "dnvme",
+    return make_device(kLegKind, thin_uuid(spec.volume, leg), leg.size_bytes(), "dnvme",
                        fmt::format("{} {} 1 {} 0 {} {}", leg.epoch(), kGateChunkSectors, below,
                                    split_words(options).size(), options));
 }

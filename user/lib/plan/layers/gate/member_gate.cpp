@@ -11,15 +11,12 @@
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
-#include "plan/layers/copy/copy.h"
-#include "plan/layers/device.h"
-#include "plan/layers/gate/gate.h"
 #include "plan/layers/gate_table.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
 
-using model::DmKind;
 using model::kSector;
 
 namespace {
@@ -52,16 +49,17 @@ bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& membe
 
 /// The gate over the superblock and bitmap of a RAID member.
 DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
-    return make_device(DmKind::rmeta, model::gate_uuid(member), model::kRaidMetadata, "dnvme",
+    return make_device(kRmetaKind, model::gate_uuid(member), kRaidMetadata, "dnvme",
                        member_gate(leg, below, 0));
 }
 
 /// The gate over the rest. Its completed writes are on stable media, so a region that the bitmap
 /// marks clean is identical on all members even if a disk with a volatile cache loses power.
-DmDevice rdata_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
-    return make_device(DmKind::rdata, model::gate_uuid(member),
-                       member.size_bytes() - model::kRaidMetadata, "dnvme",
-                       member_gate(leg, below, model::kRaidMetadata));
+DmDevice rdata_device(const LegSpec& spec, const v1::LogicalDisk& member,
+                      const std::string& below) {
+    return make_device(kRdataKind, model::gate_uuid(member),
+                       gate_bytes(spec.volume, member) - kRaidMetadata, "dnvme",
+                       member_gate(spec.leg, below, kRaidMetadata));
 }
 
 /// Returns @p gate stacked directly on the side of its copy device that is @p member. Returns
@@ -70,8 +68,7 @@ std::optional<DmDevice> without_copy(const KernelState& actual, const DmDevice& 
                                      const v1::LogicalDisk& member) {
     const DmDevice& copy = actual.dm.at(*dm_devices_below(gate).begin());
     for (const std::string& side : split_words(copy.table.at(0).params)) {
-        if (side == reference_to(DmKind::gate, member.uuid()) ||
-            side == nvme_reference(member.uuid()))
+        if (side == kGateKind.reference(member.uuid()) || side == nvme_reference(member.uuid()))
             return with_word(gate, std::string(leg_device(gate)), side);
     }
     return std::nullopt;
@@ -93,7 +90,7 @@ void leave_copy(DevicePlan& plan, const LegSpec& spec, const v1::LogicalDisk& me
         return;
     }
     const bool drains = !model::is_release_settled(spec.volume) ||
-                        !plan.remove.contains(model::dm_uuid(DmKind::thin, spec.leg.uuid()));
+                        !plan.remove.contains(kThinKind.dm_uuid(spec.leg.uuid()));
     if (!drains || model::is_copying(member) || member.sync() != v1::LogicalDisk::IN_SYNC ||
         there->second.leg == DNVME_STATE_DEAD)
         return;
@@ -107,15 +104,15 @@ void leave_copy(DevicePlan& plan, const LegSpec& spec, const v1::LogicalDisk& me
 /// the gate then, so it must pass errors up.
 std::optional<std::string> gate_below_new_pool(const DevicePlan& plan, const LegSpec& spec) {
     if (model::has_raid(spec.volume.redundancy()) || spec.leg.members().empty() ||
-        !plan.create.contains(model::dm_uuid(DmKind::thin, spec.leg.uuid())))
+        !plan.create.contains(kThinKind.dm_uuid(spec.leg.uuid())))
         return std::nullopt;
-    std::string gate = model::dm_uuid(DmKind::rdata, model::gate_uuid(spec.leg.members(0)));
+    std::string gate = kRdataKind.dm_uuid(model::gate_uuid(spec.leg.members(0)));
     return plan.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
 }
 
 /// Reopens the failed or fenced gate over a leg volume that this node serves again.
 void revive(DevicePlan& plan, const v1::LogicalDisk& member) {
-    const std::string gate = model::dm_uuid(DmKind::gate, member.uuid());
+    const std::string gate = kGateKind.dm_uuid(member.uuid());
     const auto there = plan.actual.dm.find(gate);
     const auto wanted = plan.wanted.dm.find(gate);
     if (there == plan.actual.dm.end() || wanted == plan.wanted.dm.end() ||
@@ -132,15 +129,13 @@ void revive(DevicePlan& plan, const v1::LogicalDisk& member) {
 class MemberGateLayer : public Layer {
   public:
     explicit MemberGateLayer(const Layer* lower)
-        : Layer(lower, Scope::member,
-                {{.kind = DmKind::rmeta, .can_wipe = true, .can_fail = true, .can_release = true},
-                 {.kind = DmKind::rdata, .can_fail = true, .can_release = true}}) {}
+        : Layer(lower, Scope::member, {kRmetaKind, kRdataKind}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
         const v1::LogicalDisk& member = spec.leg.members(0);
         const bool has_gate = model::is_multi_active(spec.volume) ||
                               has_only_member_gate(spec.volume, member, spec.remote);
-        return has_gate ? reference_to(DmKind::rdata, model::gate_uuid(member)) : below(spec);
+        return has_gate ? kRdataKind.reference(model::gate_uuid(member)) : below(spec);
     }
 
     void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
@@ -148,14 +143,14 @@ class MemberGateLayer : public Layer {
         std::string below = member_reference(member, spec.remote);
         if (spec.copies(member)) {
             devices.push_back(member_copy_device(
-                spec.leg, member, below, member_reference(member.successor(), spec.remote)));
+                spec, member, below, member_reference(member.successor(), spec.remote)));
             below = dm_reference(devices.back().uuid);
         }
         if (has_only_member_gate(spec.volume, member, spec.remote))
-            devices.push_back(only_member_gate(spec.leg, member, below));
+            devices.push_back(only_member_gate(spec.volume, spec.leg, member, below));
         if (model::has_raid(spec.volume.redundancy())) {
             devices.push_back(rmeta_device(spec.leg, member, below));
-            devices.push_back(rdata_device(spec.leg, member, below));
+            devices.push_back(rdata_device(spec, member, below));
         }
     }
 
@@ -174,7 +169,7 @@ class MemberGateLayer : public Layer {
         const auto only_gate = gate_below_new_pool(plan, spec);
         for (const v1::LogicalDisk& member : spec.leg.members()) {
             if (member.has_successor())
-                plan.build(model::dm_uuid(DmKind::copy, member.successor().uuid()));
+                plan.build(kCopyKind.dm_uuid(member.successor().uuid()));
             for (const std::string& gate : member_gates(member)) {
                 if (gate == only_gate)
                     plan.load(for_assembly(plan.wanted.dm.at(gate)));
@@ -188,39 +183,38 @@ class MemberGateLayer : public Layer {
 
     void finish_build(DevicePlan& plan, const LegSpec& spec) const override {
         if (const auto gate = gate_below_new_pool(plan, spec))
-            plan.add(HoldErrors{.uuid = model::dm_uuid(DmKind::thin, spec.leg.uuid()),
-                                .gates = {*gate}});
+            plan.add(HoldErrors{.uuid = kThinKind.dm_uuid(spec.leg.uuid()), .gates = {*gate}});
     }
 };
 
 }  // namespace
 
 std::vector<std::string> member_gates(const v1::LogicalDisk& member) {
-    return {model::dm_uuid(DmKind::rmeta, model::gate_uuid(member)),
-            model::dm_uuid(DmKind::rdata, model::gate_uuid(member))};
+    return {kRmetaKind.dm_uuid(model::gate_uuid(member)),
+            kRdataKind.dm_uuid(model::gate_uuid(member))};
 }
 
-DmDevice only_member_gate(const v1::Leg& leg, const v1::LogicalDisk& member,
-                          const std::string& below) {
+DmDevice only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
+                          const v1::LogicalDisk& member, const std::string& below) {
     return make_device(
-        DmKind::rdata, model::gate_uuid(member), member.size_bytes(), "dnvme",
+        kRdataKind, model::gate_uuid(member), gate_bytes(volume, member), "dnvme",
         member_gate(leg, below, 0, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
 }
 
 std::string origin_gate_uuid(const v1::Volume& volume) {
-    return model::dm_uuid(DmKind::rdata, volume.origin().uuid());
+    return kRdataKind.dm_uuid(volume.origin().uuid());
 }
 
 DmDevice origin_gate(const v1::Volume& volume, const std::string& path) {
     return make_device(
-        DmKind::rdata, volume.origin().uuid(), volume.origin().size_bytes(), "dnvme",
+        kRdataKind, volume.origin().uuid(), volume.origin().size_bytes(), "dnvme",
         member_gate(volume.legs(0), device_reference(path), 0,
                     {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS, DNVME_OPT_READ_ONLY}));
 }
 
 bool is_origin_gate(const DmDevice& device) {
     return !device.table.empty() && device.table[0].params.ends_with(DNVME_OPT_READ_ONLY) &&
-           model::is_kind(device.uuid, {DmKind::rdata});
+           is_kind(device.uuid, kRdataKind);
 }
 
 DmDevice for_assembly(DmDevice gate) {
@@ -232,14 +226,12 @@ DmDevice as_assembled(DmDevice gate) {
 }
 
 bool is_in_array(const KernelState& state, const v1::Leg& leg, const v1::LogicalDisk& member) {
-    const auto raid = state.dm.find(model::dm_uuid(DmKind::raid, leg.uuid()));
-    return raid != state.dm.end() &&
-           dm_devices_below(raid->second)
-               .contains(model::dm_uuid(DmKind::rdata, model::gate_uuid(member)));
+    const DmDevice* raid = kRaidKind.find(state, leg.uuid());
+    return raid != nullptr && is_stacked_on(*raid, kRdataKind.dm_uuid(model::gate_uuid(member)));
 }
 
 Members entering_members(const DevicePlan& plan, const v1::Leg& leg) {
-    const bool is_new = plan.create.contains(model::dm_uuid(DmKind::raid, leg.uuid()));
+    const bool is_new = plan.create.contains(kRaidKind.dm_uuid(leg.uuid()));
     Members members;
     for (const v1::LogicalDisk& member : leg.members()) {
         if (is_in_array(plan.wanted, leg, member) &&

@@ -2,22 +2,35 @@
 #include "plan/layers/raid/raid.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 
+#include <fmt/format.h>
+
+#include "base/size.h"
 #include "model/layout.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
-#include "plan/layers/crypt/crypt.h"
-#include "plan/layers/device.h"
-#include "plan/layers/gate/gate.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
 
-using model::DmKind;
-
 namespace {
+
+/// A write to a clean region of the write-intent bitmap costs a bitmap write first. With this many
+/// regions, scattered writes keep nearly all of them dirty.
+/// Documentation/admin-guide/performance.md explains the trade-off.
+constexpr std::uint64_t kRegions = 512;
+constexpr std::uint64_t kMinRegion = 4 * model::kMiB;
+/// Limits the resync that a single write can cause.
+constexpr std::uint64_t kMaxRegion = model::kGiB;
+
+/// The bytes that the bitmap covers. A thin leg may grow to its full size.
+std::uint64_t covered_bytes(const LegLayout& leg, const model::Shape& shape) {
+    return std::max(raid_bytes(capacity_of(shape, Scope::disk, leg.member), shape), leg.size);
+}
 
 const char* raid_module(v1::Redundancy redundancy) {
     if (model::has_parity(redundancy))
@@ -26,7 +39,7 @@ const char* raid_module(v1::Redundancy redundancy) {
 }
 
 std::string array_of(const v1::Leg& leg) {
-    return model::dm_uuid(DmKind::raid, leg.uuid());
+    return kRaidKind.dm_uuid(leg.uuid());
 }
 
 /// The gates that a running array loses. Their members may no longer be in the leg's record.
@@ -116,7 +129,7 @@ void assemble(DevicePlan& plan, const LegSpec& spec, const Members& members) {
     const bool needs_parity =
         model::has_parity(redundancy) && std::ssize(members) < spec.leg.members_size();
     for (const v1::LogicalDisk* member : spec.is_unformatted ? Members() : members) {
-        const std::string rmeta = model::dm_uuid(DmKind::rmeta, model::gate_uuid(*member));
+        const std::string rmeta = kRmetaKind.dm_uuid(model::gate_uuid(*member));
         if (needs_parity)
             plan.add(TrustParity{.rmeta_uuid = rmeta});
         else
@@ -138,9 +151,9 @@ void add_members(DevicePlan& plan, const v1::Leg& leg, const Members& members) {
         load_gates_for_assembly(plan, member);
         (member.bitmap_covers() ? returning : rebuilt).insert(i);
         if (!member.bitmap_covers())
-            plan.add(WipeDm{.uuid = model::dm_uuid(DmKind::rmeta, model::gate_uuid(member)),
+            plan.add(WipeDm{.uuid = kRmetaKind.dm_uuid(model::gate_uuid(member)),
                             .offset_bytes = 0,
-                            .length_bytes = model::kRaidMetadata});
+                            .length_bytes = kRaidMetadata});
     }
     const DmDevice& raid = plan.wanted.dm.at(array_of(leg));
     plan.add(ReloadDm{.device = with_rebuild(raid, rebuilt), .returning = returning});
@@ -160,17 +173,16 @@ bool has_passed_errors(const DevicePlan& plan, const v1::Leg& leg) {
 
 class RaidLayer : public Layer {
   public:
-    explicit RaidLayer(const Layer* lower) : Layer(lower, Scope::leg, {{.kind = DmKind::raid}}) {}
+    explicit RaidLayer(const Layer* lower) : Layer(lower, Scope::leg, {kRaidKind}) {}
 
     [[nodiscard]] std::string top(const LegSpec& spec) const override {
-        return model::has_raid(spec.volume.redundancy())
-                   ? reference_to(DmKind::raid, spec.leg.uuid())
-                   : below(spec);
+        return model::has_raid(spec.volume.redundancy()) ? kRaidKind.reference(spec.leg.uuid())
+                                                         : below(spec);
     }
 
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         if (model::has_raid(spec.volume.redundancy()))
-            devices.push_back(raid_device(spec.leg, spec.volume.redundancy(), spec.left_out));
+            devices.push_back(raid_device(spec));
     }
 
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& volume) const override {
@@ -179,8 +191,20 @@ class RaidLayer : public Layer {
         return {};
     }
 
+    [[nodiscard]] std::uint64_t bytes_below(const model::Shape& shape,
+                                            std::uint64_t bytes) const override {
+        return model::whole_blocks(model::divide_up(bytes, model::data_members(shape)),
+                                   model::kMiB) +
+               (model::has_raid(shape.redundancy) ? kRaidMetadata : 0);
+    }
+
+    [[nodiscard]] std::uint64_t bytes_above(const model::Shape& shape,
+                                            std::uint64_t bytes) const override {
+        return model::has_raid(shape.redundancy) ? raid_bytes(bytes, shape) : bytes;
+    }
+
     [[nodiscard]] std::uint64_t superblock_bytes(const v1::Volume& volume) const override {
-        return model::has_raid(volume.redundancy()) ? model::kRaidMetadata : 0;
+        return model::has_raid(volume.redundancy()) ? kRaidMetadata : 0;
     }
 
     void drop_members(DevicePlan& plan, const LegSpec& spec) const override {
@@ -225,6 +249,37 @@ class RaidLayer : public Layer {
             plan.add(HoldErrors{.uuid = array_of(spec.leg), .gates = {}});
     }
 
+    /// The member states of an array are meaningless while it is suspended or stuck while
+    /// suspending.
+    [[nodiscard]] LayerHealth health(const KernelState& actual, const v1::Volume& volume,
+                                     const std::string& node) const override {
+        for (const v1::Leg& leg : volume.legs()) {
+            const DmDevice* array = kRaidKind.find(actual, leg.uuid());
+            if (array != nullptr && (array->suspended || array->is_busy))
+                return {v1::HEALTH_DOWN,
+                        "holds I/O: a RAID array is stuck in a reconfiguration, probably because a "
+                        "member does not answer; if this persists although all members answer, see "
+                        "the kernel log on node " +
+                            node};
+        }
+        return {};
+    }
+
+    Status read_status(const DmTarget& status, DmDevice& device) const override {
+        if (status.type != "raid")
+            return {};
+        return parse_raid_status(status.params).map([&](const RaidStatus& raid) {
+            device.raid =
+                RaidHealth{.letters = raid.health,
+                           .idle = raid.sync_action == "idle",
+                           .synced_sectors = raid.synced_sectors,
+                           .total_sectors = raid.total_sectors,
+                           .resyncs = raid.sync_action == "resync" || raid.sync_action == "repair"};
+        });
+    }
+
+    void reset_status(DmDevice& device) const override { device.raid.reset(); }
+
     void normalise(std::string_view type, std::vector<std::string>& words) const override {
         if (type == "raid")
             words = normalise_raid(words);
@@ -239,6 +294,34 @@ class RaidLayer : public Layer {
 
 std::unique_ptr<Layer> make_raid_layer(const Layer* lower) {
     return std::make_unique<RaidLayer>(lower);
+}
+
+std::uint64_t raid_bytes(std::uint64_t gate_bytes, const model::Shape& shape) {
+    return (gate_bytes - kRaidMetadata) * model::data_members(shape);
+}
+
+std::uint64_t raid_region(const LegLayout& leg, const model::Shape& shape) {
+    const std::uint64_t bytes = covered_bytes(leg, shape);
+    return std::max(
+        std::clamp(std::bit_ceil(model::divide_up(bytes, kRegions)), kMinRegion, kMaxRegion),
+        std::bit_ceil(model::divide_up(bytes, kMaxRegions)));
+}
+
+Status check_regions(const v1::Volume& volume, const LegLayout& leg) {
+    const std::uint64_t most = kMaxRegions * volume.legs(0).region_bytes();
+    if (!model::has_raid(volume.redundancy()) ||
+        covered_bytes(leg, *model::shape_of(volume)) <= most)
+        return {};
+    return fail(
+        Code::invalid,
+        fmt::format(
+            "the write-intent bitmap of its legs covers at most {} per leg: create a new volume",
+            format_size(most)));
+}
+
+const RaidHealth* raid_health(const KernelState& actual, const v1::Leg& leg) {
+    const DmDevice* array = kRaidKind.find(actual, leg.uuid());
+    return array != nullptr && array->raid ? &*array->raid : nullptr;
 }
 
 }  // namespace dnvme::plan

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <optional>
+#include <tuple>
 
 #include <fmt/format.h>
 
 #include "base/number.h"
+#include "base/word_reader.h"
 #include "base/words.h"
 #include "model/layout.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
-#include "plan/layers/device.h"
-#include "plan/layers/raid/raid.h"
+#include "plan/layers/stack.h"
+#include "plan/state/references.h"
 
 namespace dnvme::plan {
 
-using model::DmKind;
 using model::kSector;
 
 namespace {
@@ -24,13 +25,6 @@ using Words = std::vector<std::string>;
 /// <raid type> <#params> <chunk sectors> [<param>...] <#devs> ...
 constexpr std::size_t kRaidCount = 1;
 constexpr std::size_t kRaidChunk = 2;
-
-/// The data capacity of the members, in whole chunks.
-std::uint64_t raid_bytes(const v1::Leg& leg, v1::Redundancy redundancy) {
-    return model::raid_bytes(
-        leg.members(0).size_bytes(),
-        {.redundancy = redundancy, .members = static_cast<std::uint32_t>(leg.members_size())});
-}
 
 /// dm-raid's name of the layout. Parity rotates, so that all members share its writes.
 const char* raid_type(v1::Redundancy redundancy) {
@@ -83,24 +77,37 @@ std::size_t synchronisation_words(const std::string& param) {
     return param == "rebuild" ? 2 : 0;
 }
 
+/// After its options, the table lists metadata and data devices in turn, with "-" for a missing
+/// one. Returns the former for @p column 0, and the latter for 1.
+Words raid_devices(const DmTarget& raid, std::size_t column) {
+    const Words words = split_words(raid.params);
+    Words devices;
+    for (auto at = 3 + column + to_number<std::size_t>(words.at(kRaidCount)).value_or(0);
+         at < words.size(); at += 2)
+        devices.push_back(words[at]);
+    return devices;
+}
+
 }  // namespace
 
-DmDevice raid_device(const v1::Leg& leg, v1::Redundancy redundancy, const LeftOut& left_out) {
+DmDevice raid_device(const LegSpec& spec) {
+    const v1::Leg& leg = spec.leg;
+    const model::Shape shape{.redundancy = spec.volume.redundancy(),
+                             .members = static_cast<std::uint32_t>(leg.members_size())};
     std::string members;
     for (const v1::LogicalDisk& member : leg.members())
-        members +=
-            left_out.contains(member.uuid())
-                ? " - -"
-                : fmt::format(" {} {}", reference_to(DmKind::rmeta, model::gate_uuid(member)),
-                              reference_to(DmKind::rdata, model::gate_uuid(member)));
+        members += spec.left_out.contains(member.uuid())
+                       ? " - -"
+                       : fmt::format(" {} {}", kRmetaKind.reference(model::gate_uuid(member)),
+                                     kRdataKind.reference(model::gate_uuid(member)));
     return make_device(
-        DmKind::raid, leg.uuid(), raid_bytes(leg, redundancy), "raid",
-        fmt::format("{} {}{}", raid_head(leg, redundancy), leg.members_size(), members));
+        kRaidKind, leg.uuid(), raid_bytes(gate_bytes(spec.volume, leg.members(0)), shape), "raid",
+        fmt::format("{} {}{}", raid_head(leg, shape.redundancy), leg.members_size(), members));
 }
 
 DmDevice without_member(DmDevice raid, const v1::LogicalDisk& member) {
-    const std::set<std::string> parts = {reference_to(DmKind::rmeta, model::gate_uuid(member)),
-                                         reference_to(DmKind::rdata, model::gate_uuid(member))};
+    const std::set<std::string> parts = {kRmetaKind.reference(model::gate_uuid(member)),
+                                         kRdataKind.reference(model::gate_uuid(member))};
     for (DmTarget& target : raid.table) {
         std::vector<std::string> words = split_words(target.params);
         for (std::string& word : words)
@@ -141,23 +148,50 @@ Words normalise_raid(const Words& words) {
     return kept;
 }
 
-/// After its options, the table lists metadata and data devices in turn, with "-" for a missing
-/// one.
+bool is_array(const DmDevice& device) {
+    return device.table.size() == 1 && device.table[0].type == "raid";
+}
+
+Words raid_metadata(const DmTarget& raid) {
+    Words metadata = raid_devices(raid, 0);
+    for (std::string& device : metadata)
+        device = dm_uuid_in(device);
+    return metadata;
+}
+
+std::uint64_t raid_member_sectors(const DmTarget& raid) {
+    const std::size_t members = raid_devices(raid, 0).size();
+    if (raid.params.starts_with("raid10"))
+        return raid.length_sectors * 2 / members;
+    if (raid.params.starts_with("raid1"))
+        return raid.length_sectors;
+    return raid.length_sectors / (members - (raid.params.starts_with("raid5") ? 1 : 2));
+}
+
 std::vector<SizeRequirement> raid_requirements(const DmTarget& target) {
-    const Words words = split_words(target.params);
     std::vector<SizeRequirement> sizes;
-    for (auto at = 4 + to_number<std::size_t>(words.at(kRaidCount)).value_or(0); at < words.size();
-         at += 2)
-        sizes.push_back({.reference = words[at], .sectors = target.length_sectors});
-    const std::uint64_t parity = words[0].starts_with("raid5") ? 1 : 2;
-    for (SizeRequirement& size : sizes) {
-        if (words[0] == "raid10")
-            size.sectors = size.sectors * 2 / sizes.size();
-        else if (words[0] != "raid1")
-            size.sectors /= sizes.size() - parity;
+    for (const std::string& device : raid_devices(target, 1)) {
+        if (device != "-")
+            sizes.push_back({.reference = device, .sectors = raid_member_sectors(target)});
     }
-    std::erase_if(sizes, [](const SizeRequirement& size) { return size.reference == "-"; });
     return sizes;
+}
+
+Result<RaidStatus> parse_raid_status(std::string_view params) {
+    WordReader words(params);
+    RaidStatus status;
+    status.level = words.word();
+    const auto members = words.number<std::size_t>();
+    status.health = words.word();
+    std::tie(status.synced_sectors, status.total_sectors) = words.ratio<std::uint64_t>();
+    status.sync_action = words.word();
+    status.mismatches = words.number<std::uint64_t>();
+    if (words.ok() && status.health.size() != members)
+        return fail(
+            Code::internal,
+            fmt::format("status of raid: the health field does not describe {} members: '{}'",
+                        members, params));
+    return words.result(std::move(status), "status of raid");
 }
 
 }  // namespace dnvme::plan

@@ -4,7 +4,7 @@
 
 #include "fixtures/machine.h"
 #include "model/moves.h"
-#include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "status/jobs.h"
 #include "status/view.h"
@@ -12,7 +12,6 @@
 namespace dnvme::daemon {
 namespace {
 
-using model::DmKind;
 using std::chrono::seconds;
 using testing::Contains;
 using testing::ElementsAre;
@@ -46,11 +45,11 @@ class MoveTest : public Machine {
     }
     v1::Leg leg() { return cluster().volumes.at("v1").legs(0); }
     LogicalDisk successor() { return leg().members(0).successor(); }
-    std::string part(DmKind kind) { return model::dm_uuid(kind, leg().uuid()); }
+    std::string part(const plan::DeviceKind& kind) { return kind.dm_uuid(leg().uuid()); }
     static std::string gate_of(const std::string& member) {
-        return model::dm_uuid(DmKind::rdata, member);
+        return plan::kRdataKind.dm_uuid(member);
     }
-    std::set<std::string> below(DmKind kind) {
+    std::set<std::string> below(const plan::DeviceKind& kind) {
         const auto devices = sim_.state().dm;
         const auto device = devices.find(part(kind));
         return device == devices.end() ? std::set<std::string>()
@@ -64,7 +63,7 @@ class MoveTest : public Machine {
         return view_volume(seen, seen.cluster.volumes.at("v1"));
     }
     static std::string copy_to(const LogicalDisk& successor) {
-        return model::dm_uuid(DmKind::copy, successor.uuid());
+        return plan::kCopyKind.dm_uuid(successor.uuid());
     }
     bool copies() {
         const auto devices = sim_.state().dm;
@@ -79,8 +78,8 @@ class MoveTest : public Machine {
             const std::string gate = gate_of(model::gate_uuid(leg().members(0)));
             EXPECT_THAT(plan::dm_devices_below(sim_.state().dm.at(gate)),
                         ElementsAre(copy_to(successor())));
-            EXPECT_THAT(below(DmKind::tmeta), ElementsAre(gate));
-            EXPECT_THAT(below(DmKind::tdata), ElementsAre(gate));
+            EXPECT_THAT(below(plan::kTmetaKind), ElementsAre(gate));
+            EXPECT_THAT(below(plan::kTdataKind), ElementsAre(gate));
         }
     }
     void go_until_it_copies() {
@@ -106,7 +105,7 @@ class MoveTest : public Machine {
         const LogicalDisk member = leg().members(0);
         EXPECT_EQ(member.disk_uuid(), cluster().disks.at(disk).uuid());
         EXPECT_EQ(member.sync(), LogicalDisk::IN_SYNC);
-        EXPECT_THAT(below(DmKind::tdata), ElementsAre(model::dm_uuid(DmKind::gate, member.uuid())));
+        EXPECT_THAT(below(plan::kTdataKind), ElementsAre(plan::kGateKind.dm_uuid(member.uuid())));
         EXPECT_EQ(sim_.state().dm.size(), devices_);
         expect_undisturbed();
     }
@@ -145,7 +144,7 @@ TEST_F(MoveTest, ErrorsOfTheCopyAreHeldAndBothSidesWriteThrough) {
     begin_copy();
     EXPECT_THAT(table_of(gate_of(old_)), HasSubstr("hold_on_error"));
     for (const std::string& member : {old_, successor().uuid()}) {
-        EXPECT_THAT(table_of(model::dm_uuid(DmKind::gate, member)), HasSubstr("write_through"));
+        EXPECT_THAT(table_of(plan::kGateKind.dm_uuid(member)), HasSubstr("write_through"));
     }
 }
 
@@ -178,7 +177,7 @@ TEST_F(MoveTest, LostSuccessorStopsCopyButNotVolume) {
     sim_.err_member(successor().uuid());
     go_on();
     EXPECT_EQ(successor().sync(), LogicalDisk::STALE);
-    EXPECT_THAT(below(DmKind::tdata), ElementsAre(gate_of(old_)));
+    EXPECT_THAT(below(plan::kTdataKind), ElementsAre(gate_of(old_)));
     EXPECT_EQ(shown().health(), v1::HEALTH_DEGRADED);
     EXPECT_THAT(shown().problem(), HasSubstr("to disk sim1 on node n1 has stopped"));
     ASSERT_DONE(replace("sim1", "sim2"));
@@ -198,7 +197,7 @@ TEST_F(MoveTest, ErrorsOfTheMemberEndTheCopy) {
     for (int run = 0; run < 4; ++run) {
         go_on();
     }
-    EXPECT_THAT(below(DmKind::tdata), ElementsAre(gate_of(old_)));
+    EXPECT_THAT(below(plan::kTdataKind), ElementsAre(gate_of(old_)));
     EXPECT_THAT(shown().problem(), HasSubstr("one of the two disks returned I/O errors"));
 }
 
@@ -228,9 +227,9 @@ TEST_F(MoveTest, MoveWaitsIfSourceIsLostDuringCopy) {
 TEST_F(MoveTest, FullPoolGrowsDuringMove) {
     begin_copy();
     const std::uint64_t before = leg().pool_data_bytes();
-    sim_.fill_pool(part(DmKind::pool));
+    sim_.fill_pool(part(plan::kPoolKind));
     go_on();
-    EXPECT_GT(sim_.state().dm.at(part(DmKind::pool)).sectors() * 512, before);
+    EXPECT_GT(sim_.state().dm.at(part(plan::kPoolKind)).sectors() * 512, before);
     finish();
     expect_plain_on("sim1");
 }

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "fixtures/machine.h"
-#include "model/names.h"
+#include "plan/layers/gate/gate.h"
 #include "scheduler/new_member.h"
 #include "status/view.h"
 #include "store/records.h"
@@ -109,7 +109,7 @@ TEST_F(MirrorMoveTest, TheArrayNeverLacksAMember) {
     finish_rebuild();
     EXPECT_EQ(disk_of(0), "sim3");
     EXPECT_EQ(member(0).sync(), v1::LogicalDisk::IN_SYNC);
-    EXPECT_FALSE(sim_.state().dm.contains(model::dm_uuid(model::DmKind::gate, old_)));
+    EXPECT_FALSE(sim_.state().dm.contains(plan::kGateKind.dm_uuid(old_)));
     EXPECT_THAT(sim_.history(), Not(Contains(HasSubstr("fail all I/O"))));
     EXPECT_EQ(agent_->reconcile().done, 0U);
     reboot();
@@ -258,8 +258,8 @@ TEST_F(ReplaceTest, ReplacedMemberGetsNoIoEvenIfVolumeIsDown) {
     agent_->reconcile();
     ASSERT_NE(member(0).uuid(), old);
     ASSERT_EQ(shown().health(), v1::HEALTH_DOWN);
-    for (const auto kind : {model::DmKind::rmeta, model::DmKind::rdata}) {
-        EXPECT_EQ(sim_.state().dm.at(model::dm_uuid(kind, old)).leg, 'D');
+    for (const auto kind : {plan::kRmetaKind, plan::kRdataKind}) {
+        EXPECT_EQ(sim_.state().dm.at(kind.dm_uuid(old)).leg, 'D');
     }
 }
 
@@ -334,7 +334,7 @@ TEST_F(ReplaceTest, RejectsDiskWithoutEnoughSpace) {
 TEST_F(ReplaceTest, SpaceIsNotReusedUntilOldDeviceIsRemoved) {
     furnish_mirror();
     const std::string disk = disk_of(0);
-    const std::string old = model::dm_name(model::DmKind::gate, member(0).uuid());
+    const std::string old = plan::kGateKind.dm_name(member(0).uuid());
     sim_.fail_matching(old, EBUSY);
     (void)replace(disk, "sim3");
     const Status early = create_on(disk);

@@ -6,7 +6,8 @@
 
 #include "fixtures/machine.h"
 #include "fixtures/mirror.h"
-#include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/gate/gate.h"
 #include "rebalance/drain.h"
 #include "rebalance/node_rebalance.h"
 #include "store/records.h"
@@ -50,11 +51,11 @@ class SectorsTest : public Machine {
         return run(daemon::replace_disk, request);
     }
     v1::Volume volume() { return cluster().volumes.at("v1"); }
-    std::vector<std::string> tables_of(model::DmKind kind) {
+    std::vector<std::string> tables_of(const plan::DeviceKind& kind) {
         std::vector<std::string> tables;
         const plan::KernelState kernel = sim_.state();
         for (const auto& [uuid, device] : kernel.dm) {
-            if (model::is_kind(uuid, {kind})) {
+            if (plan::is_kind(uuid, kind)) {
                 tables.push_back(device.table.at(0).params);
             }
         }
@@ -66,8 +67,8 @@ TEST_F(SectorsTest, VolumeDefaultsToLargestSectorSizeInCluster) {
     ASSERT_DONE(create(0, "sim0"));
     EXPECT_EQ(model::sector_of(volume()), 4096U);
     const auto large = EndsWith(" block_size 4096");
-    EXPECT_THAT(tables_of(model::DmKind::frontend), ElementsAre(large, large));
-    EXPECT_THAT(tables_of(model::DmKind::gate), ElementsAre(large));
+    EXPECT_THAT(tables_of(plan::kFrontendKind), ElementsAre(large, large));
+    EXPECT_THAT(tables_of(plan::kGateKind), ElementsAre(large));
     ASSERT_DONE(replace("sim0", "sim4k"));
 }
 

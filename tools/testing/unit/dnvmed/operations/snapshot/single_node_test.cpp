@@ -11,8 +11,9 @@
 #include "health/node_status.h"
 #include "model/layout.h"
 #include "model/leg_sets.h"
-#include "model/names.h"
 #include "model/snapshots.h"
+#include "plan/layers/frontend/frontend.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 #include "scheduler/cluster_inventory.h"
 #include "status/cluster_status.h"
@@ -77,7 +78,7 @@ class SnapshotTest : public Machine {
     }
     /// Sets the use of the first pool of v1, and lets the agent measure it.
     void use(std::uint64_t bytes) {
-        sim_.use_space(device(model::DmKind::pool), bytes);
+        sim_.use_space(device(plan::kPoolKind), bytes);
         now_ += std::chrono::minutes(1);
     }
 
@@ -87,12 +88,14 @@ class SnapshotTest : public Machine {
     }
 
     v1::Volume volume(const std::string& name = "v1") { return cluster().volumes.at(name); }
-    std::string device(model::DmKind kind) { return model::dm_uuid(kind, volume().legs(0).uuid()); }
+    std::string device(const plan::DeviceKind& kind) {
+        return kind.dm_uuid(volume().legs(0).uuid());
+    }
     std::uint64_t pool_bytes() {
-        return sim_.state().dm.at(device(model::DmKind::pool)).sectors() * 512;
+        return sim_.state().dm.at(device(plan::kPoolKind)).sectors() * 512;
     }
     plan::DmDevice frontend(const std::string& name) {
-        return sim_.state().dm.at(model::dm_uuid(model::DmKind::frontend, volume(name).uuid()));
+        return sim_.state().dm.at(plan::kFrontendKind.dm_uuid(volume(name).uuid()));
     }
     std::vector<std::string> listed(const std::vector<std::string>& names = {}) {
         v1::ListRequest request;
@@ -139,7 +142,7 @@ class SnapshotTest : public Machine {
         }
         for (const auto& [name, base] : model::base_volumes(all)) {
             for (const v1::Leg& leg : base.legs()) {
-                const std::string metadata = model::dm_uuid(model::DmKind::tmeta, leg.uuid());
+                const std::string metadata = plan::kTmetaKind.dm_uuid(leg.uuid());
                 EXPECT_EQ(sim_.thins().at(plan::dm_reference(metadata)), ids[base.uuid()]) << name;
             }
         }
@@ -235,9 +238,8 @@ TEST_F(SnapshotTest, FailedRevertIsCompletedLater) {
     ASSERT_DONE(detach("v1", "h1"));
     fail_each_action([this] { return revert("v1", "s"); },
                      [this] {
-                         EXPECT_THAT(
-                             sim_.state().dm.at(device(model::DmKind::thin)).table.at(0).params,
-                             testing::EndsWith(" " + std::to_string(volume().thin_id())));
+                         EXPECT_THAT(sim_.state().dm.at(device(plan::kThinKind)).table.at(0).params,
+                                     testing::EndsWith(" " + std::to_string(volume().thin_id())));
                      });
 }
 
@@ -329,7 +331,7 @@ TEST_F(SnapshotTest, ThinPoolGrowsOnlyWhenItRunsLow) {
     ASSERT_DONE(clone("c1", "v1@s"));
     EXPECT_EQ(pool_bytes(), 2 * kGiB);
     for (int i = 0; i < 40; i++) {
-        sim_.fill_pool(device(model::DmKind::pool));
+        sim_.fill_pool(device(plan::kPoolKind));
         agent_->reconcile();
     }
     EXPECT_EQ(pool_bytes(), 32 * kGiB + 512 * kMiB);
@@ -355,7 +357,7 @@ TEST_F(SnapshotTest, ViewsShowProvisionedAllocatedAndUsedSpace) {
     furnish_one_leg(16 * kGiB, /*thin=*/true);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     ASSERT_DONE(clone("c1", "v1@s"));
-    sim_.use_space(device(model::DmKind::thin), 300 * kMiB);
+    sim_.use_space(device(plan::kThinKind), 300 * kMiB);
     use(400 * kMiB);
     const v1::VolumeView view = view_volume(observe(), volume());
     EXPECT_EQ(view.used_bytes(), 300 * kMiB);
@@ -379,7 +381,7 @@ TEST_F(SnapshotTest, HealthChecksWarnBeforeAPoolIsFull) {
     EXPECT_THAT(space_codes(), ElementsAre("DISK_NEARLY_FULL sim0"));
     use(95 * kGiB);
     EXPECT_THAT(space_codes(), ElementsAre("POOL_NEARLY_FULL v1", "DISK_NEARLY_FULL sim0"));
-    sim_.exhaust_pool(device(model::DmKind::pool));
+    sim_.exhaust_pool(device(plan::kPoolKind));
     EXPECT_THAT(space_codes(), ElementsAre("POOL_FULL v1", "DISK_NEARLY_FULL sim0"));
     ASSERT_DONE(delete_volume("filler"));
     agent_->reconcile();

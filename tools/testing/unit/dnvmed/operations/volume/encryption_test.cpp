@@ -10,7 +10,7 @@
 #include "ha/stuck_owner.h"
 #include "model/cluster_keys.h"
 #include "model/multi_active.h"
-#include "model/names.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "status/view.h"
 #include "transfer/transfer_steps.h"
@@ -20,8 +20,6 @@ namespace {
 
 class EncryptionTest : public Machine {
   protected:
-    using DmKind = model::DmKind;
-
     void SetUp() override {
         furnish();
         ASSERT_TRUE(ring_->generate(cluster().self.uuid(), 0));
@@ -65,8 +63,8 @@ class EncryptionTest : public Machine {
     std::string key_of(const v1::Leg& of) {
         return ring_->unwrap(of.key(), of.uuid()).value().reveal();
     }
-    std::string part(DmKind kind) { return model::dm_uuid(kind, leg().uuid()); }
-    plan::DmDevice device(DmKind kind) { return sim_.state().dm.at(part(kind)); }
+    std::string part(const plan::DeviceKind& kind) { return kind.dm_uuid(leg().uuid()); }
+    plan::DmDevice device(const plan::DeviceKind& kind) { return sim_.state().dm.at(part(kind)); }
     v1::VolumeView shown() { return view_volume(observe(), cluster().volumes.at("v1")); }
     std::ptrdiff_t steps_with(const std::string& text) {
         return std::ranges::count_if(sim_.history(), [&](const std::string& step) {
@@ -86,12 +84,12 @@ class EncryptionTest : public Machine {
 
 TEST_F(EncryptionTest, CryptDeviceIsBetweenArrayAndPool) {
     ASSERT_DONE(create_encrypted("v1", v1::REDUNDANCY_RAID1));
-    EXPECT_EQ(device(DmKind::crypt).table[0].params,
+    EXPECT_EQ(device(plan::kCryptKind).table[0].params,
               "aes-xts-plain64 :64:logon:dnvme:" + leg().uuid() + " 0 " +
-                  plan::dm_reference(part(DmKind::raid)) + " 0 1 submit_from_crypt_cpus");
-    EXPECT_EQ(device(DmKind::crypt).key.reveal(), key_of(leg()));
-    for (const DmKind kind : {DmKind::tmeta, DmKind::tdata}) {
-        EXPECT_EQ(plan::dm_devices_below(device(kind)), std::set{part(DmKind::crypt)});
+                  plan::dm_reference(part(plan::kRaidKind)) + " 0 1 submit_from_crypt_cpus");
+    EXPECT_EQ(device(plan::kCryptKind).key.reveal(), key_of(leg()));
+    for (const plan::DeviceKind& kind : {plan::kTmetaKind, plan::kTdataKind}) {
+        EXPECT_EQ(plan::dm_devices_below(device(kind)), std::set{part(plan::kCryptKind)});
     }
     EXPECT_EQ(agent_->reconcile().done, 0U);
 }
@@ -174,14 +172,14 @@ TEST_F(EncryptionTest, LegMovesBelowItsCryptDevice) {
     settle();
     ASSERT_EQ(leg().members_size(), 1);
     EXPECT_NE(leg().members(0).disk_uuid(), old);
-    EXPECT_EQ(plan::dm_devices_below(device(DmKind::crypt)),
-              std::set{model::dm_uuid(DmKind::gate, leg().members(0).uuid())});
+    EXPECT_EQ(plan::dm_devices_below(device(plan::kCryptKind)),
+              std::set{plan::kGateKind.dm_uuid(leg().members(0).uuid())});
     EXPECT_EQ(steps_with("remove dm device dnvme-crypt-"), 0);
 }
 
 TEST_F(EncryptionTest, RunningVolumeSurvivesTheLossOfTheClusterKey) {
     ASSERT_DONE(create_encrypted("v1", v1::REDUNDANCY_RAID1));
-    const std::uint64_t sectors = device(DmKind::crypt).sectors();
+    const std::uint64_t sectors = device(plan::kCryptKind).sectors();
     lose_cluster_key();
     EXPECT_EQ(agent_->reconcile().done, 0U);
     EXPECT_EQ(shown().health(), v1::HEALTH_OK);
@@ -198,7 +196,7 @@ TEST_F(EncryptionTest, RunningVolumeSurvivesTheLossOfTheClusterKey) {
     agent_->use_keys(ring_);
     settle();
     EXPECT_EQ(shown().health(), v1::HEALTH_OK) << shown().problem();
-    EXPECT_GT(device(DmKind::crypt).sectors(), sectors);
+    EXPECT_GT(device(plan::kCryptKind).sectors(), sectors);
 }
 
 TEST_F(EncryptionTest, StoppedVolumeWaitsForTheClusterKey) {
@@ -266,7 +264,7 @@ TEST_F(EncryptionOnThreeNodes, OwnersOfTheLegsOfAMultiActiveVolumeEncrypt) {
     EXPECT_FALSE(model::is_encrypted(top));
     ASSERT_FALSE(model::legs_of(records, top).empty());
     for (const v1::Volume* leg : model::legs_of(records, top)) {
-        const std::string crypt = model::dm_uuid(model::DmKind::crypt, leg->legs(0).uuid());
+        const std::string crypt = plan::kCryptKind.dm_uuid(leg->legs(0).uuid());
         for (const auto& [name, one] : nodes_) {
             EXPECT_EQ(one->kernel().dm.contains(crypt),
                       name == model::Topology(records).node_of(*leg));

@@ -11,6 +11,8 @@
 #include "model/names.h"
 #include "model/owner_change.h"
 #include "model/topology.h"
+#include "plan/layers/gate/gate.h"
+#include "plan/layers/thin/thin.h"
 #include "plan/policy/reach.h"
 #include "plan/state/references.h"
 #include "rebalance/drain.h"
@@ -119,8 +121,7 @@ TEST_F(MultiActiveTest, ALegIsExportedUntilItsFrontendHasDrained) {
     TestNode& before = node(owner(1));
     const std::string nqn =
         model::logical_disk_nqn(model::path_uuid(record("big").legs(1), owner(1)));
-    const std::string gate =
-        model::dm_uuid(model::DmKind::gate, record("big").legs(1).members(0).uuid());
+    const std::string gate = plan::kGateKind.dm_uuid(record("big").legs(1).members(0).uuid());
     const auto is_exported = [&] {
         const plan::KernelState kernel = before.kernel();
         return kernel.subsystems.contains(nqn) && kernel.dm.contains(gate) &&
@@ -232,8 +233,7 @@ TEST_F(MultiActiveTest, LegWithHeldIoStaysExportedWhenItGainsLease) {
             .has(seen.cluster.volumes.at("big").legs(1).members(0));
     };
     EXPECT_FALSE(is_offered());
-    seen.kernel.dm.at(model::dm_uuid(model::DmKind::rdata, leg.legs(0).members(0).uuid())).leg =
-        'H';
+    seen.kernel.dm.at(plan::kRdataKind.dm_uuid(leg.legs(0).members(0).uuid())).leg = 'H';
     EXPECT_TRUE(is_offered());
 }
 
@@ -252,8 +252,7 @@ TEST_F(MultiActiveTest, ThinLegsFillOneByOneAndAreResizedTogether) {
     ASSERT_DONE(wires_.during([&] { return create(wanted); }));
     const auto taken = [&](const char* leg) { return record(leg).legs(0).pool_data_bytes(); };
     const v1::Volume second = record("thin/1");
-    machines_.at(second.node())
-        ->fill_pool(model::dm_uuid(model::DmKind::pool, second.legs(0).uuid()));
+    machines_.at(second.node())->fill_pool(plan::kPoolKind.dm_uuid(second.legs(0).uuid()));
     node(second.node()).look_around();
     ASSERT_TRUE(wires_.eventually([&] { return taken("thin/1") == 3 * model::kGiB; }));
     EXPECT_EQ(taken("thin/0"), 2 * model::kGiB);

@@ -10,6 +10,7 @@
 #include "agent/failure_scopes.h"
 #include "model/names.h"
 #include "operations/disk/checks.h"
+#include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "runtime/backoff.h"
 #include "runtime/event_sources.h"
@@ -241,9 +242,9 @@ class OwnersTest : public testing::Test {
         return FailureScopes(cluster_, desired_, {}).of(action);
     }
 
-    static plan::CreateDm create(model::DmKind kind, const std::string& uuid) {
+    static plan::CreateDm create(const plan::DeviceKind& kind, const std::string& uuid) {
         plan::CreateDm action;
-        action.device.uuid = model::dm_uuid(kind, uuid);
+        action.device.uuid = kind.dm_uuid(uuid);
         return action;
     }
 
@@ -252,31 +253,28 @@ class OwnersTest : public testing::Test {
 };
 
 TEST_F(OwnersTest, EveryPartBelongsToItsVolume) {
-    EXPECT_EQ(of(create(model::DmKind::gate, kMember)), kVolume);
-    EXPECT_EQ(of(create(model::DmKind::pool, kLeg)), kVolume);
-    EXPECT_EQ(of(create(model::DmKind::frontend, kVolume)), kVolume);
-    EXPECT_EQ(of(plan::CreateThin{.pool_uuid = model::dm_uuid(model::DmKind::pool, kLeg)}),
-              kVolume);
+    EXPECT_EQ(of(create(plan::kGateKind, kMember)), kVolume);
+    EXPECT_EQ(of(create(plan::kPoolKind, kLeg)), kVolume);
+    EXPECT_EQ(of(create(plan::kFrontendKind, kVolume)), kVolume);
+    EXPECT_EQ(of(plan::CreateThin{.pool_uuid = plan::kPoolKind.dm_uuid(kLeg)}), kVolume);
     EXPECT_EQ(of(plan::LinkSubsystem{.port = 7, .nqn = model::subsystem_nqn(kVolume)}), kVolume);
     plan::CreatePort port;
     port.port.id = 7;
     EXPECT_EQ(of(port), kVolume);
-    EXPECT_EQ(of(plan::ResyncDirty{.rmeta_uuid = model::dm_uuid(model::DmKind::rmeta, kMember)}),
-              kVolume);
+    EXPECT_EQ(of(plan::ResyncDirty{.rmeta_uuid = plan::kRmetaKind.dm_uuid(kMember)}), kVolume);
     EXPECT_EQ(of(plan::MarkFormatted{.volume_uuid = kVolume, .volume = "v1"}), kVolume);
     plan::RecordMember record;
     record.volume_uuid = kVolume;
     EXPECT_EQ(of(record), kVolume);
-    const std::string gate = model::dm_uuid(model::DmKind::rdata, kMember);
+    const std::string gate = plan::kRdataKind.dm_uuid(kMember);
     EXPECT_EQ(of(plan::FailMember{.uuid = gate}), kVolume);
     EXPECT_EQ(of(plan::ReleaseMember{.uuid = gate}), kVolume);
-    EXPECT_EQ(of(plan::HoldErrors{.uuid = model::dm_uuid(model::DmKind::raid, kLeg), .gates = {}}),
-              kVolume);
+    EXPECT_EQ(of(plan::HoldErrors{.uuid = plan::kRaidKind.dm_uuid(kLeg), .gates = {}}), kVolume);
     EXPECT_EQ(of(plan::ForgetVolume{.uuid = kVolume, .name = "v1"}), kVolume);
 }
 
 TEST_F(OwnersTest, LeftoversBelongToThemselves) {
-    EXPECT_EQ(of(create(model::DmKind::frontend, kGone)), kGone);
+    EXPECT_EQ(of(create(plan::kFrontendKind, kGone)), kGone);
     EXPECT_EQ(of(plan::RemoveSubsystem{.nqn = "nqn.x"}), "nqn.x");
     EXPECT_EQ(of(plan::RemovePort{.id = 9}), "port 9");
     EXPECT_EQ(of(plan::RemoveNvmetHost{.nqn = "nqn.host"}), "nqn.host");
@@ -284,8 +282,8 @@ TEST_F(OwnersTest, LeftoversBelongToThemselves) {
 
 TEST_F(OwnersTest, GatesOfUnrecordedFrontendShareScopeWithItsUnlink) {
     const std::string nqn = model::subsystem_nqn(kVolume);
-    const std::string frontend = model::dm_uuid(model::DmKind::frontend, kStandby);
-    const std::string gate = model::dm_uuid(model::DmKind::rdata, kGone);
+    const std::string frontend = plan::kFrontendKind.dm_uuid(kStandby);
+    const std::string gate = plan::kRdataKind.dm_uuid(kGone);
     desired_.subsystems[nqn].namespaces[1].device_uuid = frontend;
     desired_.dm[frontend].table.emplace_back().params = plan::dm_reference(gate);
     EXPECT_EQ(of(plan::FailMember{.uuid = gate}), of(plan::UnlinkSubsystem{.port = 7, .nqn = nqn}));
@@ -298,15 +296,15 @@ TEST_F(OwnersTest, EachModuleIsItsOwnOwner) {
 
 TEST_F(OwnersTest, StandbysBelongToTheirVolume) {
     cluster_.volumes["v1"].add_standbys()->set_uuid(kStandby);
-    EXPECT_EQ(of(create(model::DmKind::frontend, kStandby)), kVolume);
-    EXPECT_EQ(of(plan::Fence{.uuid = model::dm_uuid(model::DmKind::frontend, kStandby)}), kVolume);
+    EXPECT_EQ(of(create(plan::kFrontendKind, kStandby)), kVolume);
+    EXPECT_EQ(of(plan::Fence{.uuid = plan::kFrontendKind.dm_uuid(kStandby)}), kVolume);
     EXPECT_EQ(of(plan::RemoveSubsystem{.nqn = model::subsystem_nqn(kStandby)}), kVolume);
     EXPECT_EQ(of(plan::SetAccess{.port = 7, .inaccessible = true}), kVolume);
 }
 
 /// Its hosts must be disconnected before it fails held I/O, so both steps need the same scope.
 TEST_F(OwnersTest, RemovedStandbyBelongsToVolumeThatExportsIt) {
-    const std::string frontend = model::dm_uuid(model::DmKind::frontend, kStandby);
+    const std::string frontend = plan::kFrontendKind.dm_uuid(kStandby);
     plan::KernelState actual;
     actual.subsystems[model::subsystem_nqn(kVolume)].namespaces[1].device_uuid = frontend;
     EXPECT_EQ(FailureScopes(cluster_, desired_, actual).of(plan::FailAll{.uuid = frontend}),

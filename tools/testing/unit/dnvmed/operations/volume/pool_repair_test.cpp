@@ -9,6 +9,7 @@
 #include "api/pool_service.h"
 #include "fixtures/three_nodes.h"
 #include "model/pool_repair.h"
+#include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -71,10 +72,9 @@ class PoolRepairTest : public Machine {
         result.set_verdict(verdict);
         return result;
     }
-    std::ptrdiff_t count(model::DmKind kind) {
-        return std::ranges::count_if(sim_.state().dm, [&](const auto& device) {
-            return model::is_kind(device.first, {kind});
-        });
+    std::ptrdiff_t count(const plan::DeviceKind& kind) {
+        return std::ranges::count_if(
+            sim_.state().dm, [&](const auto& device) { return plan::is_kind(device.first, kind); });
     }
     std::string problem(const std::string& name) {
         const Observation seen = observe();
@@ -113,8 +113,8 @@ TEST_F(PoolRepairTest, PoolsStayStoppedUntilTheMetadataIsComplete) {
     work(result_of(PoolCheck::INCOMPLETE));
     reboot();
     agent_->reconcile();
-    EXPECT_EQ(count(model::DmKind::pool), 0);
-    EXPECT_EQ(count(model::DmKind::tmeta), 2);
+    EXPECT_EQ(count(plan::kPoolKind), 0);
+    EXPECT_EQ(count(plan::kTmetaKind), 2);
     EXPECT_THAT(problem("v1"), HasSubstr("incomplete"));
 }
 

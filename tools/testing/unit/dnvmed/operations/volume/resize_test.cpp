@@ -8,6 +8,7 @@
 #include "fixtures/machine.h"
 #include "model/layout.h"
 #include "model/names.h"
+#include "plan/layers/frontend/frontend.h"
 #include "status/view.h"
 #include "store/records.h"
 
@@ -35,8 +36,7 @@ class ResizeTest : public Machine {
     /// The size of the frontend and the size of the exported namespace.
     std::pair<std::uint64_t, std::uint64_t> sizes() {
         const plan::KernelState kernel = sim_.state();
-        const auto& frontend =
-            kernel.dm.at(model::dm_uuid(model::DmKind::frontend, volume().uuid()));
+        const auto& frontend = kernel.dm.at(plan::kFrontendKind.dm_uuid(volume().uuid()));
         const auto& subsystem = kernel.subsystems.at(model::subsystem_nqn(volume().uuid()));
         return {frontend.table.at(0).length_sectors * 512, subsystem.namespaces.at(1).size_bytes};
     }

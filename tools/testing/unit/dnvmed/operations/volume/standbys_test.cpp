@@ -7,8 +7,8 @@
 #include "fixtures/machine.h"
 #include "fixtures/three_nodes.h"
 #include "health/node_status.h"
-#include "model/names.h"
 #include "model/owner_change.h"
+#include "plan/layers/gate/gate.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -39,8 +39,7 @@ class StandbysTest : public ThreeNodes {
         return wires_.during([&] { return node("n3").activate("v1", controller, force); });
     }
     bool has_lease_gate(const std::string& name) {
-        return node(name).kernel().dm.contains(
-            model::dm_uuid(model::DmKind::leg, volume().legs(0).uuid()));
+        return node(name).kernel().dm.contains(plan::kLegKind.dm_uuid(volume().legs(0).uuid()));
     }
     bool has_served() {
         return wires_.eventually([&] { return !model::lacks_served(volume()); });

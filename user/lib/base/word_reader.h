@@ -8,15 +8,17 @@
 #include <vector>
 
 #include "base/number.h"
+#include "base/result.h"
 #include "base/words.h"
 
-namespace dnvme::sys {
+namespace dnvme {
 
 /// Reads the words of a text in sequence. A missing or malformed word yields an empty value and
-/// sets a sticky error, so the caller can check ok() once at the end.
+/// sets a sticky error, so the caller can check ok() once at the end. The text must outlive the
+/// reader.
 class WordReader {
   public:
-    explicit WordReader(std::string_view text) : words_(split_words(text)) {}
+    explicit WordReader(std::string_view text) : text_(text), words_(split_words(text)) {}
 
     [[nodiscard]] bool ok() const { return ok_; }
     [[nodiscard]] bool at_end() const { return next_ == words_.size(); }
@@ -58,6 +60,14 @@ class WordReader {
         return ok_ ? value : 0;
     }
 
+    /// Returns @p value if all words were valid. Errors: internal (names @p subject and the text).
+    template <class Value>
+    Result<Value> result(Value value, std::string_view subject) const {
+        if (!ok_)
+            return fail(Code::internal, concat({subject, " cannot be parsed: '", text_, "'"}));
+        return value;
+    }
+
   private:
     template <std::integral Number>
     Number number_of(std::string_view text) {
@@ -66,9 +76,10 @@ class WordReader {
         return value.value_or(Number{});
     }
 
+    std::string_view text_;
     std::vector<std::string> words_;
     std::size_t next_ = 0;
     bool ok_ = true;
 };
 
-}  // namespace dnvme::sys
+}  // namespace dnvme

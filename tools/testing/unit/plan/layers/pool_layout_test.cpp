@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "model/growth.h"
+#include "plan/layers/thin/pool_layout.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/growth.h"
 #include "model/leg_sets.h"
-#include "model/pool_layout.h"
 #include "model/slices.h"
+#include "plan/layers/raid/raid.h"
 
 namespace dnvme::model {
 namespace {
 
+using namespace plan;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
@@ -59,7 +61,7 @@ void resize(v1::Volume& volume, const VolumeLayout& layout) {
 
 /// For a volume without snapshots and clones.
 Result<VolumeLayout> layout_grown(const v1::Volume& volume, std::uint64_t size_bytes) {
-    return model::layout_grown(Cluster(), volume, size_bytes);
+    return plan::layout_grown(Cluster(), volume, size_bytes);
 }
 
 TEST(Growth, AdjacentSlicesAreMerged) {
@@ -296,7 +298,7 @@ TEST_F(PoolDemand, CountsEachWritableVolumeInFull) {
     EXPECT_EQ(needed().pool_data, 22 * kGiB);
     EXPECT_GE(needed().pool_metadata, pool_metadata_for(22 * kGiB / kMinPoolBlock));
     EXPECT_EQ(layout_needed(cluster_, clone)->pool_demand, 22 * kGiB);
-    EXPECT_EQ(model::layout_grown(cluster_, clone, 15 * kGiB)->leg.pool_data, 25 * kGiB);
+    EXPECT_EQ(plan::layout_grown(cluster_, clone, 15 * kGiB)->leg.pool_data, 25 * kGiB);
     base().mutable_retained();
     EXPECT_EQ(needed().pool_demand, 12 * kGiB);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "model/layout.h"
+#include "plan/layers/thin/layout.h"
 
 #include <bit>
 #include <random>
@@ -7,9 +7,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "plan/layers/raid/raid.h"
+
 namespace dnvme::model {
 namespace {
 
+using namespace plan;
 using testing::HasSubstr;
 
 constexpr std::uint64_t kTiB = 1ULL << 40;
