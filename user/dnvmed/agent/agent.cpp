@@ -180,6 +180,9 @@ Status Agent::run_steps(std::initializer_list<Step> steps, Round& round) {
         if (auto ran = (this->*step.run)(round); !ran) {
             return pass(ran.error(), step.name);
         }
+        if (round.needs_full_run) {
+            break;
+        }
     }
     return {};
 }
@@ -188,26 +191,41 @@ Status Agent::work_out(Round& round) {
     return run_steps({{"probe the kernel", &Agent::probe},
                       {"no changes are made", &Agent::check_identity},
                       {"load the modules", &Agent::load_modules},
+                      {"compare the inputs", &Agent::check_inputs},
                       {"evaluate member states", &Agent::decide},
                       {"desire", &Agent::desire},
+                      {"desire", &Agent::add_shared_objects},
                       {"plan", &Agent::make_plan},
+                      {"check the plan", &Agent::check_partial_plan},
                       {"check the plan", &Agent::check}},
                      round);
 }
 
+/// Creates @p round and runs all steps before the first action.
+Status Agent::prepare(std::shared_ptr<Round>& round, Recent recent, const Proposal* proposal) {
+    for (;; recent.is_partial = false) {
+        round = std::make_shared<Round>();
+        round->recent = recent;
+        round->proposal = proposal;
+        round->is_dry_run = proposal != nullptr;
+        Status ran = run_steps({{"load the store", &Agent::load}}, *round);
+        if (ran && matches_dry_run(*round)) {
+            dry_run_->records = std::move(round->records);
+            round = std::move(dry_run_);
+            return {};
+        }
+        ran = ran.and_then([&] { return work_out(*round); });
+        if (!round->needs_full_run) {
+            return ran;
+        }
+    }
+}
+
 Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
     end_stale_pauses();
-    auto round = std::make_shared<Round>();
+    std::shared_ptr<Round> round;
+    Status ran = prepare(round, recent, nullptr);
     round->progress = &progress;
-    round->recent = recent;
-    Status ran = run_steps({{"load the store", &Agent::load}}, *round);
-    if (ran && is_rehearsed(*round)) {
-        dry_run_->progress = &progress;
-        dry_run_->records = std::move(round->records);
-        round = std::move(dry_run_);
-    } else if (ran) {
-        ran = work_out(*round);
-    }
     dry_run_.reset();
     if (ran) {
         ran = run_steps({{"apply the plan", &Agent::apply}, {"record", &Agent::record}}, *round);
@@ -223,9 +241,9 @@ Outcome Agent::run_pipeline(const Progress& progress, const Recent& recent) {
 
 /// Whether the plan of the last dry run is still valid, because only its request wrote to the
 /// store.
-bool Agent::is_rehearsed(const Round& round) const {
-    if (!round.recent.simulated_run || dry_run_ == nullptr || must_load_modules(*dry_run_) ||
-        !dry_run_->disks.outdated.empty()) {
+bool Agent::matches_dry_run(const Round& round) const {
+    if (!round.recent.simulated_run || dry_run_ == nullptr || dry_run_->part != round.part ||
+        must_load_modules(*dry_run_) || !dry_run_->disks.outdated.empty()) {
         return false;
     }
     return std::ranges::all_of(
@@ -242,13 +260,21 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
     last_ = run_pipeline(progress, recent);
     for (int run = 1; run < kRuns && last_.goes_on && !last_.has_served; ++run) {
         const Outcome before = last_;  // the next run reads last_
-        last_ = run_pipeline(progress, {.follows = true});
+        last_ = run_pipeline(progress, {.revision = 0, .is_partial = true});
         last_.done += before.done;
+        last_.planned += before.planned;
+        last_.is_partial &= before.is_partial;
         last_.relevance = std::max(last_.relevance, before.relevance);
     }
     if (last_.goes_on) {
         const auto soon = last_.has_served ? std::chrono::milliseconds(0) : kPollSoon;
         last_.again = std::min(last_.again.value_or(soon), soon);
+    }
+    if (last_.is_partial && poll_due_) {
+        const auto left =
+            std::max(std::chrono::ceil<std::chrono::milliseconds>(*poll_due_ - clock_()),
+                     std::chrono::milliseconds(0));
+        last_.again = std::min(last_.again.value_or(left), left);
     }
     if (listener_) {
         listener_(last_);
@@ -256,19 +282,19 @@ Outcome Agent::reconcile(const Progress& progress, const Recent& recent) {
     return last_;
 }
 
-Result<DryRun> Agent::simulate(store::Loaded records) {
+Result<DryRun> Agent::simulate(const Proposal& proposal, const Recent& recent) {
     // Refuse after an identity mismatch. `node create` in the wrong store would make the existing
     // devices look like leftovers.
     if (last_.is_misidentified) {
         return pass(*last_.broken);
     }
-    dry_run_ = std::make_shared<Round>();
-    dry_run_->is_dry_run = true;
-    dry_run_->records = std::move(records);
-    if (auto ran = work_out(*dry_run_); !ran) {
-        dry_run_.reset();
+    std::shared_ptr<Round> round;
+    dry_run_.reset();
+    if (auto ran = prepare(round, recent, &proposal); !ran) {
         return pass(ran.error());
     }
+    dry_run_ = std::move(round);
+    dry_run_->proposal = nullptr;
     share_failures(dry_run_->cluster, dry_run_->outcome);
     DryRun simulated{.plan = {}, .outcome = dry_run_->outcome};
     std::ranges::transform(dry_run_->plan, std::back_inserter(simulated.plan), plan::describe);
@@ -283,23 +309,43 @@ Result<Observation> Agent::observe(const Recent& recent) {
     return observe_round(round);
 }
 
-Result<Observation> Agent::observe_outcome(const Recent& recent) {
-    if (last_.broken || clock_() - seen_at_ > kStillTrue) {
-        return observe(recent);
+bool Agent::has_fresh_state() const {
+    return !last_.broken && clock_() - seen_at_ <= kStillTrue;
+}
+
+Result<Observation> Agent::observe_outcome(store::Loaded records) {
+    if (!has_fresh_state()) {
+        return observe({.revision = records.revision}).map([&](Observation seen) {
+            return with_records(std::move(seen), std::move(records));
+        });
     }
-    Round round{.recent = recent};
-    if (auto loaded = run_steps({{"load the store", &Agent::load}}, round); !loaded) {
-        return pass(loaded.error());
+    Round round;
+    round.records = std::move(records);
+    sys::KernelPart part;
+    for (auto& [uuid, ids] : claims_of(round.cluster, settings_)) {
+        part.merge(ids);
+        index_.add_claims(uuid, part);
     }
     round.disks = seen_.disks;
     round.paths = seen_.paths;
-    round.actual = seen_.kernel;
+    round.actual = sys::select_part(seen_.kernel, part);
     kernel_.ask_members(round.actual);
-    isolation_.poll(round.records, round.actual);
-    note_busy_ports(round.cluster, round.actual);
+    isolation_.poll(records_, round.actual);
+    isolation_.note(round.cluster);
+    note_busy_ports(round.cluster, seen_.kernel);
     note_keys(round.cluster);
     round.outcome = last_;
     return show(round);
+}
+
+std::optional<Observation> Agent::observe_unreported() {
+    if (!unreported_ || !has_fresh_state()) {
+        return std::nullopt;
+    }
+    auto seen =
+        store::load(store_, {.names = *unreported_}, known_revision())
+            .and_then([this](store::Loaded own) { return observe_outcome(std::move(own)); });
+    return seen ? std::optional(*std::move(seen)) : std::nullopt;
 }
 
 Result<Observation> Agent::observe_with(store::Loaded records) {
@@ -331,6 +377,19 @@ Result<Observation> Agent::show(Round& round) {
         return pass(heads.error(), "read the state of the heads");
     }
     SnapshotUsage snapshots = snapshot_usage_ ? snapshot_usage_(round.cluster) : SnapshotUsage();
+    std::map<std::string, v1::PoolSpace> space;
+    for (const auto& [uuid, device] : round.actual.dm) {
+        if (const auto reading = space_.all().find(uuid); reading != space_.all().end()) {
+            space.insert(space.end(), *reading);
+        }
+    }
+    std::map<std::string, v1::Resumption> resumptions;
+    for (const auto& [name, volume] : round.cluster.volumes) {
+        if (const auto one = resumptions_.all().find(volume.uuid());
+            one != resumptions_.all().end()) {
+            resumptions.insert(*one);
+        }
+    }
     return Observation{.node = settings_.node,
                        .cluster = std::move(round.cluster),
                        .statuses = std::move(round.records.statuses),
@@ -340,10 +399,10 @@ Result<Observation> Agent::show(Round& round) {
                        .heads = std::move(*heads),
                        .down = std::move(round.outcome.down),
                        .growing = std::move(round.outcome.growing),
-                       .resumptions = resumptions_.all(),
+                       .resumptions = std::move(resumptions),
                        .lapsed = members_.lapsed(),
                        .spared = members_.spared(),
-                       .space = space_.all(),
+                       .space = std::move(space),
                        .snapshots = std::move(snapshots),
                        .last = last_,
                        .revision = round.records.revision,
@@ -351,34 +410,56 @@ Result<Observation> Agent::show(Round& round) {
                        .key_failure = key_failure_};
 }
 
+/// The newest revision that the agent has read or written.
+std::int64_t Agent::known_revision() const {
+    return std::max(records_.revision, own_writes_.empty() ? 0 : *own_writes_.rbegin());
+}
+
 Status Agent::load(Round& round) {
-    const std::int64_t written = own_writes_.empty() ? 0 : *own_writes_.rbegin();
-    const store::Loaded* recent = round.recent.records;
-    const std::int64_t known = std::max(records_.revision, written);
-    // With the scope of the dry run, is_rehearsed() can compare the records.
-    const store::Scope& scope =
-        round.recent.simulated_run && dry_run_ ? dry_run_->records.scope : scope_;
-    auto loaded = recent != nullptr && recent->revision >= known
-                      ? Result<store::Loaded>(*recent)
-                      : store::load(store_, scope, round.recent.follows ? known : store::kNewest);
-    if (!loaded) {
-        return pass(loaded.error());
+    const Recent& recent = round.recent;
+    const std::int64_t revision =
+        recent.revision ? std::max(*recent.revision, known_revision()) : store::kNewest;
+    Status loaded = may_run_partially(round) ? load_part(round, revision) : Status();
+    if (loaded && !round.part) {
+        loaded = load_all(round, revision);
     }
-    round.records = std::move(*loaded);
-    failover_clock_.observe(round.records.cluster, unix_now_ms());
+    if (!loaded || round.is_dry_run) {
+        return loaded;
+    }
+    failover_clock_.observe(round.cluster, unix_now_ms(), round.part.has_value());
     return stamps_.load();
+}
+
+Status Agent::load_all(Round& round, std::int64_t revision) {
+    if (const store::Loaded* recent = round.recent.records;
+        recent != nullptr && recent->revision >= known_revision()) {
+        round.records = *recent;
+        return {};
+    }
+    // With the scope of the dry run, matches_dry_run() can compare the records.
+    store::Scope scope = scope_;
+    if (round.proposal != nullptr) {
+        scope.add({.names = round.proposal->uuids});
+    } else if (round.recent.simulated_run && dry_run_) {
+        scope.add(dry_run_->records.scope);
+    }
+    return store::load(store_, scope, revision).map([&](store::Loaded loaded) {
+        round.records = std::move(loaded);
+        if (round.proposal != nullptr) {
+            round.proposal->edit(round.cluster);
+        }
+    });
 }
 
 /// Saves the state for the next run to compare with. A broken run is not saved, because its records
 /// were not applied.
 void Agent::keep(Round& round) {
     if (round.outcome.broken) {
+        needs_full_run_ = true;
+        unreported_.reset();
         return;
     }
     round.outcome.revision = round.records.revision;
-    round.outcome.relevance =
-        daemon::relevance_of(settings_.node, records_, round.records, own_writes_);
-    resumptions_.keep(round.cluster);
     update_scope(round);
     // The plan does not know which devices the new connections got, so probe them. Other
     // connections keep their old state, so that changes to them are still detected.
@@ -393,18 +474,27 @@ void Agent::keep(Round& round) {
                 now.connections.at(connect->connection.nqn);
         }
     }
-    seen_ = {.disks = std::move(round.disks),
-             .paths = std::move(round.paths),
-             .kernel = std::move(round.actual)};
+    note_unfinished(round);
+    if (round.part) {
+        keep_part(round);
+    } else {
+        round.outcome.relevance =
+            daemon::relevance_of(settings_.node, records_, round.records, own_writes_);
+        resumptions_.keep(round.cluster);
+        unreported_.reset();
+        seen_ = {.disks = std::move(round.disks),
+                 .paths = std::move(round.paths),
+                 .kernel = std::move(round.actual)};
+        records_ = std::move(round.records);
+    }
     seen_at_ = clock_();
-    records_ = std::move(round.records);
     std::erase_if(own_writes_, [&](auto revision) { return revision <= records_.revision; });
 }
 
-/// Keeps a volume that has left this node in the scope until a run completes without failures. With
-/// its record, the devices of the volume can be removed in a better order.
+/// Keeps a volume that has left this node in the scope until a full run completes without failures.
+/// With its record, the devices of the volume can be removed in a better order.
 void Agent::update_scope(const Round& round) {
-    if (round.outcome.failed.empty() && !round.outcome.goes_on) {
+    if (!round.part && round.outcome.failed.empty() && !round.outcome.goes_on) {
         scope_.names.clear();
     }
     const model::Topology topology(round.cluster);
@@ -421,10 +511,25 @@ bool Agent::knows(std::int64_t revision) const {
 }
 
 bool Agent::sees_members_change() {
+    poll_members();
+    return std::exchange(has_member_change_, false);
+}
+
+/// Reads the status of all members, and adds the volumes with a change to the next run. Returns
+/// whether there is a change.
+bool Agent::poll_members() {
     const plan::MemberSigns before = plan::member_signs(seen_.kernel);
     kernel_.ask_members(seen_.kernel);
     members_.note_leases(seen_.kernel);
-    return plan::member_signs(seen_.kernel) != before;
+    std::vector<std::pair<std::string, std::string>> changed;
+    std::ranges::set_symmetric_difference(before, plan::member_signs(seen_.kernel),
+                                          std::back_inserter(changed));
+    for (const auto& [uuid, sign] : changed) {
+        needs_full_run_ |= !mark_unfinished(uuid);
+    }
+    needs_full_run_ |= plan::holds_io(seen_.kernel);
+    has_member_change_ |= !changed.empty();
+    return !changed.empty();
 }
 
 bool Agent::sees_devices_change() {
@@ -471,15 +576,17 @@ Status Agent::probe(Round& round) {
     std::ranges::copy_if(round.disks.foreign, std::back_inserter(named), [&](const auto& disk) {
         return model::find_uuid(round.cluster.disks, disk.label_uuid) == nullptr;
     });
-    auto actual = kernel_.probe(named);
+    auto actual = round.part ? kernel_.probe_part(named, *round.part) : kernel_.probe(named);
     if (!actual) {
         return pass(actual.error());
     }
     round.actual = std::move(*actual);
     round.actual.takes_heads &= !has_failed_a_head(last_);
     round.actual.origins = find_origins(round.cluster, kernel_.disks());
-    members_.note_leases(round.actual);
-    isolation_.poll(round.records, round.actual);
+    round.has_held_io = plan::holds_io(round.actual);
+    members_.note_leases(round.actual, round.part);
+    isolation_.poll(round.part ? records_ : round.records, round.actual);
+    isolation_.note(round.cluster);
     note_busy_ports(round.cluster, round.actual);
     note_keys(round.cluster);
     return {};
@@ -540,7 +647,8 @@ Status Agent::check_identity(Round& round) {
 /// Whether a run requires the modules. A node that has devices continues without them, because it
 /// must stay online to fence those devices and to decide about their members.
 bool Agent::must_load_modules(const Round& round) const {
-    return !has_modules_ && round.actual.dm.empty() && round.cluster.nodes.contains(settings_.node);
+    return !has_modules_ && round.actual.dm.empty() && (!round.part || seen_.kernel.dm.empty()) &&
+           round.cluster.nodes.contains(settings_.node);
 }
 
 Status Agent::load_modules(Round& round) {
@@ -630,6 +738,8 @@ Status Agent::desire(Round& round) {
 }
 
 Status Agent::make_plan(Round& round) {
+    round.outcome.is_partial = round.part.has_value();
+    round.outcome.planned = round.cluster.volumes.size();
     round.owners.emplace(round.cluster, round.desired.kernel, round.actual);
     round.plan =
         plan::make_plan(round.decided(), std::move(round.desired), round.actual, round.decisions);
@@ -695,6 +805,8 @@ Status Agent::record(Round& round) {
     if (round.awaits_portal_change || takes_snapshot) {
         round.outcome.again = std::min(round.outcome.again.value_or(kPollSoon), kPollSoon);
     }
+    round.polls_node = round.awaits_portal_change || takes_snapshot || round.decisions.degraded ||
+                       round.decisions.holds;
     round.outcome.goes_on |= round.actual.takes_heads && has_failed_a_head(round.outcome);
     for (const std::string& uuid : round.connecting) {
         if (!round.refused.contains(uuid)) {

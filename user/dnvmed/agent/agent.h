@@ -18,6 +18,7 @@
 #include "agent/member_watch.h"
 #include "agent/resumptions.h"
 #include "agent/space_meter.h"
+#include "agent/volume_index.h"
 #include "agent/watch_filter.h"
 #include "base/result.h"
 #include "plan/desired/absent_thins.h"
@@ -69,6 +70,9 @@ struct Outcome {
     /// Set if the node has no devices and cannot load the modules that every volume needs. The run
     /// then changes only heads, and the node counts as offline.
     std::optional<Error> module_error{};
+    /// See Recent::is_partial. The other fields describe the whole node nevertheless.
+    bool is_partial = false;
+    std::size_t planned = 0;  ///< the number of volumes that the run has planned
 
     /// True if nothing failed and no volume is down or growing.
     [[nodiscard]] bool settled() const {
@@ -83,7 +87,17 @@ struct Recent {
     const store::Loaded* records = nullptr;  ///< just read, with at least Agent::scope()
     std::optional<std::int64_t> written{};   ///< revision of the triggering request
     bool simulated_run = false;  ///< simulate() just ran; the machine is unchanged since
-    bool follows = false;        ///< a run just ended; what it read and wrote is recent enough
+    /// Records of this revision are recent enough, if they include the writes of the agent.
+    std::optional<std::int64_t> revision{};
+    /// The caller knows of no change in the kernel, except through Agent::sees_members_change().
+    /// The run may then plan only the changed and the unfinished volumes.
+    bool is_partial = false;
+};
+
+/// A change of records that is not written yet.
+struct Proposal {
+    std::set<std::string> uuids;  ///< of the records that it changes
+    std::function<void(model::Cluster&)> edit;
 };
 
 /// The probed state of this node, updated with the actions that completed since the probe.
@@ -171,13 +185,23 @@ class Agent {
     /// Stops early at Outcome::has_served. The records in @p recent are read again if the agent has
     /// written to the store since.
     Outcome reconcile(const Progress& progress = {}, const Recent& recent = {});
-    /// Computes what reconcile() would do if the store held @p records. Changes nothing.
-    Result<DryRun> simulate(store::Loaded records);
+    /// Computes what reconcile() would do after @p proposal. Changes nothing. Recent::is_partial
+    /// requires that the proposal changes only volumes and snapshots.
+    Result<DryRun> simulate(const Proposal& proposal, const Recent& recent);
+    /// Makes the next run plan all volumes.
+    void require_full_run() { needs_full_run_ = true; }
     /// Reads the store and probes the kernel. See reconcile() for @p recent.
     Result<Observation> observe(const Recent& recent = {});
-    /// Like observe(), but reuses the state of a run that has just ended, and probes only the
-    /// members again.
-    Result<Observation> observe_outcome(const Recent& recent = {});
+    /// Observes the volumes of @p records. If a run has just ended, reuses its state and probes
+    /// only the members of these volumes again.
+    Result<Observation> observe_outcome(store::Loaded records);
+    /// The uuids of the volumes that were planned since note_reported(), including deleted ones.
+    /// nullopt after a full run.
+    [[nodiscard]] const std::optional<std::set<std::string>>& unreported() const {
+        return unreported_;
+    }
+    /// observe_outcome() for unreported(). Returns nullopt if the caller must use observe().
+    std::optional<Observation> observe_unreported();
     /// Like observe(), but uses @p records whatever their age. For use while the store is
     /// unreachable.
     Result<Observation> observe_with(store::Loaded records);
@@ -215,11 +239,14 @@ class Agent {
         }
     }
     /// Notes that the status built from @p seen is being published.
-    void note_reported(const Observation& seen) { members_.note_reported(seen.spared); }
+    void note_reported(const Observation& seen) {
+        members_.note_reported(seen.spared);
+        unreported_.emplace();
+    }
     /// The volumes that concern this node: those in which it takes part, and those that it has left
     /// since the last complete run.
     [[nodiscard]] const store::Scope& scope() const { return scope_; }
-    /// The records that the last run read.
+    /// The records of this node at the revision of the last run.
     [[nodiscard]] const store::Loaded& records() const { return records_; }
     /// The kernel state at the end of the last run.
     [[nodiscard]] const plan::KernelState& kernel() const { return seen_.kernel; }
@@ -234,12 +261,30 @@ class Agent {
         Status (Agent::*run)(Round& round);
     };
 
+    /// The inputs of every volume's plan that are neither records nor in ObservedState.
+    struct NodeInputs {
+        std::set<std::string> offline{};
+        std::set<std::string> isolated{};
+        std::set<std::string> missing_disks{};
+        std::set<std::string> unusable_disks{};
+        std::map<std::string, std::set<std::uint32_t>> busy_port_offsets{};
+        std::map<std::string, model::NodeKeys> node_keys{};
+        std::shared_ptr<const keys::KeyRing> key_ring{};
+        std::optional<std::set<std::string>> addresses{};
+        bool takes_heads = false;
+
+        bool operator==(const NodeInputs&) const = default;
+    };
+
     Outcome run_pipeline(const Progress& progress, const Recent& recent);
+    Status prepare(std::shared_ptr<Round>& round, Recent recent, const Proposal* proposal);
     Status run_steps(std::initializer_list<Step> steps, Round& round);
-    [[nodiscard]] bool is_rehearsed(const Round& round) const;
+    [[nodiscard]] bool matches_dry_run(const Round& round) const;
     /// Runs the steps from probing the kernel to checking the plan.
     Status work_out(Round& round);
+    [[nodiscard]] std::int64_t known_revision() const;
     Status load(Round& round);
+    Status load_all(Round& round, std::int64_t revision);
     Status probe(Round& round);
     Status check_identity(Round& round);
     [[nodiscard]] bool must_load_modules(const Round& round) const;
@@ -251,6 +296,16 @@ class Agent {
     Status apply(Round& round);
     Status record(Round& round);
     [[nodiscard]] std::optional<std::chrono::milliseconds> next_poll(const Round& round) const;
+
+    // See agent_partial.cpp.
+    [[nodiscard]] bool may_run_partially(const Round& round) const;
+    Status load_part(Round& round, std::int64_t revision);
+    Status check_inputs(Round& round);
+    Status add_shared_objects(Round& round);
+    Status check_partial_plan(Round& round);
+    bool mark_unfinished(const std::string& name);
+    void note_unfinished(const Round& round);
+    void keep_part(Round& round);
 
     std::size_t fence(Round& round, const FailureScopes& owners, std::size_t first);
     std::size_t write(Round& round, const FailureScopes& owners, std::size_t first);
@@ -269,6 +324,8 @@ class Agent {
     void end_stale_pauses();
     void keep(Round& round);
     void update_scope(const Round& round);
+    bool poll_members();
+    [[nodiscard]] bool has_fresh_state() const;
     Result<Observation> observe_round(Round& round);
     Result<Observation> show(Round& round);
 
@@ -300,6 +357,17 @@ class Agent {
     std::shared_ptr<Round> dry_run_;                 ///< last dry run, until the next run
     /// Revisions newer than records_, written by the agent or by a request that triggered a run.
     std::set<std::int64_t> own_writes_;
+
+    VolumeIndex index_;                 ///< the claims of records_
+    NodeInputs inputs_;                 ///< of the last completed run
+    std::set<std::string> unfinished_;  ///< uuids of the volumes that the next run must plan
+    sys::KernelPart stray_ports_;       ///< ports without a claim; they belong to every run
+    bool needs_full_run_ = true;
+    bool has_member_change_ = false;  ///< sees_members_change() has yet to report a change
+    std::chrono::steady_clock::time_point last_full_run_;
+    /// When a full run must poll volumes that are not in unfinished_, such as degraded ones.
+    std::optional<std::chrono::steady_clock::time_point> poll_due_;
+    std::optional<std::set<std::string>> unreported_;
 };
 
 }  // namespace dnvme::daemon

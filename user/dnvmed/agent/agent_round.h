@@ -17,6 +17,11 @@ struct Agent::Round {
     const Progress* progress = nullptr;  ///< may be null
     Recent recent{};
     bool is_dry_run = false;
+    const Proposal* proposal = nullptr;  ///< set while simulate() runs
+    /// Set in a partial run. `records` and `actual` then cover only the volumes of that run.
+    std::optional<sys::KernelPart> part{};
+    bool needs_full_run = false;  ///< the partial run is abandoned before its first action
+    NodeInputs inputs{};
     store::Loaded records{};
     model::Cluster& cluster = records.cluster;
     FoundDisks disks{};
@@ -44,6 +49,8 @@ struct Agent::Round {
     bool has_given_receipt = false;                  ///< this run recorded a member's receipt
     bool has_written = false;                        ///< this run has written to the store
     bool awaits_portal_change = false;  ///< a connection still leads to a former portal
+    bool has_held_io = false;           ///< a gate held I/O when the kernel was probed
+    bool polls_node = false;  ///< Outcome::again has a cause that Agent::unfinished_ does not cover
     plan::SecretProgress secrets = plan::SecretProgress::none;
 
     [[nodiscard]] const model::Cluster& decided() const { return later ? *later : cluster; }

@@ -5,9 +5,11 @@
 
 namespace dnvme::daemon {
 
-void FailoverClock::observe(const model::Cluster& cluster, std::int64_t now_unix_ms) {
-    const auto before = std::exchange(decisions_, {});
+void FailoverClock::observe(const model::Cluster& cluster, std::int64_t now_unix_ms,
+                            bool is_partial) {
+    const auto before = is_partial ? decisions_ : std::exchange(decisions_, {});
     for (const auto& [name, volume] : cluster.volumes) {
+        decisions_.erase(volume.uuid());
         const std::int64_t decided = volume.owner_change().decided_unix_ms();
         const auto known = before.find(volume.uuid());
         if (known != before.end() && known->second.unix_ms == decided) {

@@ -15,7 +15,8 @@ namespace dnvme::daemon {
 class FailoverClock {
   public:
     /// Notes the decisions in records that were read at @p now_unix_ms, by this node's clock.
-    void observe(const model::Cluster& cluster, std::int64_t now_unix_ms);
+    /// Forgets the other volumes, unless @p is_partial.
+    void observe(const model::Cluster& cluster, std::int64_t now_unix_ms, bool is_partial = false);
     /// Milliseconds to add to this node's time for the last failover of a volume; not negative.
     [[nodiscard]] std::int64_t offset_ms(const std::string& volume_uuid) const;
 

@@ -45,10 +45,14 @@ void Isolation::poll(store::Loaded& records, const plan::KernelState& actual) {
     if ((has_broken || is_isolated_) && clock_() >= known_until_) {
         ask(records);
     }
+    note(records.cluster);
+}
+
+void Isolation::note(model::Cluster& cluster) const {
     if (is_isolated_) {
-        records.cluster.isolated.insert(node_);
+        cluster.isolated.insert(node_);
     } else {
-        records.cluster.isolated.erase(node_);
+        cluster.isolated.erase(node_);
     }
 }
 

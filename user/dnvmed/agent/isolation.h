@@ -29,6 +29,8 @@ class Isolation {
     /// Updates the entry of this node in model::Cluster::isolated of @p records. Sends probes only
     /// while a connection in @p actual is broken or the previous probe failed.
     void poll(store::Loaded& records, const plan::KernelState& actual);
+    /// Like poll(), but uses the result of the last probe.
+    void note(model::Cluster& cluster) const;
 
   private:
     void ask(const store::Loaded& records);

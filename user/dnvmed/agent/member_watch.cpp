@@ -102,8 +102,14 @@ std::optional<std::chrono::milliseconds> MemberWatch::due(
     return first;
 }
 
-void MemberWatch::note_leases(const plan::KernelState& actual) {
+void MemberWatch::note_leases(const plan::KernelState& actual,
+                              const std::optional<sys::KernelPart>& part) {
     std::set<std::string> expired;
+    for (const auto& [uuid, since] : expired_) {
+        if (part && !part->contains(sys::id_of_device(uuid))) {
+            expired.insert(uuid);
+        }
+    }
     for (const auto& [uuid, device] : actual.dm) {
         if (device.leg == DNVME_STATE_EXPIRED) {
             expired.insert(uuid);

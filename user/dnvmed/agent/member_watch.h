@@ -9,6 +9,7 @@
 #include <string>
 
 #include "plan/policy/members.h"
+#include "sys/backend/kernel_part.h"
 
 namespace dnvme::daemon {
 
@@ -32,8 +33,10 @@ class MemberWatch {
     /// that timer has expired since, and nullopt if there is no such timer.
     [[nodiscard]] std::optional<std::chrono::milliseconds> due(
         std::chrono::steady_clock::time_point judged) const;
-    /// Updates the lease timers. Call this after every probe of the gates.
-    void note_leases(const plan::KernelState& actual);
+    /// Updates the lease timers. Call this after every probe of the gates. @p part is set
+    /// if only that was probed.
+    void note_leases(const plan::KernelState& actual,
+                     const std::optional<sys::KernelPart>& part = std::nullopt);
     /// The dm uuids of the gates whose lease has been expired for at least kLapse.
     [[nodiscard]] std::set<std::string> lapsed() const { return older(expired_, kLapse); }
     /// The uuids of the members that only a fencing delay keeps from being marked stale.

@@ -36,13 +36,13 @@ void Resumptions::note_optimized(const std::string& frontend) {
             resumptions_[volume].set_optimized_unix_ms(unix_now_ms() + waiting.offset_ms);
         }
     }
-    if (waiting_.size() > 1 && clock_() >= looked_ + kPollInRun) {
+    if (waiting_.size() > 1 && clock_() >= polled_at_ + kPollInRun) {
         poll();
     }
 }
 
 bool Resumptions::poll() {
-    looked_ = clock_();
+    polled_at_ = clock_();
     std::erase_if(waiting_, [&](const auto& entry) {
         const auto& [volume, waiting] = entry;
         const bool done = kernel_.ios_done(waiting.frontend) > waiting.ios;

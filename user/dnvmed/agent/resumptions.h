@@ -46,7 +46,7 @@ class Resumptions {
     const Clock clock_;
     std::map<std::string, v1::Resumption> resumptions_;
     std::map<std::string, Waiting> waiting_;  ///< by volume uuid
-    std::chrono::steady_clock::time_point looked_;
+    std::chrono::steady_clock::time_point polled_at_;
 };
 
 }  // namespace dnvme::daemon

@@ -117,28 +117,28 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       indexed_(*store_),
       observed_(indexed_, health_,
                 [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }),
-      impatient_(observed_, health_),
+      fail_fast_(observed_, health_),
       keys_(config.node, key_file(config.store, simulated)),
-      agent_(impatient_, *kernel_, settings_of(config, identity)),
-      operations_(impatient_, *kernel_, agent_, config.node),
-      waiting_(operations_, thread, kTimeout,
-               [this](const auto& seen) { report_observed_state(seen); }),
+      agent_(fail_fast_, *kernel_, settings_of(config, identity)),
+      operations_(fail_fast_, *kernel_, agent_, config.node),
+      // Other nodes refuse requests for a volume that the status reports as waiting.
+      waiting_(operations_, thread, kTimeout, [this] { reporter_.flush(); }),
       backoff_(std::random_device{}()),
       retry_(thread),
       next_poll_(thread),
       next_portals_(thread),
       next_statuses_(thread),
-      activations_(impatient_, *kernel_, agent_, thread),
+      activations_(fail_fast_, *kernel_, agent_, thread),
       devices_(thread, [this] { devices_changed(); }),
       dm_(thread, [this] { dm_changed(); }),
-      peers_(config_, impatient_, thread, agent_, heartbeats_, noted_),
+      peers_(config_, fail_fast_, thread, agent_, heartbeats_, noted_),
       runner_(
           thread,
           [this] {
               return noted_ ? schedule_of(*noted_, node(), transfers_, unix_now_ms()) : Schedule();
           },
           [this](const Planner& planner, const auto& sink) { operate(planner, false, sink); }),
-      pools_(impatient_, *kernel_, runner_, agent_, noted_, simulated),
+      pools_(fail_fast_, *kernel_, runner_, agent_, noted_, simulated),
       reporter_(thread, reporter_sources()),
       next_stamps_(thread),
       observations_(thread, observation_source()),
@@ -168,7 +168,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
 }
 
 Registration::Listener Daemon::registration_listener() {
-    return {.taken = [this] { thread_.post([this] { take_up_work(); }); },
+    return {.taken = [this] { thread_.post([this] { start_reconciling(); }); },
             .refused = [this](const Error& why) { thread_.post([this, why] { refuse(why); }); }};
 }
 
@@ -231,7 +231,7 @@ void Daemon::start() {
     }
     const auto taken = registration_.try_take();
     if (taken && *taken) {
-        take_up_work();
+        start_reconciling();
     } else if (!taken) {
         spdlog::error("the store is unreachable, so the devices are left unchanged: {}",
                       taken.error().message());
@@ -250,12 +250,12 @@ void Daemon::stop() {
     waiting_.give_up();
 }
 
-void Daemon::take_up_work() {
+void Daemon::start_reconciling() {
     in_place_ = true;
     // Raise the feature level now, so that a new cluster has it before the first request. If this
     // fails, the leader raises it later.
     std::ignore = records({}).and_then(
-        [this](const store::Loaded& loaded) { return raise_feature_level(impatient_, loaded); });
+        [this](const store::Loaded& loaded) { return raise_feature_level(fail_fast_, loaded); });
     note_records(0);  // the store may have been unreachable at start-up
     const Outcome outcome = agent_.reconcile();
     spdlog::info("node {} is running, {} action(s) were needed", config_.node, outcome.done);
@@ -269,7 +269,7 @@ void Daemon::refuse(const Error& why) {
 }
 
 void Daemon::records_changed(std::int64_t revision) {
-    const auto reached = indexed_.catalog()->update(impatient_, revision);
+    const auto reached = indexed_.catalog()->update(fail_fast_, revision);
     if (reached && waiting_.follows_records()) {
         waiting_.poll(revision);
     }
@@ -284,10 +284,13 @@ void Daemon::records_changed(std::int64_t revision) {
     if (!in_place_ || agent_.knows(revision)) {
         return;
     }
-    const Relevance relevance =
-        records == nullptr ? Relevance::change : agent_.relevance_of(*records);
+    if (records == nullptr) {
+        agent_.reconcile();
+        return;
+    }
+    const Relevance relevance = agent_.relevance_of(*records);
     if (relevance >= Relevance::part) {
-        agent_.reconcile({}, {.records = records});
+        agent_.reconcile({}, {.revision = records->revision, .is_partial = true});
         return;
     }
     // The next status reports this revision.
@@ -354,14 +357,20 @@ const store::Loaded* Daemon::note_records(std::int64_t revision) {
     if (noted_ && noted_->revision >= revision) {
         return &*noted_;
     }
-    auto loaded = store::load(impatient_, agent_.scope(), revision);
-    if (!loaded) {
+    if (!indexed_.catalog()->update(fail_fast_, revision)) {
         return nullptr;
     }
-    if (const auto self = loaded->cluster.nodes.find(node()); self != loaded->cluster.nodes.end()) {
+    if (!noted_ || must_reload_noted_ || !catalog().refresh(*noted_, node())) {
+        auto loaded = catalog().load(agent_.scope());
+        if (!loaded) {
+            return nullptr;
+        }
+        noted_ = std::move(*loaded);
+        must_reload_noted_ = false;
+    }
+    if (const auto self = noted_->cluster.nodes.find(node()); self != noted_->cluster.nodes.end()) {
         stalls_.watch(model::node_nqn(self->second.uuid()));
     }
-    noted_ = std::move(*loaded);
     update_keys(*noted_);
     serve_discovery();
     return &*noted_;
@@ -388,7 +397,7 @@ void Daemon::poll_statuses() {
     if (!in_place_ || records == nullptr) {
         return;
     }
-    const store::Statuses before = std::exchange(looked_at_, records->statuses);
+    const store::Statuses before = std::exchange(polled_statuses_, records->statuses);
     if (!records->statuses.absent.empty() ||
         records->statuses.online.size() < before.online.size()) {
         coordinator_.poll();
@@ -414,14 +423,14 @@ void Daemon::poll_statuses() {
     if ((!agent_.last().settled() && has_gone_further(before, records->statuses, node())) ||
         count_missing_disks(before) != count_missing_disks(records->statuses) ||
         std::ranges::any_of(agent_.last().awaited, is_back)) {
-        agent_.reconcile({}, {.records = records});
+        agent_.reconcile({}, {.revision = records->revision, .is_partial = true});
     }
 }
 
 void Daemon::store_recovered() {
-    const store::Loaded* records = note_records(store::kNewest);
+    note_records(store::kNewest);
     if (in_place_) {
-        agent_.reconcile({}, {.records = records});
+        agent_.reconcile();
     }
     waiting_.poll();
 }
@@ -446,7 +455,7 @@ void Daemon::poll_stamps() {
 /// A member gate may be holding I/O, or an array may have finished a rebuild.
 void Daemon::dm_changed() {
     if (in_place_ && agent_.sees_members_change()) {
-        agent_.reconcile();
+        agent_.reconcile({}, {.is_partial = true});
     }
 }
 
@@ -561,6 +570,7 @@ void Daemon::after_run(const Outcome& outcome) {
         keep_name();
         copy_records();
     }
+    must_reload_noted_ |= !outcome.is_partial;
     schedule(outcome);
     if (const store::Loaded& read = agent_.records();
         !noted_ || read.revision >= noted_->revision) {
@@ -636,18 +646,7 @@ void Daemon::follow_changes(const Observation& seen) {
     if (in_place_ && !agent_.last().broken &&
         ((agent_.last().settled() && seen.disks.uuids() != agent_.disks().uuids()) ||
          agent_.has_drifted(seen))) {
-        reconcile_in(std::chrono::milliseconds(0));
-    }
-}
-
-/// Refreshes the status at the end of a request, because other nodes refuse requests for a volume
-/// that the status reports as waiting. Reuses @p seen instead of probing again.
-void Daemon::report_observed_state(const std::optional<Observation>& seen) {
-    if (seen) {
-        reporter_.report(*seen);
-        observations_.publish(std::make_shared<const Observation>(*seen));
-    } else {
-        reporter_.refresh_shortage();
+        reconcile_soon();
     }
 }
 
@@ -671,11 +670,13 @@ void Daemon::schedule(const Outcome& outcome) {
     if (!outcome.settled() && !(outcome.broken && store::is_moved(*outcome.broken))) {
         spdlog::warn("the node is not in the desired state: next attempt in {} ms", delay.count());
     }
-    reconcile_in(delay);
+    retry_.set(delay, [this] { agent_.reconcile(); });
 }
 
-void Daemon::reconcile_in(std::chrono::milliseconds delay) {
-    retry_.set(delay, [this] { agent_.reconcile(); });
+/// Any run cancels the timer, so the next one must be full even if a request starts it.
+void Daemon::reconcile_soon() {
+    agent_.require_full_run();
+    retry_.set(std::chrono::milliseconds(0), [this] { agent_.reconcile(); });
 }
 
 }  // namespace dnvme::daemon

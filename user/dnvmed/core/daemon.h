@@ -64,13 +64,13 @@ class Daemon {
     [[nodiscard]] bool is_simulated() const { return simulated_; }
     /// Reads the current records from the store. Any thread.
     Result<store::Loaded> records(const store::Scope& scope) {
-        return store::load(impatient_, scope);
+        return store::load(fail_fast_, scope);
     }
     /// Any thread.
-    TaskStore tasks() { return TaskStore(impatient_); }
+    TaskStore tasks() { return TaskStore(fail_fast_); }
     /// Implements HoldFeatureLevel. Any thread.
     Result<v1::FeatureLevel> hold_level(const v1::HoldFeatureLevelRequest& request) {
-        return hold_feature_level(impatient_, request);
+        return hold_feature_level(fail_fast_, request);
     }
     /// The records as they were last read. Any thread.
     const store::Catalog& catalog() { return *indexed_.catalog(); }
@@ -143,7 +143,7 @@ class Daemon {
     StoreWatch::Listener watch_listener();
     Observations::Source observation_source();
     StatusReporter::Sources reporter_sources();
-    void take_up_work();
+    void start_reconciling();
     std::string why_not_in_place();
     void refuse(const Error& why);
     void records_changed(std::int64_t revision);
@@ -162,9 +162,8 @@ class Daemon {
     void after_run(const Outcome& outcome);
     void keep_name();
     void schedule(const Outcome& outcome);
-    void reconcile_in(std::chrono::milliseconds delay);
+    void reconcile_soon();
     void follow_changes(const Observation& seen);
-    void report_observed_state(const std::optional<Observation>& seen);
     void poll_for_io();
     void poll_portals();
     void update_pool_work();
@@ -182,7 +181,7 @@ class Daemon {
     StoreHealth health_;
     store::CatalogStore indexed_;
     ObservedStore observed_;
-    ImpatientStore impatient_;  ///< used by the state thread
+    ImpatientStore fail_fast_;  ///< used by the state thread
     KeyKeeper keys_;
     std::mutex rotation_;  ///< held during rotate_key()
     Agent agent_;
@@ -193,13 +192,15 @@ class Daemon {
     Alarm next_poll_;
     Alarm next_portals_;
     Alarm next_statuses_;
-    std::int64_t statuses_ = 0;  ///< revision of the last status change
-    store::Statuses looked_at_;  ///< statuses at the last poll_statuses()
+    std::int64_t statuses_ = 0;        ///< revision of the last status change
+    store::Statuses polled_statuses_;  ///< statuses at the last poll_statuses()
     Activations activations_;
     DeviceWatch devices_;
     EventLog events_;
     /// The records of Agent::scope(). They are not read again for changes that concern other nodes.
     std::optional<store::Loaded> noted_;
+    /// A full run may have narrowed Agent::scope(), so noted_ is not updated by changes alone.
+    bool must_reload_noted_ = false;
     /// No record that concerns this node has changed after this revision.
     std::atomic<std::int64_t> last_own_change_ = 0;
     DmWatch dm_;

@@ -42,7 +42,7 @@ Observations::Source Daemon::observation_source() {
             return agent_.observe_with(known ? std::move(*known)
                                              : noted_.value_or(store::Loaded()));
         }
-        return agent_.observe({.records = &*known, .follows = true});
+        return agent_.observe({.records = &*known, .revision = 0});
     };
     return {.observe = observe, .is_changing_owner = [this] { return hosts_wait_; }};
 }
@@ -67,7 +67,7 @@ Result<v1::Info> Daemon::info() {
 }
 
 Result<Daemon::Inspection> Daemon::inspect() {
-    const auto revision = indexed_.catalog()->update(impatient_, store::kNewest);
+    const auto revision = indexed_.catalog()->update(fail_fast_, store::kNewest);
     const auto seen = observations_.refresh(revision.value_or(0));
     if (!seen) {
         return pass(seen.error());
@@ -92,7 +92,7 @@ Result<Observation> Daemon::observe(const Selector& select, bool may_reuse) {
         return observations_.refresh(revision);
     };
     return indexed_.catalog()
-        ->update(impatient_, store::kNewest)
+        ->update(fail_fast_, store::kNewest)
         .and_then(probe)
         .and_then([&](const Observations::Shared& seen) {
             return select()

@@ -22,6 +22,8 @@ constexpr std::chrono::milliseconds kReportAgain{10000};
 /// thus spends only a small share of its time on probing itself.
 constexpr std::chrono::milliseconds kReportLatest{60000};
 constexpr int kPollShare = 50;
+/// Likewise, kReportLater grows to this multiple of the duration of a probe, up to kReportAgain.
+constexpr int kReportLaterShare = 20;
 /// The report delay during a switchover. The end of the switchover triggers an earlier report.
 constexpr std::chrono::milliseconds kReportAfterOwnerChange{1000};
 
@@ -38,11 +40,40 @@ void StatusReporter::report_on(const Outcome& outcome, bool hosts_wait) {
     } else if (awaited_ == Relevance::part && is_calm && reported_.revision() != 0) {
         report_revision(outcome.revision);
     } else if (!is_calm && std::chrono::steady_clock::now() > reported_at_ + kReportLater) {
-        report();  // runs that wait for a drain leave no idle time, but the leader may have to act
+        // Runs that wait for a drain leave no idle time, but the leader may have to act.
+        report_changes();
     } else if (awaited_ >= Relevance::part || !is_calm) {
-        report_in(std::chrono::milliseconds(0));
+        next_changes_.set(std::chrono::milliseconds(0), [this] { report_changes(); });
     } else {
-        report_in(kReportLater);
+        report_later();
+    }
+}
+
+void StatusReporter::report_later() {
+    report_in(std::clamp(kReportLaterShare * poll_took_, kReportLater, kReportAgain));
+}
+
+/// Updates only the volumes that partial runs have planned. A full report follows later.
+void StatusReporter::report_changes() {
+    const bool has_basis = reported_.revision() != 0 && !poll_failed_;
+    const auto seen = has_basis ? from_.agent.observe_unreported() : std::nullopt;
+    if (!seen) {
+        report();
+        return;
+    }
+    std::set<std::string> observed = *from_.agent.unreported();
+    for (const auto& [name, volume] : seen->cluster.volumes) {
+        observed.insert(volume.uuid());
+    }
+    report(*seen, &observed);
+    report_later();
+}
+
+void StatusReporter::flush() {
+    if (const auto& unreported = from_.agent.unreported(); !unreported || !unreported->empty()) {
+        report_changes();
+    } else if (reports_shortage(reported_)) {
+        report();
     }
 }
 
@@ -52,7 +83,9 @@ void StatusReporter::report() {
     poll_took_ =
         std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
     if (seen) {
-        report(*seen);
+        next_report_.clear();
+        report_in(std::clamp(kPollShare * poll_took_, kReportAgain, kReportLatest));
+        report(*seen, nullptr);
         from_.probed(*std::move(seen), begin);
         return;
     }
@@ -71,14 +104,17 @@ void StatusReporter::publish(v1::NodeStatus status, bool is_awaited) {
     }
 }
 
-void StatusReporter::report(const Observation& seen) {
+/// @p observed has the uuids of the volumes that @p seen covers, or is null if it covers all.
+void StatusReporter::report(const Observation& seen, const std::set<std::string>* observed) {
     v1::NodeStatus status = make_status(seen, reported_, unix_now());
     from_.complete(seen, status);
+    if (observed != nullptr) {
+        add_unobserved(reported_, *observed, status);
+    }
     from_.heartbeats.report(seen.cluster, seen.statuses, seen.kernel.peers, status);
     poll_failed_ = false;
     reported_at_ = std::chrono::steady_clock::now();
-    next_report_.clear();
-    report_in(std::clamp(kPollShare * poll_took_, kReportAgain, kReportLatest));
+    next_changes_.clear();
     const bool further = std::exchange(awaited_, Relevance::none) != Relevance::none &&
                          status.revision() > reported_.revision();
     publish(std::move(status), further);
@@ -112,12 +148,6 @@ void StatusReporter::report_revision(std::int64_t revision) {
     if (revision > reported_.revision()) {
         reported_.set_revision(revision);
         from_.registration.publish(reported_);
-    }
-}
-
-void StatusReporter::refresh_shortage() {
-    if (reports_shortage(reported_)) {
-        report();
     }
 }
 

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <functional>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "agent/agent.h"
 #include "cluster/registration.h"
@@ -34,6 +36,7 @@ class StatusReporter {
     StatusReporter(StateThread& thread, Sources sources)
         : from_(std::move(sources)),
           next_report_(thread, SD_EVENT_PRIORITY_IDLE),
+          next_changes_(thread, SD_EVENT_PRIORITY_IDLE),
           next_listen_(thread) {}
 
     /// Schedules the report after a run of the agent. @p hosts_wait: an owner change is running.
@@ -42,24 +45,27 @@ class StatusReporter {
     void note_change(Relevance relevance) { awaited_ = std::max(awaited_, relevance); }
     /// Keeps an earlier deadline, so that consecutive runs cannot postpone the report indefinitely.
     void report_in(std::chrono::milliseconds delay);
-    /// Publishes the status at once, without a probe.
-    void report(const Observation& seen);
-    /// Probes and publishes at once if the last status says that a volume is waiting.
-    void refresh_shortage();
+    /// Publishes at once if the agent has planned volumes since the last report, or if that report
+    /// says that a volume is waiting.
+    void flush();
     /// Updates only the list of silent nodes. A failover may be waiting for it, and a full probe is
     /// slow.
     void listen();
 
   private:
     void report();
+    void report_changes();
+    void report_later();
+    void report(const Observation& seen, const std::set<std::string>* observed);
     void publish(v1::NodeStatus status, bool is_awaited = false);
     void report_revision(std::int64_t revision);
 
     const Sources from_;
     Alarm next_report_;
+    Alarm next_changes_;
     Alarm next_listen_;
     std::chrono::steady_clock::time_point report_at_;    ///< deadline of next_report_, if set
-    std::chrono::steady_clock::time_point reported_at_;  ///< time of the last full report
+    std::chrono::steady_clock::time_point reported_at_;  ///< time of the last report
     v1::NodeStatus reported_;                            ///< the last published status
     /// The highest relevance of the changes since the last report.
     Relevance awaited_ = Relevance::none;

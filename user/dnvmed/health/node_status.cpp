@@ -211,6 +211,20 @@ v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before
     return status;
 }
 
+void add_unobserved(const v1::NodeStatus& before, const std::set<std::string>& observed,
+                    v1::NodeStatus& status) {
+    for (const v1::VolumeStatus& volume : before.volumes()) {
+        if (!observed.contains(volume.uuid())) {
+            *status.add_volumes() = volume;
+        }
+    }
+    *status.mutable_problems() = before.problems();
+    *status.mutable_connected() = before.connected();
+    if (status.has_host_connections()) {
+        *status.mutable_host_connections() = before.host_connections();
+    }
+}
+
 v1::NodeStatus blind_status(v1::NodeStatus before, const std::string& node, const Error& why,
                             std::int64_t now_unix_s) {
     // Keep the failures of individual objects, because a request may still check them.

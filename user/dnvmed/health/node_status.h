@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "agent/agent.h"
@@ -17,6 +18,11 @@ std::string offline_words(const std::string& node, const store::Statuses& status
 /// of unchanged conditions.
 v1::NodeStatus make_status(const Observation& seen, const v1::NodeStatus& before,
                            std::int64_t now_unix_s);
+
+/// Completes a @p status that was built from an observation of only the volumes @p observed. The
+/// other volumes, the problems and the connections of hosts stay as they are in @p before.
+void add_unobserved(const v1::NodeStatus& before, const std::set<std::string>& observed,
+                    v1::NodeStatus& status);
 
 /// The status of @p node when its state cannot be probed. Marks the volumes in @p before as
 /// unknown, so that other nodes do not rely on outdated information.

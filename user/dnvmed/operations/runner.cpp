@@ -31,12 +31,15 @@ constexpr int kMostUndoAttempts = 20;
 
 constexpr const char* kResultUnreadable = "the change was applied, but its result cannot be read";
 
-store::Loaded edited(store::Loaded records, const std::vector<Edit>& edits) {
-    for (const Edit& edit : edits) {
-        apply(records.cluster, edit);
-    }
-    model::end_parts(records.cluster);
-    return records;
+/// Whether the agent need plan only the volumes and snapshots that @p intent changes.
+bool is_partial(const Intent& intent) {
+    return !intent.edits.empty() && intent.pre_commit_steps.empty() &&
+           std::ranges::all_of(intent.edits, [](const Edit& edit) {
+               return std::holds_alternative<v1::Volume>(edit) ||
+                      std::holds_alternative<Erase<v1::Volume>>(edit) ||
+                      std::holds_alternative<v1::Snapshot>(edit) ||
+                      std::holds_alternative<Erase<v1::Snapshot>>(edit);
+           });
 }
 
 /// Adds the TCP ports to the volumes in @p edits, and an edit for each other volume that needs one.
@@ -267,7 +270,7 @@ Result<std::optional<Pending>> Operations::resume(Intent intent, store::Scope sc
                    .nodes = recorded.nodes,
                    .revision = recorded.revision,
                    .steps = 0,
-                   .heard = true};
+                   .is_applied = true};
 }
 
 /// Releases the request id, so that the client can repeat a request whose effect a later decision
@@ -299,7 +302,8 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
         return pass(loaded.error());
     }
     agent_.note_keys(loaded->cluster);
-    const auto exports = kernel_.probe_exports();
+    // Only requests about nodes examine the exports, and they load all volumes.
+    const auto exports = scope.is_everything ? kernel_.probe_exports() : kernel_.probe_busy_ports();
     if (exports) {
         agent_.note_busy_ports(loaded->cluster, *exports);
     }
@@ -308,7 +312,7 @@ Result<Operations::Prepared> Operations::prepare(const Planner& planner) {
                                 .heads = kernel_.heads(),
                                 .node = node_,
                                 .statuses = loaded->statuses,
-                                .exports = exports ? &*exports : nullptr,
+                                .exports = exports && scope.is_everything ? &*exports : nullptr,
                                 .store = &store_});
     if (!intent) {
         return pass(intent.error());
@@ -350,11 +354,15 @@ Status Operations::simulate(Prepared& prepared) {
     if (auto able = check_tls_nodes(loaded.cluster, intent.edits); !able) {
         return able;
     }
-    store::Scope scope = agent_.scope();
-    scope.add(scope_of(intent.edits));
-    auto simulated = store::load(store_, scope, loaded.revision).and_then([&](store::Loaded own) {
-        return agent_.simulate(edited(std::move(own), intent.edits));
-    });
+    const auto edit = [&](model::Cluster& cluster) {
+        for (const Edit& one : intent.edits) {
+            apply(cluster, one);
+        }
+        model::end_parts(cluster);
+    };
+    auto simulated =
+        agent_.simulate({.uuids = scope_of(intent.edits).names, .edit = edit},
+                        {.revision = loaded.revision, .is_partial = is_partial(intent)});
     if (!simulated) {
         return pass(simulated.error());
     }
@@ -414,7 +422,7 @@ Result<std::optional<Pending>> Operations::carry_out(const Planner& planner, Pre
     if (!intent.finish) {
         return std::nullopt;
     }
-    const auto finished =
+    const Status finished =
         store::load(store_, prepared.scope)
             .map_error([](Error error) { return std::move(error).in(kResultUnreadable); })
             .and_then([&](const auto& now) { return finish(intent, now, events); });
@@ -426,7 +434,8 @@ Result<std::optional<Pending>> Operations::carry_out(const Planner& planner, Pre
 
 /// Like heard_from(), but also for this node. A node that dies during the request is treated as if
 /// it had been offline before.
-std::optional<Status> Operations::hear(Pending& pending, const store::Statuses& statuses) const {
+std::optional<Status> Operations::check_nodes(Pending& pending,
+                                              const store::Statuses& statuses) const {
     const auto is_offline = [&](const auto& node) { return !statuses.online.contains(node); };
     if (pending.spared && std::ranges::any_of(pending.nodes, is_offline)) {
         const std::set<std::string> spared = pending.spared(statuses);
@@ -472,27 +481,26 @@ std::optional<Status> Operations::poll(Pending& pending, bool late, EventSink& e
             return pass(stands.error(), intent.what);
         }
     }
-    auto heard = hear(pending, recent->statuses);
-    if (heard && *heard && intent.is_recorded && !intent.is_recorded(recent->cluster)) {
-        heard.reset();
+    auto applied = check_nodes(pending, recent->statuses);
+    if (applied && *applied && intent.is_recorded && !intent.is_recorded(recent->cluster)) {
+        applied.reset();
     }
-    if (!heard && late) {
-        heard = tl::unexpected(overdue(pending.nodes, recent->statuses, pending.revision));
+    if (!applied && late) {
+        applied = tl::unexpected(overdue(pending.nodes, recent->statuses, pending.revision));
     }
-    if (!heard) {
+    if (!applied) {
         return std::nullopt;
     }
-    if (!*heard) {
-        return pass(undo(intent, pending.scope, pending.nodes, heard->error()), intent.what);
+    if (!*applied) {
+        return pass(undo(intent, pending.scope, pending.nodes, applied->error()), intent.what);
     }
-    if (!std::exchange(pending.heard, true)) {
+    if (!std::exchange(pending.is_applied, true)) {
         report_steps(pending, events);
     }
-    auto finished = finish(intent, *recent, events);
+    const Status finished = finish(intent, *recent, events);
     if (!finished) {
         return late ? std::optional<Status>(pass(finished.error(), intent.what)) : std::nullopt;
     }
-    pending.seen = std::move(*finished);
     return Status();
 }
 
@@ -536,7 +544,7 @@ Status Operations::reconcile(const Intent& intent, std::int64_t revision, EventS
         [&](std::size_t done, std::size_t total, const std::string& sentence) {
             events.push(step_event(before + done, before + total, sentence));
         },
-        {.written = revision, .simulated_run = before == 0});
+        {.written = revision, .simulated_run = before == 0, .is_partial = is_partial(intent)});
     return outcome.of(intent.owners);
 }
 
@@ -593,27 +601,19 @@ Status Operations::take_back(const Intent& intent, const store::Scope& scope) {
     }
 }
 
-Result<std::optional<Observation>> Operations::finish(const Intent& intent,
-                                                      const store::Loaded& records,
-                                                      EventSink& events) {
+Status Operations::finish(const Intent& intent, const store::Loaded& records, EventSink& events) {
     if (!intent.finish) {
-        return std::nullopt;
+        return {};
     }
-    auto seen =
-        store::load(store_, agent_.scope(), records.revision).and_then([&](const auto& own) {
-            return agent_.observe_outcome({.records = &own});
-        });
+    const auto seen = agent_.observe_outcome(records);
     if (!seen) {
         return pass(seen.error(), kResultUnreadable);
     }
-    const auto last = intent.finish(with_records(*seen, records));
-    if (!last) {
-        return pass(last.error());
-    }
-    if (*last) {
-        events.push(**last);
-    }
-    return std::move(*seen);
+    return intent.finish(*seen).map([&](const std::optional<v1::Event>& last) {
+        if (last) {
+            events.push(*last);
+        }
+    });
 }
 
 }  // namespace dnvme::daemon

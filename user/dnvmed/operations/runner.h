@@ -37,10 +37,9 @@ struct Pending {
     Intent intent;
     store::Scope scope;  ///< of the request and its edits
     std::set<std::string> nodes;
-    std::int64_t revision = 0;          ///< store revision that contains the records
-    std::size_t steps = 0;              ///< number of steps in the plan
-    bool heard = false;                 ///< all nodes have reported success
-    std::optional<Observation> seen{};  ///< the state at completion, if it was probed
+    std::int64_t revision = 0;  ///< store revision that contains the records
+    std::size_t steps = 0;      ///< number of steps in the plan
+    bool is_applied = false;    ///< all nodes have reported success
     /// Returns Intent::without as it would have been with these statuses. May be empty.
     std::function<std::set<std::string>(const store::Statuses&)> spared{};
     bool awaits_member = false;  ///< a step on this node waits for a member that does not answer
@@ -82,7 +81,7 @@ class Operations {
     Status simulate(Prepared& prepared);
     Result<std::int64_t> record(const Prepared& prepared, EventSink& events);
     decltype(Pending::spared) spared_nodes(const Planner& planner, store::Loaded loaded);
-    std::optional<Status> hear(Pending& pending, const store::Statuses& statuses) const;
+    std::optional<Status> check_nodes(Pending& pending, const store::Statuses& statuses) const;
     Result<std::optional<Pending>> carry_out(const Planner& planner, Prepared prepared,
                                              std::int64_t revision, EventSink& events);
     Status run_pre_commit_steps(const Intent& intent, std::size_t total, EventSink& events);
@@ -94,9 +93,8 @@ class Operations {
     Result<std::optional<Pending>> resume(Intent intent, store::Scope scope);
     void forget_request(const Intent& intent);
     void forget_old_requests();
-    /// Runs Intent::finish on @p records, if it is set, and returns the observation of this node.
-    Result<std::optional<Observation>> finish(const Intent& intent, const store::Loaded& records,
-                                              EventSink& events);
+    /// Runs Intent::finish on @p records, if it is set.
+    Status finish(const Intent& intent, const store::Loaded& records, EventSink& events);
 
     store::Store& store_;
     sys::Kernel& kernel_;

@@ -50,7 +50,7 @@ bool Waiting::finish(Request& request, const store::Loaded* recent) {
     if (!result) {
         return false;
     }
-    before_end_(request.pending.seen);
+    before_end_();
     request.sink->finish(std::move(*result));
     return true;
 }

@@ -15,11 +15,10 @@ namespace dnvme::daemon {
 /// The requests that are waiting for other nodes. State thread only.
 class Waiting {
   public:
-    using BeforeEnd = std::function<void(const std::optional<Observation>& seen)>;
+    using BeforeEnd = std::function<void()>;
 
-    /// @p timeout limits the wait for online nodes. @p before_end runs before a request ends, with
-    /// the latest observation. It can publish the status, because the client may query another node
-    /// next.
+    /// @p timeout limits the wait for online nodes. @p before_end runs before a request ends. It
+    /// can publish the status, because the client may query another node next.
     Waiting(Operations& operations, StateThread& thread, std::chrono::milliseconds timeout,
             BeforeEnd before_end)
         : operations_(operations),

@@ -38,55 +38,87 @@ bool holds_again(const plan::KernelState& kernel, const std::string& uuid) {
 
 Simulator::Simulator() : disks_(kernel_), gates_(kernel_), heads_(kernel_), remotes_(kernel_) {}
 
-plan::KernelState Simulator::state() const {
-    plan::KernelState state = kernel_;
-    auto holders = plan::count_holders(kernel_);
+void Simulator::read_status(plan::DmDevice& device) const {
+    if (device.table.empty())
+        return;
+    if (device.table[0].type == "raid")
+        device.raid = health(device);
+    const auto full = filled_.find(device.uuid);
+    device.is_low = full != filled_.end() && device.sectors() <= full->second;
+    const auto out = exhausted_.find(device.uuid);
+    device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
+    if (device.table[0].type != "dnvme")
+        return;
+    // Preallocation takes no time here.
+    device.preallocation.assign(plan::preallocated_thins(device).size(),
+                                DNVME_PREALLOCATION_COMPLETE);
+    const auto fenced = gates_fenced_.find(device.uuid);
+    device.leg = fenced == gates_fenced_.end() ? DNVME_STATE_LIVE : fenced->second;
+}
+
+plan::KernelState Simulator::with_status(plan::KernelState state) const {
+    auto holders = plan::count_holders(state);
     for (auto& [uuid, device] : state.dm) {
         const auto foreign = foreign_opens_.find(uuid);
         device.opens = static_cast<std::int32_t>(holders[uuid]);
         device.opens += foreign == foreign_opens_.end() ? 0 : foreign->second;
-        if (device.table.empty())
-            continue;
-        if (device.table[0].type == "raid")
-            device.raid = health(device);
-        const auto full = filled_.find(uuid);
-        device.is_low = full != filled_.end() && device.sectors() <= full->second;
-        const auto out = exhausted_.find(uuid);
-        device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
-        if (device.table[0].type != "dnvme")
-            continue;
-        // Preallocation takes no time here.
-        device.preallocation.assign(plan::preallocated_thins(device).size(),
-                                    DNVME_PREALLOCATION_COMPLETE);
-        const auto fenced = gates_fenced_.find(uuid);
-        device.leg = fenced == gates_fenced_.end() ? DNVME_STATE_LIVE : fenced->second;
+        read_status(device);
     }
     for (auto& [name, head] : state.heads)
         head.size_bytes = heads_.size_of(name);
     return state;
 }
 
-Result<plan::KernelState> Simulator::probe(const std::vector<BlockDevice>& /*labelled*/) {
+/// A null @p part selects everything.
+Result<plan::KernelState> Simulator::probe_selected(const KernelPart* part) {
     if (probe_errno_ != 0)
         return refused(probe_errno_, "list dm devices");
     if (remotes_.has_network()) {
         finish_rebuilds();
         history_.clear();
-        for (const auto& [nqn, connection] : kernel_.connections)
-            remotes_.look_up(connection);
+        for (const auto& [nqn, connection] : kernel_.connections) {
+            if (part == nullptr || part->contains(id_of_nqn(nqn)))
+                remotes_.look_up(connection);
+        }
     }
-    return state();
+    plan::KernelState probed = part == nullptr ? state() : with_status(select_part(kernel_, *part));
+    devices_read_ += probed.dm.size();
+    return probed;
+}
+
+Result<plan::KernelState> Simulator::probe(const std::vector<BlockDevice>& /*labelled*/) {
+    return probe_selected(nullptr);
+}
+
+Result<plan::KernelState> Simulator::probe_part(const std::vector<BlockDevice>& /*labelled*/,
+                                                const KernelPart& part) {
+    return probe_selected(&part);
+}
+
+Result<plan::KernelState> Simulator::probe_busy_ports() {
+    const bool is_alone = kernel_.foreign_listeners.empty() && kernel_.foreign_ports.empty();
+    return is_alone ? select_part(kernel_, {}) : kernel_;
+}
+
+Result<plan::KernelState> Simulator::probe_connections() {
+    plan::KernelState state;
+    state.connections = kernel_.connections;
+    return state;
 }
 
 void Simulator::ask_members(plan::KernelState& state) {
-    for (const auto& [uuid, device] : this->state().dm) {
-        if (const auto asked = state.dm.find(uuid); asked != state.dm.end()) {
-            asked->second.leg = device.leg;
-            asked->second.raid = device.raid;
-            asked->second.copy = device.copy;
-            asked->second.is_low = device.is_low;
-            asked->second.is_exhausted = device.is_exhausted;
-        }
+    for (auto& [uuid, asked] : state.dm) {
+        const auto there = kernel_.dm.find(uuid);
+        if (there == kernel_.dm.end())
+            continue;
+        plan::DmDevice device = there->second;
+        read_status(device);
+        asked.leg = device.leg;
+        asked.raid = device.raid;
+        asked.copy = device.copy;
+        asked.is_low = device.is_low;
+        asked.is_exhausted = device.is_exhausted;
+        devices_read_++;
     }
 }
 

@@ -26,9 +26,12 @@ class Simulator final : public Kernel {
     Disks& disks() override { return disks_; }
     Heads& heads() override { return heads_; }
     Result<plan::KernelState> probe(const std::vector<BlockDevice>& labelled) override;
+    Result<plan::KernelState> probe_part(const std::vector<BlockDevice>& labelled,
+                                         const KernelPart& part) override;
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override { return kernel_; }
-    Result<plan::KernelState> probe_connections() override { return kernel_; }
+    Result<plan::KernelState> probe_busy_ports() override;
+    Result<plan::KernelState> probe_connections() override;
     Status load_node_modules() override { return node_modules_; }
     Status run(const plan::Action& action) override;
     std::vector<FenceResult> fence_all(const std::vector<plan::Fence>& fences) override;
@@ -147,12 +150,17 @@ class Simulator final : public Kernel {
     void open_device(const std::string& dm_uuid, int by = 1) { foreign_opens_[dm_uuid] += by; }
 
     /// Returns the kernel state with current open counts.
-    [[nodiscard]] plan::KernelState state() const;
+    [[nodiscard]] plan::KernelState state() const { return with_status(kernel_); }
+    /// The number of times that a probe or ask_members() has read a dm device.
+    [[nodiscard]] std::size_t devices_read() const { return devices_read_; }
     /// Descriptions of all executed actions, oldest first.
     [[nodiscard]] const std::vector<std::string>& history() const { return history_; }
 
   private:
     static void end_copy(plan::DmDevice& device, char state);
+    [[nodiscard]] plan::KernelState with_status(plan::KernelState state) const;
+    void read_status(plan::DmDevice& device) const;
+    Result<plan::KernelState> probe_selected(const KernelPart* part);
     Status injected_fault(const std::string& description);
     void apply(const plan::Action& action);
     void apply(const plan::ReloadDm& reload);
@@ -162,6 +170,7 @@ class Simulator final : public Kernel {
     std::string no_tls_;
     Status node_modules_;
     int probe_errno_ = 0;
+    std::size_t devices_read_ = 0;
     SimDisks disks_;
     SimGates gates_;
     SimHeads heads_;

@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +43,16 @@ class Catalog {
 
     /// These use the state of the last update. Errors: those of load().
     [[nodiscard]] Result<Loaded> load(const Scope& scope) const;
+    /// Loads the volumes and snapshots that have changed since @p known was loaded, if @p known has
+    /// them or @p node takes part in them, and those of @p uuids. Scope::names of the result has
+    /// the uuids of all of them and of their related records, including deleted ones. Returns
+    /// nullopt if another kind of record has changed, or if @p known is too old.
+    [[nodiscard]] Result<std::optional<Loaded>> load_changes(const Loaded& known,
+                                                             const std::string& node,
+                                                             std::set<std::string> uuids) const;
+    /// Merges the result of load_changes() and the present statuses into @p known. Returns false,
+    /// and changes nothing, if the caller must use load() instead.
+    [[nodiscard]] bool refresh(Loaded& known, const std::string& node) const;
     /// Returns the encoded records in @p scope, with what total_revision() needs.
     [[nodiscard]] Result<Snapshot> list(const Scope& scope) const;
     /// Returns the names of up to @p count volumes that satisfy @p selects, in order, beginning
@@ -63,6 +75,10 @@ class Catalog {
     Listener listener_ DNVME_GUARDED_BY(mutex_);
     bool has_reported_ DNVME_GUARDED_BY(mutex_) = false;
 };
+
+/// Applies @p changes, from Catalog::load_changes(), to @p known. Its statuses then report only on
+/// the changed volumes. Returns the state of the changed records before. Pure.
+Loaded merge_changes(Loaded& known, Loaded changes);
 
 /// Gives a store a Catalog, which load() then uses. The store must outlive this object.
 class CatalogStore : public ForwardingStore {

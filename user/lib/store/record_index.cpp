@@ -20,6 +20,9 @@ namespace {
 
 using Term = RecordIndex::Term;
 
+/// A reader that falls behind by more changes loads all of its records again.
+constexpr std::size_t kLoggedChanges = 4096;
+
 /// A volume is `unplaced` if a node of it is unknown. Every node then acts on it.
 enum class TermKind { uuid, name, node, disk, host, anti_affinity, unplaced };
 
@@ -46,6 +49,7 @@ bool is_scoped(std::string_view key) {
 
 void describe_snapshot(const v1::Snapshot& snapshot, RecordIndex::Item& item) {
     item.created_unix_ms = snapshot.created_unix_ms();
+    item.uuids.push_back(snapshot.uuid());
     for (const std::string* uuid :
          {&snapshot.uuid(), &snapshot.volume_uuid(), &snapshot.group(), &snapshot.clone_uuid()}) {
         add_term(item.links, TermKind::uuid, *uuid);
@@ -57,6 +61,9 @@ void describe_snapshot(const v1::Snapshot& snapshot, RecordIndex::Item& item) {
 
 void describe_device(const model::Topology& topology, const v1::Volume& volume,
                      RecordIndex::Item& item) {
+    if (volume.uuid() != item.uuids.front()) {
+        item.uuids.push_back(volume.uuid());
+    }
     for (const std::string* uuid :
          {&volume.uuid(), &volume.leg_set(), &volume.copy_of().volume_uuid(),
           &volume.flatten().attempt().destination()}) {
@@ -119,7 +126,29 @@ RecordIndex::Replaced RecordIndex::apply(const Delta& delta) {
         replace(key, entry, replaced);
     }
     refresh_volumes(replaced);
+    log_changes(replaced, delta.is_complete);
     return replaced;
+}
+
+void RecordIndex::log_changes(const Replaced& replaced, bool is_complete) {
+    bool restarts = is_complete;
+    for (const auto& [key, old] : replaced) {
+        if (is_scoped(key)) {
+            log_.push_back({.revision = revision_, .key = key, .old = old});
+        } else if (is_record(key)) {
+            restarts = true;
+        } else {
+            statuses_revision_ = revision_;
+        }
+        if (log_.size() > kLoggedChanges) {
+            log_start_ = log_.front().revision;
+            log_.pop_front();
+        }
+    }
+    if (restarts) {
+        log_.clear();
+        log_start_ = revision_;
+    }
 }
 
 void RecordIndex::replace(const std::string& key, const SharedEntry& entry, Replaced& replaced) {
@@ -184,6 +213,7 @@ RecordIndex::Item RecordIndex::describe(const SharedEntry& entry) {
         describe_volume(record->volume(), item);
     } else if (record->has_leg_set()) {
         add_term(item.links, TermKind::uuid, record->leg_set().uuid());
+        item.uuids.push_back(record->leg_set().uuid());
     } else if (record->has_snapshot()) {
         describe_snapshot(record->snapshot(), item);
     } else if (record->has_node()) {
@@ -202,6 +232,7 @@ RecordIndex::Item RecordIndex::describe(const SharedEntry& entry) {
 
 void RecordIndex::describe_volume(const v1::VolumeRecord& record, Item& item) const {
     item.name = record.has_replica() ? record.replica().volume_name() : record.name();
+    item.uuids.push_back(record.uuid());
     add_term(item.links, TermKind::uuid, record.uuid());
     add_term(item.links, TermKind::uuid, record.replica().volume_uuid());
     add_term(item.tags, TermKind::name, stem_of(record.name()));
@@ -375,6 +406,45 @@ Selection RecordIndex::select(const Scope& scope) const {
     }
     selection.omitted = std::make_shared<const model::Omitted>(usage_.without(usages));
     return selection;
+}
+
+std::optional<Scope> RecordIndex::scope_of_changes(const Loaded& known, const std::string& node,
+                                                   std::set<std::string> uuids) const {
+    if (known.revision < log_start_ || known.revision > revision_) {
+        return std::nullopt;
+    }
+    Scope scope{.names = std::move(uuids)};
+    const auto add_uuids = [&](const Items& items) {
+        for (const Item* item : items) {
+            scope.names.insert(item->uuids.begin(), item->uuids.end());
+        }
+    };
+    const auto concerns_reader = [&](const Item* item) {
+        return std::ranges::count(item->tags, term(TermKind::node, node)) != 0 ||
+               std::ranges::count(item->tags, term(TermKind::unplaced, "*")) != 0 ||
+               known.revisions.contains(item->entry->key);
+    };
+    for (auto change = log_.rbegin(); change != log_.rend() && change->revision > known.revision;
+         ++change) {
+        Items related;
+        for (const Item* item : {change->old.get(), find(change->key)}) {
+            if (item != nullptr) {
+                collect(item->links, related);
+                related.insert(item);
+            }
+        }
+        if (std::ranges::any_of(related, concerns_reader)) {
+            add_uuids(related);
+        }
+    }
+    // A uuid may also be the name of another volume, so the scope can grow more than once.
+    for (std::size_t count = 0; count != scope.names.size();) {
+        count = scope.names.size();
+        Items selected;
+        collect(terms_of(scope), selected);
+        add_uuids(selected);
+    }
+    return scope;
 }
 
 /// The links of the earlier items also reach everything that was related before the change.

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -32,6 +34,7 @@ class RecordIndex {
         SharedEntry entry;
         std::vector<Term> links{};
         std::vector<Term> tags{};
+        std::vector<std::string> uuids{};  ///< of the volumes, the leg set or the snapshot in it
         std::string name{};                ///< of a volume; the uuid of a disk or a host
         std::string nqn{};                 ///< of a host
         std::int64_t created_unix_ms = 0;  ///< of a snapshot
@@ -55,6 +58,15 @@ class RecordIndex {
     /// Returns the states of Catalog::Update for the result of the last apply().
     [[nodiscard]] std::pair<Selection, Selection> select_change(const Replaced& replaced) const;
 
+    /// Whether a status, an offline marker or the leader has changed after @p revision.
+    [[nodiscard]] bool has_newer_statuses(std::int64_t revision) const {
+        return statuses_revision_ > revision;
+    }
+    /// Returns the scope of Catalog::load_changes().
+    [[nodiscard]] std::optional<Scope> scope_of_changes(const Loaded& known,
+                                                        const std::string& node,
+                                                        std::set<std::string> uuids) const;
+
     /// See the methods of Catalog.
     [[nodiscard]] std::vector<std::string> volume_names(
         const std::string& after, std::size_t count,
@@ -65,6 +77,12 @@ class RecordIndex {
 
   private:
     using Items = std::set<const Item*>;
+    /// A change of a volume, a leg set or a snapshot.
+    struct LoggedChange {
+        std::int64_t revision = 0;
+        std::string key;
+        SharedItem old;  ///< null if the key was new
+    };
 
     void replace(const std::string& key, const SharedEntry& entry, Replaced& replaced);
     Item describe(const SharedEntry& entry);
@@ -72,6 +90,7 @@ class RecordIndex {
     void insert(SharedItem item);
     SharedItem remove(const std::string& key);
     void refresh_volumes(Replaced& replaced);
+    void log_changes(const Replaced& replaced, bool is_complete);
 
     [[nodiscard]] const Item* find(const std::string& key) const;
     template <class Visit>
@@ -93,6 +112,11 @@ class RecordIndex {
     std::set<std::string> notes_;
     SharedEntry revision_base_;
     TotalUsage usage_;
+    /// All changes of records after the revision log_start_, oldest first. A change of a record
+    /// that every Scope selects restarts the log.
+    std::deque<LoggedChange> log_;
+    std::int64_t log_start_ = 0;
+    std::int64_t statuses_revision_ = 0;
 };
 
 }  // namespace dnvme::store

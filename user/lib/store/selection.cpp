@@ -87,7 +87,11 @@ Result<Loaded> decode(const Selection& selection) {
     }
     Loaded loaded = std::move(decoder).finish();
     loaded.cluster.omitted = selection.omitted;
+    fill_statuses(selection, loaded);
+    return loaded;
+}
 
+void fill_statuses(const Selection& selection, Loaded& loaded) {
     const model::Topology topology(loaded.cluster);
     std::map<std::string, std::vector<const v1::Volume*>> by_node;
     for (const auto& [name, volume] : loaded.cluster.volumes) {
@@ -105,10 +109,13 @@ Result<Loaded> decode(const Selection& selection) {
             std::ranges::copy_if(unowned, std::back_inserter(volumes), [&](const auto* volume) {
                 return !topology.has_controller_on(*volume, node);
             });
+            if (own->second.volumes_size() != 0 || own->second.connected_size() != 0 ||
+                own->second.host_connections().groups_size() != 0) {
+                own->second = status->summary();
+            }
             status->add_volumes(volumes, own->second);
         }
     }
-    return loaded;
 }
 
 }  // namespace dnvme::store

@@ -44,5 +44,8 @@ struct Selection {
 
 /// Errors: those of decode_all().
 Result<Loaded> decode(const Selection& selection);
+/// Replaces the statuses of the online nodes in @p loaded by those of @p selection, with the parts
+/// about the volumes in @p loaded.
+void fill_statuses(const Selection& selection, Loaded& loaded);
 
 }  // namespace dnvme::store

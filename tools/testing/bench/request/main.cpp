@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What dnvmed itself takes to carry out a request, beside 10 and 200 volumes that are there.
+// The processor time of a request in dnvmed, beside 10 and beside 1000 volumes.
 #include <benchmark/benchmark.h>
 #include <spdlog/spdlog.h>
 
@@ -44,7 +44,7 @@ void delete_volume(benchmark::State& state, std::uint32_t legs) {
 int main(int argc, char** argv) {
     using namespace dnvme::bench;
     spdlog::set_level(spdlog::level::off);
-    for (const std::int64_t volumes : {10, 200}) {
+    for (const std::int64_t volumes : {10, 1000}) {
         const auto add = [&](const char* name, const auto& time) {
             benchmark::RegisterBenchmark(name, time)->Arg(volumes)->Unit(benchmark::kMillisecond);
         };

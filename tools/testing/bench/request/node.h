@@ -6,7 +6,7 @@
 
 #include "agent/agent.h"
 #include "operations/runner.h"
-#include "store/store.h"
+#include "store/catalog.h"
 #include "timed_simulator.h"
 
 namespace dnvme::bench {
@@ -25,11 +25,13 @@ class Node {
 
   private:
     template <class Request>
-    void run(Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
+    void run(const char* method,
+             Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
              const Request& request);
     void furnish();
 
-    std::unique_ptr<store::Store> store_;
+    std::unique_ptr<store::Store> sqlite_;
+    store::CatalogStore store_;
     TimedSimulator machine_;
     daemon::Agent agent_;
     daemon::Operations operations_;

@@ -18,6 +18,11 @@ class TimedSimulator final : public sys::Kernel {
         const Lap lap(ticks_);
         return machine_.probe(labelled);
     }
+    Result<plan::KernelState> probe_part(const std::vector<sys::BlockDevice>& labelled,
+                                         const sys::KernelPart& part) override {
+        const Lap lap(ticks_);
+        return machine_.probe_part(labelled, part);
+    }
     void ask_members(plan::KernelState& state) override {
         const Lap lap(ticks_);
         machine_.ask_members(state);
@@ -27,6 +32,7 @@ class TimedSimulator final : public sys::Kernel {
         return machine_.run(action);
     }
     Result<plan::KernelState> probe_exports() override { return machine_.probe_exports(); }
+    Result<plan::KernelState> probe_busy_ports() override { return machine_.probe_busy_ports(); }
     Result<plan::KernelState> probe_connections() override { return machine_.probe_connections(); }
     std::vector<sys::FenceResult> fence_all(const std::vector<plan::Fence>& fences) override {
         return machine_.fence_all(fences);
@@ -37,7 +43,7 @@ class TimedSimulator final : public sys::Kernel {
     }
     Result<sys::CommandDevice> open_commands() override { return machine_.open_commands(); }
 
-    /// Milliseconds of one CPU in probe(), ask_members() and run() so far.
+    /// Milliseconds of one CPU in the probes of devices and in run() so far.
     [[nodiscard]] double spent_ms() const {
         return 1000.0 * static_cast<double>(ticks_) / CLOCKS_PER_SEC;
     }

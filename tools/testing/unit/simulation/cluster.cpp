@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
+#include "../store/indexed_store.h"
 #include "base/unix_time.h"
 #include "data_path.h"
 #include "ha/failover.h"
@@ -113,7 +114,45 @@ Result<std::int64_t> Node::transact(const std::vector<store::Compare>& compares,
     return ForwardingStore::transact(compares, writes);
 }
 
+/// The daemon learns of these changes through dm and udev events.
+void Node::notice_kernel_events() {
+    static_cast<void>(agent_->sees_members_change());
+    if (agent_->sees_devices_change())
+        agent_->require_full_run();
+}
+
+/// A full run must find exactly the work that a partial run finds. In particular, it finds nothing
+/// after a partial run that has left nothing to do.
+void Node::compare_plans() {
+    notice_kernel_events();
+    const daemon::Proposal nothing{.uuids = {}, .edit = [](model::Cluster& /*cluster*/) {}};
+    auto partial = agent_->simulate(nothing, {.is_partial = true});
+    if (!partial || !partial->outcome.is_partial)
+        return;
+    daemon::DryRun full = agent_->simulate(nothing, {}).value();
+    network_.compared_plans += partial->outcome.planned < full.outcome.planned ? 1 : 0;
+    const auto findings = [](const daemon::DryRun& run) {
+        std::multiset<std::string> all(run.plan.begin(), run.plan.end());
+        for (const auto* reasons :
+             {&run.outcome.down, &run.outcome.growing, &run.outcome.lacking}) {
+            for (const auto& [uuid, why] : *reasons)
+                all.insert(fmt::format("{} {}", uuid, why));
+        }
+        for (const auto& [scope, error] : run.outcome.failed)
+            all.insert(fmt::format("{} fails: {}", scope, error.message()));
+        return all;
+    };
+    std::vector<std::string> difference;
+    std::ranges::set_symmetric_difference(findings(*partial), findings(full),
+                                          std::back_inserter(difference));
+    if (!difference.empty())
+        network_.ledger.note(fmt::format("a partial and a full run of {} differ in: {}", name,
+                                         fmt::join(difference, "; ")));
+}
+
 void Node::work(const std::function<void()>& what) {
+    if (network_.protections.plans_partially)
+        compare_plans();
     is_busy = true;
     what();
     is_busy = false;
@@ -123,14 +162,17 @@ void Node::work(const std::function<void()>& what) {
     }
     if (machine.has_pause(/*for_ever=*/true))
         network_.ledger.note(name + " leaves a frontend paused without a limit");
-    const daemon::Observation seen = agent_->observe_outcome().value();
+    const daemon::Observation seen =
+        agent_->observe_outcome(store::load(*this, agent_->scope()).value()).value();
     status = daemon::make_status(seen, status, 0);
     agent_->note_reported(seen);
+    if (network_.protections.plans_partially)
+        compare_plans();
 }
 
 daemon::Outcome Node::reconcile() {
     daemon::Outcome outcome;
-    work([&] { outcome = agent_->reconcile(); });
+    work([&] { outcome = agent_->reconcile({}, {.is_partial = true}); });
     const model::Cluster known = is_free() ? agent_->records().cluster : model::Cluster();
     for (const auto& [volume, part] : known.volumes) {
         // Only let_time_pass() ends the delay, because the real clock would make runs differ.
@@ -187,6 +229,9 @@ Cluster::Cluster(Protections protections, bool takes_heads, bool encrypts)
         store_ = std::make_unique<LaterReleaseStore>(
             std::move(store_), [this](std::string loss) { network.ledger.note(std::move(loss)); });
     }
+    // Without a catalog, every run is full.
+    if (protections.plans_partially)
+        store_ = std::make_unique<store::IndexedStore>(std::move(store_));
     network.takes_heads = takes_heads;
     network.protections = protections;
     if (encrypts) {

@@ -56,6 +56,8 @@ class Node final : private store::ForwardingStore {
                                   const std::vector<store::Write>& writes) override;
     Status step();
     std::optional<plan::ActivationAnswer> answer(const plan::ActivationCommand& command);
+    void notice_kernel_events();
+    void compare_plans();
     void work(const std::function<void()>& what);
 
     Network& network_;

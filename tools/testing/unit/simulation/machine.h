@@ -29,6 +29,8 @@ struct Protections {
     bool pauses = true;     ///< else a paused frontend admits writes
     /// Not a protection. The records have fields of a later release; see later_release.h.
     bool has_later_fields = false;
+    /// Not a protection. The cluster has more volumes, and the agents make partial runs.
+    bool plans_partially = false;
 };
 
 /// The machines and their shared state.
@@ -39,6 +41,8 @@ struct Network {
     ThinLedger thin_ledger{ledger, thins};
     std::set<std::string> successors;  ///< uuids of all logical disks that members have moved to
     Protections protections;
+    /// The plans of partial runs that omitted a volume, and were compared with those of full runs.
+    std::size_t compared_plans = 0;
     bool takes_heads = false;  ///< as plan::KernelState::takes_heads
     /// The cluster keys of every node. If they are set, new volumes are encrypted.
     std::shared_ptr<const keys::KeyRing> key_ring;

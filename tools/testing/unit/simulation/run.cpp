@@ -302,7 +302,11 @@ bool Life::run_long() {
     int quiet = 0;
     for (int round = 0; round < kMostRounds && quiet < kQuietRounds && goes_on(); round++) {
         cluster_.let_time_pass();
-        quiet = run_all() ? 0 : quiet + 1;
+        const bool has_worked = run_all();
+        // The first run after a long time is full.
+        for (int i = 0; cluster_.network.protections.plans_partially && has_worked && i < 2; i++)
+            run_all();
+        quiet = has_worked ? 0 : quiet + 1;
     }
     return quiet == kQuietRounds;
 }
@@ -446,6 +450,12 @@ Verdict Life::live() {
         request(resize("v1", 1000 * model::kGiB));
     if (writes_ == 0)
         ledger().note("the first volume takes no write while all is well");
+    for (const char* name : {"v3", "v4"}) {
+        if (cluster_.network.protections.plans_partially) {
+            request(create_volume(name));
+            request(attach(name));
+        }
+    }
     if (flattens_) {
         request(clone("c1", "v1"));
         request(attach("c1"));
@@ -470,7 +480,10 @@ Verdict Life::live() {
         recover();
     if (goes_on())
         delete_all();
-    return {.violations = ledger().violations(), .story = "", .writes = writes};
+    return {.violations = ledger().violations(),
+            .story = "",
+            .writes = writes,
+            .compared_plans = cluster_.network.compared_plans};
 }
 
 }  // namespace

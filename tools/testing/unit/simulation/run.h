@@ -13,6 +13,7 @@ struct Verdict {
     std::vector<std::string> violations;  ///< the first ones, which end the run
     std::string story;                    ///< all events and the logs of the daemons
     std::size_t writes = 0;               ///< acknowledged while there were faults
+    std::size_t compared_plans = 0;       ///< see Network::compared_plans
 };
 
 /// Creates a cluster with a volume. Host writes, requests and faults then occur in an order that

@@ -46,6 +46,22 @@ TEST(Simulation, RandomRunsKeepTheInvariantsAndRecover) {
     EXPECT_TRUE(count < kRuns || writes > count) << "too few host writes were acknowledged";
 }
 
+TEST(Simulation, PartialRunsFindTheSameWorkAsFullRuns) {
+    const unsigned first = setting("DNVME_TEST_SEED", 0);
+    const unsigned count = setting("DNVME_TEST_SIMULATIONS", kRuns / 4);
+    std::size_t compared = 0;
+    for (unsigned seed = first; seed < first + count; seed++) {
+        const Verdict verdict = live(seed, {.plans_partially = true});
+        if (count == 1)
+            std::cout << verdict.story;
+        if (!verdict.violations.empty())
+            ADD_FAILURE() << "seed " << seed << ": " << verdict.violations.front();
+        compared += verdict.compared_plans;
+    }
+    std::cout << compared << " plans compared\n";
+    EXPECT_GT(compared, 20U * count) << "too few runs were partial";
+}
+
 /// With these seeds a daemon once waited forever. They reproduce that only while the sequence of
 /// random draws stays the same.
 TEST(Simulation, RegressionSeedsHaveNoViolations) {

@@ -108,5 +108,42 @@ TEST_F(CatalogScopes, AllocationsConflictOnlyOnTheSameNode) {
     EXPECT_TRUE(Change(stale).put(volume("d", "n2")).commit(*store_));
 }
 
+TEST_F(CatalogScopes, ChangesOmitUnchangedVolumesAndThoseOfOtherNodes) {
+    const Loaded known = in({.nodes = {"n1"}});
+    ASSERT_TRUE(Change(in({})).put(volume("c", "n1")).put(volume("d", "n2")).commit(*store_));
+    in({});
+    const auto changes = store_->catalog()->load_changes(known, "n1", {}).value();
+    ASSERT_TRUE(changes);
+    EXPECT_THAT(changes->cluster.volumes, ElementsAre(Key("c")));
+    EXPECT_THAT(changes->scope.names, ElementsAre("u-c"));
+}
+
+TEST_F(CatalogScopes, RefreshAppliesNewRenamedAndErasedVolumes) {
+    Loaded known = in({.nodes = {"n1"}});
+    const auto expect_refreshed = [&] {
+        const Loaded now = in({.nodes = {"n1"}});
+        ASSERT_TRUE(store_->catalog()->refresh(known, "n1"));
+        EXPECT_EQ(known.revision, now.revision);
+        EXPECT_EQ(known.revisions, now.revisions);
+    };
+    v1::Volume renamed = volume("a", "n1");
+    renamed.set_name("z");
+    ASSERT_TRUE(Change(in({.names = {"a"}})).put(renamed).put(volume("c", "n1")).commit(*store_));
+    expect_refreshed();
+    EXPECT_THAT(known.cluster.volumes, ElementsAre(Key("c"), Key("z")));
+    ASSERT_TRUE(Change(in({.names = {"z"}})).erase(renamed).commit(*store_));
+    expect_refreshed();
+    EXPECT_THAT(known.cluster.volumes, ElementsAre(Key("c")));
+}
+
+TEST_F(CatalogScopes, RefreshIsRefusedAfterAHostHasChanged) {
+    Loaded known = in({.nodes = {"n1"}});
+    v1::Host host;
+    host.set_name("h2");
+    ASSERT_TRUE(Change(in({})).put(host).commit(*store_));
+    in({});
+    EXPECT_FALSE(store_->catalog()->refresh(known, "n1"));
+}
+
 }  // namespace
 }  // namespace dnvme::store

@@ -15,6 +15,7 @@
 #include "plan/actions/action.h"
 #include "plan/actions/batch.h"
 #include "plan/state/kernel_state.h"
+#include "sys/backend/kernel_part.h"
 #include "sys/backend/run_parallel.h"
 #include "sys/dm/fence_all.h"
 #include "sys/nvmet/command_device.h"
@@ -145,6 +146,11 @@ class Kernel {
     /// Reads the state of all dnvme objects. @p labelled, from Disks::labelled(), gives the disk
     /// paths.
     virtual Result<plan::KernelState> probe(const std::vector<BlockDevice>& labelled) = 0;
+    /// Like probe(), but returns only the objects of @p part and the node-wide state.
+    virtual Result<plan::KernelState> probe_part(const std::vector<BlockDevice>& labelled,
+                                                 const KernelPart& part) {
+        return probe(labelled).map([&](const auto& state) { return select_part(state, part); });
+    }
     /// Refreshes the open counts of the devices @p uuids in @p state. probe() may return cached
     /// counts.
     virtual void count_opens(plan::KernelState& /*state*/, const std::set<std::string>& /*uuids*/) {
@@ -153,6 +159,8 @@ class Kernel {
     virtual void ask_members(plan::KernelState& state) = 0;
     /// A cheaper probe() for frequent polling. Reads only the exports and their connected peers.
     virtual Result<plan::KernelState> probe_exports() = 0;
+    /// Like probe_exports(), but may omit everything that plan::busy_port_offsets() does not read.
+    virtual Result<plan::KernelState> probe_busy_ports() { return probe_exports(); }
     /// Reads only the outgoing NVMe connections.
     virtual Result<plan::KernelState> probe_connections() = 0;
     /// Whether any machine responds at one of @p portals. Takes 1.5 seconds if none does.
