@@ -29,8 +29,8 @@ const std::string& source_id(const spec::CreateVolumeRequest& request) {
 /// The sites that the orchestrator accepts, best first.
 std::vector<std::string> requested_sites(const spec::CreateVolumeRequest& request) {
     std::vector<std::string> sites;
-    const auto& wishes = request.accessibility_requirements();
-    for (const auto* topologies : {&wishes.preferred(), &wishes.requisite()}) {
+    const auto& requirements = request.accessibility_requirements();
+    for (const auto* topologies : {&requirements.preferred(), &requirements.requisite()}) {
         for (const spec::Topology& topology : *topologies) {
             if (topology.segments().contains(kSiteKey)) {
                 sites.push_back(topology.segments().at(kSiteKey));

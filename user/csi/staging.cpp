@@ -105,9 +105,10 @@ Status mount_staged(Cluster& cluster, const v1::VolumeView& view, const Device& 
         return std::ranges::count(mounts, device.number, &Mount::device) != 0;
     });
     return is_mounted
-        .and_then([&](bool elsewhere) {
-            return elsewhere || is_read_only(capability) ? Status()
-                                                         : check_file_system(device.path, *type);
+        .and_then([&](bool has_other_mount) {
+            return has_other_mount || is_read_only(capability)
+                       ? Status()
+                       : check_file_system(device.path, *type);
         })
         .and_then([&] { return add_mount(device.path, path, *type, options); });
 }

@@ -122,30 +122,30 @@ Status ObservedStore::revoke(store::LeaseId lease) {
 }
 
 template <class T>
-Result<T> ImpatientStore::in_words(Result<T> answer) {
+Result<T> FailFastStore::in_words(Result<T> answer) {
     if (!answer && answer.error().code() == Code::unavailable) {
         return tl::unexpected(health_.error());
     }
     return answer;
 }
 
-Result<store::Snapshot> ImpatientStore::list_at_least(const std::string& prefix,
-                                                      std::int64_t revision) {
+Result<store::Snapshot> FailFastStore::list_at_least(const std::string& prefix,
+                                                     std::int64_t revision) {
     if (health_.outage()) {
         return tl::unexpected(health_.error());
     }
     return in_words(ForwardingStore::list_at_least(prefix, revision));
 }
 
-Result<store::Delta> ImpatientStore::changes_after(std::uint64_t position, std::int64_t revision) {
+Result<store::Delta> FailFastStore::changes_after(std::uint64_t position, std::int64_t revision) {
     if (health_.outage()) {
         return tl::unexpected(health_.error());
     }
     return in_words(ForwardingStore::changes_after(position, revision));
 }
 
-Result<std::int64_t> ImpatientStore::transact(const std::vector<store::Compare>& compares,
-                                              const std::vector<store::Write>& writes) {
+Result<std::int64_t> FailFastStore::transact(const std::vector<store::Compare>& compares,
+                                             const std::vector<store::Write>& writes) {
     if (health_.outage()) {
         return tl::unexpected(health_.error());
     }

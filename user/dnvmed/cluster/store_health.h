@@ -72,9 +72,9 @@ class ObservedStore : public store::ForwardingStore {
 
 /// Fails calls at once during a known outage, for callers that must not block. Other users of the
 /// store detect the recovery. Thread-safe if the wrapped store is.
-class ImpatientStore : public store::ForwardingStore {
+class FailFastStore : public store::ForwardingStore {
   public:
-    ImpatientStore(Store& below, StoreHealth& health) : ForwardingStore(below), health_(health) {}
+    FailFastStore(Store& below, StoreHealth& health) : ForwardingStore(below), health_(health) {}
 
     Result<store::Snapshot> list_at_least(const std::string& prefix,
                                           std::int64_t revision) override;

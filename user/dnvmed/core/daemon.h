@@ -181,7 +181,7 @@ class Daemon {
     StoreHealth health_;
     store::CatalogStore indexed_;
     ObservedStore observed_;
-    ImpatientStore fail_fast_;  ///< used by the state thread
+    FailFastStore fail_fast_;  ///< used by the state thread
     KeyKeeper keys_;
     std::mutex rotation_;  ///< held during rotate_key()
     Agent agent_;

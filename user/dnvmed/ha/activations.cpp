@@ -33,7 +33,7 @@ constexpr std::chrono::milliseconds kNextCommand{20};
 constexpr std::chrono::milliseconds kAllCommands{200};
 
 /// Whether the controller is becoming the owner, but does not serve yet.
-bool is_on_its_way(const plan::ActivationAnswer& answer) {
+bool is_in_progress(const plan::ActivationAnswer& answer) {
     return answer.state == NVME_MPATH_EXT_STATE_ACTIVATING && answer.retry_100ms != 0;
 }
 
@@ -242,7 +242,7 @@ void Activations::take_up(const std::vector<Received>& commands, std::vector<Gro
     for (const Received& received : commands) {
         const auto verdict = plan::decide(received.command, records_.cluster, ready);
         if (verdict.changes.empty()) {
-            if (is_on_its_way(verdict.answer) && timeout_.count() != 0) {
+            if (is_in_progress(verdict.answer) && timeout_.count() != 0) {
                 waiting_.push_back(wait_for(received));
             } else {
                 answer(received, verdict.answer);
@@ -292,7 +292,7 @@ void Activations::finish(std::vector<Waiting> waiting) {
             continue;
         }
         const auto done = plan::conclude(received.command, records_.cluster, ready);
-        if (is_on_its_way(done) && now < one.until) {
+        if (is_in_progress(done) && now < one.until) {
             waiting_.push_back(std::move(one));
             continue;
         }

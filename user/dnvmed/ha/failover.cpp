@@ -33,7 +33,7 @@ class FailoverDecision {
     [[nodiscard]] bool is_lost(const std::string& node) const;
     [[nodiscard]] bool is_silent(const std::string& node) const;
     [[nodiscard]] bool waits_for_daemon(const std::string& node) const;
-    [[nodiscard]] bool owes_a_receipt() const;
+    [[nodiscard]] bool awaits_receipt() const;
     [[nodiscard]] bool has_lost_a_leg(const std::string& node) const;
     [[nodiscard]] std::optional<std::uint32_t> successor() const;
     [[nodiscard]] Takeover takeover(v1::Volume volume, const std::string& lost) const {
@@ -69,7 +69,7 @@ bool FailoverDecision::is_silent(const std::string& node) const {
 }
 
 /// Whether this is a leg that has yet to fence the previous owner of the volume above it.
-bool FailoverDecision::owes_a_receipt() const {
+bool FailoverDecision::awaits_receipt() const {
     return std::ranges::any_of(topology_.above(volume_), [this](const v1::Volume* top) {
         return std::ranges::any_of(top->legs(), [&](const v1::Leg& leg) {
             return topology_.below(leg) == &volume_ && !model::is_fenced_off(*top, leg.members(0));
@@ -89,7 +89,7 @@ bool FailoverDecision::has_lost_a_leg(const std::string& node) const {
 /// Whether an owner change of this volume, or of one above or below it, needs the daemon of
 /// @p node.
 bool FailoverDecision::waits_for_daemon(const std::string& node) const {
-    return !model::has_served(volume_) || owes_a_receipt() || has_lost_a_leg(node);
+    return !model::has_served(volume_) || awaits_receipt() || has_lost_a_leg(node);
 }
 
 /// Whether @p node requires a failover. Being offline is not enough: the data path keeps serving

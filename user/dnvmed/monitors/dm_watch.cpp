@@ -20,11 +20,11 @@ Status DmWatch::start() {
         return pass(opened.error());
     }
     events_.emplace(std::move(*opened));
-    return watch_.set(events_->fd(), [this] { heard(); });
+    return watch_.set(events_->fd(), [this] { handle_events(); });
 }
 
 /// Rearms before the task probes, so that any later change raises a new event.
-void DmWatch::heard() {
+void DmWatch::handle_events() {
     if (auto armed = events_->arm(); !armed) {
         spdlog::error("{}", armed.error().message());
         watch_.clear();

@@ -19,7 +19,7 @@ class DmWatch {
     Status start();
 
   private:
-    void heard();
+    void handle_events();
 
     StateThread::Task task_;
     std::optional<sys::DmEvents> events_;

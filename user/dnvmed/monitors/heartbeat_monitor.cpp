@@ -26,8 +26,8 @@ milliseconds idle_time_of(const model::Cluster& cluster, const plan::Peers& peer
     for (const v1::Portal& portal : node->second.portals()) {
         const std::string address = model::canonical_address(portal.address());
         for (const auto& [port, addresses] : peers) {
-            if (const auto heard = addresses.find(address); heard != addresses.end()) {
-                least = std::min(least, heard->second);
+            if (const auto found = addresses.find(address); found != addresses.end()) {
+                least = std::min(least, found->second);
             }
         }
     }

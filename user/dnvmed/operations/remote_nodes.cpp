@@ -137,9 +137,9 @@ Status check_needs(const std::set<std::string>& nodes, const store::Statuses& st
     return {};
 }
 
-std::optional<Status> heard_from(const std::set<std::string>& nodes,
-                                 const store::Statuses& statuses, std::int64_t revision,
-                                 const std::vector<std::string>& owners) {
+std::optional<Status> result_of_nodes(const std::set<std::string>& nodes,
+                                      const store::Statuses& statuses, std::int64_t revision,
+                                      const std::vector<std::string>& owners) {
     bool all = true;
     for (const std::string& node : nodes) {
         const auto status = statuses.online.find(node);

@@ -32,9 +32,9 @@ Status check_needs(const std::set<std::string>& nodes, const store::Statuses& st
 /// Returns success if all @p nodes have reconciled @p revision, and nullopt while some have not, or
 /// wait for a member. Returns an error if a node is offline (with the errno EHOSTDOWN), or reports
 /// another failure in one of the scopes @p owners.
-std::optional<Status> heard_from(const std::set<std::string>& nodes,
-                                 const store::Statuses& statuses, std::int64_t revision,
-                                 const std::vector<std::string>& owners);
+std::optional<Status> result_of_nodes(const std::set<std::string>& nodes,
+                                      const store::Statuses& statuses, std::int64_t revision,
+                                      const std::vector<std::string>& owners);
 
 /// The timeout error. It names a node that has not reconciled @p revision, and the reason if the
 /// node reports one.

@@ -432,8 +432,8 @@ Result<std::optional<Pending>> Operations::carry_out(const Planner& planner, Pre
     return std::nullopt;
 }
 
-/// Like heard_from(), but also for this node. A node that dies during the request is treated as if
-/// it had been offline before.
+/// Like result_of_nodes(), but also for this node. A node that dies during the request is treated
+/// as if it had been offline before.
 std::optional<Status> Operations::check_nodes(Pending& pending,
                                               const store::Statuses& statuses) const {
     const auto is_offline = [&](const auto& node) { return !statuses.online.contains(node); };
@@ -450,8 +450,8 @@ std::optional<Status> Operations::check_nodes(Pending& pending,
         }
         pending.awaits_member = false;
     }
-    return heard_from(awaited_nodes(pending, statuses), statuses, pending.revision,
-                      pending.intent.owners);
+    return result_of_nodes(awaited_nodes(pending, statuses), statuses, pending.revision,
+                           pending.intent.owners);
 }
 
 /// An unreachable store or a failing Intent::finish leaves the request pending until it times out.
@@ -559,7 +559,7 @@ Error Operations::undo(const Intent& intent, const store::Scope& scope,
     if (!intent.undo) {
         return {error.code(), error.message() + " (dnvmed keeps retrying)", unfinished};
     }
-    if (auto written = take_back(intent, scope); !written) {
+    if (auto written = revert_records(intent, scope); !written) {
         return {
             error.code(),
             fmt::format("{}; the change was not rolled back: {} (dnvmed keeps trying to apply it)",
@@ -581,7 +581,7 @@ Error Operations::undo(const Intent& intent, const store::Scope& scope,
 }
 
 /// Reverts the records. Retries after conflicts, because agents write the same records.
-Status Operations::take_back(const Intent& intent, const store::Scope& scope) {
+Status Operations::revert_records(const Intent& intent, const store::Scope& scope) {
     for (int tries = 1;; ++tries) {
         const auto written = store::load(store_, scope).and_then([&](const store::Loaded& loaded) {
             return intent.undo(loaded.cluster).and_then([&](std::vector<Edit> edits) {

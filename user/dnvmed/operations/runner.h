@@ -89,7 +89,7 @@ class Operations {
     Status reconcile(const Intent& intent, std::int64_t revision, EventSink& events);
     Error undo(const Intent& intent, const store::Scope& scope, const std::set<std::string>& others,
                Error error);
-    Status take_back(const Intent& intent, const store::Scope& scope);
+    Status revert_records(const Intent& intent, const store::Scope& scope);
     Result<std::optional<Pending>> resume(Intent intent, store::Scope scope);
     void forget_request(const Intent& intent);
     void forget_old_requests();

@@ -40,7 +40,7 @@ void forget_unreleased(v1::Volume& volume, const std::string& node) {
 
 /// Reverts the change, so the owner keeps its legs. A stale member may still lack a receipt for an
 /// earlier owner change, and must provide it before it rejoins.
-void take_back(v1::Volume& volume) {
+void reverse_change(v1::Volume& volume) {
     v1::OwnerChange& owner_change = *volume.mutable_owner_change();
     owner_change.set_released(true);
     owner_change.set_reason("the owner change was rolled back");
@@ -211,7 +211,7 @@ void begin_owner_change(v1::Volume& volume, std::uint32_t owner) {
     const std::vector<v1::Controller> controllers = controllers_of(volume);
     if (!is_release_settled(volume)) {
         if (volume.owner_change().from() == owner)
-            take_back(volume);
+            reverse_change(volume);
         return;
     }
     if (controllers.at(volume.owner()).node() == controllers.at(owner).node())

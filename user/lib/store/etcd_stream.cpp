@@ -63,11 +63,12 @@ Result<std::optional<WatchResponse>> EtcdStream::next(Deadline deadline) {
         return pass(*wire_->refused);
     }
     while (true) {
-        const Deadline until = heard_ ? deadline : std::min(deadline, connected_until_);
+        const Deadline until = has_response_ ? deadline : std::min(deadline, connected_until_);
         void* tag = nullptr;
         bool ok = false;
         if (wire_->queue.AsyncNext(&tag, &ok, for_grpc(until)) != Queue::GOT_EVENT) {
-            const bool late = !heard_ && std::chrono::steady_clock::now() >= connected_until_;
+            const bool late =
+                !has_response_ && std::chrono::steady_clock::now() >= connected_until_;
             if (!late) {
                 return std::nullopt;
             }
@@ -78,7 +79,7 @@ Result<std::optional<WatchResponse>> EtcdStream::next(Deadline deadline) {
             return pass(lose());
         }
         if (step_ == Step::read) {
-            heard_ = true;
+            has_response_ = true;
             WatchResponse response = std::move(wire_->response);
             take_step();
             return response;

@@ -38,8 +38,8 @@ class EtcdStream {
     const std::shared_ptr<EtcdClient::Member> member_;
     std::unique_ptr<Wire> wire_;
     Step step_ = Step::start;
-    bool heard_ = false;        ///< at least one response has arrived
-    Deadline connected_until_;  ///< deadline for the first response
+    bool has_response_ = false;  ///< at least one response has arrived
+    Deadline connected_until_;   ///< deadline for the first response
 };
 
 }  // namespace dnvme::store

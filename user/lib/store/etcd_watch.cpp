@@ -30,8 +30,8 @@ Result<Changes> EtcdWatch::next(std::chrono::milliseconds timeout) {
     const Deadline deadline = Clock::now() + timeout;
     Changes changes;
     do {
-        if (auto heard = read(deadline, changes); !heard) {
-            return pass(heard.error());
+        if (auto received = read(deadline, changes); !received) {
+            return pass(received.error());
         }
     } while (changes.events.empty() && Clock::now() < deadline);
     if (changes.events.empty() && fault_reason_) {

@@ -23,7 +23,7 @@ Request make_request(Redundancy redundancy, std::uint32_t members, std::uint32_t
     return request;
 }
 
-Request with_wishes(Request request) {
+Request with_preferences(Request request) {
     request.members_on = Selector::parse({"tier=fast", "rack!=2"}).value();
     request.anti_affinity = "k10";
     return request;
@@ -64,7 +64,7 @@ void add_cases() {
     const Request raid6 = make_request(Redundancy::raid6, 8, 16);
     add("none", place_one, make_request(Redundancy::none, 1, 1));
     add("raid1", place_one, raid1);
-    add("raid1_labels_key", place_one, with_wishes(raid1));
+    add("raid1_labels_key", place_one, with_preferences(raid1));
     add("raid1_4_legs", place_one, make_request(Redundancy::raid1, 3, 4));
     add("raid6_16_legs", place_one, raid6);
     add("raid1_64_legs", place_one, make_request(Redundancy::raid1, 2, 64));

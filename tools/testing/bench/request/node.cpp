@@ -38,7 +38,7 @@ Node::Node(std::int64_t volumes)
       agent_(store_, machine_, plan::Settings{.node = "n1"}),
       operations_(store_, machine_, agent_, "n1") {
     demand(store::load(store_));  // the cluster's record
-    furnish();
+    set_up_node();
     for (std::int64_t number = 0; number < volumes; number++) {
         const std::string name = fmt::format("v{}", number);
         create_volume(name, 1);
@@ -49,7 +49,7 @@ Node::Node(std::int64_t volumes)
     }
 }
 
-void Node::furnish() {
+void Node::set_up_node() {
     v1::CreateNodeRequest node;
     node.set_name("n1");
     node.add_portals()->set_address("192.0.2.1");

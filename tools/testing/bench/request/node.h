@@ -28,7 +28,7 @@ class Node {
     void run(const char* method,
              Result<daemon::Intent> (*verb)(const daemon::Context&, const Request&),
              const Request& request);
-    void furnish();
+    void set_up_node();
 
     std::unique_ptr<store::Store> sqlite_;
     store::CatalogStore store_;

@@ -17,6 +17,7 @@
 
 #include "api/inventory.h"
 #include "cluster.h"
+#include "corrupt.h"
 #include "data_path.h"
 #include "ha/failover.h"
 #include "ha/owner_choice.h"
@@ -25,7 +26,6 @@
 #include "planner_for.h"
 #include "rebalance/node_rebalance.h"
 #include "requests.h"
-#include "spoil.h"
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
 #include "status/jobs.h"
@@ -152,10 +152,10 @@ class BadInput : public testing::TestWithParam<Design> {
                          daemon::OwnerChoice::Time(std::chrono::hours(hours)), 1);
     }
 
-    void for_each_spoilt(google::protobuf::Message& message, const std::string& what,
-                         const std::function<void()>& work) {
+    void for_each_corrupted(google::protobuf::Message& message, const std::string& what,
+                            const std::function<void()>& work) {
         unsigned made = 0;
-        spoil(message, words_, [&](const std::string& how) {
+        corrupt(message, words_, [&](const std::string& how) {
             const bool is_sampled =
                 made++ % kSampled == 0 || std::ranges::count(kOnceHarmful, how) > 0;
             if (!is_sampled && std::getenv("DNVME_TEST_SOAK") == nullptr)
@@ -224,13 +224,13 @@ class BadInput : public testing::TestWithParam<Design> {
         }});
     }
     template <class Record>
-    void spoil_record(const Record& record) {
-        spoil_record(store::key_of(record), record, [] {});
+    void corrupt_record(const Record& record) {
+        corrupt_record(store::key_of(record), record, [] {});
     }
     template <class Record>
-    void spoil_record(const std::string& key, Record record,
-                      const std::function<void()>& afterwards) {
-        for_each_spoilt(record, key, [&] {
+    void corrupt_record(const std::string& key, Record record,
+                        const std::function<void()>& afterwards) {
+        for_each_corrupted(record, key, [&] {
             if (!is_taken(key, store::encode(record)))
                 return;
             simulate_requests();
@@ -242,9 +242,9 @@ class BadInput : public testing::TestWithParam<Design> {
     /// Each corrupted request must be refused without a change, or be carried out without a
     /// failure.
     template <class Request>
-    void spoil_request(Verb<Request> verb, const std::string& text) {
+    void corrupt_request(Verb<Request> verb, const std::string& text) {
         auto request = parsed<Request>(text);
-        for_each_spoilt(request, request.GetTypeName(), [&] {
+        for_each_corrupted(request, request.GetTypeName(), [&] {
             const Status begun = ask(verb, request);
             const store::Loaded now = store::load(cluster_.store()).value();
             EXPECT_TRUE(begun || store::written_between(before_, now).empty())
@@ -279,9 +279,10 @@ TEST_P(BadInput, CorruptVolumeRecordDoesNotBlockOtherFailovers) {
         (void)ask(delete_volume("v1"));
     };
     for (const v1::Record& record : volumes)
-        spoil_record(store::kVolumePrefix + record.volume().uuid(), record.volume(), afterwards);
+        corrupt_record(store::kVolumePrefix + record.volume().uuid(), record.volume(), afterwards);
     for (const v1::Record& record : leg_sets)
-        spoil_record(store::kLegSetPrefix + record.leg_set().uuid(), record.leg_set(), afterwards);
+        corrupt_record(store::kLegSetPrefix + record.leg_set().uuid(), record.leg_set(),
+                       afterwards);
 }
 
 TEST_P(BadInput, InvalidVolumeIsReportedAndUnchangedUntilDeleted) {
@@ -327,65 +328,66 @@ TEST(BadInputCheck, DetectsACrashAndAFailedAssertion) {
 }
 
 TEST_P(BadInput, CorruptNodeDiskHostOrHeadRecordCrashesNoDaemon) {
-    spoil_record(before_.cluster.nodes.at("n1"));
-    spoil_record(before_.cluster.disks.at("n1d0"));
-    spoil_record(before_.cluster.hosts.at("h1"));
-    spoil_record(before_.cluster.heads.at("head"));
+    corrupt_record(before_.cluster.nodes.at("n1"));
+    corrupt_record(before_.cluster.disks.at("n1d0"));
+    corrupt_record(before_.cluster.hosts.at("h1"));
+    corrupt_record(before_.cluster.heads.at("head"));
 }
 
 TEST_P(BadInput, CorruptSnapshotRecordCrashesNoDaemon) {
     have(daemon::create_snapshot, "volumes: 'v1' name: 's'");
     ASSERT_TRUE(ask(detach("v1")));
-    spoil_record(cluster_.records().snapshots.at("v1@s"));
+    corrupt_record(cluster_.records().snapshots.at("v1@s"));
 }
 
 TEST_P(BadInput, CorruptSnapshotRequestIsRefusedOrCarriedOut) {
     have(daemon::create_snapshot, "volumes: 'v1' name: 's'");
     ASSERT_TRUE(ask(detach("v1")));
     before_ = store::load(cluster_.store()).value();
-    spoil_request(daemon::create_snapshot, "volumes: 'v1' name: 't'");
-    spoil_request(daemon::create_volume, "name: 'v2' source: 'v1@s'");
-    spoil_request(daemon::revert_volume, "volume: 'v1' snapshot: 's'");
-    spoil_request(daemon::delete_snapshot, "name: 'v1@s'");
+    corrupt_request(daemon::create_snapshot, "volumes: 'v1' name: 't'");
+    corrupt_request(daemon::create_volume, "name: 'v2' source: 'v1@s'");
+    corrupt_request(daemon::revert_volume, "volume: 'v1' snapshot: 's'");
+    corrupt_request(daemon::delete_snapshot, "name: 'v1@s'");
 }
 
 TEST_P(BadInput, CorruptNodeStatusIsTolerated) {
     const std::string key = store::status_key("n2");
     v1::NodeStatus status = before_.statuses.online.at("n2");
-    for_each_spoilt(status, key, [&] { EXPECT_TRUE(is_taken(key, status.SerializeAsString())); });
+    for_each_corrupted(status, key,
+                       [&] { EXPECT_TRUE(is_taken(key, status.SerializeAsString())); });
 }
 
 TEST_P(BadInput, CorruptVolumeRequestIsRefusedOrCarriedOut) {
-    spoil_request(daemon::create_volume, volume("v2"));
-    spoil_request(daemon::set_volume, "name: 'v1'");
-    spoil_request(daemon::rename_volume, "name: 'v1' new_name: 'v2'");
-    spoil_request(daemon::resize_volume, "name: 'v1'");
-    spoil_request(daemon::activate_volume, "volume: 'v1' controller: 1");
-    spoil_request(daemon::attach_volume, "volume: 'v1' host: 'h1'");
-    spoil_request(daemon::detach_volume, "volume: 'v1' host: 'h1'");
-    spoil_request(daemon::delete_volume, "name: 'v1'");
+    corrupt_request(daemon::create_volume, volume("v2"));
+    corrupt_request(daemon::set_volume, "name: 'v1'");
+    corrupt_request(daemon::rename_volume, "name: 'v1' new_name: 'v2'");
+    corrupt_request(daemon::resize_volume, "name: 'v1'");
+    corrupt_request(daemon::activate_volume, "volume: 'v1' controller: 1");
+    corrupt_request(daemon::attach_volume, "volume: 'v1' host: 'h1'");
+    corrupt_request(daemon::detach_volume, "volume: 'v1' host: 'h1'");
+    corrupt_request(daemon::delete_volume, "name: 'v1'");
 }
 
 TEST_P(BadInput, CorruptNonVolumeRequestIsRefusedOrCarriedOut) {
-    spoil_request(daemon::create_node, "name: 'n5' portals { address: '192.0.2.5' port: 4420 }");
-    spoil_request(daemon::set_node, "name: 'n1' labels { key: 'site' value: 'a' }");
-    spoil_request(daemon::set_maintenance, "name: 'n1' on: true");
-    spoil_request(daemon::drain_node, "name: 'n1'");
-    spoil_request(daemon::rebalance_node, "name: 'n1'");
-    spoil_request(daemon::delete_node, "name: 'n4'");
-    spoil_request(daemon::create_disk, "name: 'd' path: '/dev/sim3'");
-    spoil_request(daemon::set_disk, "name: 'n1d0' labels { key: 'class' value: 'a' }");
-    spoil_request(daemon::replace_disk, "name: 'n1d0' with: 'n1d1'");
-    spoil_request(daemon::delete_disk, "name: 'n1d1'");
-    spoil_request(daemon::create_host, "name: 'h2' nqn: 'nqn.2026-01.org.example:other'");
-    spoil_request(daemon::delete_host, "name: 'h1'");
-    spoil_request(daemon::create_head, "name: 'other' node: 'n1'");
-    spoil_request(daemon::set_head, "name: 'head'");
-    spoil_request(daemon::delete_head, "name: 'head'");
-    spoil_request(daemon::create_path, "head: 'head' path { name: 'b' device: '/dev/sim3' }");
-    spoil_request(daemon::set_path, "head: 'head' path: 'a'");
-    spoil_request(daemon::activate_path, "head: 'head' path: 'a'");
-    spoil_request(daemon::delete_path, "head: 'head' path: 'a'");
+    corrupt_request(daemon::create_node, "name: 'n5' portals { address: '192.0.2.5' port: 4420 }");
+    corrupt_request(daemon::set_node, "name: 'n1' labels { key: 'site' value: 'a' }");
+    corrupt_request(daemon::set_maintenance, "name: 'n1' on: true");
+    corrupt_request(daemon::drain_node, "name: 'n1'");
+    corrupt_request(daemon::rebalance_node, "name: 'n1'");
+    corrupt_request(daemon::delete_node, "name: 'n4'");
+    corrupt_request(daemon::create_disk, "name: 'd' path: '/dev/sim3'");
+    corrupt_request(daemon::set_disk, "name: 'n1d0' labels { key: 'class' value: 'a' }");
+    corrupt_request(daemon::replace_disk, "name: 'n1d0' with: 'n1d1'");
+    corrupt_request(daemon::delete_disk, "name: 'n1d1'");
+    corrupt_request(daemon::create_host, "name: 'h2' nqn: 'nqn.2026-01.org.example:other'");
+    corrupt_request(daemon::delete_host, "name: 'h1'");
+    corrupt_request(daemon::create_head, "name: 'other' node: 'n1'");
+    corrupt_request(daemon::set_head, "name: 'head'");
+    corrupt_request(daemon::delete_head, "name: 'head'");
+    corrupt_request(daemon::create_path, "head: 'head' path { name: 'b' device: '/dev/sim3' }");
+    corrupt_request(daemon::set_path, "head: 'head' path: 'a'");
+    corrupt_request(daemon::activate_path, "head: 'head' path: 'a'");
+    corrupt_request(daemon::delete_path, "head: 'head' path: 'a'");
 }
 
 INSTANTIATE_TEST_SUITE_P(

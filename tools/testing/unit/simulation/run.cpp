@@ -102,8 +102,8 @@ class Life {
     void cut_storage_links(Node& node);
     void pause(Node& node);
     void unplug(Node& node);
-    void mend(Node& node);
-    void mend_all(Node& /*node*/);
+    void repair(Node& node);
+    void repair_all(Node& /*node*/);
     void settle_once(Node& /*node*/) { run_all(); }
 
     void request(Node& node, const daemon::Planner& planner);
@@ -148,9 +148,9 @@ void Life::draw_events() {
     often(4 + below(16), &Life::ask);
     often(1 + below(6), &Life::rebuild);
     often(1 + below(6), &Life::let_time_pass);
-    often(2 + below(12), &Life::mend);
+    often(2 + below(12), &Life::repair);
     for (const Event event :
-         {&Life::die, &Life::look_at_requests, &Life::mend_all, &Life::settle_once})
+         {&Life::die, &Life::look_at_requests, &Life::repair_all, &Life::settle_once})
         often(below(6), event);
     for (const Event event : {&Life::lose_power, &Life::cut_off, &Life::cut_storage_links,
                               &Life::pause, &Life::unplug, &Life::fill})
@@ -250,7 +250,7 @@ void Life::pause(Node& node) {
     node.machine.is_cut_off = node.is_paused = true;
     node.reaches_store = false;
     run_a_while();
-    mend(node);
+    repair(node);
     write(node);
 }
 
@@ -260,7 +260,7 @@ void Life::unplug(Node& node) {
     node.machine.drives.unplug(path);
 }
 
-void Life::mend(Node& node) {
+void Life::repair(Node& node) {
     spdlog::info("* {} is well", node.name);
     node.machine.is_cut_off = node.is_paused = false;
     node.reaches_store = true;
@@ -269,9 +269,9 @@ void Life::mend(Node& node) {
     node.start();
 }
 
-void Life::mend_all(Node& /*node*/) {
+void Life::repair_all(Node& /*node*/) {
     for (auto& [name, node] : cluster_.nodes)
-        mend(node);
+        repair(node);
     run_a_while();
 }
 
@@ -327,7 +327,7 @@ void Life::do_without(Node& lost) {
     spdlog::info("* no more faults, but that {} is lost", lost.name);
     for (auto& [name, node] : cluster_.nodes) {
         node.between_steps = nullptr;
-        mend(node);
+        repair(node);
     }
     if (one_in(2))
         lose_power(lost);
@@ -351,7 +351,7 @@ void Life::start_from_parity(const v1::Volume& volume, Node& owner) {
         return;
     if (reported->built()) {
         lose_power(owner);
-        mend(owner);
+        repair(owner);
         settle();
     }
     request(trust_parity(cluster_.records().volumes.at(volume.name())));
@@ -360,7 +360,7 @@ void Life::start_from_parity(const v1::Volume& volume, Node& owner) {
 void Life::recover() {
     spdlog::info("* no more faults");
     for (auto& [name, node] : cluster_.nodes)
-        mend(node);
+        repair(node);
     settle();
     const model::Cluster records = cluster_.records();
     for (const auto& [name, volume] : records.volumes) {

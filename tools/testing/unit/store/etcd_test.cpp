@@ -307,8 +307,8 @@ TEST_F(Etcd, ListFetchesRevisionsThatNoWatchDelivered) {
         follow(*watch, heard);
         EXPECT_EQ(words(store->list_at_least(kRoot, heard)), words(other->list(kRoot)));
     }
-    const std::int64_t unheard = put(*other, std::string(kRoot) + "d", "not heard yet");
-    EXPECT_EQ(words(store->list_at_least(kRoot, unheard)), words(other->list(kRoot)));
+    const std::int64_t silence = put(*other, std::string(kRoot) + "d", "not heard yet");
+    EXPECT_EQ(words(store->list_at_least(kRoot, silence)), words(other->list(kRoot)));
 }
 
 /// Restores an old copy of etcd's data directory. New writes then raise the revision past its

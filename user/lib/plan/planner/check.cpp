@@ -345,8 +345,8 @@ Status Checker::operator()(const Disconnect& a) const {
     if (there == state_.connections.end() || there->second.host_nqn != a.host_nqn)
         return not_ours("connection to " + a.nqn);
     const std::string uuid = model::uuid_in_nqn(a.nqn).value_or("");
-    const bool hurts = a.is_below_gate ? is_exposed(state_, uuid) : is_held(state_, uuid);
-    return hurts ? refuse("another device is stacked on it") : Status();
+    const bool is_in_use = a.is_below_gate ? is_exposed(state_, uuid) : is_held(state_, uuid);
+    return is_in_use ? refuse("another device is stacked on it") : Status();
 }
 
 }  // namespace

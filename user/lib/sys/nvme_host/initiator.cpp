@@ -127,12 +127,12 @@ Status connect_by_fabrics(const plan::Connection& connection,
     const auto tls = connection.tls ? tls_options() : std::string();
     if (!tls)
         return pass(tls.error());
-    if (Status heard =
+    if (Status answered =
             probe_reachability.count() == 0
                 ? Status()
                 : probe_portal(connection.address, connection.service, probe_reachability);
-        !heard)
-        return heard;
+        !answered)
+        return answered;
     const std::string options = connect_options(connection) + *tls;
     const Fd fabrics(::open(kFabrics, O_RDWR | O_CLOEXEC));
     if (!fabrics.valid())

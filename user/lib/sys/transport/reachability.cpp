@@ -69,8 +69,8 @@ bool probe_portals(const std::vector<v1::Portal>& portals, std::chrono::millisec
     for (const v1::Portal& portal : portals) {
         const auto port = static_cast<std::uint16_t>(portal.port());
         start_in_pool([answer, address = portal.address(), port, timeout] {
-            const Status heard = probe_portal(address, port, timeout);
-            if (heard || heard.error().sys_errno() == ECONNREFUSED)
+            const Status answered = probe_portal(address, port, timeout);
+            if (answered || answered.error().sys_errno() == ECONNREFUSED)
                 std::call_once(answer->first, [&] { answer->has_come.set_value(); });
         });
     }

@@ -29,11 +29,11 @@ TEST(Words, UnrecognizedEnumValuePrintsAsUnknown) {
 
 TEST(Words, RedundancyRoundTripsAndInvalidFormsAreRejected) {
     for (const char* text : {"none", "raid1", "raid1:3", "raid5:3", "raid6:16", "raid10:4"}) {
-        const auto wish = api::parse_redundancy(text);
-        ASSERT_TRUE(wish) << text;
+        const auto requested = api::parse_redundancy(text);
+        ASSERT_TRUE(requested) << text;
         v1::VolumeInfo volume;
-        volume.set_redundancy(wish->kind);
-        volume.set_members(wish->members);
+        volume.set_redundancy(requested->kind);
+        volume.set_members(requested->members);
         EXPECT_EQ(api::redundancy_word(volume), text);
     }
     for (const char* bad : {"", "RAID1", "unknown", "raid7", "none ", ":3"}) {

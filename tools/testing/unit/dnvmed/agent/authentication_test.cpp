@@ -15,8 +15,8 @@ namespace {
 
 class HostAuthentication : public Machine {
   protected:
-    void furnish_with_secret() {
-        furnish();
+    void set_up_with_secret() {
+        set_up_node();
         ASSERT_TRUE(ring_->generate(cluster().self.uuid(), 1));
         agent_->use_keys(ring_);
         ASSERT_DONE(create_volume("v1"));
@@ -45,7 +45,7 @@ class HostAuthentication : public Machine {
 };
 
 TEST_F(HostAuthentication, HostIsNotAllowedIfSettingItsSecretFails) {
-    furnish_with_secret();
+    set_up_with_secret();
     sim_.fail_matching("set the secret", ENOMEM);
     EXPECT_FALSE(attach_secure());
     EXPECT_THAT(sim_.history(), testing::Each(testing::Not(testing::HasSubstr("allow"))));
@@ -56,7 +56,7 @@ TEST_F(HostAuthentication, HostIsNotAllowedIfSettingItsSecretFails) {
 }
 
 TEST_F(HostAuthentication, RewrapChangesWrappingKeyButNotKernel) {
-    furnish_with_secret();
+    set_up_with_secret();
     ASSERT_DONE(attach_secure());
     const std::size_t steps = sim_.history().size();
     const std::string id = ring_->generate(cluster().self.uuid(), 2).value();
@@ -68,7 +68,7 @@ TEST_F(HostAuthentication, RewrapChangesWrappingKeyButNotKernel) {
 }
 
 TEST_F(HostAuthentication, RejectsHostWithNqnOfNode) {
-    furnish();
+    set_up_node();
     v1::CreateHostRequest request;
     request.set_name("impostor");
     request.set_nqn(model::node_nqn(cluster().nodes.at("n1").uuid()));

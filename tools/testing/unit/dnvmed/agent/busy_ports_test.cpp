@@ -36,7 +36,7 @@ TEST(BusyPortOffsets, CountOnlyConflictsWithAPortal) {
 
 class BusyPorts : public Machine {
   protected:
-    void SetUp() override { furnish(); }
+    void SetUp() override { set_up_node(); }
     /// Another program gets the port while the node boots.
     void reboot_with_busy_port() {
         ASSERT_DONE(create_volume("v1"));
@@ -88,7 +88,7 @@ using BusyPortsOfMembers = ThreeNodes;
 TEST_F(BusyPortsOfMembers, MemberExportMovesOffBusyPortAutomatically) {
     const std::set<int> before = listening_ports(node("n2").kernel());
     ASSERT_EQ(before.size(), 1U);
-    node("n2").hurt([&](sys::Simulator& sim) {
+    node("n2").inject([&](sys::Simulator& sim) {
         sim.clear_nvmet();
         sim.have_listeners({{"0.0.0.0", static_cast<std::uint16_t>(*before.begin())}});
     });

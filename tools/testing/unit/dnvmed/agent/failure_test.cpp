@@ -21,8 +21,8 @@ using testing::Not;
 class Failures : public Machine {
   protected:
     /// Sets up the node with a volume that failures of v1 must not affect.
-    void furnish_volumes() {
-        furnish();
+    void set_up_volumes() {
+        set_up_node();
         ASSERT_DONE(create_volume("bystander"));
     }
 
@@ -42,7 +42,7 @@ class Failures : public Machine {
 };
 
 TEST_F(Failures, CreateIsCompleteOrUndoneWhicheverStepFails) {
-    furnish_volumes();
+    set_up_volumes();
     const auto without = sim_.state();
     for (int n = 1;; ++n) {
         SCOPED_TRACE(n);
@@ -66,7 +66,7 @@ TEST_F(Failures, CreateIsCompleteOrUndoneWhicheverStepFails) {
 }
 
 TEST_F(Failures, AttachIsCompleteOrUndoneWhicheverStepFails) {
-    furnish_volumes();
+    set_up_volumes();
     ASSERT_DONE(create());
     const auto without = sim_.state();
     for (int n = 1;; ++n) {
@@ -90,7 +90,7 @@ TEST_F(Failures, AttachIsCompleteOrUndoneWhicheverStepFails) {
 }
 
 TEST_F(Failures, DetachIsFinishedByTheNextRun) {
-    furnish_volumes();
+    set_up_volumes();
     ASSERT_DONE(create());
     const auto without = sim_.state();
     for (int n = 1;; ++n) {
@@ -113,7 +113,7 @@ TEST_F(Failures, DetachIsFinishedByTheNextRun) {
 }
 
 TEST_F(Failures, DeleteIsFinishedByTheNextRun) {
-    furnish_volumes();
+    set_up_volumes();
     const auto without = sim_.state();
     for (int n = 1;; ++n) {
         SCOPED_TRACE(n);
@@ -137,7 +137,7 @@ TEST_F(Failures, DeleteIsFinishedByTheNextRun) {
 }
 
 TEST_F(Failures, FailedRollbackIsReportedAndFinishedLater) {
-    furnish_volumes();
+    set_up_volumes();
     const auto without = sim_.state();
     sim_.fail_matching("create dm device dnvme-frontend-", EIO);
     agent_->on_outcome([this](const Outcome&) { sim_.fail_matching("remove dm device", EBUSY); });
@@ -156,7 +156,7 @@ TEST_F(Failures, FailedRollbackIsReportedAndFinishedLater) {
 }
 
 TEST_F(Failures, FailedTeardownDoesNotBlockOtherVolumes) {
-    furnish_volumes();
+    set_up_volumes();
     ASSERT_DONE(create());
     const std::string frontend = plan::kFrontendKind.dm_name(cluster().volumes.at("v1").uuid());
     sim_.fail_matching("remove dm device " + frontend, EBUSY);
@@ -173,7 +173,7 @@ TEST_F(Failures, FailedTeardownDoesNotBlockOtherVolumes) {
 }
 
 TEST_F(Failures, CreateIsRolledBackIfModuleIsMissing) {
-    furnish();
+    set_up_node();
     const auto without = sim_.state();
     sim_.fail_matching("load module dm_dnvme", ENOENT);
     const Status created = create();
@@ -187,7 +187,7 @@ TEST_F(Failures, CreateIsRolledBackIfModuleIsMissing) {
 }
 
 TEST_F(Failures, VolumeBeingDeletedRejectsAttachAndCreate) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create());
     sim_.fail_matching("remove dm device", EBUSY);
     ASSERT_FALSE(delete_volume("v1"));

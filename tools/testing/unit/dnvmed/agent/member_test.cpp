@@ -38,8 +38,8 @@ class MuteStore : public store::ForwardingStore {
 
 class MemberLoss : public Machine {
   protected:
-    void furnish_mirror() {
-        furnish();
+    void set_up_mirror() {
+        set_up_node();
         ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     }
     v1::LogicalDisk member(int index) { return cluster().volumes.at("v1").legs(0).members(index); }
@@ -79,7 +79,7 @@ class MemberLoss : public Machine {
 };
 
 TEST_F(MemberLoss, LegRunsDegradedWithoutLostMember) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     EXPECT_TRUE(agent_->reconcile().settled());
     EXPECT_EQ(sync(1), v1::LogicalDisk::STALE);
@@ -95,7 +95,7 @@ TEST_F(MemberLoss, LegRunsDegradedWithoutLostMember) {
 
 /// Commit before degrade: dm-raid sees the error only after the member is recorded as stale.
 TEST_F(MemberLoss, GateHoldsIoWhileStoreIsUnavailable) {
-    furnish_mirror();
+    set_up_mirror();
     MuteStore store(*store_);
     Agent agent(store, sim_, {.node = "n1"});
     agent.reconcile();
@@ -115,7 +115,7 @@ TEST_F(MemberLoss, GateHoldsIoWhileStoreIsUnavailable) {
 }
 
 TEST_F(MemberLoss, MemberIsRecordedStaleBeforeGateFailsIo) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     sim_.fail_matching("fail all I/O to member gate", EIO);
     EXPECT_FALSE(agent_->reconcile().settled());
@@ -126,7 +126,7 @@ TEST_F(MemberLoss, MemberIsRecordedStaleBeforeGateFailsIo) {
 
 /// A scanner or a table load that has the gate open may be waiting for the held I/O.
 TEST_F(MemberLoss, LegDegradesEvenIfGateCannotBeRemoved) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string open = plan::kRdataKind.dm_uuid(member(1).uuid());
     sim_.open_device(open);
     lose(1);
@@ -145,7 +145,7 @@ TEST_F(MemberLoss, LegDegradesEvenIfGateCannotBeRemoved) {
 }
 
 TEST_F(MemberLoss, HoldsIoUntilLastMemberReturns) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     agent_->reconcile();
     lose(0);
@@ -166,7 +166,7 @@ TEST_F(MemberLoss, HoldsIoUntilLastMemberReturns) {
 
 /// No port is removed while a gate holds I/O.
 TEST_F(MemberLoss, DeleteRemovesPortThatHeldIoKeptAlive) {
-    furnish_mirror();
+    set_up_mirror();
     ASSERT_DONE(attach("v1", "h1"));
     lose(1);
     agent_->reconcile();
@@ -178,7 +178,7 @@ TEST_F(MemberLoss, DeleteRemovesPortThatHeldIoKeptAlive) {
 }
 
 TEST_F(MemberLoss, PresentMemberIsRetriedOnceAfterError) {
-    furnish_mirror();
+    set_up_mirror();
     sim_.err_member(member(1).uuid());
     agent_->reconcile();
     EXPECT_EQ(gate(1), 'L');
@@ -197,7 +197,7 @@ TEST_F(MemberLoss, PresentMemberIsRetriedOnceAfterError) {
 }
 
 TEST_F(MemberLoss, ReturningMemberIsRebuilt) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     agent_->reconcile();
     take_back(1);
@@ -220,7 +220,7 @@ TEST_F(MemberLoss, ReturningMemberIsRebuilt) {
 }
 
 TEST_F(MemberLoss, RebuildIsDelayedAfterTwoInterruptedRebuilds) {
-    furnish_mirror();
+    set_up_mirror();
     for (const auto then :
          {v1::LogicalDisk::REBUILDING, v1::LogicalDisk::REBUILDING, v1::LogicalDisk::STALE}) {
         lose(1);
@@ -236,7 +236,7 @@ TEST_F(MemberLoss, RebuildIsDelayedAfterTwoInterruptedRebuilds) {
 }
 
 TEST_F(MemberLoss, RebuildContinuesAcrossDaemonRestart) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     agent_->reconcile();
     take_back(1);
@@ -251,7 +251,7 @@ TEST_F(MemberLoss, RebuildContinuesAcrossDaemonRestart) {
 }
 
 TEST_F(MemberLoss, RebuildRestartsAfterNodeCrash) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     agent_->reconcile();
     take_back(1);
@@ -264,7 +264,7 @@ TEST_F(MemberLoss, RebuildRestartsAfterNodeCrash) {
 }
 
 TEST_F(MemberLoss, LegStartsWithoutMissingMemberAfterTimeout) {
-    furnish_mirror();
+    set_up_mirror();
     sim_.unplug(path(1));
     reboot();
     now_ += seconds(29);
@@ -278,7 +278,7 @@ TEST_F(MemberLoss, LegStartsWithoutMissingMemberAfterTimeout) {
 }
 
 TEST_F(MemberLoss, MemberThatAppearsBeforeTimeoutStaysInSync) {
-    furnish_mirror();
+    set_up_mirror();
     sim_.unplug(path(1));
     reboot();
     now_ += seconds(29);
@@ -290,7 +290,7 @@ TEST_F(MemberLoss, MemberThatAppearsBeforeTimeoutStaysInSync) {
 }
 
 TEST_F(MemberLoss, LegNeverStartsFromStaleMember) {
-    furnish_mirror();
+    set_up_mirror();
     lose(1);
     agent_->reconcile();
     sim_.plug(path(1));
@@ -305,7 +305,7 @@ TEST_F(MemberLoss, LegNeverStartsFromStaleMember) {
 }
 
 TEST_F(MemberLoss, NextRunFinishesDegradeAndRebuildAfterAnyFailedStep) {
-    furnish_mirror();
+    set_up_mirror();
     for (int n = 1;; ++n) {
         SCOPED_TRACE(n);
         lose(1);
@@ -336,7 +336,7 @@ TEST_F(MemberLoss, NextRunFinishesDegradeAndRebuildAfterAnyFailedStep) {
 }
 
 TEST_F(MemberLoss, AgentDetectsMemberError) {
-    furnish_mirror();
+    set_up_mirror();
     agent_->reconcile();
     EXPECT_FALSE(agent_->sees_members_change());
     sim_.err_member(member(1).uuid());

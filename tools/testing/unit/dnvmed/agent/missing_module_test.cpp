@@ -32,7 +32,7 @@ class MissingModule : public Machine {
 };
 
 TEST_F(MissingModule, HeldMemberIsReleased) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     const std::string member = cluster().volumes.at("v1").legs(0).members(1).uuid();
     lose_module(model::command_module);
@@ -42,7 +42,7 @@ TEST_F(MissingModule, HeldMemberIsReleased) {
 }
 
 TEST_F(MissingModule, SuspendedDeviceIsResumed) {
-    furnish_volume(0);
+    set_up_volume(0);
     lose_module(model::command_module);
     sim_.suspend(first_frontend());
     EXPECT_FALSE(agent_->reconcile().settled());
@@ -50,7 +50,7 @@ TEST_F(MissingModule, SuspendedDeviceIsResumed) {
 }
 
 TEST_F(MissingModule, OldOwnerIsFencedButNoExportIsOpened) {
-    furnish_volume(1);
+    set_up_volume(1);
     lose_module(model::command_module);
     const auto fences = steps_with("fence dm device");
     const Status activated = activate("v1", 1);
@@ -66,7 +66,7 @@ TEST_F(MissingModule, OldOwnerIsFencedButNoExportIsOpened) {
 }
 
 TEST_F(MissingModule, NoHostIsAdmitted) {
-    furnish_volume(0);
+    set_up_volume(0);
     ASSERT_DONE(create_host("h2", kOtherNqn));
     lose_module(model::command_module);
     EXPECT_FALSE(attach("v1", "h2"));
@@ -76,14 +76,14 @@ TEST_F(MissingModule, NoHostIsAdmitted) {
 }
 
 TEST_F(MissingModule, NodeWithDevicesStaysOnline) {
-    furnish_volume(0);
+    set_up_volume(0);
     sim_.set_node_modules(fail(Code::not_found, kNoModule));
     restart_daemon();
     EXPECT_FALSE(agent_->reconcile().module_error);
 }
 
 TEST_F(MissingModule, NodeWithoutDevicesBuildsOnlyHeads) {
-    furnish_volume(0);
+    set_up_volume(0);
     v1::CreateHeadRequest head;
     head.set_name("m1");
     head.set_identity("4389147d-4643-40c2-bf11-7daadc66b2c5");
@@ -101,7 +101,7 @@ TEST_F(MissingModule, NodeWithoutDevicesBuildsOnlyHeads) {
 }
 
 TEST_F(MissingModule, VolumeWithoutRaidComesUpWithoutDmRaid) {
-    furnish_volume(0);
+    set_up_volume(0);
     ASSERT_DONE(create_volume("plain"));
     ASSERT_DONE(attach("plain", "h1"));
     sim_.fail_matching("load module dm_raid", ENOENT);

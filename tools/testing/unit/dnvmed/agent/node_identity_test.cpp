@@ -16,7 +16,7 @@ namespace {
 
 class NodeIdentity : public Machine {
   protected:
-    void SetUp() override { furnish_volume(0); }
+    void SetUp() override { set_up_volume(0); }
 
     /// Runs another agent on the same machine, which must refuse with @p words.
     void expect_untouched(store::Store& store, const std::string& name, const std::string& words) {
@@ -115,8 +115,8 @@ TEST_F(NodeChanges, WrongNameIsReportedOnOtherNodes) {
 }
 
 TEST_F(NodeChanges, ResizedDisksAreReported) {
-    node("n2").hurt([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 2ULL << 40); });
-    node("n3").hurt([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 1ULL << 39); });
+    node("n2").inject([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 2ULL << 40); });
+    node("n3").inject([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 1ULL << 39); });
     node("n2").look_around();
     node("n3").look_around();
     EXPECT_TRUE(eventually([&] { return reports("DISK_GROWN", "d2"); }));

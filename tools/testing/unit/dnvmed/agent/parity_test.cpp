@@ -60,7 +60,7 @@ TEST_F(Parity, CreateWarnsThatFailoverIsNotAutomatic) {
 TEST_F(Parity, RejectsRebuildingReplaceDuringOwnerChange) {
     ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
     ASSERT_TRUE(eventually([&] { return loaded().statuses.online["n3"].disks_size() == 2; }));
-    node("n1").hurt([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
+    node("n1").inject([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
     ASSERT_TRUE(eventually([&] {
         const store::Loaded now = loaded();
         v1::Volume moved = now.cluster.volumes.at("v1");

@@ -27,7 +27,7 @@ class PartialRunTest : public Machine {
     };
 
     void SetUp() override {
-        furnish();
+        set_up_node();
         grow_to(2);
     }
     void grow_to(int count) {

@@ -34,16 +34,16 @@ TEST(Portals, OpensPortalThatMostHostsHaveReached) {
     ASSERT_DONE(node.attach("v1", "h1"));
     EXPECT_TRUE(is_open(node.kernel(), kFirst));
     EXPECT_FALSE(is_open(node.kernel(), kSecond));
-    node.hurt([](sys::Simulator& machine) {
+    node.inject([](sys::Simulator& machine) {
         machine.have_peers({"198.51.100.9"}, {.address = "198.51.100.1", .service = 4420});
     });
     EXPECT_TRUE(eventually([&] { return is_open(node.kernel(), kSecond); }));
     EXPECT_FALSE(is_open(node.kernel(), kFirst));
 
     const auto listens = [&] { return !node.kernel().ports[kSecond].subsystems.empty(); };
-    node.hurt([](sys::Simulator& machine) { machine.have_addresses({"192.0.2.1"}); });
+    node.inject([](sys::Simulator& machine) { machine.have_addresses({"192.0.2.1"}); });
     EXPECT_TRUE(eventually([&] { return is_open(node.kernel(), kFirst) && !listens(); }));
-    node.hurt([](sys::Simulator& machine) {
+    node.inject([](sys::Simulator& machine) {
         machine.have_addresses({"192.0.2.1", "198.51.100.1"});
     });
     EXPECT_TRUE(eventually(listens)) << "a new address must be detected without an event too";

@@ -21,8 +21,8 @@ class Remote : public Machine {
   protected:
     /// Adds node n2, whose disk has more free space than any local disk. Its status claims that
     /// every revision is applied.
-    void furnish_two_nodes() {
-        furnish();
+    void set_up_two_nodes() {
+        set_up_node();
         add_far_node();
     }
     void add_far_node() {
@@ -69,7 +69,7 @@ class Remote : public Machine {
 };
 
 TEST_F(Remote, VolumeIsDownUntilRemoteMemberIsExported) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     const Status created = create();
     ASSERT_FALSE(created);
     EXPECT_THAT(created.error().message(),
@@ -89,7 +89,7 @@ TEST_F(Remote, VolumeIsDownUntilRemoteMemberIsExported) {
 }
 
 TEST_F(Remote, RestartedDaemonAdoptsExistingConnections) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     create_served();
     const auto done = sim_.history().size();
     restart_daemon();
@@ -98,7 +98,7 @@ TEST_F(Remote, RestartedDaemonAdoptsExistingConnections) {
 }
 
 TEST_F(Remote, MissingNvmeTcpDoesNotBlockLocalVolumes) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("here"));
     add_far_node();
     create_served();
@@ -110,7 +110,7 @@ TEST_F(Remote, MissingNvmeTcpDoesNotBlockLocalVolumes) {
 }
 
 TEST_F(Remote, DisconnectedMemberIsReportedAsDegraded) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     create_served();
     sim_.remotes().withdraw(far().uuid());
     const auto before = sim_.state().dm;
@@ -121,7 +121,7 @@ TEST_F(Remote, DisconnectedMemberIsReportedAsDegraded) {
 }
 
 TEST_F(Remote, DeleteDisconnectsBeforeErasingRecord) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     create_served();
     sim_.fail_matching("disconnect from", EBUSY);
     EXPECT_FALSE(delete_volume("v1"));
@@ -135,7 +135,7 @@ TEST_F(Remote, DeleteDisconnectsBeforeErasingRecord) {
 
 /// The other node builds the volume. This node only exports a member.
 TEST_F(Remote, MemberIsExportedUntilRemoteOwnerErasesVolume) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     ASSERT_DONE(create("n2"));
     const auto state = sim_.state();
     EXPECT_THAT(state.connections, IsEmpty());
@@ -153,7 +153,7 @@ TEST_F(Remote, MemberIsExportedUntilRemoteOwnerErasesVolume) {
 }
 
 TEST_F(Remote, ShowsWhyDeletionIsBlockedOnAnotherNode) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     ASSERT_DONE(create("n2"));
     ASSERT_FALSE(delete_volume("v1"));
     Observation seen = observe();
@@ -168,7 +168,7 @@ TEST_F(Remote, ShowsWhyDeletionIsBlockedOnAnotherNode) {
 }
 
 TEST_F(Remote, FrontendGrowsOnlyAfterRemoteMembersHaveGrown) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     create_served();
     const auto before = sim_.state().dm;
     v1::ResizeVolumeRequest request;
@@ -191,7 +191,7 @@ TEST_F(Remote, FrontendGrowsOnlyAfterRemoteMembersHaveGrown) {
 }
 
 TEST_F(Remote, RejectsUnknownNodeAndDeletionOfNodeWithDisks) {
-    furnish_two_nodes();
+    set_up_two_nodes();
     EXPECT_REFUSED(create("n3"), Code::not_found, "node 'n3' does not exist");
     ASSERT_DONE(create("n2"));
     EXPECT_REFUSED(delete_node("n2"), Code::precondition, "node 'n2' has disks");

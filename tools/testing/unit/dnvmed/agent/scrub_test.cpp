@@ -22,7 +22,7 @@ class ScrubRequests : public Machine {
     };
 
     void SetUp() override {
-        furnish();
+        set_up_node();
         ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
         restart_scrubber();
     }

@@ -172,7 +172,7 @@ TEST_F(SeveralDisks, TwoCopiesNeverShareADisk) {
 }
 
 TEST_F(SeveralDisks, ResizeSpansSeveralDisks) {
-    furnish();
+    set_up_node();
     report_status();
     ASSERT_DONE(create_volume("v1", 600 * kGiB));
     v1::ResizeVolumeRequest request;

@@ -12,7 +12,7 @@ class StoreActionsTest : public Machine {};
 
 /// The previous owner stalled before its store write and was replaced in the meantime.
 TEST_F(StoreActionsTest, PreviousOwnerCannotRecordLegsAsFormatted) {
-    furnish_volume(1);
+    set_up_volume(1);
     const v1::Volume volume = cluster().volumes.at("v1");
     const std::vector<plan::Action> late{
         plan::MarkFormatted{.volume_uuid = volume.uuid(), .volume = "v1", .epoch = volume.epoch()}};

@@ -42,7 +42,7 @@ class ThinTest : public Machine {
 };
 
 TEST_F(ThinTest, AllocatesOneEighthThenGrowsBySixteenths) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     EXPECT_EQ(frontend_bytes(), 16 * model::kGiB);
     EXPECT_EQ(pool_bytes(), 2 * model::kGiB);
@@ -68,7 +68,7 @@ TEST_F(ThinTest, AllocatesOneEighthThenGrowsBySixteenths) {
 
 /// Crashes can leak pool blocks.
 TEST_F(ThinTest, ExhaustedPoolOfThickVolumeGetsSpareBlocks) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", model::kGiB, 1, v1::REDUNDANCY_RAID1));
     for (const std::uint64_t spare : {16 * model::kMiB, 32 * model::kMiB}) {
         sim_.exhaust_pool(pool());
@@ -86,7 +86,7 @@ TEST_F(ThinTest, ExhaustedPoolOfThickVolumeGetsSpareBlocks) {
 }
 
 TEST_F(ThinTest, AllLegsGrowWhenOneRunsFull) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(32 * model::kGiB, 2));
     sim_.fill_pool(pool(1));
     agent_->reconcile();
@@ -95,7 +95,7 @@ TEST_F(ThinTest, AllLegsGrowWhenOneRunsFull) {
 }
 
 TEST_F(ThinTest, StaysThinWhenItIsResized) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::ResizeVolumeRequest request;
     request.set_name("v1");
@@ -109,7 +109,7 @@ TEST_F(ThinTest, StaysThinWhenItIsResized) {
 }
 
 TEST_F(ThinTest, PoolsThatGrowInOneRunDoNotOverlap) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::CreateVolumeRequest request;
     request.set_standbys(0);
@@ -141,7 +141,7 @@ TEST_F(ThinTest, PoolsThatGrowInOneRunDoNotOverlap) {
 }
 
 TEST_F(ThinTest, ReportsFullDiskAndGrowsWhenSpaceIsFreed) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(800 * model::kGiB));
     // Fill the remaining space of the disks.
     const model::Cluster before = cluster();
@@ -177,7 +177,7 @@ TEST_F(ThinTest, ReportsFullDiskAndGrowsWhenSpaceIsFreed) {
 }
 
 TEST_F(ThinTest, RebuildRestartsWhenMirrorGrows) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::Volume rebuilding = volume();
     rebuilding.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::REBUILDING);
@@ -188,7 +188,7 @@ TEST_F(ThinTest, RebuildRestartsWhenMirrorGrows) {
 }
 
 TEST_F(ThinTest, MirrorGrowsWithoutMissingMember) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_thin(16 * model::kGiB));
     v1::Volume degraded = volume();
     degraded.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);

@@ -120,14 +120,14 @@ class ClusterTest : public testing::TestWithParam<std::string> {
 /// No request, store write or kernel event triggers the retry.
 TEST_P(ClusterTest, FailedStepIsRetriedWithoutTrigger) {
     ASSERT_DONE(n1_->create_volume("v1"));
-    n2_->hurt([](sys::Simulator& machine) {
+    n2_->inject([](sys::Simulator& machine) {
         machine.reboot();
         machine.fail_matching("create dm device dnvme-frontend", EIO);
     });
     n2_->plug("/dev/sim0");
     ASSERT_TRUE(eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_DOWN; }));
     EXPECT_FALSE(has_frontend(*n2_));
-    n2_->hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
+    n2_->inject([](sys::Simulator& machine) { machine.fail_matching("", 0); });
     EXPECT_TRUE(eventually([&] { return has_frontend(*n2_); }));
 }
 
@@ -171,13 +171,13 @@ TEST_P(ClusterTest, AwaitedStatusIsPublishedDespiteLaterIdleRuns) {
 }
 
 TEST_P(ClusterTest, ErrorOfAnotherNodeIsReportedAndUndone) {
-    n2_->hurt([](sys::Simulator& sim) { sim.fail_matching("create thin volume", EIO); });
+    n2_->inject([](sys::Simulator& sim) { sim.fail_matching("create thin volume", EIO); });
     const Status done = n1_->create_volume("v1");
     ASSERT_FALSE(done);
     EXPECT_THAT(done.error().message(),
                 AllOf(HasSubstr("node 'n2'"), HasSubstr("Input/output error"),
                       HasSubstr("the change was rolled back")));
-    n2_->hurt([](sys::Simulator& sim) { sim.fail_matching("", 0); });
+    n2_->inject([](sys::Simulator& sim) { sim.fail_matching("", 0); });
     EXPECT_TRUE(eventually([&] { return cluster().volumes.empty(); }));
     EXPECT_THAT(n2_->kernel().dm, IsEmpty());
 }
@@ -302,13 +302,13 @@ TEST_P(ClusterTest, VolumeOfALostNodeGetsAnotherOwner) {
     ASSERT_DONE(n1_->create_disk("/dev/sim0", "d1"));
     ASSERT_DONE(create_mirror(1));
     ASSERT_EQ(view(*n1_, "v1").controllers(0).node(), "n1");
-    n2_->hurt([](sys::Simulator& machine) { machine.have_peers({"192.0.2.1"}); });
+    n2_->inject([](sys::Simulator& machine) { machine.have_peers({"192.0.2.1"}); });
     n1_->cut(true);
     ASSERT_TRUE(eventually(
         [&] { return view_of_node(*n2_, "n1").registration() == v1::REGISTRATION_OFFLINE; }));
     std::this_thread::sleep_for(std::chrono::seconds(2));
     EXPECT_EQ(cluster().volumes.at("v1").owner(), 0U) << "the owner's data path is still alive";
-    n2_->hurt([](sys::Simulator& machine) {
+    n2_->inject([](sys::Simulator& machine) {
         machine.idle_for(model::lease_over({}));
         machine.have_peers({});
     });
@@ -330,7 +330,7 @@ TEST_P(ClusterTest, ReceiptOfRecentlyUsedGateDoesNotEndLease) {
     ASSERT_DONE(create_mirror(1));
     const v1::Leg leg = cluster().volumes.at("v1").legs(0);
     EXPECT_EQ(leg.lease_ms(), model::kDefaultLeaseMs) << "recorded, as defaults can differ by node";
-    n2_->hurt([&](sys::Simulator& machine) {
+    n2_->inject([&](sys::Simulator& machine) {
         machine.idle_for(model::lease_over(leg) - std::chrono::milliseconds(1));
         machine.have_peers({});
     });
@@ -371,7 +371,7 @@ TEST_P(ClusterTest, RequestThatWaitsForAnotherNodeIsAnsweredWhenTheDaemonStops) 
     std::promise<void> go_on;
     std::promise<void> stands;
     const std::jthread stalled([&] {
-        n2_->hurt([&](sys::Simulator& /*sim*/) {
+        n2_->inject([&](sys::Simulator& /*sim*/) {
             stands.set_value();
             go_on.get_future().wait();
         });
@@ -415,10 +415,12 @@ TEST_P(ClusterTest, ClockSkewIsReported) {
 }
 
 TEST_P(ClusterTest, LostPortalAddressIsReported) {
-    n2_->hurt([](sys::Simulator& machine) { machine.have_addresses({"127.0.0.1", "192.0.2.1"}); });
+    n2_->inject([](sys::Simulator& machine) {
+        machine.have_addresses({"127.0.0.1", "192.0.2.1"});
+    });
     ASSERT_DONE(n2_->create_host("h2"));  // makes n2 probe and publish its status
     EXPECT_EQ(view_of_node(*n1_, "n2").problem(), "");
-    n2_->hurt([](sys::Simulator& machine) { machine.have_addresses({"127.0.0.1"}); });
+    n2_->inject([](sys::Simulator& machine) { machine.have_addresses({"127.0.0.1"}); });
     ASSERT_DONE(n2_->create_host("h3"));
     EXPECT_TRUE(eventually([&] {
         return view_of_node(*n1_, "n2")
@@ -434,7 +436,7 @@ TEST_P(ClusterTest, MirrorIsDegradedWhileRemoteDiskIsMissing) {
     ASSERT_DONE(create_mirror());
     ASSERT_TRUE(
         Wires(nodes_).eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_OK; }));
-    n2_->hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    n2_->inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     ASSERT_DONE(n2_->create_host("h2"));  // makes n2 probe and publish its status
     ASSERT_TRUE(eventually([&] { return view(*n1_, "v1").health() == v1::HEALTH_DEGRADED; }));
     EXPECT_EQ(view(*n1_, "v1").problem(), "disk d2 on node n2 is missing");
@@ -442,8 +444,8 @@ TEST_P(ClusterTest, MirrorIsDegradedWhileRemoteDiskIsMissing) {
 
 TEST_P(ClusterTest, DiskMovedToAnotherNodeIsReported) {
     const std::string uuid = cluster().disks.at("d2").uuid();
-    n2_->hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
-    n1_->hurt([&](sys::Simulator& sim) {
+    n2_->inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    n1_->inject([&](sys::Simulator& sim) {
         ASSERT_DONE(sim.disks().write_label("/dev/sim3", uuid, cluster().self.uuid()));
     });
     ASSERT_DONE(n2_->create_host("h2"));  // makes n2 probe and publish its status

@@ -119,7 +119,7 @@ class Rivals : public Machine {
 };
 
 TEST_F(Rivals, ConcurrentCreatesDoNotOverlap) {
-    furnish();
+    set_up_node();
     meet([this](const v1::Volume& volume) { write_twin(volume); });
     ASSERT_DONE(create_volume("v1"));
     const auto volumes = cluster().volumes;
@@ -128,7 +128,7 @@ TEST_F(Rivals, ConcurrentCreatesDoNotOverlap) {
 }
 
 TEST_F(Rivals, ResizeDoesNotOverlapConcurrentlyCreatedVolume) {
-    furnish_volume(0);
+    set_up_volume(0);
     meet([this](v1::Volume grown) {
         v1::LogicalDisk& member = *grown.mutable_legs(0)->mutable_members(0);
         const v1::LogicalDisk before = cluster().volumes.at("v1").legs(0).members(0);
@@ -149,7 +149,7 @@ TEST_F(Rivals, ResizeDoesNotOverlapConcurrentlyCreatedVolume) {
 }
 
 TEST_F(Rivals, CreateAvoidsConcurrentlyDeletedDisk) {
-    furnish();
+    set_up_node();
     meet([this](const v1::Volume& volume) {
         const auto loaded = store::load(*store_);
         const v1::Disk disk =
@@ -164,7 +164,7 @@ TEST_F(Rivals, CreateAvoidsConcurrentlyDeletedDisk) {
 
 /// The plan of a request does not cover records that were written after it was made.
 TEST_F(Rivals, ReconcileOfRequestAppliesConcurrentWrites) {
-    furnish_volume(0);
+    set_up_volume(0);
     meet([this](const v1::Volume& /*created*/) {
         const auto loaded = store::load(*store_);
         v1::Volume other = loaded->cluster.volumes.at("v1");
@@ -177,7 +177,7 @@ TEST_F(Rivals, ReconcileOfRequestAppliesConcurrentWrites) {
 
 /// A volume that is attached to a deleted host could be neither detached nor deleted.
 TEST_F(Rivals, AttachFailsIfHostIsDeletedConcurrently) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     meet([this](const v1::Volume& /*attached*/) {
         const auto loaded = store::load(*store_);
@@ -192,7 +192,7 @@ TEST_F(Rivals, AttachFailsIfHostIsDeletedConcurrently) {
 }
 
 TEST_F(Rivals, RollbackSparesOtherVolumeThatTookTheName) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("old"));
     const std::string old = cluster().volumes.at("old").uuid();
     meanwhile([this] {
@@ -205,7 +205,7 @@ TEST_F(Rivals, RollbackSparesOtherVolumeThatTookTheName) {
 }
 
 TEST_F(Rivals, RollbackKeepsConcurrentlyAttachedVolume) {
-    furnish();
+    set_up_node();
     meanwhile([this] { change_volume("v1", [](v1::Volume& made) { made.add_hosts("h1"); }); });
     EXPECT_THAT(error_of_create("v1"),
                 testing::HasSubstr(
@@ -215,7 +215,7 @@ TEST_F(Rivals, RollbackKeepsConcurrentlyAttachedVolume) {
 }
 
 TEST_F(Rivals, RollbackIsRetriedAfterConflict) {
-    furnish();
+    set_up_node();
     meet(nullptr);
     meanwhile([this] {
         overtaken_->before_next = [this] {
@@ -227,7 +227,7 @@ TEST_F(Rivals, RollbackIsRetriedAfterConflict) {
 }
 
 TEST_F(Rivals, CreateFailsIfObjectIsDeletedBeforeReply) {
-    furnish();
+    set_up_node();
     meanwhile([this] {
         const auto loaded = store::load(*store_);
         const std::string key = store::key_of(loaded->cluster.hosts.at("h2"));
@@ -240,7 +240,7 @@ TEST_F(Rivals, CreateFailsIfObjectIsDeletedBeforeReply) {
 }
 
 TEST_F(Rivals, DiskDeleteKeepsLabelIfVolumeIsCreatedConcurrently) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     const model::Cluster before = cluster();
     const v1::Volume volume = before.volumes.at("v1");

@@ -80,7 +80,7 @@ TEST_F(OfflineTest, NewVolumeAvoidsOfflineNode) {
 
 TEST_F(OfflineTest, NodeWithoutModulesCountsAsOffline) {
     for (const char* name : {"n2", "n3"}) {
-        node(name).hurt([](sys::Simulator& sim) { sim.have_peers({}); });
+        node(name).inject([](sys::Simulator& sim) { sim.have_peers({}); });
     }
     nodes_.erase("n1");
     machines_.at("n1")->reboot();
@@ -103,7 +103,7 @@ TEST_F(OfflineTest, NodeWithoutModulesCountsAsOffline) {
     EXPECT_THAT(nodes_of("v2"), ElementsAre("n2", "n3"));
     EXPECT_THAT(node("n1").kernel().dm, IsEmpty());
 
-    node("n1").hurt([](sys::Simulator& sim) { sim.set_node_modules({}); });
+    node("n1").inject([](sys::Simulator& sim) { sim.set_node_modules({}); });
     EXPECT_TRUE(wires_.eventually([&] { return is_served_by("n2"); })) << view().problem();
     EXPECT_EQ(view_of("n1").registration(), v1::REGISTRATION_ONLINE);
 }
@@ -153,7 +153,7 @@ TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOthersAreInMaintenance) {
 
 /// The missing disk is the only empty one, so it would be the first choice.
 TEST_F(OfflineTest, NewVolumeAvoidsMissingDiskOfAnotherNode) {
-    node("n3").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n3").inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     node("n3").look_around();
     ASSERT_TRUE(wires_.eventually([&] {
         const store::Loaded now = loaded();
@@ -166,7 +166,7 @@ TEST_F(OfflineTest, NewVolumeAvoidsMissingDiskOfAnotherNode) {
 TEST_F(OfflineTest, CopiesDoNotShareANodeBecauseOtherDisksAreMissing) {
     ASSERT_DONE(node("n3").create_disk("/dev/sim1", "d4"));
     for (const char* name : {"n1", "n2"}) {
-        node(name).hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+        node(name).inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
         node(name).reconcile();
     }
     ASSERT_TRUE(eventually([&] {
@@ -259,7 +259,7 @@ TEST_F(OfflineTest, ActivateFailsIfOwnerChangeIsReverted) {
         return store::Change(now).put(changed).commit(*store_).has_value();
     };
     std::future<Status> answer;
-    node("n1").hurt([&](sys::Simulator& /*machine*/) {
+    node("n1").inject([&](sys::Simulator& /*machine*/) {
         answer = std::async(std::launch::async, [this] { return node("n3").activate("v1", 1); });
         EXPECT_TRUE(eventually(take_back));
     });
@@ -303,7 +303,7 @@ TEST_F(OfflineTest, DetachSucceedsDespiteFailureOnMemberOnlyNode) {
     const plan::DisallowHost step{.nqn = model::logical_disk_nqn(member.uuid()),
                                   .host_nqn = node(topology.node_of(volume)).nqn()};
     TestNode& ailing = node(topology.node_of(member));
-    ailing.hurt([&](sys::Simulator& sim) {
+    ailing.inject([&](sys::Simulator& sim) {
         ASSERT_DONE(sim.run(step));
         sim.fail_matching("allow host", EIO);
     });
@@ -373,7 +373,7 @@ TEST_F(RescueTest, MirrorWithoutStandbyIsRecoveredWithForceStale) {
 TEST_F(RescueTest, MissingReceiptOfStaleMemberDoesNotBlockNewStandby) {
     ASSERT_DONE(set_standbys(0));
     const std::string stale = make_stale(v1::LogicalDisk::ERRORS);
-    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     nodes_.erase("n1");
     machines_.at("n1")->reboot();
     start("n1");
@@ -415,23 +415,23 @@ TEST_F(OfflineTest, OfflineOwnerIsDrainedAndDeleted) {
     ASSERT_TRUE(eventually([&] { return loaded().statuses.online["n1"].failures_size() != 0; }));
     EXPECT_REFUSED(node("n3").create_node("n1"), Code::precondition,
                    "still has devices of earlier volumes");
-    node("n1").hurt([](sys::Simulator& sim) { sim.fail_matching("", 0); });
+    node("n1").inject([](sys::Simulator& sim) { sim.fail_matching("", 0); });
     EXPECT_TRUE(eventually([&] { return node("n1").kernel().dm.empty(); }));
 }
 
 /// The disk of the stale member hangs, but the volume does not need that member.
 TEST_F(OfflineTest, StandbyServesThoughItsStaleMemberDoesNotDrain) {
     const std::string gate = plan::kGateKind.dm_uuid(make_stale(v1::LogicalDisk::ERRORS));
-    node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 1); });
+    node("n2").inject([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 1); });
     EXPECT_TRUE(is_given_to(1, false)) << view().problem();
     EXPECT_FALSE(model::is_over(volume())) << "the stale member has no receipt yet";
-    node("n2").hurt([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 0); });
+    node("n2").inject([&](sys::Simulator& sim) { sim.leave_in_flight(gate, 0); });
     EXPECT_TRUE(wires_.eventually([&] { return model::is_over(volume()); }));
 }
 
 TEST_F(OfflineTest, StandbyWithFailedDiskAllowsNewHosts) {
     make_stale(v1::LogicalDisk::ERRORS);
-    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     ASSERT_DONE(node("n3").create_host("h1"));
     ASSERT_DONE(wires_.during([&] { return node("n3").attach("v1", "h1"); }));
     const std::string nqn = model::subsystem_nqn(volume().uuid());

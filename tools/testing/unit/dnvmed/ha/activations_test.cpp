@@ -77,7 +77,7 @@ class ActivationsTest : public Machine {
 };
 
 TEST_F(ActivationsTest, CommandDeviceIsOpenOnlyWhileStandbysExist) {
-    furnish();
+    set_up_node();
     EXPECT_FALSE(is_open());
     ASSERT_DONE(create_volume("v1"));
     EXPECT_FALSE(is_open());
@@ -89,7 +89,7 @@ TEST_F(ActivationsTest, CommandDeviceIsOpenOnlyWhileStandbysExist) {
 
 // The module of the device is loaded only on nodes with controllers.
 TEST_F(ActivationsTest, CommandDeviceIsClosedOnNodeWithOnlyMembers) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1 << 30, 1, v1::REDUNDANCY_NONE, 1));
     const auto loaded = store::load(*store_).value();
     v1::Volume volume = loaded.cluster.volumes.at("v1");
@@ -101,7 +101,7 @@ TEST_F(ActivationsTest, CommandDeviceIsClosedOnNodeWithOnlyMembers) {
 }
 
 TEST_F(ActivationsTest, QueryReturnsStateAndEpoch) {
-    furnish_volume(1);
+    set_up_volume(1);
     const auto owner = ask(NVME_MPATH_EXT_QUERY, 0);
     EXPECT_EQ(owner.status, 0);
     EXPECT_EQ(owner.state, NVME_MPATH_EXT_STATE_ACTIVE);
@@ -111,7 +111,7 @@ TEST_F(ActivationsTest, QueryReturnsStateAndEpoch) {
 }
 
 TEST_F(ActivationsTest, ActivationIsAnsweredWhenTheControllerServes) {
-    furnish_volume(2);
+    set_up_volume(2);
     const auto answer = ask(NVME_MPATH_EXT_ACTIVATE, 2);
     EXPECT_EQ(answer.status, 0);
     EXPECT_EQ(answer.state, NVME_MPATH_EXT_STATE_ACTIVE);
@@ -123,7 +123,7 @@ TEST_F(ActivationsTest, ActivationIsAnsweredWhenTheControllerServes) {
 
 /// Pending commands are answered when reconcile() returns. This test sends none.
 TEST_F(ActivationsTest, ReconcileReturnsEarlyOnceAnOwnerServes) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(create_volume("v2"));
     const auto loaded = store::load(*store_).value();
     v1::Volume ready = loaded.cluster.volumes.at("v1");
@@ -140,7 +140,7 @@ TEST_F(ActivationsTest, ReconcileReturnsEarlyOnceAnOwnerServes) {
 }
 
 TEST_F(ActivationsTest, OwnerOnRecordIsNotAcknowledgedBeforeTheAgentHasFenced) {
-    furnish_volume(1);
+    set_up_volume(1);
     v1::Volume changed = volume();
     model::change_owner(changed, 1);
     ASSERT_TRUE(store::Change(store::load(*store_).value()).put(changed).commit(*store_));
@@ -152,7 +152,7 @@ TEST_F(ActivationsTest, OwnerOnRecordIsNotAcknowledgedBeforeTheAgentHasFenced) {
 }
 
 TEST_F(ActivationsTest, ActivatingCurrentOwnerSucceedsWithoutChange) {
-    furnish_volume(1);
+    set_up_volume(1);
     const std::size_t before = sim_.history().size();
     EXPECT_EQ(ask(NVME_MPATH_EXT_ACTIVATE, 0).state, NVME_MPATH_EXT_STATE_ACTIVE);
     EXPECT_EQ(sim_.history().size(), before);
@@ -160,7 +160,7 @@ TEST_F(ActivationsTest, ActivatingCurrentOwnerSucceedsWithoutChange) {
 }
 
 TEST_F(ActivationsTest, ReportsNotFencedAndKeepsEpochUntilReceipt) {
-    furnish_volume(1);
+    set_up_volume(1);
     const std::string frontend = plan::kFrontendKind.dm_uuid(volume().uuid());
     sim_.leave_in_flight(frontend, 1);
     for (int times = 0; times < 3; ++times) {
@@ -178,7 +178,7 @@ TEST_F(ActivationsTest, ReportsNotFencedAndKeepsEpochUntilReceipt) {
 }
 
 TEST_F(ActivationsTest, ReactivatingOldOwnerFailsUntilItHasDrained) {
-    furnish_volume(1);
+    set_up_volume(1);
     sim_.leave_in_flight(plan::kFrontendKind.dm_uuid(volume().uuid()), 1);
     for (const std::uint32_t controller : {1U, 0U, 0U}) {
         EXPECT_NE(ask(NVME_MPATH_EXT_ACTIVATE, controller).status, 0);
@@ -186,7 +186,7 @@ TEST_F(ActivationsTest, ReactivatingOldOwnerFailsUntilItHasDrained) {
 }
 
 TEST_F(ActivationsTest, ServingOwnerReportsSuccessDespiteFailedRebuild) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1 << 30, 1, v1::REDUNDANCY_RAID1, 1));
     ASSERT_DONE(attach("v1", "h1"));
     v1::Volume degraded = volume();
@@ -199,7 +199,7 @@ TEST_F(ActivationsTest, ServingOwnerReportsSuccessDespiteFailedRebuild) {
 }
 
 TEST_F(ActivationsTest, ActivateKeepsEpochWhileDiskIsMissing) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4, v1::REDUNDANCY_NONE, 1));
     ASSERT_DONE(attach("v1", "h1"));
     sim_.unplug("/dev/sim0");
@@ -209,7 +209,7 @@ TEST_F(ActivationsTest, ActivateKeepsEpochWhileDiskIsMissing) {
 }
 
 TEST_F(ActivationsTest, RejectsHostThatIsNotAttached) {
-    furnish_volume(1);
+    set_up_volume(1);
     auto strange = command(NVME_MPATH_EXT_ACTIVATE, 1);
     std::strcpy(strange.hostnqn, kOtherNqn);
     EXPECT_EQ(ask(strange).status, kRefused);
@@ -218,7 +218,7 @@ TEST_F(ActivationsTest, RejectsHostThatIsNotAttached) {
 
 /// Batching lets 64 hosts fail over as fast as one.
 TEST_F(ActivationsTest, PendingCommandsShareOneReconcile) {
-    furnish();
+    set_up_node();
     for (const char* name : {"v1", "v2"}) {
         ASSERT_DONE(create_volume(name, 1 << 30, 1, v1::REDUNDANCY_NONE, 1));
         ASSERT_DONE(attach(name, "h1"));
@@ -242,7 +242,7 @@ TEST_F(ActivationsTest, PendingCommandsShareOneReconcile) {
 }
 
 TEST_F(ActivationsTest, DeviceThatIsLostIsOpenedAgain) {
-    furnish_volume(1);
+    set_up_volume(1);
     sim_.lose_commands();
     std::thread loop([this] {
         thread_->post([this] { activations_.serve(); });
@@ -259,7 +259,7 @@ TEST_F(ActivationsTest, DeviceThatIsLostIsOpenedAgain) {
 }
 
 TEST_F(ActivationsTest, RecordOfAnotherVersionClosesTheDevice) {
-    furnish_volume(1);
+    set_up_volume(1);
     auto newer = command(NVME_MPATH_EXT_ACTIVATE, 1);
     newer.head.version = 2;
     send(newer);
@@ -269,13 +269,13 @@ TEST_F(ActivationsTest, RecordOfAnotherVersionClosesTheDevice) {
     EXPECT_EQ(volume().owner(), 0U);
 }
 
-struct PatientTest : ActivationsTest {
-    PatientTest() : ActivationsTest(std::chrono::minutes(5)) {}
+struct LongTimeoutTest : ActivationsTest {
+    LongTimeoutTest() : ActivationsTest(std::chrono::minutes(5)) {}
 };
 
 /// The host does not have to retry or to wait for a retry interval.
-TEST_F(PatientTest, CommandIsAnsweredAsSoonAsItsChangeIsDone) {
-    furnish_volume(1);
+TEST_F(LongTimeoutTest, CommandIsAnsweredAsSoonAsItsChangeIsDone) {
+    set_up_volume(1);
     const std::string frontend = plan::kFrontendKind.dm_uuid(volume().uuid());
     sim_.leave_in_flight(frontend, 1);
     send(command(NVME_MPATH_EXT_ACTIVATE, 1));
@@ -292,7 +292,7 @@ TEST_F(PatientTest, CommandIsAnsweredAsSoonAsItsChangeIsDone) {
 
 /// As in the daemon, the event loop wakes up without a call to serve().
 TEST_F(ActivationsTest, CommandWakesTheStateThread) {
-    furnish_volume(1);
+    set_up_volume(1);
     const auto record = command(NVME_MPATH_EXT_ACTIVATE, 1);
     std::thread loop([this] { EXPECT_TRUE(thread_->run()); });
     send(record);

@@ -137,7 +137,7 @@ TEST_F(FrontendsTest, DetachFailsIfOneFrontendCannotDisconnectHost) {
     ASSERT_DONE(wires_.during([&] { return node(second).create_volume("v2"); }));
     ASSERT_DONE(wires_.during([&] { return node(second).attach("v2", "h1"); }));
     ASSERT_DONE(attach(v1::RETRIES_AT_ONCE));
-    node(second).hurt([](sys::Simulator& sim) { sim.fail_matching("unlink", EIO); });
+    node(second).inject([](sys::Simulator& sim) { sim.fail_matching("unlink", EIO); });
     const Status detached = wires_.during([&] { return node(first).detach("joint", "h1"); });
     ASSERT_FALSE(detached);
     EXPECT_THAT(detached.error().message(), HasSubstr("node '" + second + "': "));

@@ -25,7 +25,7 @@ class OwnerOfAVolume : public Machine {
 };
 
 TEST_F(OwnerOfAVolume, HasRequestedNumberOfControllers) {
-    furnish_volume(4);
+    set_up_volume(4);
     EXPECT_EQ(volume().standbys_size(), 4);
     const v1::VolumeView seen = view();
     ASSERT_EQ(seen.controllers_size(), 5);
@@ -38,7 +38,7 @@ TEST_F(OwnerOfAVolume, HasRequestedNumberOfControllers) {
 }
 
 TEST_F(OwnerOfAVolume, PendingRequestIgnoresRecordsOlderThanItself) {
-    furnish_volume(1);
+    set_up_volume(1);
     const store::Loaded before = store::load(*store_).value();
     ASSERT_FALSE(before.statuses.online.contains("n2")) << "n2 joined just before the request";
     ASSERT_DONE(activate("v1", 1));
@@ -55,14 +55,14 @@ TEST_F(OwnerOfAVolume, PendingRequestIgnoresRecordsOlderThanItself) {
 }
 
 TEST_F(OwnerOfAVolume, CreateRejectsTooManyStandbys) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_volume("v1", 1 << 30, 1, v1::REDUNDANCY_NONE, 5), Code::invalid,
                    "5 standbys are not possible", "0 to 4");
 }
 
 /// Without the module, a retried write could be overtaken by its own first attempt.
 TEST_F(OwnerOfAVolume, CreateFailsWithoutWriteOrderingModule) {
-    furnish();
+    set_up_node();
     sim_.fail_matching("load module nvmet_mpath_ext", ENOENT);
     const Status made = create_volume("v1");
     ASSERT_FALSE(made);
@@ -71,7 +71,7 @@ TEST_F(OwnerOfAVolume, CreateFailsWithoutWriteOrderingModule) {
 }
 
 TEST_F(OwnerOfAVolume, ActivateChangesOwnerAndEpoch) {
-    furnish_volume(1);
+    set_up_volume(1);
     const std::uint64_t epoch = volume().epoch();
     ASSERT_DONE(activate("v1", 1));
     EXPECT_EQ(volume().owner(), 1U);
@@ -88,7 +88,7 @@ TEST_F(OwnerOfAVolume, ActivateChangesOwnerAndEpoch) {
 }
 
 TEST_F(OwnerOfAVolume, NewOwnerPersistsAcrossReboot) {
-    furnish_volume(2);
+    set_up_volume(2);
     ASSERT_DONE(activate("v1", 2));
     reboot();
     EXPECT_EQ(view().health(), v1::HEALTH_OK);
@@ -96,7 +96,7 @@ TEST_F(OwnerOfAVolume, NewOwnerPersistsAcrossReboot) {
 }
 
 TEST_F(OwnerOfAVolume, RejectsInvalidActivateRequests) {
-    furnish_volume(1);
+    set_up_volume(1);
     EXPECT_REFUSED(activate("v2", 1), Code::not_found, "volume 'v2' does not exist");
     EXPECT_REFUSED(activate("v1", 2), Code::not_found, "no controller 2",
                    "it has 2, numbered from 0");
@@ -108,7 +108,7 @@ TEST_F(OwnerOfAVolume, RejectsInvalidActivateRequests) {
 
 /// All standbys are on the owner's node, so they can only fail together with the owner.
 TEST_F(OwnerOfAVolume, RejectsForcedActivateOnSingleNode) {
-    furnish_volume(1);
+    set_up_volume(1);
     v1::ActivateVolumeRequest request;
     request.set_volume("v1");
     request.set_controller(1);
@@ -122,7 +122,7 @@ TEST_F(OwnerOfAVolume, RejectsForcedActivateOnSingleNode) {
 /// Invariant 1: without a receipt the new owner does not start, and the old owner's devices stay
 /// unchanged.
 TEST_F(OwnerOfAVolume, NewOwnerWaitsForFenceReceipt) {
-    furnish_volume(1);
+    set_up_volume(1);
     const std::string old_frontend = frontend(0);
     sim_.leave_in_flight(old_frontend, 3);
     const std::size_t before = sim_.history().size();
@@ -142,7 +142,7 @@ TEST_F(OwnerOfAVolume, NewOwnerWaitsForFenceReceipt) {
 }
 
 TEST_F(OwnerOfAVolume, OldOwnerMustDrainBeforeItServesAgain) {
-    furnish_volume(1);
+    set_up_volume(1);
     const std::string old_frontend = frontend(0);
     sim_.leave_in_flight(old_frontend, 1);
     EXPECT_FALSE(activate("v1", 1));
@@ -155,7 +155,7 @@ TEST_F(OwnerOfAVolume, OldOwnerMustDrainBeforeItServesAgain) {
 }
 
 TEST_F(OwnerOfAVolume, PendingFenceDoesNotBlockOtherVolumes) {
-    furnish_volume(1);
+    set_up_volume(1);
     sim_.leave_in_flight(frontend(0), 1);
     EXPECT_FALSE(activate("v1", 1));
     ASSERT_DONE(create_volume("v2"));

@@ -19,7 +19,7 @@ using testing::HasSubstr;
 class DiskFaultTest : public ThreeNodes {
   protected:
     void set_fault_reason(const std::string& name, const std::string& fault_reason) {
-        node(name).hurt(
+        node(name).inject(
             [&](sys::Simulator& sim) { sim.set_fault_reason("/dev/sim0", fault_reason); });
         node(name).reconcile();
     }
@@ -62,11 +62,11 @@ TEST_F(DiskFaultTest, UnresponsiveDiskIsReportedAndGetsNoNewMembers) {
 TEST_F(DiskFaultTest, DiskThatCanBeReadAgainIsUsedWithoutAnyEvent) {
     const std::string nqn = model::logical_disk_nqn(make_stale(v1::LogicalDisk::ERRORS));
     const auto is_exported = [&] { return node("n2").observe().kernel.subsystems.contains(nqn); };
-    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     node("n2").reconcile();
     ASSERT_FALSE(is_exported());
     ASSERT_TRUE(eventually([&] { return disk("d2", "n1").health() != v1::HEALTH_OK; }));
-    node("n2").hurt([](sys::Simulator& sim) { sim.plug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.plug("/dev/sim0"); });
     EXPECT_TRUE(eventually(is_exported));
 }
 
@@ -80,22 +80,22 @@ TEST_F(DiskFaultTest, DiskThatFailedWhileBeingUnpluggedIsRebuiltWhenItReturns) {
     ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED));
     node("n1").reconcile();
     EXPECT_EQ(member().fault_reason(), v1::LogicalDisk::ERRORS);
-    node("n2").hurt([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.unplug("/dev/sim0"); });
     node("n2").reconcile();
     ASSERT_TRUE(
         wires_.eventually([&] { return member().fault_reason() == v1::LogicalDisk::ABSENT; }));
     EXPECT_EQ(member().sync_since_unix_s(), failed_at);
-    node("n2").hurt([](sys::Simulator& sim) { sim.plug("/dev/sim0"); });
+    node("n2").inject([](sys::Simulator& sim) { sim.plug("/dev/sim0"); });
     EXPECT_TRUE(wires_.eventually([&] { return member().sync() != v1::LogicalDisk::STALE; }));
 }
 
 TEST_F(DiskFaultTest, VolumeIsDownWhileItsLeaseIsNotRenewed) {
     const std::string gate = plan::kLegKind.dm_uuid(volume().legs(0).uuid());
-    node("n1").hurt([&](sys::Simulator& sim) { sim.expire_lease(gate); });
+    node("n1").inject([&](sys::Simulator& sim) { sim.expire_lease(gate); });
     node("n1").look_around();
     ASSERT_TRUE(becomes(v1::HEALTH_DOWN));
     EXPECT_THAT(view().problem(), HasSubstr("for longer than the lease"));
-    node("n1").hurt([&](sys::Simulator& sim) { sim.renew_lease(gate); });
+    node("n1").inject([&](sys::Simulator& sim) { sim.renew_lease(gate); });
     node("n1").look_around();
     EXPECT_TRUE(becomes(v1::HEALTH_OK)) << view().problem();
 }
@@ -104,23 +104,23 @@ TEST_F(DiskFaultTest, StandbyBuildFailureShowsKernelError) {
     v1::SetVolumeRequest request;
     request.set_name("v1");
     request.set_standbys(2);
-    node("n3").hurt([](sys::Simulator& sim) { sim.fail_matching("dnvme-frontend", EIO); });
+    node("n3").inject([](sys::Simulator& sim) { sim.fail_matching("dnvme-frontend", EIO); });
     EXPECT_FALSE(wires_.during([&] { return node("n1").run(set_volume, request); }));
     ASSERT_TRUE(becomes(v1::HEALTH_DEGRADED));
     EXPECT_THAT(view().problem(), AllOf(HasSubstr("node 'n3'"), HasSubstr("Input/output error")));
     EXPECT_THAT(view_of("n3").problem(),
                 AllOf(HasSubstr("volume v1"), HasSubstr("Input/output error")));
-    node("n3").hurt([](sys::Simulator& sim) { sim.fail_matching("", 0); });
+    node("n3").inject([](sys::Simulator& sim) { sim.fail_matching("", 0); });
     EXPECT_TRUE(becomes(v1::HEALTH_OK)) << view().problem();
 }
 
 TEST_F(DiskFaultTest, HealthIsUnknownIfKernelProbeFails) {
-    node("n1").hurt([](sys::Simulator& sim) { sim.fail_probes(EIO); });
+    node("n1").inject([](sys::Simulator& sim) { sim.fail_probes(EIO); });
     node("n1").reconcile();
     ASSERT_TRUE(eventually([&] { return view().health() == v1::HEALTH_UNKNOWN; }));
     EXPECT_THAT(view().problem(), HasSubstr("node 'n1' cannot determine the state"));
     EXPECT_THAT(view_of("n1").problem(), HasSubstr("Input/output error"));
-    node("n1").hurt([](sys::Simulator& sim) { sim.fail_probes(0); });
+    node("n1").inject([](sys::Simulator& sim) { sim.fail_probes(0); });
     EXPECT_TRUE(becomes(v1::HEALTH_OK)) << view().problem();
 }
 
@@ -129,7 +129,7 @@ TEST_F(DiskFaultTest, LeaderThatCannotLoadRecordsResigns) {
     const std::string first = loaded().statuses.leader;
     const std::string other = first == "n1" ? "n2" : "n1";
     // In the state thread, so that no read that is already in progress returns the new record.
-    node(first).hurt([&](sys::Simulator&) { node(first).line().garbled = true; });
+    node(first).inject([&](sys::Simulator&) { node(first).line().garbled = true; });
     ASSERT_DONE(node(other).create_host("h1"));
     EXPECT_TRUE(eventually([&] {
         const std::string leader = loaded().statuses.leader;

@@ -17,11 +17,11 @@ struct HeartbeatMonitorTest : Mirror {
         cluster.nodes["n1"].add_portals()->set_address("a");
         lose("n1", {});
     }
-    /// The remaining wait for @p lease after a silence of @p unheard, or none if n1 counts as
+    /// The remaining wait for @p lease after a silence of @p silence, or none if n1 counts as
     /// silent.
-    std::optional<milliseconds> waits(seconds lease, milliseconds unheard) {
-        const plan::Peers peers = {{{"", 4420}, {{"a", unheard}, {"host", {}}}},
-                                   {{"", 4421}, {{"a", unheard + seconds(1)}}}};
+    std::optional<milliseconds> waits(seconds lease, milliseconds silence) {
+        const plan::Peers peers = {{{"", 4420}, {{"a", silence}, {"host", {}}}},
+                                   {{"", 4421}, {{"a", silence + seconds(1)}}}};
         const auto left = HeartbeatMonitor("n2", lease).report(cluster, statuses, peers, reported);
         EXPECT_EQ(reports_offline_nodes(statuses, reported), !left);
         return left;

@@ -257,7 +257,7 @@ class DeathsInFailover : public ThreeNodes, public testing::WithParamInterface<i
     /// Both daemons die after @p steps. Each restarted daemon lives @p more steps longer than its
     /// predecessor. Returns the number of crashes.
     int fail_over(int steps, int more) {
-        node("n2").hurt([](sys::Simulator& machine) { machine.have_peers({}); });
+        node("n2").inject([](sys::Simulator& machine) { machine.have_peers({}); });
         nodes_.erase("n1");
         std::map<std::string, int> lives{{"n2", steps}, {"n3", steps}};
         for (const auto& [name, life] : lives) {

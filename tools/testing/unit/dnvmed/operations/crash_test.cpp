@@ -127,14 +127,14 @@ class Deaths : public Machine {
         return attach("v1", "h2");
     }
 
-    void furnish_two_hosts() {
-        furnish();
+    void set_up_two_hosts() {
+        set_up_node();
         ASSERT_DONE(create_host("h2", kOtherNqn));
     }
 };
 
 TEST_F(Deaths, CreateSurvivesCrashAtAnyStep) {
-    furnish_two_hosts();
+    set_up_two_hosts();
     int steps = 0;
     while (survive(steps, [this] { return create(); })) {
         SCOPED_TRACE(steps);
@@ -150,7 +150,7 @@ TEST_F(Deaths, CreateSurvivesCrashAtAnyStep) {
 }
 
 TEST_F(Deaths, AttachSurvivesCrashAtAnyStep) {
-    furnish_two_hosts();
+    set_up_two_hosts();
     ASSERT_DONE(create());
     int steps = 0;
     while (survive(steps, [this] { return attach_both(); })) {
@@ -167,7 +167,7 @@ TEST_F(Deaths, AttachSurvivesCrashAtAnyStep) {
 }
 
 TEST_F(Deaths, DetachSurvivesCrashAtAnyStep) {
-    furnish_two_hosts();
+    set_up_two_hosts();
     ASSERT_DONE(create());
     ASSERT_DONE(attach_both());
     int steps = 0;
@@ -189,7 +189,7 @@ TEST_F(Deaths, DetachSurvivesCrashAtAnyStep) {
 
 /// Once the change is recorded, the new owner serves, regardless of when the daemon died.
 TEST_F(Deaths, OwnerChangeSurvivesCrashAtAnyStep) {
-    furnish_volume(2);
+    set_up_volume(2);
     int steps = 0;
     std::uint32_t next = 1;
     while (survive(steps, [&] { return activate("v1", next); })) {
@@ -206,7 +206,7 @@ TEST_F(Deaths, OwnerChangeSurvivesCrashAtAnyStep) {
 
 /// A recorded resize is completed, so that hosts see the full size.
 TEST_F(Deaths, ResizeSurvivesCrashAtAnyStep) {
-    furnish_volume(0);
+    set_up_volume(0);
     v1::ResizeVolumeRequest request;
     request.set_name("v1");
     request.set_add_bytes(1ULL << 26);
@@ -227,7 +227,7 @@ TEST_F(Deaths, ResizeSurvivesCrashAtAnyStep) {
 }
 
 TEST_F(Deaths, DeleteSurvivesCrashAtAnyStep) {
-    furnish_two_hosts();
+    set_up_two_hosts();
     ASSERT_DONE(create());
     int steps = 0;
     while (survive(steps, [this] { return delete_volume("v1"); })) {
@@ -245,7 +245,7 @@ TEST_F(Deaths, DeleteSurvivesCrashAtAnyStep) {
 }
 
 TEST_F(Deaths, HostDeleteSurvivesCrashAtAnyStep) {
-    furnish_two_hosts();
+    set_up_two_hosts();
     int steps = 0;
     while (survive(steps, [this] { return delete_host("h1"); })) {
         SCOPED_TRACE(steps);

@@ -66,7 +66,7 @@ class LimitsTest : public Machine {
         return change.commit(narrow_);
     }
     /// Creates @p count nodes, each with a disk like that of n1.
-    void furnish_nodes(std::uint32_t count) {
+    void set_up_nodes(std::uint32_t count) {
         ASSERT_DONE(create_node());
         ASSERT_DONE(create_disk("/dev/sim0"));
         v1::Node node = cluster().nodes.at("n1");
@@ -108,7 +108,7 @@ class LimitsTest : public Machine {
 };
 
 TEST_F(LimitsTest, SixteenActivesOwnFourLegsEach) {
-    furnish_nodes(model::kMaxActives);
+    set_up_nodes(model::kMaxActives);
     ASSERT_DONE(record(daemon::create_volume, largest(v1::MODE_ACTIVE_STANDBY)));
     const auto of_legs = owners(true);
     for (const auto& [name, node] : cluster().nodes) {
@@ -119,7 +119,7 @@ TEST_F(LimitsTest, SixteenActivesOwnFourLegsEach) {
 }
 
 TEST_F(LimitsTest, SixteenActivesHaveAFrontendEach) {
-    furnish_nodes(model::kMaxActives);
+    set_up_nodes(model::kMaxActives);
     ASSERT_DONE(record(daemon::create_volume, largest(v1::MODE_ACTIVE_ACTIVE)));
     const auto of_frontends = owners(false);
     ASSERT_EQ(of_frontends.size(), model::kMaxActives);
@@ -129,7 +129,7 @@ TEST_F(LimitsTest, SixteenActivesHaveAFrontendEach) {
 }
 
 TEST_F(LimitsTest, SeventeenActivesAreRefused) {
-    furnish_nodes(model::kMaxActives + 1);
+    set_up_nodes(model::kMaxActives + 1);
     v1::CreateVolumeRequest request = largest(v1::MODE_ACTIVE_STANDBY);
     request.set_actives(model::kMaxActives + 1);
     const Status created = record(daemon::create_volume, request);
@@ -139,7 +139,7 @@ TEST_F(LimitsTest, SeventeenActivesAreRefused) {
 
 /// The second transaction conflicts and has to be planned again.
 TEST_F(LimitsTest, DiskReplaceSpansSeveralTransactions) {
-    furnish();
+    set_up_node();
     v1::CreateVolumeRequest wanted;
     wanted.set_redundancy(v1::REDUNDANCY_NONE);
     wanted.set_size_bytes(4U << 20);

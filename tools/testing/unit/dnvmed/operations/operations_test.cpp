@@ -84,7 +84,7 @@ TEST_F(OperationsTest, CreateAdoptsLabelWithoutRecord) {
 }
 
 TEST_F(OperationsTest, VolumeIsBuiltInTheOrderOfThePlan) {
-    furnish();
+    set_up_node();
     const std::size_t before = sim_.history().size();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 2, v1::REDUNDANCY_RAID1));
     EXPECT_EQ(last_.plan(), last_.steps());
@@ -99,7 +99,7 @@ TEST_F(OperationsTest, VolumeIsBuiltInTheOrderOfThePlan) {
 }
 
 TEST_F(OperationsTest, StepsAreNumbered) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_FALSE(last_.plan().empty());
     std::uint32_t expected = 0;
@@ -113,7 +113,7 @@ TEST_F(OperationsTest, StepsAreNumbered) {
 }
 
 TEST_F(OperationsTest, EachVolumeGetsLowestFreePort) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(create_volume("v3"));
@@ -126,7 +126,7 @@ TEST_F(OperationsTest, EachVolumeGetsLowestFreePort) {
 }
 
 TEST_F(OperationsTest, AttachExportsToThatHostAlone) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     EXPECT_THAT(sim_.state().ports, IsEmpty());
     ASSERT_DONE(attach("v1", "h1"));
@@ -143,7 +143,7 @@ TEST_F(OperationsTest, AttachExportsToThatHostAlone) {
 }
 
 TEST_F(OperationsTest, DetachDisconnectsOnlyThatHost) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_host("h2", kOtherNqn));
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(attach("v1", "h2"));
@@ -159,7 +159,7 @@ TEST_F(OperationsTest, DetachDisconnectsOnlyThatHost) {
 }
 
 TEST_F(OperationsTest, DeleteLeavesNothingBehind) {
-    furnish();
+    set_up_node();
     const auto before = sim_.state();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4, v1::REDUNDANCY_RAID1));
     ASSERT_DONE(attach("v1", "h1"));
@@ -187,7 +187,7 @@ TEST_F(OperationsTest, CreatesVolumeLargerThanSixteenTebibytes) {
 }
 
 TEST_F(OperationsTest, DryRunShowsPlanAndChangesNothing) {
-    furnish();
+    set_up_node();
     const Fingerprint before = fingerprint();
     v1::CreateVolumeRequest request;
     request.set_name("v1");
@@ -212,7 +212,7 @@ TEST_F(OperationsTest, DryRunOfADiskNamesTheLabel) {
 }
 
 TEST_F(OperationsTest, DryRunOfDeleteShowsPlan) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     const Fingerprint before = fingerprint();
     v1::DeleteRequest request;
@@ -227,7 +227,7 @@ TEST_F(OperationsTest, DryRunOfDeleteShowsPlan) {
 }
 
 TEST_F(OperationsTest, RestartedDaemonDoesNothing) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 2, v1::REDUNDANCY_RAID1));
     ASSERT_DONE(attach("v1", "h1"));
     const Fingerprint before = fingerprint();
@@ -237,7 +237,7 @@ TEST_F(OperationsTest, RestartedDaemonDoesNothing) {
 }
 
 TEST_F(OperationsTest, RebootRestoresKernelStateWithoutFormatting) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 2, v1::REDUNDANCY_RAID1));
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(attach("v1", "h1"));
@@ -251,7 +251,7 @@ TEST_F(OperationsTest, RebootRestoresKernelStateWithoutFormatting) {
 }
 
 TEST_F(OperationsTest, VolumeStartsWhenMissingDiskReturns) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4));
     const auto before = sim_.state();
     sim_.unplug("/dev/sim1");

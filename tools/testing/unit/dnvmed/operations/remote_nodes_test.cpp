@@ -150,21 +150,21 @@ TEST(Others, IncludeOldAndNewNodesOfEditedVolume) {
     EXPECT_THAT(others_of(before, {v1::Host()}, statuses, "n1"), IsEmpty());
 }
 
-TEST(Others, HeardFromWaitsForRevisionAndReportsFailures) {
+TEST(Others, ResultOfNodesWaitsForRevisionAndReportsFailures) {
     store::Statuses statuses;
     statuses.online["n1"] = status_at(7);
     statuses.online["n2"] = status_at(6);
-    EXPECT_FALSE(heard_from({"n1", "n2"}, statuses, 7, {"v"}));
+    EXPECT_FALSE(result_of_nodes({"n1", "n2"}, statuses, 7, {"v"}));
     statuses.online["n2"] = status_at(8);
-    EXPECT_TRUE(heard_from({"n1", "n2"}, statuses, 7, {"v"}).value());
+    EXPECT_TRUE(result_of_nodes({"n1", "n2"}, statuses, 7, {"v"}).value());
     v1::Failure& failure = *statuses.online["n2"].add_failures();
     failure.set_owner("v");
     failure.set_message("no such device");
-    EXPECT_THAT(heard_from({"n1", "n2"}, statuses, 7, {"v"})->error().message(),
+    EXPECT_THAT(result_of_nodes({"n1", "n2"}, statuses, 7, {"v"})->error().message(),
                 HasSubstr("node 'n2': no such device"));
-    EXPECT_TRUE(heard_from({"n1", "n2"}, statuses, 7, {"w"}).value());
+    EXPECT_TRUE(result_of_nodes({"n1", "n2"}, statuses, 7, {"w"}).value());
     statuses.online.erase("n1");
-    EXPECT_THAT(heard_from({"n1", "n2"}, statuses, 7, {"w"})->error().message(),
+    EXPECT_THAT(result_of_nodes({"n1", "n2"}, statuses, 7, {"w"})->error().message(),
                 HasSubstr("node 'n1' is offline"));
 }
 
@@ -187,7 +187,7 @@ using OwnWrites = Machine;
 
 // Otherwise each reconcile that writes would trigger another one.
 TEST_F(OwnWrites, AgentKnowsRevisionsThatItWrote) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     const std::int64_t revision = store_->list("").value().revision;
     EXPECT_TRUE(agent_->knows(revision));

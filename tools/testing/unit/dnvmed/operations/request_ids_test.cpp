@@ -14,7 +14,7 @@ namespace {
 class RequestIdTest : public Machine {
   protected:
     RequestIdTest() {
-        furnish();
+        set_up_node();
         create_.set_name("v1");
         create_.set_size_bytes(1ULL << 30);
         create_.set_redundancy(v1::REDUNDANCY_NONE);

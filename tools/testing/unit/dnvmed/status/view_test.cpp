@@ -41,14 +41,14 @@ class Views : public Machine {
 };
 
 TEST_F(Views, HealthyVolumeHasNoProblem) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 2, v1::REDUNDANCY_RAID1));
     EXPECT_EQ(volume("v1").health(), v1::HEALTH_OK);
     EXPECT_EQ(volume("v1").problem(), "");
 }
 
 TEST_F(Views, VolumeNamesTheMissingDiskItWaitsFor) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4));
     sim_.unplug("/dev/sim2");
     reboot();
@@ -61,7 +61,7 @@ TEST_F(Views, VolumeNamesTheMissingDiskItWaitsFor) {
 }
 
 TEST_F(Views, MirrorWithoutADiskIsDegraded) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     const std::string gone = path_of_member(1);
     sim_.unplug(gone);
@@ -72,7 +72,7 @@ TEST_F(Views, MirrorWithoutADiskIsDegraded) {
 }
 
 TEST_F(Views, FailedMemberIsDegraded) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     const std::string leg = cluster().volumes.at("v1").legs(0).uuid();
     sim_.fail_member(plan::kRaidKind.dm_uuid(leg), 0);
@@ -81,7 +81,7 @@ TEST_F(Views, FailedMemberIsDegraded) {
 }
 
 TEST_F(Views, VolumeThatHoldsAllItsIoIsDown) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID1));
     const v1::Leg leg = cluster().volumes.at("v1").legs(0);
     for (const v1::LogicalDisk& member : leg.members()) {
@@ -91,7 +91,7 @@ TEST_F(Views, VolumeThatHoldsAllItsIoIsDown) {
 }
 
 TEST_F(Views, VolumeWithADamagedPoolIsDown) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     Observation seen = observe();
     const v1::Volume& record = seen.cluster.volumes.at("v1");
@@ -101,7 +101,7 @@ TEST_F(Views, VolumeWithADamagedPoolIsDown) {
 }
 
 TEST_F(Views, VolumeShowsWhyItCannotBeBuilt) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     sim_.fail_matching("create dm device dnvme-gate-", ENOMEM);
     reboot();
@@ -111,7 +111,7 @@ TEST_F(Views, VolumeShowsWhyItCannotBeBuilt) {
 }
 
 TEST_F(Views, ServingVolumeShowsFailedStep) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(attach("v1", "h1"));
     sim_.fail_matching("unlink", EIO);
@@ -121,7 +121,7 @@ TEST_F(Views, ServingVolumeShowsFailedStep) {
 }
 
 TEST_F(Views, VolumeShowsWhyItsDeletionIsBlocked) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     sim_.fail_matching("remove dm device", EBUSY);
     ASSERT_FALSE(delete_volume("v1"));
@@ -131,7 +131,7 @@ TEST_F(Views, VolumeShowsWhyItsDeletionIsBlocked) {
 }
 
 TEST_F(Views, CopiedDiskIsNotUsed) {
-    furnish();
+    set_up_node();
     const std::string uuid = cluster().disks.at("sim0").uuid();
     ASSERT_DONE(sim_.disks().write_label("/dev/sim5", uuid, cluster().self.uuid()));
     EXPECT_EQ(disk("sim0").health(), v1::HEALTH_DOWN);
@@ -141,13 +141,13 @@ TEST_F(Views, CopiedDiskIsNotUsed) {
 }
 
 TEST_F(Views, IgnoresDiskLabelOfAnotherCluster) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(sim_.disks().write_label("/dev/sim5", cluster().disks.at("sim0").uuid(), "other"));
     EXPECT_EQ(disk("sim0").health(), v1::HEALTH_OK);
 }
 
 TEST_F(Views, DiskShowsFreeSpace) {
-    furnish();
+    set_up_node();
     const std::uint64_t before = disk("sim0").free_bytes();
     EXPECT_GT(before, (1ULL << 40) - (2ULL << 20));
     ASSERT_DONE(create_volume("v1", 4ULL << 30, 4));
@@ -156,7 +156,7 @@ TEST_F(Views, DiskShowsFreeSpace) {
 }
 
 TEST_F(Views, HostShowsItsVolumes) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(attach("v2", "h1"));
@@ -167,7 +167,7 @@ TEST_F(Views, HostShowsItsVolumes) {
 }
 
 TEST_F(Views, ListsAreSortedByNameOrInRequestedOrder) {
-    furnish();
+    set_up_node();
     const Observation seen = observe();
     v1::ListRequest request;
     ASSERT_EQ(list_disks(seen, request)->disks_size(), 4);
@@ -182,7 +182,7 @@ TEST_F(Views, ListsAreSortedByNameOrInRequestedOrder) {
 }
 
 TEST_F(Views, ListRejectsUnknownName) {
-    furnish();
+    set_up_node();
     const Observation seen = observe();
     v1::ListRequest request;
     request.add_names("x");

@@ -221,7 +221,7 @@ TEST(Heads, RecordIsDeletedLast) {
     const auto all = make_plan(cluster, desired, actual);
     EXPECT_EQ(describe(all.back()), "delete the record of head m1");
     EXPECT_TRUE(check_plan(all, actual));
-    EXPECT_FALSE(check_plan({RemoveHead{"somebodys"}}, actual));
+    EXPECT_FALSE(check_plan({RemoveHead{"foreign"}}, actual));
 }
 
 TEST(Heads, NeedTheirModule) {

@@ -53,7 +53,7 @@ TEST(Check, AcceptsRemovalOfDevicesThatOnlyDnvmeHolds) {
 TEST(Check, PlanPartsAreCheckedIndependently) {
     const KernelState actual = with_opens(built(one_volume()));
     const std::vector<Action> plan = delete_plan(one_volume(), actual);
-    const auto checked = check_parts({plan, plan, {RemoveHead{"somebodys"}}, plan}, actual);
+    const auto checked = check_parts({plan, plan, {RemoveHead{"foreign"}}, plan}, actual);
     ASSERT_EQ(checked.size(), 4U);
     EXPECT_TRUE(checked[0].verdict);
     EXPECT_TRUE(checked[1].verdict);
@@ -68,7 +68,7 @@ TEST(Check, DecisionsAboutMembersAreUrgent) {
     const Action reload = ReloadDm{.device = actual.dm.at(gate)};
     const Action other = LoadModule{"raid1"};
     const auto urgent = [&](std::vector<Action> plan) {
-        plan.emplace_back(RemoveHead{"somebodys"});
+        plan.emplace_back(RemoveHead{"foreign"});
         plan.emplace_back(FailMember{gate});
         return check_parts({plan}, actual).front().urgent;
     };

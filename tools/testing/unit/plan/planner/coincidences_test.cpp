@@ -260,7 +260,7 @@ TEST(WhileTheLastStandbyGoes, IoHeldForAnotherLegIsFailedBeforeTheExportIsRemove
 
 /// Removing a standby also removes the record of the owner change, without a new epoch. If a late
 /// step recreated that record, it would claim that the owner has not released the legs.
-TEST(WhileAStepIsOnItsWayToTheStore, LateStepDoesNotRecreateARemovedOwnerChange) {
+TEST(WhileAStoreWriteIsInFlight, LateStepDoesNotRecreateARemovedOwnerChange) {
     v1::Volume volume;
     model::record_served(volume, 1);
     model::record_receipt(volume, "some member");

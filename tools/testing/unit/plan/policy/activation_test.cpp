@@ -132,10 +132,10 @@ TEST_P(ActivationTable, GivesTheExpectedVerdict) {
 INSTANTIATE_TEST_SUITE_P(Activation, ActivationTable, testing::ValuesIn(cases()),
                          [](const auto& info) { return info.param.name; });
 
-/// Expects that the command @p spoilt is answered with @p status and changes no record.
-void expect_refused(const ActivationCommand& spoilt, std::uint16_t status,
+/// Expects that the command @p corrupted is answered with @p status and changes no record.
+void expect_refused(const ActivationCommand& corrupted, std::uint16_t status,
                     const model::Cluster& cluster = sample()) {
-    const Verdict verdict = decide(spoilt, cluster, serving());
+    const Verdict verdict = decide(corrupted, cluster, serving());
     EXPECT_TRUE(verdict.changes.empty());
     EXPECT_EQ(verdict.answer.status, status);
 }

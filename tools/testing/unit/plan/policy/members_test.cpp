@@ -666,7 +666,7 @@ TEST_F(Members, MemberLossAndReturnResumeAfterAnyStep) {
     const auto check = [this](const std::function<void()>& hurt) {
         for (std::size_t steps = 0;; steps++) {
             make(v1::REDUNDANCY_RAID1);
-            hurt();
+            inject();
             const std::vector<Action> actions = plan();
             if (steps > actions.size())
                 break;

@@ -153,13 +153,14 @@ TEST(Place, SlicesStayDisjointAndAccountedThroughCreateAndDelete) {
         for (int step = 0; step < 40; step++) {
             const Shape& shape = kShapes[random() % std::size(kShapes)];
             const auto legs = static_cast<std::uint32_t>(1 + random() % 6);
-            const LegsWanted wish = wanted(1 + random() % (8 * kGiB), legs, shape);
+            const LegsWanted requested = wanted(1 + random() % (8 * kGiB), legs, shape);
             const std::uint64_t before = all_free(cluster);
-            const auto made = place_legs(cluster, wish);
+            const auto made = place_legs(cluster, requested);
             if (made) {
-                expect_well_made(made->legs, wish.layout, shape.members);
+                expect_well_made(made->legs, requested.layout, shape.members);
                 add_placed(cluster, fmt::format("v{}", step), made->legs);
-                EXPECT_EQ(all_free(cluster), before - wish.layout.member * legs * shape.members);
+                EXPECT_EQ(all_free(cluster),
+                          before - requested.layout.member * legs * shape.members);
                 placed++;
             }
             expect_disjoint(cluster);
@@ -225,12 +226,13 @@ TEST(Place, WorksOnDisksBeyond16TiB) {
     Cluster cluster;
     for (const char* name : {"d0", "d1"})
         add_disk(cluster, name, 100 * kTiB);
-    const LegsWanted wish = wanted(80 * kTiB, 4, kMirror);
-    const auto made = place_legs(cluster, wish);
+    const LegsWanted requested = wanted(80 * kTiB, 4, kMirror);
+    const auto made = place_legs(cluster, requested);
     ASSERT_TRUE(made) << made.error().message();
     add_placed(cluster, "v0", made->legs);
     expect_disjoint(cluster);
-    EXPECT_EQ(made->legs[3].members(0).offset_bytes(), kDiskDataOffset + 3 * wish.layout.member);
+    EXPECT_EQ(made->legs[3].members(0).offset_bytes(),
+              kDiskDataOffset + 3 * requested.layout.member);
     EXPECT_GT(made->legs[3].members(0).offset_bytes(), 60 * kTiB);
 }
 
@@ -291,50 +293,50 @@ TEST(Place, ObeysDiskAndNodeLabels) {
     (*cluster.nodes["n2"].mutable_labels())["site"] = "b";
     (*cluster.disks["d1"].mutable_labels())["media"] = "tlc";
     (*cluster.disks["d3"].mutable_labels())["media"] = "qlc";
-    LegsWanted wish = wanted(kGiB, 1, kPlain);
-    wish.rules.add_rules("media=tlc");
-    EXPECT_EQ(place_legs(cluster, wish)->legs[0].members(0).disk_uuid(),
+    LegsWanted requested = wanted(kGiB, 1, kPlain);
+    requested.rules.add_rules("media=tlc");
+    EXPECT_EQ(place_legs(cluster, requested)->legs[0].members(0).disk_uuid(),
               cluster.disks["d1"].uuid());
-    wish.rules.add_rules("site=b");
-    EXPECT_THAT(why_not(cluster, wish),
+    requested.rules.add_rules("site=b");
+    EXPECT_THAT(why_not(cluster, requested),
                 AllOf(HasSubstr("that match media=tlc, site=b"), HasSubstr("there are 0")));
-    wish.rules.clear_rules();
-    wish.rules.add_rules("media!=qlc");
-    wish.rules.add_rules("site=b");
-    EXPECT_EQ(place_legs(cluster, wish)->legs[0].members(0).disk_uuid(),
+    requested.rules.clear_rules();
+    requested.rules.add_rules("media!=qlc");
+    requested.rules.add_rules("site=b");
+    EXPECT_EQ(place_legs(cluster, requested)->legs[0].members(0).disk_uuid(),
               cluster.disks["d2"].uuid());
-    wish.rules.add_rules("nonsense");
-    EXPECT_THAT(why_not(cluster, wish), HasSubstr("'nonsense' selects no nodes"));
+    requested.rules.add_rules("nonsense");
+    EXPECT_THAT(why_not(cluster, requested), HasSubstr("'nonsense' selects no nodes"));
 }
 
 TEST(Place, KeepsVolumesWithTheSameKeyApart) {
     Cluster cluster = two_nodes();
-    LegsWanted wish = wanted(kGiB, 1, kPlain);
-    wish.rules.set_anti_affinity("db");
+    LegsWanted requested = wanted(kGiB, 1, kPlain);
+    requested.rules.set_anti_affinity("db");
     std::set<std::string> nodes;
     for (const char* name : {"v0", "v1"}) {
-        const auto made = place_legs(cluster, wish);
+        const auto made = place_legs(cluster, requested);
         ASSERT_TRUE(made);
         nodes.merge(nodes_of(cluster, made->legs[0]));
         add_placed(cluster, name, made->legs);
-        *cluster.volumes[name].mutable_placement() = wish.rules;
+        *cluster.volumes[name].mutable_placement() = requested.rules;
     }
     EXPECT_EQ(nodes.size(), 2U);
 }
 
 TEST(Place, UsesPinnedDisks) {
     const Cluster cluster = two_nodes();
-    LegsWanted wish = wanted(kGiB, 1, kMirror);
-    wish.pins = *make_pins({{0, 1, "d0"}, {0, 0, "d3"}}, 1, 2);
-    const auto made = place_legs(cluster, wish);
+    LegsWanted requested = wanted(kGiB, 1, kMirror);
+    requested.pins = *make_pins({{0, 1, "d0"}, {0, 0, "d3"}}, 1, 2);
+    const auto made = place_legs(cluster, requested);
     ASSERT_TRUE(made) << made.error().message();
     EXPECT_EQ(made->legs[0].members(0).disk_uuid(), cluster.disks.at("d3").uuid());
     EXPECT_EQ(made->legs[0].members(1).disk_uuid(), cluster.disks.at("d0").uuid());
     EXPECT_THAT(made->notes, testing::ElementsAre(
                                  "member 0.0 is placed on disk d3 of node n2, at offset 1 MiB",
                                  "member 0.1 is placed on disk d0 of node n1, at offset 1 MiB"));
-    wish.pins = *make_pins({{0, 0, "d3"}, {0, 1, "d9"}}, 1, 2);
-    EXPECT_EQ(why_not(cluster, wish), "member 0.1 on disk d9: it does not exist");
+    requested.pins = *make_pins({{0, 0, "d3"}, {0, 1, "d9"}}, 1, 2);
+    EXPECT_EQ(why_not(cluster, requested), "member 0.1 on disk d9: it does not exist");
 }
 
 TEST(Pins, MustNameEveryMemberOnceOrNone) {

@@ -24,7 +24,7 @@ using v1::LogicalDisk;
 class MoveTest : public Machine {
   protected:
     void SetUp() override {
-        furnish();
+        set_up_node();
         v1::CreateVolumeRequest request;
         request.set_redundancy(v1::REDUNDANCY_NONE);
         request.set_name("v1");

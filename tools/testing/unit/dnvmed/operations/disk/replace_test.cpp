@@ -23,8 +23,8 @@ using testing::Not;
 class ReplaceTest : public Machine {
   protected:
     /// Members on sim0 and sim1; sim2 and sim3 are free.
-    void furnish_mirror(v1::Redundancy redundancy = v1::REDUNDANCY_RAID1) {
-        furnish();
+    void set_up_mirror(v1::Redundancy redundancy = v1::REDUNDANCY_RAID1) {
+        set_up_node();
         ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, redundancy));
     }
     Status replace(const std::string& name, const std::string& with, bool dry_run = false) {
@@ -93,7 +93,7 @@ class MirrorMoveTest : public ReplaceTest {
     /// Member 0 is being copied to sim3.
     void SetUp() override {
         rebuilds_ = false;
-        furnish_mirror();
+        set_up_mirror();
         old_ = member(0).uuid();
         ASSERT_DONE(replace(disk_of(0), "sim3"));
         agent_->reconcile();
@@ -185,7 +185,7 @@ TEST_F(MirrorMoveTest, ReverseReplaceCancelsMove) {
 }
 
 TEST_F(ReplaceTest, MemberOfFailedDiskIsRebuilt) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string broken = disk_of(1);
     const v1::LogicalDisk old = member(1);
     sim_.unplug("/dev/" + broken);
@@ -208,7 +208,7 @@ TEST_F(ReplaceTest, MemberOfFailedDiskIsRebuilt) {
 TEST_F(ReplaceTest, AHealthyDiskIsReplacedWhileItIsUsed) {
     for (const auto redundancy : {v1::REDUNDANCY_RAID1, v1::REDUNDANCY_RAID10}) {
         if (redundancy == v1::REDUNDANCY_RAID1) {
-            furnish_mirror();
+            set_up_mirror();
         } else {
             ASSERT_DONE(delete_volume("v1"));
             ASSERT_DONE(create_disk("/dev/sim4"));
@@ -232,7 +232,7 @@ TEST_F(ReplaceTest, AHealthyDiskIsReplacedWhileItIsUsed) {
 }
 
 TEST_F(ReplaceTest, ReverseReplaceRebuildsOnOriginalDisk) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string from = disk_of(0);
     ASSERT_DONE(replace(from, "sim3"));
     agent_->reconcile();
@@ -249,7 +249,7 @@ TEST_F(ReplaceTest, ReverseReplaceRebuildsOnOriginalDisk) {
 
 /// The space of the old member is free, and may belong to another volume when I/O resumes.
 TEST_F(ReplaceTest, ReplacedMemberGetsNoIoEvenIfVolumeIsDown) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string old = member(0).uuid();
     const std::string other = disk_of(1);
     sim_.unplug("/dev/" + other);
@@ -264,7 +264,7 @@ TEST_F(ReplaceTest, ReplacedMemberGetsNoIoEvenIfVolumeIsDown) {
 }
 
 TEST_F(ReplaceTest, RejectsDiskExcludedByPlacementRules) {
-    furnish_mirror();
+    set_up_mirror();
     const store::Loaded loaded = store::load(*store_).value();
     v1::Volume volume = loaded.cluster.volumes.at("v1");
     volume.mutable_placement()->add_rules("class=fast");
@@ -274,7 +274,7 @@ TEST_F(ReplaceTest, RejectsDiskExcludedByPlacementRules) {
 }
 
 TEST_F(ReplaceTest, RejectsVolumeWithInvalidRecord) {
-    furnish_mirror();
+    set_up_mirror();
     const store::Loaded loaded = store::load(*store_).value();
     v1::Volume volume = loaded.cluster.volumes.at("v1");
     volume.mutable_legs(0)->clear_pool_block_bytes();
@@ -283,7 +283,7 @@ TEST_F(ReplaceTest, RejectsVolumeWithInvalidRecord) {
 }
 
 TEST_F(ReplaceTest, DryRunShowsPlanAndChangesNothing) {
-    furnish_mirror();
+    set_up_mirror();
     const Fingerprint before = fingerprint();
     ASSERT_DONE(replace(disk_of(0), "sim3", true));
     EXPECT_TRUE(fingerprint() == before);
@@ -291,7 +291,7 @@ TEST_F(ReplaceTest, DryRunShowsPlanAndChangesNothing) {
 }
 
 TEST_F(ReplaceTest, RejectsInvalidRequestsAndDataLoss) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string first = disk_of(0);
     const std::string other = disk_of(1);
     EXPECT_REFUSED(replace("sim9", "sim3"), Code::not_found, "disk 'sim9' does not exist");
@@ -315,7 +315,7 @@ TEST_F(ReplaceTest, RejectsInvalidRequestsAndDataLoss) {
 }
 
 TEST_F(ReplaceTest, RejectsDiskWithoutEnoughSpace) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 600ULL << 30, 1, v1::REDUNDANCY_RAID1));
     ASSERT_DONE(create_disk("/dev/sim4"));
     v1::CreateVolumeRequest request;
@@ -332,7 +332,7 @@ TEST_F(ReplaceTest, RejectsDiskWithoutEnoughSpace) {
 
 /// Invariant 1: a write that is still in flight there would corrupt the next volume.
 TEST_F(ReplaceTest, SpaceIsNotReusedUntilOldDeviceIsRemoved) {
-    furnish_mirror();
+    set_up_mirror();
     const std::string disk = disk_of(0);
     const std::string old = plan::kGateKind.dm_name(member(0).uuid());
     sim_.fail_matching(old, EBUSY);

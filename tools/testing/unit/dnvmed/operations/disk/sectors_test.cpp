@@ -25,7 +25,7 @@ using testing::SizeIs;
 class SectorsTest : public Machine {
   protected:
     void SetUp() override {
-        furnish();
+        set_up_node();
         ASSERT_DONE(create_disk("/dev/sim4k"));
     }
     Status create(std::uint32_t sector_bytes, const std::string& disk = "",

@@ -28,7 +28,7 @@ v1::SetNodeRequest add_portal(const std::string& node, const std::string& addres
 class NodePortals : public Machine {
   protected:
     void SetUp() override {
-        furnish_volume(0);
+        set_up_volume(0);
         sim_.have_addresses({"192.0.2.1", "192.0.2.2", "2001:db8::1"});
     }
     Status remove(const std::string& address, bool force = false) {

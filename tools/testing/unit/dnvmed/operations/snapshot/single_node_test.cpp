@@ -58,8 +58,8 @@ class SnapshotTest : public Machine {
         return run(revert_volume, request);
     }
     /// Creates v1 with one leg on disk sim0.
-    void furnish_one_leg(std::uint64_t size, bool thin, bool preallocate = false) {
-        furnish();
+    void set_up_one_leg(std::uint64_t size, bool thin, bool preallocate = false) {
+        set_up_node();
         v1::CreateVolumeRequest request;
         request.set_name("v1");
         request.set_size_bytes(size);
@@ -169,7 +169,7 @@ class SnapshotTest : public Machine {
 };
 
 TEST_F(SnapshotTest, SnapshotsAreListedAndDeleted) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(snapshot({"v1"}, "a"));
     EXPECT_EQ(last_.events.back().snapshots().snapshots(0).snapshot().name(), "v1@a");
@@ -186,7 +186,7 @@ TEST_F(SnapshotTest, SnapshotsAreListedAndDeleted) {
 }
 
 TEST_F(SnapshotTest, GroupPausesAllVolumesBeforeAnyResumes) {
-    furnish_volume(0);
+    set_up_volume(0);
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(snapshot({"v1", "v2"}, "s"));
     std::vector<std::string> verbs;
@@ -198,7 +198,7 @@ TEST_F(SnapshotTest, GroupPausesAllVolumesBeforeAnyResumes) {
 }
 
 TEST_F(SnapshotTest, DryRunChangesNothing) {
-    furnish_volume(0);
+    set_up_volume(0);
     const Fingerprint before = fingerprint();
     ASSERT_DONE(snapshot({"v1"}, "s", /*dry_run=*/true));
     EXPECT_THAT(last_.plan(), testing::Contains(HasSubstr("pause the I/O")));
@@ -206,7 +206,7 @@ TEST_F(SnapshotTest, DryRunChangesNothing) {
 }
 
 TEST_F(SnapshotTest, FailedGroupLeavesNoSnapshot) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(create_volume("v2"));
     fail_each_action(
         [this] {
@@ -217,7 +217,7 @@ TEST_F(SnapshotTest, FailedGroupLeavesNoSnapshot) {
 }
 
 TEST_F(SnapshotTest, FailedCloneIsCompleteOrGone) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     for (const char* source : {"v1@s", "v1"}) {
         SCOPED_TRACE(source);
@@ -233,7 +233,7 @@ TEST_F(SnapshotTest, FailedCloneIsCompleteOrGone) {
 }
 
 TEST_F(SnapshotTest, FailedRevertIsCompletedLater) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     ASSERT_DONE(detach("v1", "h1"));
     fail_each_action([this] { return revert("v1", "s"); },
@@ -244,7 +244,7 @@ TEST_F(SnapshotTest, FailedRevertIsCompletedLater) {
 }
 
 TEST_F(SnapshotTest, PendingRevertBlocksAttachAndSurvivesSnapshotDelete) {
-    furnish_volume(0);
+    set_up_volume(0);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     ASSERT_DONE(detach("v1", "h1"));
     sim_.fail_matching("create thin volume", EIO);
@@ -258,7 +258,7 @@ TEST_F(SnapshotTest, PendingRevertBlocksAttachAndSurvivesSnapshotDelete) {
 }
 
 TEST_F(SnapshotTest, AttachedSnapshotIsReadOnlyUntilItsLastDetach) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(create_host("h2", kOtherNqn));
     ASSERT_DONE(snapshot({"v1"}, "s"));
     const plan::KernelState before = sim_.state();
@@ -278,7 +278,7 @@ TEST_F(SnapshotTest, AttachedSnapshotIsReadOnlyUntilItsLastDetach) {
 }
 
 TEST_F(SnapshotTest, ClonesFollowALocalSwitchover) {
-    furnish_volume(1);
+    set_up_volume(1);
     ASSERT_DONE(clone("c1", "v1"));
     ASSERT_DONE(attach("c1", "h1"));
     ASSERT_DONE(activate("c1", 1));
@@ -291,7 +291,7 @@ TEST_F(SnapshotTest, ClonesFollowALocalSwitchover) {
 }
 
 TEST_F(SnapshotTest, FullyProvisionedPoolCoversItsSnapshotsAndClones) {
-    furnish_one_leg(16 * kGiB, /*thin=*/false);
+    set_up_one_leg(16 * kGiB, /*thin=*/false);
     ASSERT_DONE(snapshot({"v1"}, "empty"));
     EXPECT_EQ(pool_bytes(), 16 * kGiB);
     use(5 * kGiB);
@@ -306,7 +306,7 @@ TEST_F(SnapshotTest, FullyProvisionedPoolCoversItsSnapshotsAndClones) {
 }
 
 TEST_F(SnapshotTest, SnapshotFailsWithoutSpaceForReservation) {
-    furnish_one_leg(100 * kGiB, /*thin=*/false);
+    set_up_one_leg(100 * kGiB, /*thin=*/false);
     fill_disk();
     use(50 * kGiB);
     // The owner refuses after the pause if the use was not reported yet.
@@ -325,7 +325,7 @@ TEST_F(SnapshotTest, SnapshotFailsWithoutSpaceForReservation) {
 }
 
 TEST_F(SnapshotTest, ThinPoolGrowsOnlyWhenItRunsLow) {
-    furnish_one_leg(16 * kGiB, /*thin=*/true);
+    set_up_one_leg(16 * kGiB, /*thin=*/true);
     use(512 * kMiB);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     ASSERT_DONE(clone("c1", "v1@s"));
@@ -338,7 +338,7 @@ TEST_F(SnapshotTest, ThinPoolGrowsOnlyWhenItRunsLow) {
 }
 
 TEST_F(SnapshotTest, FirstSnapshotEndsThePreallocation) {
-    furnish_one_leg(kGiB, /*thin=*/false, /*preallocate=*/true);
+    set_up_one_leg(kGiB, /*thin=*/false, /*preallocate=*/true);
     EXPECT_THAT(frontend("v1").table.at(0).params, HasSubstr(" preallocate"));
     ASSERT_DONE(snapshot({"v1"}, "s"));
     EXPECT_THAT(last_.events.front().plan().warnings(),
@@ -354,7 +354,7 @@ TEST_F(SnapshotTest, FirstSnapshotEndsThePreallocation) {
 }
 
 TEST_F(SnapshotTest, ViewsShowProvisionedAllocatedAndUsedSpace) {
-    furnish_one_leg(16 * kGiB, /*thin=*/true);
+    set_up_one_leg(16 * kGiB, /*thin=*/true);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     ASSERT_DONE(clone("c1", "v1@s"));
     sim_.use_space(device(plan::kThinKind), 300 * kMiB);
@@ -373,7 +373,7 @@ TEST_F(SnapshotTest, ViewsShowProvisionedAllocatedAndUsedSpace) {
 }
 
 TEST_F(SnapshotTest, HealthChecksWarnBeforeAPoolIsFull) {
-    furnish_one_leg(800 * kGiB, /*thin=*/true);
+    set_up_one_leg(800 * kGiB, /*thin=*/true);
     use(95 * kGiB);
     EXPECT_THAT(space_codes(), IsEmpty()) << "the pool can still grow";
     fill_disk();
@@ -389,7 +389,7 @@ TEST_F(SnapshotTest, HealthChecksWarnBeforeAPoolIsFull) {
 }
 
 TEST_F(SnapshotTest, InvalidRequestsChangeNothing) {
-    furnish_volume(0);
+    set_up_volume(0);
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(snapshot({"v1"}, "s"));
     EXPECT_REFUSED(snapshot({}, "t"), Code::invalid, "expected 1 to 16");
@@ -417,7 +417,7 @@ TEST_F(SnapshotTest, InvalidRequestsChangeNothing) {
 }
 
 TEST_F(SnapshotTest, RetainedVolumeCannotBeUsed) {
-    furnish_one_leg(kGiB, /*thin=*/false);
+    set_up_one_leg(kGiB, /*thin=*/false);
     ASSERT_DONE(snapshot({"v1"}, "s"));
     const std::string retained = model::retained_name(volume());
     ASSERT_DONE(delete_volume("v1"));

@@ -21,7 +21,7 @@ namespace {
 class EncryptionTest : public Machine {
   protected:
     void SetUp() override {
-        furnish();
+        set_up_node();
         ASSERT_TRUE(ring_->generate(cluster().self.uuid(), 0));
         agent_->use_keys(ring_);
     }

@@ -70,7 +70,7 @@ TEST_F(MultiActiveTest, LeftoverLegKeepsItsNameUntilDeletedByForce) {
     const std::string left = owner_of("old/0") == owner_of("old") ? "old/1" : "old/0";
     const std::string asked = owner_of("old");
     const std::string lost = owner_of(left);
-    node(lost).hurt([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
+    node(lost).inject([](sys::Simulator& sim) { sim.fail_matching("remove", EBUSY); });
     ASSERT_TRUE(eventually([&] {
         const store::Loaded records = loaded();
         v1::Volume top = records.cluster.volumes.at("old");
@@ -128,13 +128,13 @@ TEST_F(MultiActiveTest, ALegIsExportedUntilItsFrontendHasDrained) {
                !plan::dm_devices_below(kernel.dm.at(gate)).empty();
     };
     ASSERT_TRUE(is_exported());
-    before.hurt([](sys::Simulator& machine) { machine.fail_matching("fence dm device", EBUSY); });
+    before.inject([](sys::Simulator& machine) { machine.fail_matching("fence dm device", EBUSY); });
     v1::Volume moved = record("big/1");
     model::change_owner(moved, 1);
     ASSERT_TRUE(store::Change(loaded()).put(moved).commit(*store_));
     before.look_around();
     EXPECT_TRUE(is_exported());
-    before.hurt([](sys::Simulator& machine) { machine.fail_matching("", 0); });
+    before.inject([](sys::Simulator& machine) { machine.fail_matching("", 0); });
     ASSERT_TRUE(wires_.eventually([&] { return !is_exported(); }));
     ASSERT_TRUE(wires_.eventually([&] { return is_whole(); })) << view_of_multi_active().problem();
 }
@@ -301,11 +301,11 @@ class HeadsOverLegsTest : public MultiActiveTest {
   protected:
     void SetUp() override {
         ThreeNodes::SetUp();
-        hurt_all([](sys::Simulator& machine) { machine.take_heads(); });
+        inject_all([](sys::Simulator& machine) { machine.take_heads(); });
     }
-    void hurt_all(const std::function<void(sys::Simulator&)>& how) {
+    void inject_all(const std::function<void(sys::Simulator&)>& how) {
         for (const auto& [name, one] : nodes_) {
-            one->hurt(how);
+            one->inject(how);
         }
     }
     void create_with_paths() {
@@ -344,7 +344,7 @@ TEST_F(HeadsOverLegsTest, SixteenActivesAreAFullMesh) {
         start(name);
         ASSERT_DONE(node("n1").create_node(name));
     }
-    hurt_all([](sys::Simulator& machine) { machine.take_heads(); });
+    inject_all([](sys::Simulator& machine) { machine.take_heads(); });
     v1::CreateVolumeRequest wanted = request(model::kMaxActives);
     wanted.set_legs(kLegs);
     wanted.set_mode(v1::MODE_ACTIVE_ACTIVE);
@@ -363,7 +363,7 @@ TEST_F(HeadsOverLegsTest, SixteenActivesAreAFullMesh) {
 }
 
 TEST_F(HeadsOverLegsTest, WorksWithoutHeadsIfModuleIsMissing) {
-    hurt_all([](sys::Simulator& machine) { machine.fail_matching(model::head_module, ENOENT); });
+    inject_all([](sys::Simulator& machine) { machine.fail_matching(model::head_module, ENOENT); });
     create_with_paths();
     EXPECT_EQ(paths(), 0U);
 }
@@ -374,7 +374,7 @@ TEST_F(HeadsOverLegsTest, FallsBackImmediatelyIfPathsAreRejected) {
     TestNode& top = node(record("big").node());
     ASSERT_TRUE(wires_.eventually([&] { return paths() == 2; }));
     const std::string head = top.kernel().heads.begin()->first;
-    top.hurt([&](sys::Simulator& machine) {
+    top.inject([&](sys::Simulator& machine) {
         ASSERT_TRUE(machine.run(plan::DisableHead{.head = head}));
         machine.fail_matching("/dev/simld-", EINVAL);
     });
@@ -383,7 +383,7 @@ TEST_F(HeadsOverLegsTest, FallsBackImmediatelyIfPathsAreRejected) {
 }
 
 TEST_F(HeadsOverLegsTest, WorksWithoutHeadsIfPathsAreRejected) {
-    hurt_all([](sys::Simulator& machine) { machine.fail_matching("/dev/simld-", EINVAL); });
+    inject_all([](sys::Simulator& machine) { machine.fail_matching("/dev/simld-", EINVAL); });
     create_with_paths();
     ASSERT_TRUE(wires_.eventually([&] { return paths() == 0; }));
 }

@@ -39,7 +39,7 @@ class Placed : public Machine {
 };
 
 TEST_F(Placed, LabelsAreSetAndRemoved) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(set_disk("sim1", "media", "tlc"));
     ASSERT_DONE(set_disk("sim1", "media", "qlc"));
     EXPECT_EQ(last_.events.back().disk().disk().labels().at("media"), "qlc");
@@ -56,7 +56,7 @@ TEST_F(Placed, LabelsAreSetAndRemoved) {
 }
 
 TEST_F(Placed, RejectsInvalidLabels) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(set_disk("sim1", "a b", "c"), Code::invalid, "'a b=c' is not a valid label");
     EXPECT_REFUSED(set_disk("sim1", "a", ""), Code::invalid, "'a=' is not a valid label");
     EXPECT_REFUSED(set_disk("sim1", "a!", "c"), Code::invalid, "is not a valid label");
@@ -71,7 +71,7 @@ TEST_F(Placed, RejectsInvalidLabels) {
 }
 
 TEST_F(Placed, RulesAreObeyedAndRecorded) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(set_disk("sim2", "media", "tlc"));
     v1::CreateVolumeRequest request = volume_request();
     request.mutable_placement()->add_rules("media=tlc");
@@ -90,7 +90,7 @@ TEST_F(Placed, RulesAreObeyedAndRecorded) {
 }
 
 TEST_F(Placed, PreferredSiteHasToExist) {
-    furnish();
+    set_up_node();
     v1::CreateVolumeRequest request = volume_request();
     request.mutable_placement()->set_preferred_site("a");
     EXPECT_REFUSED(run(daemon::create_volume, request), Code::precondition,
@@ -107,7 +107,7 @@ TEST_F(Placed, PreferredSiteHasToExist) {
 }
 
 TEST_F(Placed, PinnedDisksAreUsed) {
-    furnish();
+    set_up_node();
     v1::CreateVolumeRequest request = volume_request();
     request.set_redundancy(v1::REDUNDANCY_RAID5);
     const std::vector<std::string> disks{"sim3", "sim0", "sim2"};
@@ -140,7 +140,7 @@ TEST_F(Placed, PinnedDisksAreUsed) {
 }
 
 TEST_F(Placed, EveryRedundancyIsBuiltAndSurvivesReboot) {
-    furnish();
+    set_up_node();
     for (const auto redundancy :
          {v1::REDUNDANCY_RAID5, v1::REDUNDANCY_RAID6, v1::REDUNDANCY_RAID10}) {
         ASSERT_DONE(create_volume("v" + std::to_string(redundancy), 1ULL << 30, 2, redundancy));
@@ -155,7 +155,7 @@ TEST_F(Placed, EveryRedundancyIsBuiltAndSurvivesReboot) {
 }
 
 TEST_F(Placed, Raid5LegIsDownAfterLosingTwoMembers) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 1, v1::REDUNDANCY_RAID5));
     const v1::Volume volume = cluster().volumes.at("v1");
     sim_.unplug("/dev/" + disk_of(volume.legs(0).members(0)));

@@ -29,7 +29,7 @@ v1::CheckPoolsRequest pool_request(const std::string& volume, bool repair, bool 
 class PoolRepairTest : public Machine {
   protected:
     void SetUp() override {
-        furnish();
+        set_up_node();
         ASSERT_DONE(create_volume("v1", 1ULL << 30, 2, v1::REDUNDANCY_RAID1));
         ASSERT_DONE(snapshot("s1"));
         ASSERT_DONE(snapshot("s2"));

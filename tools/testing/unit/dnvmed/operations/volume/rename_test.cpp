@@ -10,7 +10,7 @@ namespace {
 
 class RenameTest : public Machine {
   protected:
-    void SetUp() override { furnish_volume(1); }
+    void SetUp() override { set_up_volume(1); }
 
     Status rename(const std::string& name, const std::string& new_name, bool dry_run = false) {
         v1::RenameVolumeRequest request;

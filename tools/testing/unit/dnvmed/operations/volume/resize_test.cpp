@@ -46,7 +46,7 @@ class ResizeTest : public Machine {
 };
 
 TEST_F(ResizeTest, HostsSeeTheNewSize) {
-    furnish_volume(1);
+    set_up_volume(1);
     const v1::Volume before = volume();
     ASSERT_DONE(resize("v1", 2 * kGiB));
     EXPECT_EQ(last_.plan(), last_.steps());
@@ -62,7 +62,7 @@ TEST_F(ResizeTest, HostsSeeTheNewSize) {
 }
 
 TEST_F(ResizeTest, EveryRedundancyCanBeGrownAndDeleted) {
-    furnish();
+    set_up_node();
     for (const auto redundancy : {v1::REDUNDANCY_NONE, v1::REDUNDANCY_RAID1, v1::REDUNDANCY_RAID5,
                                   v1::REDUNDANCY_RAID6, v1::REDUNDANCY_RAID10}) {
         for (const std::uint32_t legs : {1U, 3U}) {
@@ -85,7 +85,7 @@ TEST_F(ResizeTest, EveryRedundancyCanBeGrownAndDeleted) {
 }
 
 TEST_F(ResizeTest, DryRunShowsPlanAndChangesNothing) {
-    furnish_volume(0);
+    set_up_volume(0);
     const Fingerprint before = fingerprint();
     ASSERT_DONE(resize("v1", 2 * kGiB, 0, true));
     EXPECT_TRUE(fingerprint() == before);
@@ -99,7 +99,7 @@ TEST_F(ResizeTest, DryRunShowsPlanAndChangesNothing) {
 }
 
 TEST_F(ResizeTest, InvalidRequestsChangeNothing) {
-    furnish_volume(0);
+    set_up_volume(0);
     EXPECT_REFUSED(resize("v9", 2 * kGiB), Code::not_found, "volume 'v9' does not exist");
     EXPECT_REFUSED(resize("v1", 0), Code::invalid, "specify either");
     EXPECT_REFUSED(resize("v1", kGiB, kGiB), Code::invalid, "specify either");
@@ -113,7 +113,7 @@ TEST_F(ResizeTest, InvalidRequestsChangeNothing) {
 }
 
 TEST_F(ResizeTest, RejectsDegradedOrDeletingVolume) {
-    furnish_volume(0);
+    set_up_volume(0);
     v1::Volume stale = volume();
     stale.mutable_legs(0)->mutable_members(1)->set_sync(v1::LogicalDisk::STALE);
     put(stale);
@@ -129,7 +129,7 @@ TEST_F(ResizeTest, RejectsDegradedOrDeletingVolume) {
 }
 
 TEST_F(ResizeTest, NextRunFinishesResizeAfterAnyFailedStep) {
-    furnish_volume(1);
+    set_up_volume(1);
     for (int n = 1;; ++n) {
         SCOPED_TRACE(n);
         sim_.fail_action(n, EIO);

@@ -74,7 +74,7 @@ TEST_F(Rules, PortalMustBeAnAddressAndAPort) {
 }
 
 TEST_F(Rules, NodeWithDisksCannotBeDeleted) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(delete_node("n1"), Code::precondition,
                    "node 'n1' has disks: delete them first: sim0, sim1, sim2, sim3");
 }
@@ -116,7 +116,7 @@ TEST_F(Rules, DataIsOverwrittenOnlyWithForce) {
 }
 
 TEST_F(Rules, RejectsDuplicateDiskDeviceOrName) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_disk("/dev/sim0", false, "other"), Code::exists,
                    "/dev/sim0 is already disk 'sim0'");
     EXPECT_REFUSED(create_disk("/dev/sim4", false, "sim0"), Code::exists,
@@ -124,7 +124,7 @@ TEST_F(Rules, RejectsDuplicateDiskDeviceOrName) {
 }
 
 TEST_F(Rules, DiskWithVolumeCannotBeAddedAgainWithForce) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     EXPECT_REFUSED(create_disk("/dev/sim0", true, "other"), Code::exists, "already disk 'sim0'");
 }
@@ -143,7 +143,7 @@ TEST_F(Rules, DiskNameMustBeWellFormed) {
 }
 
 TEST_F(Rules, DiskWithMembersCannotBeDeleted) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4));
     EXPECT_REFUSED(
         delete_disk("sim2"), Code::precondition,
@@ -156,19 +156,19 @@ TEST_F(Rules, UnknownDiskCannotBeDeleted) {
 }
 
 TEST_F(Rules, RejectsDuplicateVolumeName) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     EXPECT_REFUSED(create_volume("v1"), Code::exists, "volume 'v1' already exists");
 }
 
 TEST_F(Rules, VolumeNameMustBeWellFormed) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_volume(""), Code::invalid, "volume");
     EXPECT_REFUSED(create_volume("-v"), Code::invalid, "-v");
 }
 
 TEST_F(Rules, RejectsInvalidSizeLegCountOrChunkSize) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_volume("v1", 0), Code::invalid, "size");
     EXPECT_REFUSED(create_volume("v1", 1ULL << 30, 65), Code::invalid, "65");
     v1::CreateVolumeRequest request;
@@ -179,7 +179,7 @@ TEST_F(Rules, RejectsInvalidSizeLegCountOrChunkSize) {
 }
 
 TEST_F(Rules, LeaseMustBeInRangeAndNeedsRemoteStandby) {
-    furnish();
+    set_up_node();
     v1::CreateVolumeRequest request;
     request.set_name("v1");
     request.set_size_bytes(1ULL << 30);
@@ -192,7 +192,7 @@ TEST_F(Rules, LeaseMustBeInRangeAndNeedsRemoteStandby) {
 }
 
 TEST_F(Rules, VolumeMustFit) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_volume("v1", 2ULL << 40), Code::no_space,
                    "leg 1 of 1 needs 1 disk with 2 TiB of contiguous free space",
                    "add disks, or request a smaller size");
@@ -215,13 +215,13 @@ TEST_F(Rules, AbsentDisksAreNotCounted) {
 }
 
 TEST_F(Rules, UnknownRedundancyIsRefused) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(create_volume("v1", 1ULL << 30, 1, static_cast<v1::Redundancy>(9)),
                    Code::invalid, "redundancy 9 is unknown");
 }
 
 TEST_F(Rules, AttachedVolumeCannotBeDeleted) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(attach("v1", "h1"));
     EXPECT_REFUSED(delete_volume("v1"), Code::precondition,
@@ -244,7 +244,7 @@ TEST_F(Rules, RejectsDuplicateHostNameOrNqn) {
 }
 
 TEST_F(Rules, AttachedHostCannotBeDeleted) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(create_volume("v2"));
     ASSERT_DONE(attach("v1", "h1"));
@@ -258,14 +258,14 @@ TEST_F(Rules, UnknownHostCannotBeDeleted) {
 }
 
 TEST_F(Rules, AttachNeedsVolumeAndHost) {
-    furnish();
+    set_up_node();
     EXPECT_REFUSED(attach("v1", "h1"), Code::not_found, "volume 'v1' does not exist");
     ASSERT_DONE(create_volume("v1"));
     EXPECT_REFUSED(attach("v1", "h2"), Code::not_found, "host 'h2' does not exist");
 }
 
 TEST_F(Rules, RejectsDuplicateAttach) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     ASSERT_DONE(attach("v1", "h1"));
     EXPECT_REFUSED(attach("v1", "h1"), Code::exists,
@@ -273,7 +273,7 @@ TEST_F(Rules, RejectsDuplicateAttach) {
 }
 
 TEST_F(Rules, VolumeThatIsDownCannotBeAttached) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1", 1ULL << 30, 4));
     sim_.unplug("/dev/sim2");
     EXPECT_REFUSED(attach("v1", "h1"), Code::precondition, "attach volume 'v1' to host 'h1'",
@@ -281,7 +281,7 @@ TEST_F(Rules, VolumeThatIsDownCannotBeAttached) {
 }
 
 TEST_F(Rules, DetachNeedsAnAttachment) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     EXPECT_REFUSED(detach("v1", "h1"), Code::precondition,
                    "volume 'v1' is not attached to host 'h1'");
@@ -290,7 +290,7 @@ TEST_F(Rules, DetachNeedsAnAttachment) {
 }
 
 TEST_F(Rules, VolumeOpenedOutsideDnvmeCannotBeDeleted) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create_volume("v1"));
     const std::string frontend = "DNVME-frontend-" + cluster().volumes.at("v1").uuid();
     sim_.open_device(frontend);

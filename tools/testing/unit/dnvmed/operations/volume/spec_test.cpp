@@ -53,7 +53,7 @@ TEST(VolumeSpecFields, AreThoseOfTheCreateRequest) {
 }
 
 TEST_F(VolumeSpecTest, RecordsHaveTheOptionsOfTheRequest) {
-    furnish();
+    set_up_node();
     for (const std::string name : {"thin", "preallocate"}) {
         const std::string text = options_ + name + R"(: true labels { key: "a" value: "b" })";
         ASSERT_DONE(create(text + " name: '" + name + "'"));
@@ -62,7 +62,7 @@ TEST_F(VolumeSpecTest, RecordsHaveTheOptionsOfTheRequest) {
 }
 
 TEST_F(VolumeSpecTest, LayoutChangeKeepsEveryOtherOption) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create(options_ + "name: 'v1' preallocate: true"));
     v1::VolumeSpec expected = spec("v1");
     ASSERT_DONE(run(flatten_volume, parsed<v1::FlattenVolumeRequest>("name: 'v1' legs: 4")));
@@ -71,7 +71,7 @@ TEST_F(VolumeSpecTest, LayoutChangeKeepsEveryOtherOption) {
 }
 
 TEST_F(VolumeSpecTest, IndependentCloneKeepsEveryOtherOption) {
-    furnish();
+    set_up_node();
     ASSERT_DONE(create(options_ + "name: 'v1' thin: true"));
     ASSERT_DONE(create("name: 'v2' source: 'v1' independent: true preallocate: true"));
     v1::VolumeSpec expected = spec("v1");

@@ -24,7 +24,7 @@ v1::CreateVolumeRequest with_tls(const std::string& name, v1::Tls tls) {
 class TlsTest : public Machine {
   protected:
     void SetUp() override {
-        furnish();
+        set_up_node();
         ASSERT_TRUE(ring_->generate(cluster().self.uuid(), 0));
         agent_->use_keys(ring_);
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "spoil.h"
+#include "corrupt.h"
 
 #include <memory>
 
@@ -45,9 +45,9 @@ Words edges_of(const Field& field, const Words& words) {
 }
 
 /// Corrupts one field of one message.
-class Spoiler {
+class Corrupter {
   public:
-    Spoiler(Message& message, const Field& field, const Use& use)
+    Corrupter(Message& message, const Field& field, const Use& use)
         : message_(message), field_(field), use_(use), before_(message.New()) {
         before_->CopyFrom(message);
     }
@@ -81,7 +81,7 @@ class Spoiler {
         if (field_.message_type() == message_.GetDescriptor() && !field_.is_repeated() &&
             !reflection().HasField(message_, &field_))
             return;  // the recursion would not terminate
-        spoil(inner(), words, [&](const std::string& how) { use_(field_.name() + "." + how); });
+        corrupt(inner(), words, [&](const std::string& how) { use_(field_.name() + "." + how); });
         message_.CopyFrom(*before_);
     }
 
@@ -113,17 +113,17 @@ class Spoiler {
 
 }  // namespace
 
-void spoil(Message& message, const Words& words, const Use& use) {
+void corrupt(Message& message, const Words& words, const Use& use) {
     for (int i = 0; i < message.GetDescriptor()->field_count(); i++) {
         const Field& field = *message.GetDescriptor()->field(i);
-        Spoiler spoiler(message, field, use);
+        Corrupter corrupter(message, field, use);
         for (const std::string& edge : edges_of(field, words))
-            spoiler.set(edge);
+            corrupter.set(edge);
         if (field.is_repeated() || field.has_presence())
-            spoiler.shorten();
+            corrupter.shorten();
         if (field.cpp_type() == Field::CPPTYPE_MESSAGE) {
-            spoiler.repeat();
-            spoiler.descend(words);
+            corrupter.repeat();
+            corrupter.descend(words);
         }
     }
 }
