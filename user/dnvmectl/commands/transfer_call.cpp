@@ -16,6 +16,7 @@ namespace dnvme::ctl {
 namespace {
 
 std::atomic<bool> is_interrupted = false;
+constexpr std::uint32_t kAllCopied = 100;
 std::atomic<std::uint32_t> percent_done = 0;
 
 /// Calls @p abort if the connection to dnvmed is lost before this object is destroyed. The next
@@ -74,7 +75,7 @@ JobReporter::JobReporter(Session& session, std::string job_id)
       }) {}
 
 void JobReporter::note(std::uint32_t percent) {
-    percent_done = percent;
+    percent_done = std::min(percent, kAllCopied - 1);
 }
 
 bool JobReporter::report(const std::string& error) const {
@@ -94,6 +95,8 @@ Status JobReporter::finish(const Status& own) {
     constexpr std::size_t kLongestError = 1000;
     thread_ = {};
     if (own) {
+        percent_done = kAllCopied;
+        report("");
         return own;
     }
     std::string error = own.error().message().substr(0, kLongestError);

@@ -37,7 +37,8 @@ class JobReporter {
 
     /// Sets the progress for the next report. Any thread.
     static void note(std::uint32_t percent);
-    /// Ends the reports with @p own, the result of the client, and returns the result to show.
+    /// Ends the periodic reports with @p own, the result of the client so far, and returns the
+    /// result to show.
     Status finish(const Status& own);
 
   private:
@@ -119,7 +120,14 @@ class TransferRpc {
         return fail(Code::internal, "dnvmed has ended the transfer");
     }
 
-    /// Waits until the daemon has cleaned up. Its error takes precedence over @p own.
+    /// Waits until the daemon has cleaned up. Its error takes precedence over @p own. If both have
+    /// succeeded, @p publish completes the output, and its failure also fails the job.
+    Status finish(const Status& own, const std::function<Status()>& publish) {
+        return finish(own).and_then([&] {
+            const Status published = publish();
+            return published || !reporter_ ? published : reporter_->finish(published);
+        });
+    }
     Status finish(const Status& own) {
         const Status reported = reporter_ ? reporter_->finish(own) : own;
         stream_->WritesDone();

@@ -24,6 +24,22 @@ namespace dnvme::daemon {
 namespace {
 
 constexpr int kRangesPerEvent = 4096;
+constexpr std::uint32_t kComplete = 100;
+
+/// The client of an export completes its file after the call, which can still fail.
+Result<v1::Task> fail_ended_export(const TaskStore& tasks,
+                                   const v1::ReportTransferRequest& request) {
+    return tasks.all(request.job_id() + "/")
+        .and_then([&](const StoredTasks& found) -> Result<v1::Task> {
+            if (found.empty() || found.back().task.kind() != v1::Job::EXPORT ||
+                request.error().empty()) {
+                return fail(Code::not_found, "the job is not running");
+            }
+            const v1::Task failed =
+                with_end(found.back().task, v1::Job::FAILED, request.error(), unix_now());
+            return tasks.save(failed).map([&] { return failed; });
+        });
+}
 
 /// One export or import. It outlives the operations that it starts, except when the daemon stops;
 /// their planners then no longer run.
@@ -141,11 +157,11 @@ void TransferCall::end_task(const Status& done) {
     const auto stored = daemon_.tasks().running(task_->id());
     const v1::Task& task = stored && !stored->empty() ? stored->back().task : *task_;
     const bool is_complete = task.kind() == v1::Job::EXPORT
-                                 ? task.error().empty() && !context_.IsCancelled()
+                                 ? task.percent() == kComplete
                                  : result_.body_case() != v1::TransferEvent::BODY_NOT_SET;
     v1::Job::State state = v1::Job::FAILED;
     std::string text = !done                  ? done.error().message()
-                       : task.error().empty() ? "the client has disconnected"
+                       : task.error().empty() ? "the client has not confirmed the transfer"
                                               : task.error();
     if (done && is_complete) {
         state = v1::Job::SUCCEEDED;
@@ -380,16 +396,19 @@ Status TransferCall::finish_image() {
 grpc::Status TransferService::ReportTransfer(grpc::ServerContext* /*context*/,
                                              const v1::ReportTransferRequest* request,
                                              v1::ReportTransferResponse* response) {
-    if (!is_transfer(JobId(request->job_id()).kind) || request->percent() > 100) {
+    if (!is_transfer(JobId(request->job_id()).kind) || request->percent() > kComplete) {
         return {grpc::StatusCode::INVALID_ARGUMENT,
                 "a report needs the job id of an export or import, and a percentage"};
     }
-    const auto task = check_request_limits(*request).and_then([&] {
+    auto task = check_request_limits(*request).and_then([&] {
         return daemon_.tasks().edit(request->job_id(), [&](v1::Task& running) {
             running.set_percent(request->percent());
             running.set_error(request->error());
         });
     });
+    if (!task && task.error().code() == Code::not_found) {
+        task = fail_ended_export(daemon_.tasks(), *request);
+    }
     response->set_is_cancelled(task && task->is_cancelling());
     return task ? grpc::Status::OK : to_grpc(for_client(task.error()));
 }

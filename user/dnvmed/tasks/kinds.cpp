@@ -5,9 +5,12 @@
 #include <array>
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <absl/strings/str_join.h>
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "base/unix_time.h"
 #include "model/fields.h"
 #include "model/find_uuid.h"
 #include "model/moves.h"
@@ -59,8 +62,17 @@ std::string evacuation_id(const Target& target) {
                              target.node->evacuation().since_unix_s());
 }
 
-std::string first_leg(const Target& target) {
-    return target.part == nullptr || target.part->legs().empty() ? "" : target.part->legs(0).uuid();
+/// The first leg of each part with pools.
+std::vector<std::string> first_legs(const Target& target) {
+    std::vector<std::string> uuids;
+    for (const v1::Volume* part : model::pooled_parts(target.cluster, *target.volume)) {
+        uuids.push_back(part->legs().empty() ? "" : part->legs(0).uuid());
+    }
+    return uuids;
+}
+
+std::string old_legs(const Target& target) {
+    return target.volume == nullptr ? "" : absl::StrJoin(first_legs(target), " ");
 }
 
 std::string last_scrub(const Target& target) {
@@ -104,6 +116,10 @@ std::optional<Ending> end_resize(const Index& /*index*/, const Target& target) {
 }
 
 std::optional<Ending> end_scrub(const Index& /*index*/, const Target& target) {
+    if (last_scrub(target) != target.task.baseline() &&
+        target.part->scrub().completed_unix_ms() == 0) {
+        return cancelled("the volume has moved to new legs");
+    }
     return last_scrub(target) == target.task.baseline()
                ? cancelled()
                : Ending{.text = describe_last_scrub(*target.part)};
@@ -118,7 +134,10 @@ std::optional<Ending> end_preallocation(const Index& index, const Target& target
 }
 
 std::optional<Ending> end_flatten(const Index& /*index*/, const Target& target) {
-    return first_leg(target) == target.task.baseline()
+    const auto is_old = [&](const auto& leg) {
+        return absl::StrContains(target.task.baseline(), leg);
+    };
+    return std::ranges::any_of(first_legs(target), is_old)
                ? cancelled()
                : Ending{.text = "the volume is on its new legs"};
 }
@@ -130,10 +149,15 @@ std::optional<Ending> end_migration(const Index& /*index*/, const Target& target
                                                      : cancelled("aborted");
 }
 
-/// The call of a transfer stores its own end, unless its daemon stops.
+/// The call of a transfer stores its own end, unless its daemon stops. It continues while its node
+/// merely lacks the store.
 std::optional<Ending> end_transfer_task(const Index& index, const Target& target) {
+    constexpr std::int64_t kLongestOutageS = 600;
+    const auto& absent = index.seen().statuses.absent;
+    const auto offline = absent.find(target.task.node());
     if (model::find_uuid(target.cluster.hosts, target.task.part()) != nullptr &&
-        index.seen().statuses.online.contains(target.task.node())) {
+        (offline == absent.end() ||
+         offline->second.since_unix_s() > unix_now() - kLongestOutageS)) {
         return std::nullopt;
     }
     return Ending{.state = v1::Job::FAILED,
@@ -202,7 +226,7 @@ constexpr std::array kTaskKinds{
          .cancel = cancel_with<v1::ScrubVolumeRequest, scrub_volume>},
     Kind{.kind = v1::Job::PREALLOCATE, .end = end_preallocation},
     Kind{.kind = v1::Job::FLATTEN,
-         .baseline = first_leg,
+         .baseline = old_legs,
          .end = end_flatten,
          .cancel = cancel_with<v1::FlattenVolumeRequest, flatten_volume>},
     Kind{.kind = v1::Job::MIGRATION,

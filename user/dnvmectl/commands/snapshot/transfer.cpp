@@ -77,9 +77,8 @@ Status export_snapshot(Session& session, const v1::ExportRequest& request,
             });
         });
     });
-    const Status done = rpc.finish(copied).and_then([&] { return writer.finish(); }).and_then([&] {
-        return output.publish();
-    });
+    const Status done = rpc.finish(
+        copied, [&] { return writer.finish().and_then([&] { return output.publish(); }); });
     if (done && !session.options.quiet) {
         session.streams.err << fmt::format("snapshot {} exported: {}\n", request.snapshot(),
                                            format_size(writer.bytes_written()));

@@ -151,9 +151,10 @@ Status publish(const std::string& draft, const std::string& path) {
     });
 }
 
-/// Calls @p on_open when the daemon no longer needs the snapshot, also after a failure.
+/// Writes the draft @p image, and moves it to @p path. Calls @p on_open when the daemon no longer
+/// needs the snapshot, also after a failure.
 Status write_image(Session& session, const std::string& snapshot, const Image& image,
-                   const std::function<Status()>& on_open) {
+                   const std::string& path, const std::function<Status()>& on_open) {
     TransferRpc<v1::ExportRequest> rpc(session, &v1::Transfers::Stub::ExportSnapshot);
     v1::ExportRequest request;
     request.set_snapshot(snapshot);
@@ -163,19 +164,22 @@ Status write_image(Session& session, const std::string& snapshot, const Image& i
     if (!event || !released) {
         return rpc.finish(event ? released : pass(event.error()));
     }
-    return rpc.finish(with_transfer_path(session, event->opened(), [&](const std::string& device) {
-        return convert(session,
-                       {"qemu-img", "convert", "-p", "-T", "none", "-f", "raw", "-O", image.format,
-                        device, image.path},
-                       event->opened().header().size_bytes());
-    }));
+    const Status copied =
+        with_transfer_path(session, event->opened(), [&](const std::string& device) {
+            return convert(session,
+                           {"qemu-img", "convert", "-p", "-T", "none", "-f", "raw", "-O",
+                            image.format, device, image.path},
+                           event->opened().header().size_bytes());
+        });
+    return rpc.finish(copied, [&] { return publish(image.path, path); });
 }
 
 /// A volume is exported through a snapshot, which is deleted as soon as the export has begun.
-Status write_volume(Session& session, const std::string& name, const Image& image) {
+Status write_volume(Session& session, const std::string& name, const Image& image,
+                    const std::string& path) {
     constexpr std::size_t kIdDigits = 8;
     if (name.find('@') != std::string::npos) {
-        return write_image(session, name, image, [] { return Status(); });
+        return write_image(session, name, image, path, [] { return Status(); });
     }
     v1::CreateSnapshotRequest take;
     take.add_volumes(name);
@@ -184,7 +188,7 @@ Status write_volume(Session& session, const std::string& name, const Image& imag
         .and_then([&](const Outcome& taken) {
             v1::DeleteRequest drop;
             drop.set_name(taken.object.snapshots().snapshots(0).snapshot().name());
-            return write_image(session, drop.name(), image, [&] {
+            return write_image(session, drop.name(), image, path, [&] {
                 return run_change(session, &Client::Stub::DeleteSnapshot, drop)
                     .map([](const auto&) {});
             });
@@ -200,8 +204,7 @@ Status export_image(Session& session, const std::string& name, const Image& imag
         return pass(draft.error());
     }
     const Image written{.path = *draft, .format = image.format.empty() ? implied : image.format};
-    Status done =
-        write_volume(session, name, written).and_then([&] { return publish(*draft, image.path); });
+    Status done = write_volume(session, name, written, image.path);
     if (!done) {
         ::unlink(draft->c_str());
     } else {

@@ -107,6 +107,8 @@ class SnapshotTransferTest(NodeCase):
     def cancel_export(self) -> None:
         """The export saves its progress, and can be cancelled while it waits for its pipe."""
         self.assertEqual({job["state"] for job in self.jobs("export")[-3:]}, {"succeeded"})
+        self.assertFalse(self.node.ctl("snapshot export v1@s1 /dev/full", check=False).ok)
+        self.assertIn("No space left", self.jobs("export")[-1]["error"])
         exporter = self.node.machine.start(
             f"set -o pipefail; {CTL} snapshot export v1@s1 | {STALL} > /dev/null")
         wait_until("the export has saved its progress",

@@ -112,6 +112,18 @@ TEST_F(TaskLife, EachPassOfAScrubHasItsOwnResult) {
                                       "scrub:uuid-v CANCELLED "));
 }
 
+TEST_F(TaskLife, ScrubThatALayoutChangeEndsIsCancelled) {
+    volume().mutable_scrub()->set_completed_unix_ms(1);
+    volume().mutable_legs(0)->set_uuid("old");
+    ASSERT_TRUE(TaskStore(*store).save(task_for(v1::Job::SCRUB)));
+    ASSERT_TRUE(TaskStore(*store).save(task_for(v1::Job::FLATTEN)));
+    volume().clear_scrub();
+    volume().mutable_legs(0)->set_uuid("new");
+    lead();
+    EXPECT_THAT(stored(), ElementsAre("flatten:uuid-v SUCCEEDED the volume is on its new legs",
+                                      "scrub:uuid-v CANCELLED the volume has moved to new legs"));
+}
+
 TEST_F(TaskLife, TaskThatIsNewerThanTheRecordsStaysOpen) {
     store::Loaded earlier = records();
     ASSERT_TRUE(TaskStore(*store).save(task_for(v1::Job::SCRUB)));
@@ -140,9 +152,11 @@ TEST_F(TaskLife, ResyncOfAVolumeThatIsNotServedHasNotEnded) {
 TEST_F(TaskLife, TransferFailsWithItsDaemon) {
     cluster.hosts["transfer:n1:1"].set_uuid("call");
     ASSERT_TRUE(TaskStore(*store).save(task_for(v1::Job::EXPORT, "call")));
-    lead();
-    EXPECT_EQ(listed(false).jobs_size(), 1);
     lose("n1", {});
+    statuses.absent["n1"].set_since_unix_s(unix_now());
+    lead();
+    EXPECT_EQ(listed(false).jobs_size(), 1) << "the node may lack only the store";
+    statuses.absent["n1"].set_since_unix_s(unix_now() - 3600);
     lead();
     EXPECT_THAT(stored(), ElementsAre(testing::HasSubstr("FAILED the daemon of node n1")));
 }
