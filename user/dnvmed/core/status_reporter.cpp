@@ -27,13 +27,16 @@ constexpr int kReportLaterShare = 20;
 /// The report delay during a switchover. The end of the switchover triggers an earlier report.
 constexpr std::chrono::milliseconds kReportAfterOwnerChange{1000};
 
+/// Other nodes may be waiting for a report. A single node can delay it.
+bool has_other_nodes(const store::Loaded& records) {
+    return records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
+}
+
 }  // namespace
 
 void StatusReporter::report_on(const Outcome& outcome, bool hosts_wait) {
-    const store::Loaded& records = from_.agent.records();
-    // Other nodes may be waiting for the report. A single node can delay it.
-    const bool others = records.cluster.nodes.size() > 1 || records.statuses.online.size() > 1;
-    awaited_ = others ? std::max(awaited_, outcome.relevance) : Relevance::none;
+    awaited_ = has_other_nodes(from_.agent.records()) ? std::max(awaited_, outcome.relevance)
+                                                      : Relevance::none;
     const bool is_calm = outcome.settled() && !reports_shortage(reported_);
     if (hosts_wait) {
         report_in(kReportAfterOwnerChange);
@@ -70,7 +73,8 @@ void StatusReporter::report_changes() {
 }
 
 void StatusReporter::flush() {
-    if (const auto& unreported = from_.agent.unreported(); !unreported || !unreported->empty()) {
+    const auto& unreported = from_.agent.unreported();
+    if (has_other_nodes(from_.agent.records()) && (!unreported || !unreported->empty())) {
         report_changes();
     } else if (reports_shortage(reported_)) {
         report();

@@ -45,7 +45,7 @@ class StatusReporter {
     void note_change(Relevance relevance) { awaited_ = std::max(awaited_, relevance); }
     /// Keeps an earlier deadline, so that consecutive runs cannot postpone the report indefinitely.
     void report_in(std::chrono::milliseconds delay);
-    /// Publishes at once if the agent has planned volumes since the last report, or if that report
+    /// Publishes at once if other nodes lack the result of a run, or if the last report
     /// says that a volume is waiting.
     void flush();
     /// Updates only the list of silent nodes. A failover may be waiting for it, and a full probe is

@@ -96,8 +96,7 @@ Result<std::vector<BlockDevice>> SimDisks::labelled() {
     for (const auto& [path, disk] : disks_) {
         if (disk.label_uuid.empty() || !present_.at(path))
             continue;
-        found.push_back(*inspect(path));
-        found.back().in_use.clear();
+        found.emplace_back(disk).in_use.clear();
     }
     return found;
 }

@@ -16,6 +16,7 @@
 #include "plan/layers/stack.h"
 #include "plan/state/portals.h"
 #include "plan/state/references.h"
+#include "sys/dm/dm_names.h"
 #include "sys/dm/dm_refs.h"
 #include "sys/os/kernel_error.h"
 
@@ -192,10 +193,8 @@ Status Rules::table_loads(const std::vector<plan::DmTarget>& table) const {
 }
 
 Status Rules::operator()(const plan::CreateDm& a) const {
-    for (const auto& [uuid, device] : kernel_.dm) {
-        if (uuid == a.device.uuid || device.name == a.device.name)
-            return refused(EEXIST, "dm device " + a.device.name);
-    }
+    if (kernel_.dm.contains(a.device.uuid) || kernel_.dm.contains(uuid_of_name(a.device.name)))
+        return refused(EEXIST, "dm device " + a.device.name);
     return table_loads(a.device.table);
 }
 

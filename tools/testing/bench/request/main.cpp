@@ -46,7 +46,11 @@ int main(int argc, char** argv) {
     spdlog::set_level(spdlog::level::off);
     for (const std::int64_t volumes : {10, 1000}) {
         const auto add = [&](const char* name, const auto& time) {
-            benchmark::RegisterBenchmark(name, time)->Arg(volumes)->Unit(benchmark::kMillisecond);
+            // With a fixed number of iterations, the node is built only once for each case.
+            benchmark::RegisterBenchmark(name, time)
+                ->Arg(volumes)
+                ->Iterations(20)
+                ->Unit(benchmark::kMillisecond);
         };
         add("create_one_leg", [](benchmark::State& state) { create_volume(state, 1); });
         add("create_16_legs", [](benchmark::State& state) { create_volume(state, 16); });

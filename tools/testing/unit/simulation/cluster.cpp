@@ -133,6 +133,8 @@ void Node::compare_plans() {
     network_.compared_plans += partial->outcome.planned < full.outcome.planned ? 1 : 0;
     const auto findings = [](const daemon::DryRun& run) {
         std::multiset<std::string> all(run.plan.begin(), run.plan.end());
+        // A full run also keeps an unused port whose offset another volume has on another node.
+        std::erase_if(all, [](const auto& step) { return step.starts_with("remove nvmet port"); });
         for (const auto* reasons :
              {&run.outcome.down, &run.outcome.growing, &run.outcome.lacking}) {
             for (const auto& [uuid, why] : *reasons)

@@ -88,7 +88,8 @@ std::string Machine::member_behind(const std::string& id) const {
             if (plan::is_kind(below, plan::kCopyKind))
                 member = logical_disk_at(kernel.dm.at(below), 0);
         }
-        return network_.successors.contains(member) ? member : id;
+        // The copy device of a flatten adds the empty uuid to the successors.
+        return !member.empty() && network_.successors.contains(member) ? member : id;
     }
     return id;
 }

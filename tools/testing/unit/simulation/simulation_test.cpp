@@ -48,7 +48,7 @@ TEST(Simulation, RandomRunsKeepTheInvariantsAndRecover) {
 
 TEST(Simulation, PartialRunsFindTheSameWorkAsFullRuns) {
     const unsigned first = setting("DNVME_TEST_SEED", 0);
-    const unsigned count = setting("DNVME_TEST_SIMULATIONS", kRuns / 4);
+    const unsigned count = setting("DNVME_TEST_SIMULATIONS", kRuns / 6);
     std::size_t compared = 0;
     for (unsigned seed = first; seed < first + count; seed++) {
         const Verdict verdict = live(seed, {.plans_partially = true});

@@ -272,7 +272,8 @@ Status DmClient::check() {
     return {};
 }
 
-Result<std::vector<ListedDm>> DmClient::list() {
+Result<std::vector<ListedDm>> DmClient::list(
+    const std::function<bool(const std::string&)>& selects) {
     const auto names = list_dm_names();
     if (!names)
         return pass(names.error());
@@ -282,6 +283,8 @@ Result<std::vector<ListedDm>> DmClient::list() {
     }
     std::vector<ListedDm> ours;
     for (const DmName& name : *names) {
+        if (selects && !selects(uuid_of_name(name.name)))
+            continue;
         auto device = inspect(name);
         if (!device)
             return pass(device.error());

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -44,8 +45,9 @@ class DmClient {
     Status check();
 
     /// Lists all dnvme devices. Results are cached for a minute, or several minutes if there are
-    /// many devices. External changes and open counts can be out of date by that long.
-    Result<std::vector<ListedDm>> list();
+    /// many devices. External changes and open counts can be out of date by that long. If
+    /// @p selects is set, lists only the devices whose dm uuid satisfies it.
+    Result<std::vector<ListedDm>> list(const std::function<bool(const std::string&)>& selects = {});
     /// Errors: not_found.
     Result<DmInfo> info(const std::string& uuid);
     Result<std::vector<plan::DmTarget>> table(const std::string& uuid);

@@ -28,6 +28,8 @@ class LinuxKernel final : public Kernel {
     Disks& disks() override { return disks_; }
     Heads& heads() override { return heads_; }
     Result<plan::KernelState> probe(const std::vector<BlockDevice>& labelled) override;
+    Result<plan::KernelState> probe_part(const std::vector<BlockDevice>& labelled,
+                                         const KernelPart& part) override;
     void count_opens(plan::KernelState& state, const std::set<std::string>& uuids) override;
     void ask_members(plan::KernelState& state) override;
     Result<plan::KernelState> probe_exports() override;
@@ -72,8 +74,11 @@ class LinuxKernel final : public Kernel {
         std::uint64_t ios_done = 0;  ///< the gate's completion count, unchanged since then
     };
 
+    /// Omits the dm devices outside @p part, unless that is null.
+    Result<plan::KernelState> probe_with(const std::vector<BlockDevice>& labelled,
+                                         const KernelPart* part);
     /// Requires the connections and heads in @p state.
-    Status probe_dm(plan::KernelState& state);
+    Status probe_dm(plan::KernelState& state, const KernelPart* part);
     Status probe_nvmet(plan::KernelState& state);
     static Status probe_modules(plan::KernelState& state);
     /// Requires the ports and modules in @p state.
@@ -116,7 +121,7 @@ class LinuxKernel final : public Kernel {
     Status pause(const plan::Pause& a);
     Status unpause(const plan::Unpause& a);
     /// Sets plan::DmDevice::is_paused.
-    void read_pauses(plan::KernelState& state);
+    void read_pauses(plan::KernelState& state, const KernelPart* part);
     void remember(const std::vector<BlockDevice>& labelled);
     /// Returns the path of the disk with this uuid. The label is read again, so that writes go to
     /// the right disk even after hotplug. A device that does not respond within

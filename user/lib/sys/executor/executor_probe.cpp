@@ -137,8 +137,11 @@ Result<plan::DmDevice> LinuxKernel::read_device(const ListedDm& listed, const De
     return device;
 }
 
-Status LinuxKernel::probe_dm(plan::KernelState& state) {
-    const auto ours = dm_.list();
+Status LinuxKernel::probe_dm(plan::KernelState& state, const KernelPart* part) {
+    const auto is_selected = [&](const std::string& uuid) {
+        return part->contains(id_of_device(uuid));
+    };
+    const auto ours = part == nullptr ? dm_.list() : dm_.list(is_selected);
     if (!ours)
         return pass(ours.error());
     const DeviceMap devices = map_devices(*ours, state);
@@ -154,7 +157,7 @@ Status LinuxKernel::probe_dm(plan::KernelState& state) {
         state.dm[listed.info.uuid] = *std::move(device);
     }
     read_preallocation(state);
-    read_pauses(state);
+    read_pauses(state, part);
     return {};
 }
 
@@ -213,6 +216,29 @@ void LinuxKernel::probe_peers(plan::KernelState& state) {
 }
 
 Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& labelled) {
+    return probe_with(labelled, nullptr);
+}
+
+/// A table that names a device outside @p part keeps its number. Only a full probe can resolve it.
+Result<plan::KernelState> LinuxKernel::probe_part(const std::vector<BlockDevice>& labelled,
+                                                  const KernelPart& part) {
+    const auto is_number = [](const std::string& word) {
+        return word.find(':') != std::string::npos &&
+               word.find_first_not_of("0123456789:") == std::string::npos;
+    };
+    const auto is_unresolved = [&](const auto& device) {
+        return std::ranges::any_of(device.second.table, [&](const plan::DmTarget& target) {
+            return std::ranges::any_of(split_words(target.params), is_number);
+        });
+    };
+    const auto state = probe_with(labelled, &part);
+    if (state && std::ranges::any_of(state->dm, is_unresolved))
+        return Kernel::probe_part(labelled, part);
+    return state.map([&](const auto& probed) { return select_part(probed, part); });
+}
+
+Result<plan::KernelState> LinuxKernel::probe_with(const std::vector<BlockDevice>& labelled,
+                                                  const KernelPart* part) {
     remember(labelled);
     initiator_.settle();
     plan::KernelState state;
@@ -225,7 +251,7 @@ Result<plan::KernelState> LinuxKernel::probe(const std::vector<BlockDevice>& lab
         return pass(heads.error());
     state.heads = *std::move(heads);
     state.takes_heads = heads_.shows_controllers();
-    if (Status read = probe_dm(state); !read)
+    if (Status read = probe_dm(state, part); !read)
         return pass(read.error());
     if (Status read = probe_nvmet(state); !read)
         return pass(read.error());

@@ -51,13 +51,13 @@ Status LinuxKernel::unpause(const plan::Unpause& a) {
     return a.group.empty() ? Status() : fail(Code::conflict, "the pause had already ended");
 }
 
-void LinuxKernel::read_pauses(plan::KernelState& state) {
+void LinuxKernel::read_pauses(plan::KernelState& state, const KernelPart* part) {
     const MutexLock lock(mutex_);
     std::erase_if(paused_, [&](const auto& entry) {
         const std::string& uuid = entry.first;
         const auto device = state.dm.find(uuid);
         if (device == state.dm.end())
-            return true;
+            return part == nullptr || part->contains(id_of_device(uuid));
         const auto status = dm_.gate_status(uuid);
         device->second.is_paused = !status || status->is_paused;
         return !device->second.is_paused;
