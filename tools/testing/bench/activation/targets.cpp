@@ -61,7 +61,7 @@ Status Targets::move(std::uint32_t nsid, char side) {
         return fenced;
     }
     const auto receipt = report(lost, fmt::format("{} {}", DNVME_MSG_FENCE, epoch))
-                             .and_then(sys::parse_fence_receipt);
+                             .and_then(plan::parse_fence_receipt);
     if (!receipt) {
         return pass(receipt.error());
     }

@@ -663,7 +663,7 @@ TEST_F(Members, RecordedRebuildIsStartedAfterADaemonCrash) {
 }
 
 TEST_F(Members, MemberLossAndReturnResumeAfterAnyStep) {
-    const auto check = [this](const std::function<void()>& hurt) {
+    const auto check = [this](const std::function<void()>& inject) {
         for (std::size_t steps = 0;; steps++) {
             make(v1::REDUNDANCY_RAID1);
             inject();
