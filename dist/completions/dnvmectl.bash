@@ -17,7 +17,7 @@ _dnvmectl_verbs() {
 	leg) echo "activate failover" ;;
 	failover) echo "list show" ;;
 	migration) echo "start list show cutover commit abort" ;;
-	job) echo "list wait" ;;
+	job) echo "list wait cancel" ;;
 	cluster) echo "init token join members show feature-level rotate-key rotate-ca backup restore scan recover migrate-store" ;;
 	credential) echo "create list revoke" ;;
 	esac
@@ -46,6 +46,8 @@ _dnvmectl_options() {
 	volume\ import) echo "--subsystem --portal --nsid --keep-identity --device --image --format --rate \
 		$_dnvmectl_new_volume" ;;
 	volume\ export) echo "--format" ;;
+	job\ list) echo "--all" ;;
+	job\ cancel) echo "--dry-run" ;;
 	migration\ start) echo "--all --to --name --encrypt --no-encrypt --standbys --node $_dnvmectl_new_legs" ;;
 	migration\ cutover) echo "--all --dry-run" ;;
 	migration\ commit | migration\ abort) echo "--all --force --yes --dry-run" ;;
@@ -138,7 +140,7 @@ _dnvmectl_arguments() {
 	path\ *\ 1) _dnvmectl_names path ;;
 	host\ connect\ * | host\ disconnect\ *) _dnvmectl_volumes_and_snapshots ;;
 	cluster\ show\ * | job\ list\ * | credential\ list\ *) ;;
-	job\ wait\ 0) _dnvmectl_names job ;;
+	job\ wait\ 0 | job\ cancel\ 0) _dnvmectl_names job ;;
 	credential\ revoke\ 0) _dnvmectl_names credential ;;
 	cluster\ backup\ 0 | cluster\ restore\ 0 | cluster\ migrate-store\ 0) compgen -f -- "$current" ;;
 	*\ show\ 0 | *\ set\ 0 | *\ delete\ 0 | *\ remove\ 0 | *\ list\ *) _dnvmectl_names "${1%% *}" ;;

@@ -50,7 +50,11 @@ void expect_fields_kept(const google::protobuf::Message& old, const google::prot
 
 void expect_volume_kept(const v0::Volume& old, const v1::Volume& now) {
     SCOPED_TRACE(old.name());
-    expect_fields_kept(old, now, {"name", "legs", "standbys"});
+    expect_fields_kept(old, now,
+                       {"name", "legs", "standbys", "leg_of", "frontend_of", "frontend_number"});
+    EXPECT_EQ(now.leg_of().volume_uuid(), old.leg_of());
+    EXPECT_EQ(now.frontend_of().volume_uuid(), old.frontend_of());
+    EXPECT_EQ(now.frontend_of().number(), old.frontend_number());
     ASSERT_EQ(now.legs_size(), old.legs_size());
     for (int i = 0; i < old.legs_size(); i++) {
         expect_fields_kept(old.legs(i), now.legs(i), {"earlier", "pool_data_bytes"});

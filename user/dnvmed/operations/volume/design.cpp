@@ -319,10 +319,8 @@ Status check_first_node(const Context& context, const v1::VolumeSpec& spec) {
 }
 
 Result<VolumeDesign> with_lease(const v1::VolumeSpec& spec, VolumeDesign design) {
-    if (std::ranges::none_of(design.volumes, model::has_lease)) {
-        if (spec.has_lease_ms()) {
-            return fail(Code::invalid, "only a volume with a standby on another node has a lease");
-        }
+    const bool has_lease = std::ranges::any_of(design.volumes, model::has_lease);
+    if (!has_lease && !spec.has_lease_ms()) {
         return design;
     }
     for (v1::Volume& volume : design.volumes) {
@@ -331,6 +329,9 @@ Result<VolumeDesign> with_lease(const v1::VolumeSpec& spec, VolumeDesign design)
             !set) {
             return pass(set.error());
         }
+    }
+    if (!has_lease) {
+        return fail(Code::invalid, "only a volume with a standby on another node has a lease");
     }
     return design;
 }

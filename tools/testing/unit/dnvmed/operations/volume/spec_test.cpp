@@ -6,7 +6,6 @@
 #include <google/protobuf/text_format.h>
 
 #include "fixtures/machine.h"
-#include "model/flatten.h"
 
 namespace dnvme::daemon {
 namespace {
@@ -23,11 +22,6 @@ class VolumeSpecTest : public Machine {
         return run(daemon::create_volume, parsed<v1::CreateVolumeRequest>(text));
     }
     v1::VolumeSpec spec(const std::string& name) { return spec_of(cluster().volumes.at(name)); }
-    /// The options of the legs to which the volume is moving.
-    v1::VolumeSpec next_spec(const std::string& name) {
-        const model::Cluster now = cluster();
-        return spec_of(*model::destination_of(now, now.volumes.at(name)));
-    }
 
     const std::string options_ = R"(
         size_bytes: 1073741824 sector_bytes: 4096 legs: 2 chunk_bytes: 131072
@@ -66,8 +60,8 @@ TEST_F(VolumeSpecTest, LayoutChangeKeepsEveryOtherOption) {
     ASSERT_DONE(create(options_ + "name: 'v1' preallocate: true"));
     v1::VolumeSpec expected = spec("v1");
     ASSERT_DONE(run(flatten_volume, parsed<v1::FlattenVolumeRequest>("name: 'v1' legs: 4")));
-    expected.set_legs(4);
-    EXPECT_EQ(next_spec("v1").DebugString(), expected.DebugString());
+    expected.set_legs(4);  // the simulator copies at once
+    EXPECT_EQ(spec("v1").DebugString(), expected.DebugString());
 }
 
 TEST_F(VolumeSpecTest, IndependentCloneKeepsEveryOtherOption) {
@@ -77,7 +71,7 @@ TEST_F(VolumeSpecTest, IndependentCloneKeepsEveryOtherOption) {
     v1::VolumeSpec expected = spec("v1");
     expected.clear_thin();
     expected.set_preallocate(true);
-    EXPECT_EQ(next_spec("v2").DebugString(), expected.DebugString());
+    EXPECT_EQ(spec("v2").DebugString(), expected.DebugString());
 }
 
 TEST_F(VolumeSpecTest, ChangeResetsTheOptionsThatDependOnIt) {
