@@ -87,8 +87,9 @@ class MigrationTest(SimClusterCase):
         self.source.retry("volume delete v1 --yes")
         self.wait_only_in(self.destination, "v2")
         volume = self.destination.json("volume show v2")["volume"]
-        self.assertEqual((volume["legs"][0]["preallocate"], volume["legs"][0]["rebuild_bytes_per_s"],
-                          volume["labels"]), (True, 7 << 20, {"a": "b"}))
+        leg = volume["legs"][0]
+        self.assertEqual((leg["preallocate"], leg["rebuild_bytes_per_s"], volume["labels"]),
+                         (True, 7 << 20, {"a": "b"}))
         for node in self.nodes:
             self.assertEqual([(one["state"], one["result"]) for one
                               in node.json("job list --all")["jobs"] if one["id"] == job],

@@ -112,7 +112,7 @@ class SnapshotTransferTest(NodeCase):
         exporter = self.node.machine.start(
             f"set -o pipefail; {CTL} snapshot export v1@s1 | {STALL} > /dev/null")
         wait_until("the export has saved its progress",
-                   lambda: 0 < self.jobs("export")[0].get("percent", 0) < 100)
+                   lambda: 0 < int(self.jobs("export")[0].get("percent", 0)) < 100)
         job = self.jobs("export")[0]["id"]
         self.node.ctl(f"job cancel {job}")
         self.assertIn("cancelled", self.node.ctl(f"job wait {job}").stdout)
