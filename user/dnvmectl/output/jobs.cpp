@@ -65,7 +65,8 @@ void print_job_ended(const Printer& out, const std::string& id, const v1::JobLis
     if (out.is_json()) {
         return out.print_json({{"ended", {{"id", id}, {"jobs", to_json(answer).at("ended")}}}});
     }
-    out.say("job {} has ended", id);
+    out.say("job {} has ended{}", id,
+            answer.ended().empty() ? ", or never ran: no result is kept" : "");
     for (const v1::Job& job : answer.ended()) {
         const std::string& text = job.error().empty() ? job.result() : job.error();
         out.say("{} {}: {}{}{}", job.noun(), job.name(), api::word(job.state()),

@@ -315,6 +315,7 @@ std::string job_id(v1::Job::Kind kind, const std::string& object, const std::str
 JobId::JobId(const std::string& id) {
     std::vector<std::string> fields = absl::StrSplit(id, absl::MaxSplits(':', 2));
     fields.resize(3);
+    std::ranges::replace(fields[0], '-', '_');  // as dnvmectl prints the kind
     v1::Job::Kind_Parse(absl::AsciiStrToUpper(fields[0]), &kind);
     object = fields[1];
     part = fields[2];

@@ -108,7 +108,7 @@ std::optional<Ending> end_rebuild(const Index& index, const Target& target) {
             }
         }
     }
-    return cancelled("the member was replaced or removed");
+    return cancelled("the member was removed, or its move was undone");
 }
 
 std::optional<Ending> end_resize(const Index& /*index*/, const Target& target) {
@@ -215,7 +215,8 @@ constexpr std::array kTaskKinds{
     Kind{.kind = v1::Job::OWNER_CHANGE, .end = end_owner_change},
     Kind{.kind = v1::Job::REBUILD,
          .end = end_rebuild,
-         .why_no_cancel = "limit it with 'dnvmectl volume set NAME --rebuild-rate RATE'"},
+         .why_no_cancel = "limit it with 'dnvmectl volume set NAME --rebuild-rate RATE', or undo a "
+                          "move with another 'dnvmectl disk replace'"},
     Kind{.kind = v1::Job::RESIZE, .end = end_resize},
     Kind{.kind = v1::Job::DELETE, .outlives_volume = true},
     Kind{.kind = v1::Job::RESYNC},
@@ -286,7 +287,7 @@ v1::Task concluded(const IndexedObservation& index, const v1::Task& task, std::i
     const Target target(index.seen().cluster, task);
     std::optional<Ending> ending;
     if (!kind->outlives_volume && (target.volume == nullptr || target.volume->deleting())) {
-        ending = cancelled("the volume was deleted");
+        ending = cancelled("the volume was deleted before a result was stored");
     } else if (!is_job_hidden(index, task.kind(), task.target())) {
         ending = kind->end == nullptr ? Ending() : kind->end(index, target);
     }

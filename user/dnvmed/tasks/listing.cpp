@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/unix_time.h"
+#include "base/uuid.h"
 #include "model/fields.h"
 #include "model/find_uuid.h"
 #include "status/jobs.h"
@@ -100,6 +101,11 @@ Result<std::string> prefix_of_job(const std::string& id) {
         return fail(Code::invalid,
                     "the job id is not KIND:UUID with a known kind, such as 'drain' or 'flatten': "
                     "see 'dnvmectl job list'");
+    }
+    if (!wanted.part.empty() && !is_uuid(wanted.part)) {
+        return fail(Code::invalid,
+                    "the last part of the job id is not a whole UUID: copy the id from 'dnvmectl "
+                    "job list', or omit that part");
     }
     return job_id(wanted.kind, wanted.object, "");
 }

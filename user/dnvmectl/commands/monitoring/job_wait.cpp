@@ -53,11 +53,11 @@ Status await_job(Session& session, const std::string& id) {
 
 constexpr auto kJobWaitHelp =
     R"(An ID has the form KIND:UUID, with the UUID of the job's object; see 'job list'.
-The job of one leg or member has the ID KIND:UUID:PART. Without PART, the
-command waits for all jobs of that kind in the volume.
+The job of one leg or member has the ID KIND:UUID:PART, where PART is its UUID.
+Without PART, the command waits for all jobs of that kind in the volume.
 
-The command works on any node, and succeeds if the job has completed or was
-cancelled. It prints the result, and fails with the error of a failed job.
+The command works on any node, and prints the result. It succeeds if the job has
+completed, was cancelled or never ran, and fails with the error of a failed job.
 
 The command waits without a limit unless --timeout is given. After a timeout, it
 exits with 4, and the job continues.

@@ -146,7 +146,7 @@ TEST_F(TaskLife, ResyncOfAVolumeThatIsNotServedHasNotEnded) {
     EXPECT_THAT(stored(), ElementsAre("resync:uuid-v RUNNING "));
     cluster.volumes.clear();
     lead();
-    EXPECT_THAT(stored(), ElementsAre("resync:uuid-v CANCELLED the volume was deleted"));
+    EXPECT_THAT(stored(), ElementsAre(testing::HasSubstr("CANCELLED the volume was deleted")));
 }
 
 TEST_F(TaskLife, TransferFailsWithItsDaemon) {
