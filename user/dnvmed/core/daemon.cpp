@@ -32,7 +32,6 @@
 #include "status/cluster_events.h"
 #include "status/cluster_status.h"
 #include "store/codec.h"
-#include "store/moved.h"
 #include "tasks/recorder.h"
 
 namespace dnvme::daemon {
@@ -73,31 +72,11 @@ constexpr std::chrono::seconds kMemberTimeout{45};
 constexpr std::chrono::seconds kMemberPause{1};
 /// The delay before changed statuses are read, if no request waits for them.
 constexpr std::chrono::milliseconds kPollOtherNodes{2000};
-/// How soon a host that has lost one portal is offered the next one.
-constexpr std::chrono::milliseconds kPollPortals{1000};
-/// The resolution of the time of the first I/O after a failover.
-constexpr std::chrono::milliseconds kPollForIo{100};
-
-constexpr std::chrono::milliseconds kPollStamps{1000};
 
 std::string store_words(const StoreConfig& store) {
     return store.kind == "etcd"
                ? fmt::format("the store, etcd at {},", fmt::join(store.endpoints, ", "))
                : fmt::format("the store, {},", store.path);
-}
-
-std::string status_words(const Outcome& outcome) {
-    if (outcome.settled()) {
-        return "the node is in the desired state";
-    }
-    if (outcome.broken) {
-        return outcome.broken->message();
-    }
-    if (!outcome.failed.empty()) {
-        return outcome.failed.begin()->second.message();
-    }
-    return fmt::format("{} volume(s) are waiting: see 'dnvmectl volume list'",
-                       outcome.down.size() + outcome.growing.size());
 }
 
 }  // namespace
@@ -123,14 +102,9 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
       operations_(fail_fast_, *kernel_, agent_, config.node),
       // Other nodes refuse requests for a volume that the status reports as waiting.
       waiting_(operations_, thread, kTimeout, [this] { reporter_.flush(); }),
-      backoff_(std::random_device{}()),
-      retry_(thread),
-      next_poll_(thread),
-      next_portals_(thread),
+      triggers_(thread, agent_, in_place_),
       next_statuses_(thread),
       activations_(fail_fast_, *kernel_, agent_, thread),
-      devices_(thread, [this] { devices_changed(); }),
-      dm_(thread, [this] { dm_changed(); }),
       peers_(config_, fail_fast_, thread, agent_, heartbeats_, noted_),
       runner_(
           thread,
@@ -140,7 +114,6 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
           [this](const Planner& planner, const auto& sink) { operate(planner, false, sink); }),
       pools_(fail_fast_, *kernel_, runner_, agent_, noted_, simulated),
       reporter_(thread, reporter_sources()),
-      next_stamps_(thread),
       observations_(thread, observation_source()),
       copier_(*indexed_.catalog(), config.node),
       discovery_(
@@ -199,7 +172,7 @@ StatusReporter::Sources Daemon::reporter_sources() {
                 },
             .probed =
                 [this](Observation seen, std::chrono::steady_clock::time_point begin) {
-                    follow_changes(seen);
+                    triggers_.follow_changes(seen);
                     if (in_place_ && noted_) {
                         pools_.update_inspections();
                     }
@@ -214,20 +187,12 @@ void Daemon::start() {
                      config_.ignored_name, node(), config_.name_file);
     }
     note_records(store::kNewest);
-    if (auto started = simulated_ ? Status() : devices_.start(); !started) {
-        spdlog::error("{}", started.error().message());
-    }
-    if (auto started = simulated_ ? Status() : dm_.start(); !started) {
-        spdlog::error("{}", started.error().message());
-    }
     if (auto started = simulated_ ? Status() : peers_.watch_hangups(); !started) {
         spdlog::error("{}", started.error().message());
     }
     if (!simulated_) {
+        triggers_.watch_kernel(config_.copies_records);
         stalls_.start();
-    }
-    if (!simulated_ && config_.copies_records) {
-        poll_stamps();
     }
     const auto taken = registration_.try_take();
     if (taken && *taken) {
@@ -435,30 +400,6 @@ void Daemon::store_recovered() {
     waiting_.poll();
 }
 
-/// Reconciles when paths or members have returned or grown. Connections that the agent made itself
-/// are already known.
-void Daemon::devices_changed() {
-    const auto& cluster = agent_.records().cluster;
-    if (in_place_ && !(cluster.heads.empty() && cluster.volumes.empty()) &&
-        ((!agent_.last().settled() && !hosts_wait_) || agent_.sees_devices_change())) {
-        agent_.reconcile();
-    }
-}
-
-void Daemon::poll_stamps() {
-    if (in_place_ && agent_.poll_stamps()) {
-        agent_.reconcile();
-    }
-    next_stamps_.set(kPollStamps, [this] { poll_stamps(); });
-}
-
-/// A member gate may be holding I/O, or an array may have finished a rebuild.
-void Daemon::dm_changed() {
-    if (in_place_ && agent_.sees_members_change()) {
-        agent_.reconcile({}, {.is_partial = true});
-    }
-}
-
 Result<v1::HostConnections> Daemon::list_host_connections() {
     return thread_.ask<v1::HostConnections>([this] {
         return agent_.observe().map([](const Observation& seen) {
@@ -571,14 +512,12 @@ void Daemon::after_run(const Outcome& outcome) {
         copy_records();
     }
     must_reload_noted_ |= !outcome.is_partial;
-    schedule(outcome);
+    triggers_.after_run(outcome);
     if (const store::Loaded& read = agent_.records();
         !noted_ || read.revision >= noted_->revision) {
         update_keys(read);
     }
     activations_.refresh();
-    poll_for_io();
-    poll_portals();
     if (!simulated_) {
         peers_.watch_silence();
     }
@@ -588,33 +527,8 @@ void Daemon::after_run(const Outcome& outcome) {
         })) {
         migrations_.notify();
     }
-    hosts_wait_ = !outcome.broken && outcome.failed.empty() && !outcome.has_served &&
-                  is_in_owner_change(node(), agent_.records().cluster, unix_now_ms());
-    devices_.hurry(hosts_wait_ && !outcome.down.empty());
-    reporter_.report_on(outcome, hosts_wait_);
+    reporter_.report_on(outcome, triggers_.hosts_wait());
     observations_.probe_if_overdue();
-}
-
-/// The result is published with the next status report.
-void Daemon::poll_for_io() {
-    if (!agent_.poll_for_io()) {
-        return;
-    }
-    next_poll_.set(kPollForIo, [this] { poll_for_io(); });
-}
-
-/// No event reports that a host has lost one of the portals of this node.
-void Daemon::poll_portals() {
-    if (!agent_.has_portals()) {
-        return;
-    }
-    next_portals_.set(kPollPortals, [this] {
-        if (in_place_ && agent_.sees_hosts_move()) {
-            agent_.reconcile();
-        } else {
-            poll_portals();
-        }
-    });
 }
 
 void Daemon::update_pool_work() {
@@ -638,45 +552,6 @@ void Daemon::cancel_inspections(const std::vector<Edit>& edits) {
     }
     model::end_parts(cluster);
     pools_.cancel_obsolete(cluster);
-}
-
-/// No event reports a disk label that becomes readable or unreadable, or changes that other
-/// software makes to nvmet.
-void Daemon::follow_changes(const Observation& seen) {
-    if (in_place_ && !agent_.last().broken &&
-        ((agent_.last().settled() && seen.disks.uuids() != agent_.disks().uuids()) ||
-         agent_.has_drifted(seen))) {
-        reconcile_soon();
-    }
-}
-
-void Daemon::schedule(const Outcome& outcome) {
-    sd_notify(0, ("STATUS=" + status_words(outcome)).c_str());
-    if (outcome.settled()) {
-        backoff_.reset();
-        retry_.clear();
-    }
-    if (outcome.settled() && !outcome.again) {
-        return;
-    }
-    std::set<std::string> failed;
-    for (const auto& [owner, why] : outcome.failed) {
-        failed.insert(owner);
-    }
-    auto delay = outcome.settled() ? *outcome.again : backoff_.next(std::move(failed));
-    if (outcome.again) {
-        delay = std::min(delay, *outcome.again);
-    }
-    if (!outcome.settled() && !(outcome.broken && store::is_moved(*outcome.broken))) {
-        spdlog::warn("the node is not in the desired state: next attempt in {} ms", delay.count());
-    }
-    retry_.set(delay, [this] { agent_.reconcile(); });
-}
-
-/// Any run cancels the timer, so the next one must be full even if a request starts it.
-void Daemon::reconcile_soon() {
-    agent_.require_full_run();
-    retry_.set(std::chrono::milliseconds(0), [this] { agent_.reconcile(); });
 }
 
 }  // namespace dnvme::daemon

@@ -18,17 +18,15 @@
 #include "cluster/store_watch.h"
 #include "core/peer_monitor.h"
 #include "core/pool_work.h"
+#include "core/run_triggers.h"
 #include "core/status_reporter.h"
 #include "discovery/server.h"
 #include "ha/activations.h"
 #include "leader/coordinator.h"
-#include "monitors/device_watch.h"
-#include "monitors/dm_watch.h"
 #include "monitors/heartbeat_monitor.h"
 #include "monitors/stall_watch.h"
 #include "operations/runner.h"
 #include "operations/waiting.h"
-#include "runtime/backoff.h"
 #include "runtime/config.h"
 #include "runtime/event_sources.h"
 #include "runtime/identity.h"
@@ -43,8 +41,8 @@
 
 namespace dnvme::daemon {
 
-/// Owns the store, the kernel backend, the agent and the operations, and schedules a retry after a
-/// run that did not settle. State thread only, except for the constructor, the destructor and the
+/// Owns the store, the kernel backend, the agent and the operations, and connects them.
+/// State thread only, except for the constructor, the destructor and the
 /// methods that say otherwise.
 class Daemon {
   public:
@@ -150,22 +148,14 @@ class Daemon {
     void statuses_changed(std::int64_t revision, bool of_absent);
     void poll_statuses();
     void store_recovered();
-    void devices_changed();
     void note_update(const store::Catalog::Update& update);
     const store::Loaded* note_records(std::int64_t revision);
     void serve_discovery();
     void copy_records();
-    void poll_stamps();
     void add_own_problems(const Observation& seen, v1::NodeStatus& status) const;
-    void dm_changed();
 
     void after_run(const Outcome& outcome);
     void keep_name();
-    void schedule(const Outcome& outcome);
-    void reconcile_soon();
-    void follow_changes(const Observation& seen);
-    void poll_for_io();
-    void poll_portals();
     void update_pool_work();
     void cancel_inspections(const std::vector<Edit>& edits);
     void update_keys(const store::Loaded& records);
@@ -187,15 +177,11 @@ class Daemon {
     Agent agent_;
     Operations operations_;
     Waiting waiting_;
-    Backoff backoff_;
-    Alarm retry_;
-    Alarm next_poll_;
-    Alarm next_portals_;
+    RunTriggers triggers_;
     Alarm next_statuses_;
     std::int64_t statuses_ = 0;        ///< revision of the last status change
     store::Statuses polled_statuses_;  ///< statuses at the last poll_statuses()
     Activations activations_;
-    DeviceWatch devices_;
     EventLog events_;
     /// The records of Agent::scope(). They are not read again for changes that concern other nodes.
     std::optional<store::Loaded> noted_;
@@ -203,20 +189,16 @@ class Daemon {
     bool must_reload_noted_ = false;
     /// No record that concerns this node has changed after this revision.
     std::atomic<std::int64_t> last_own_change_ = 0;
-    DmWatch dm_;
     PeerMonitor peers_;
     TaskRunner runner_;
     PoolWork pools_;
     StatusReporter reporter_;
     std::set<std::string> transfers_;  ///< names of the admitted transfers
-    Alarm next_stamps_;
     Wakeup migrations_;
     Observations observations_;
     std::atomic<bool> has_started_ = false;
     std::atomic<bool> in_place_ = false;
     std::optional<bool> name_is_kept_;  ///< last state that keep_name() wrote, if any
-    /// The last run had no failure, and is_in_owner_change() was true after it.
-    bool hosts_wait_ = false;
     std::optional<Error> refusal_;
     // Declared last, so that their threads end first.
     RecordCopier copier_;

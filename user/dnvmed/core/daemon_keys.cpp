@@ -57,7 +57,7 @@ void Daemon::update_keys(const store::Loaded& records) {
     const plan::KernelState& kernel = agent_.kernel();
     if (news.changes_plan && !(kernel.hosts.empty() && kernel.connections.empty() &&
                                agent_.records().cluster.volumes.empty())) {
-        reconcile_soon();
+        triggers_.reconcile_soon();
     }
     if (news.changes_status) {
         reporter_.report_in(std::chrono::milliseconds(0));
@@ -120,7 +120,7 @@ Status Daemon::rotate_key(bool dry_run, const Listener& listener) {
                                .ask<std::string>([&] {
                                    auto id = keys_.rotate(*cluster, unix_now_ms());
                                    agent_.use_keys(keys_.ring(), keys_.failure());
-                                   reconcile_soon();
+                                   triggers_.reconcile_soon();
                                    reporter_.report_in(std::chrono::milliseconds(0));
                                    return id;
                                })

@@ -44,7 +44,7 @@ Observations::Source Daemon::observation_source() {
         }
         return agent_.observe({.records = &*known, .revision = 0});
     };
-    return {.observe = observe, .is_changing_owner = [this] { return hosts_wait_; }};
+    return {.observe = observe, .is_changing_owner = [this] { return triggers_.hosts_wait(); }};
 }
 
 Result<v1::Info> Daemon::info() {
