@@ -76,8 +76,8 @@ void replace_entries(Entries& all, const Entries& old, Entries& now) {
 }  // namespace
 
 std::string id_of_device(const std::string& dm_uuid) {
-    auto identity = plan::parse_dm_uuid(dm_uuid);
-    return identity ? std::move(identity->uuid) : dm_uuid;
+    const auto identity = plan::parse_dm_uuid(dm_uuid);
+    return identity ? identity->uuid : dm_uuid;
 }
 
 std::string id_of_nqn(const std::string& nqn) {

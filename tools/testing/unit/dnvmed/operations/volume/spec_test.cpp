@@ -2,6 +2,7 @@
 // The options of a volume survive every operation that builds new legs.
 #include "operations/volume/spec.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <google/protobuf/text_format.h>
 
@@ -50,7 +51,7 @@ TEST_F(VolumeSpecTest, RecordsHaveTheOptionsOfTheRequest) {
     set_up_node();
     for (const std::string name : {"thin", "preallocate"}) {
         const std::string text = options_ + name + R"(: true labels { key: "a" value: "b" })";
-        ASSERT_DONE(create(text + " name: '" + name + "'"));
+        ASSERT_DONE(create(fmt::format("{} name: '{}'", text, name)));
         EXPECT_EQ(spec(name).DebugString(), parsed<v1::VolumeSpec>(text).DebugString());
     }
 }
