@@ -309,7 +309,7 @@ Result<Intent> scrub_volume(const Context& context, const v1::ScrubVolumeRequest
         intent.edits.emplace_back(std::move(edited_part));
     }
     if (request.cancel()) {
-        intent.notes.emplace_back("the scrub is cancelled; its findings are kept");
+        intent.notes.emplace_back("a cancelled scrub keeps its findings");
     } else if (!starts_scrub(request)) {
         intent.notes.emplace_back(request.interval_s() == 0 ? "the schedule is removed"
                                                             : "the schedule is set");
