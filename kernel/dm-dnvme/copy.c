@@ -55,7 +55,7 @@ struct dnvme_copy_batch {
 	struct bio *bios[DNVME_COPY_MAX_RUNS];
 	struct bio_vec vecs[DNVME_COPY_BATCH_PAGES];
 	struct page *pages[DNVME_COPY_BATCH_PAGES];
-	struct page *dest_pages[DNVME_COPY_BATCH_PAGES];	/* only if tracked */
+	struct page *dest_pages[DNVME_COPY_BATCH_PAGES];
 };
 
 struct dnvme_copy {
@@ -704,19 +704,6 @@ static int dnvme_copy_parse(struct dnvme_copy *c, unsigned int argc, char **argv
 	return -EINVAL;
 }
 
-static int dnvme_copy_alloc_tracking(struct dnvme_copy *c)
-{
-	unsigned int i;
-
-	for (i = 0; i < DNVME_COPY_BATCH_PAGES; i++) {
-		c->batch->dest_pages[i] = alloc_page(GFP_KERNEL);
-		if (!c->batch->dest_pages[i])
-			return -ENOMEM;
-	}
-	c->dirty = kvcalloc(BITS_TO_LONGS(c->nr_regions), sizeof(*c->dirty), GFP_KERNEL);
-	return c->dirty ? 0 : -ENOMEM;
-}
-
 static int dnvme_copy_alloc(struct dnvme_copy *c)
 {
 	unsigned int i;
@@ -729,7 +716,8 @@ static int dnvme_copy_alloc(struct dnvme_copy *c)
 	init_completion(&c->batch->done);
 	for (i = 0; i < DNVME_COPY_BATCH_PAGES; i++) {
 		c->batch->pages[i] = alloc_page(GFP_KERNEL);
-		if (!c->batch->pages[i])
+		c->batch->dest_pages[i] = alloc_page(GFP_KERNEL);
+		if (!c->batch->pages[i] || !c->batch->dest_pages[i])
 			return -ENOMEM;
 	}
 	for (i = 0; i < DNVME_COPY_MAX_RUNS; i++) {
@@ -737,7 +725,8 @@ static int dnvme_copy_alloc(struct dnvme_copy *c)
 		if (!c->batch->bios[i])
 			return -ENOMEM;
 	}
-	if (c->nr_regions && dnvme_copy_alloc_tracking(c))
+	c->dirty = kvcalloc(BITS_TO_LONGS(c->nr_regions), sizeof(*c->dirty), GFP_KERNEL);
+	if (c->nr_regions && !c->dirty)
 		return -ENOMEM;
 	/* Its own rescuer, because write_work may block on a side that needs the shared ones. */
 	c->wq = alloc_workqueue("dm-dnvme-copy", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
@@ -836,7 +825,7 @@ static int dnvme_copy_start(struct dnvme_copy *c, const char *how)
 	lockdep_assert_held(&c->lock);
 	if (how && !strcmp(how, DNVME_COPY_START_OVERWRITE))
 		mode = DNVME_COPY_MODE_OVERWRITE;
-	else if (how && c->nr_regions && !strcmp(how, DNVME_COPY_START_COMPARE))
+	else if (how && !strcmp(how, DNVME_COPY_START_COMPARE))
 		mode = DNVME_COPY_MODE_COMPARE;
 	else if (how && !only_dirty)
 		return -EINVAL;

@@ -141,7 +141,7 @@
  */
 #define DNVME_COPY_MSG_START		"start"
 #define DNVME_COPY_START_OVERWRITE	"overwrite"	/* write everything */
-#define DNVME_COPY_START_COMPARE	"compare"	/* tracked: write what differs */
+#define DNVME_COPY_START_COMPARE	"compare"	/* write what differs */
 #define DNVME_COPY_START_CHANGES	"changes"	/* tracked: only the dirty regions */
 /* Tracked: stop using the destination, and mark the regions that are written. */
 #define DNVME_COPY_MSG_DETACH		"detach"

@@ -199,12 +199,20 @@ tracked_copy() {
 
 fill "$DEST" /dev/urandom 0 "$LEN"
 check "a copy to a used device" new_copy "$SOURCE" "$DEST"
-refused "it cannot compare" msg c start compare
-refused "or detach" msg c detach
+refused "it does not know the changes" msg c start changes
+refused "and cannot detach" msg c detach
 fill "$SOURCE" /dev/zero "$BATCH" "$BATCH"
 msg c start overwrite
 check "the pass ends" wait_for copy_is S
 identical "zeroes are copied too"
+check "remove the devices" remove_copy
+
+fill "$DEST" /dev/urandom $((BATCH + 8)) 8
+check "an interrupted copy" new_copy "$SOURCE" "$DEST"
+msg c start compare
+check "the pass ends" wait_for copy_is S
+identical "data where the source has zeroes is removed"
+same "nothing else was written" 1 "$(leg_counter dst 4)"
 check "remove the devices" remove_copy
 
 fill "$DEST" /dev/urandom $((BATCH + 8)) 8
