@@ -55,6 +55,7 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
     if (const auto* removal = std::get_if<plan::RemoveDm>(&action)) {
         const auto device = actual.dm.find(removal->uuid);
         return (device != actual.dm.end() && device->second.leg == DNVME_STATE_HELD) ||
+               (plan::is_kind(removal->uuid, plan::kCopyKind) && has_waiting_copy(cluster)) ||
                is_awaited_by_migration(removal->uuid, cluster, actual);
     }
     if (const plan::DmDevice* device = plan::device_of(action)) {
@@ -64,6 +65,10 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
     }
     if (const auto* formatted = std::get_if<plan::MarkFormatted>(&action)) {
         return cluster.volumes.at(formatted->volume).has_copy_of();
+    }
+    if (std::holds_alternative<plan::RecordServed>(action)) {
+        return std::ranges::any_of(cluster.volumes,
+                                   [](const auto& entry) { return entry.second.has_flatten(); });
     }
     if (const auto* forgotten = std::get_if<plan::ForgetVolume>(&action)) {
         const v1::Volume& volume = cluster.volumes.at(forgotten->name);

@@ -334,6 +334,24 @@ Status commit_flatten(Draft& draft, const v1::Volume& any_part) {
     return {};
 }
 
+/// The members on the previous node of the destination need ports from now on.
+Status resume_flatten(Draft& draft, v1::Volume part, v1::Volume destination) {
+    if (!model::is_resumable(draft.cluster(), part, destination) || !model::has_served(part) ||
+        model::must_release(destination, model::Topology(draft.cluster()).node_of(part))) {
+        return fail(Code::conflict, "its record has changed: dnvmed will retry");
+    }
+    model::resume_attempt(draft.cluster(), part, destination, unix_now());
+    model::Cluster after = draft.cluster();
+    model::put(after, destination);
+    if (const auto assigned = model::assign_ports(draft.cluster(), after); assigned) {
+        draft.put(after.volumes.at(destination.name()));
+    } else {
+        model::fail_attempt(part, assigned.error().message(), unix_now());
+    }
+    draft.put(part);
+    return {};
+}
+
 Status run(Draft& draft, const plan::RecordFlatten& action) {
     using Step = plan::RecordFlatten::Step;
     const v1::Volume* destination = draft.volume(action.destination_uuid);
@@ -357,8 +375,10 @@ Status run(Draft& draft, const plan::RecordFlatten& action) {
             part.mutable_flatten()->mutable_attempt()->set_epoch(part.epoch());
             break;
         case Step::synced:
-            part.mutable_flatten()->mutable_attempt()->set_synced(true);
+            part.mutable_flatten()->mutable_attempt()->set_synced(model::is_mirroring(part));
             break;
+        case Step::resume:
+            return resume_flatten(draft, part, *destination);
         case Step::commit:
             return commit_flatten(draft, part);
         case Step::abandon:

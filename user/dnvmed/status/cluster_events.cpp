@@ -341,6 +341,9 @@ void Comparison::compare_flattens(const v1::Volume& old, const v1::Volume& recor
             has_moved ? "has new legs of its own" : "is no longer being copied to new legs");
     } else if (record.flatten().failures() > old.flatten().failures()) {
         add("volume", record.name(), "must be copied again: " + record.flatten().failure());
+    } else if (model::is_resumed(record) && record.flatten().attempt().resumed_unix_s() !=
+                                                old.flatten().attempt().resumed_unix_s()) {
+        add("volume", record.name(), "resumes its copy, and keeps the data that was copied");
     } else if (record.has_flatten() && !old.has_flatten()) {
         add("volume", record.name(), model::flatten_words(record));
     }

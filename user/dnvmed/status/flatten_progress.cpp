@@ -50,6 +50,7 @@ std::optional<FlattenProgress> flatten_progress(const IndexedObservation& index,
         FlattenProgress& sum = progress ? *progress : progress.emplace();
         sum.copied_bytes += copied_of(index, *part);
         sum.since_unix_s = part->flatten().since_unix_s();
+        sum.is_resumed |= model::is_resumed(*part);
         if (sum.problem.empty()) {
             sum.problem = problem_of(index, *part);
         }

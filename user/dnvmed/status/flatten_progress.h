@@ -15,6 +15,7 @@ struct FlattenProgress {
     std::uint64_t copied_bytes = 0;
     std::string problem;  ///< why it makes no progress; may be empty
     std::int64_t since_unix_s = 0;
+    bool is_resumed = false;  ///< `copied_bytes` includes the data that was only compared
 };
 
 /// Returns nullopt unless @p volume is being flattened. Pure.

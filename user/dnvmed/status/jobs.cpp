@@ -217,11 +217,12 @@ void JobFinder::add_flatten(const v1::Volume& volume) {
     const std::uint64_t left =
         volume.size_bytes() - std::min(volume.size_bytes(), progress->copied_bytes);
     const v1::Volume& part = *model::pooled_parts(seen_.cluster, volume).front();
-    v1::Job& job =
-        add(v1::Job::FLATTEN, "volume", volume.name(),
-            fmt::format(
-                "{}{}", model::is_base(part) ? model::flatten_words(part) + std::string("; ") : "",
-                progress->problem.empty() ? format_size(left) + " left" : progress->problem));
+    v1::Job& job = add(
+        v1::Job::FLATTEN, "volume", volume.name(),
+        fmt::format("{}{}{}",
+                    model::is_base(part) ? model::flatten_words(part) + std::string("; ") : "",
+                    progress->is_resumed ? "resumed, writes only what differs; " : "",
+                    progress->problem.empty() ? format_size(left) + " left" : progress->problem));
     job.set_node(topology_.node_of(volume));
     job.set_since_unix_s(progress->since_unix_s);
     set_share_done(job, volume.size_bytes(), left);

@@ -38,8 +38,13 @@ Schedule schedule_of(const store::Loaded& records, const std::string& node,
                                                  },
                                              .scope = {.names = {uuid}}};
         }
-        if (volume.has_flatten() && !volume.flatten().has_attempt() && is_own(volume) &&
-            is_due(seconds(model::is_attempt_due(cluster, volume, now_unix_ms / 1000) ? 0 : 1))) {
+        if (volume.has_flatten() &&
+            (!volume.flatten().has_attempt() || model::awaits_destination(volume)) &&
+            is_own(volume) &&
+            is_due(seconds(model::is_attempt_due(cluster, volume, now_unix_ms / 1000) ||
+                                   model::is_destination_overdue(volume, now_unix_ms / 1000)
+                               ? 0
+                               : 1))) {
             schedule.due["flatten " + uuid] = {
                 .plan = [=](const Context& now) { return retry_flatten(now, uuid); },
                 .scope = {.names = {uuid}, .places = true}};

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "model/feature_level.h"
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/owner_change.h"
@@ -16,6 +17,21 @@
 #include "model/unknown_fields.h"
 
 namespace dnvme::model {
+namespace {
+
+/// Empty if @p part can still move to @p destination.
+std::string why_unsuitable(const Topology& topology, const v1::Volume& part,
+                           const v1::Volume& destination) {
+    if (has_lease(part) != has_lease(destination))
+        return "the standbys of the volume have changed";
+    for (const std::string& node : topology.nodes_of(destination)) {
+        if (topology.is_evacuating(node))
+            return fmt::format("node {} is being evacuated", node);
+    }
+    return "";
+}
+
+}  // namespace
 
 std::string destination_name(const std::string& uuid) {
     constexpr std::size_t kIdDigits = 13;
@@ -47,22 +63,50 @@ bool is_mirroring(const v1::Volume& part) {
     return part.flatten().has_attempt() && part.flatten().attempt().epoch() == part.epoch();
 }
 
-/// A destination keeps its first epoch, so the epochs of its legs never exceed that of the part.
-std::string why_attempt_ends(const Cluster& cluster, const v1::Volume& part,
-                             const v1::Volume& destination) {
+bool is_resumed(const v1::Volume& part) {
+    return part.flatten().attempt().resumed_unix_s() != 0;
+}
+
+std::string why_attempt_stops(const Cluster& cluster, const v1::Volume& part,
+                              const v1::Volume& destination) {
     const Topology topology(cluster);
     if (topology.node_of(part) != topology.node_of(destination) ||
         (part.flatten().attempt().epoch() != 0 && !is_mirroring(part)))
         return "the owner of the volume has changed";
-    if (destination.epoch() != 1)
+    if (destination.epoch() != 1 && !is_resumed(part))
         return fmt::format("node {} was restarted", topology.node_of(destination));
-    if (has_lease(part) != has_lease(destination))
-        return "the standbys of the volume have changed";
-    for (const std::string& node : topology.nodes_of(destination)) {
-        if (topology.is_evacuating(node))
-            return fmt::format("node {} is being evacuated", node);
+    return why_unsuitable(topology, part, destination);
+}
+
+bool is_resumable(const Cluster& cluster, const v1::Volume& part, const v1::Volume& destination) {
+    return feature_level(cluster.self) >= kResumedFlattenLevel && !destination.deleting() &&
+           part.flatten().attempt().destination() == destination.uuid() &&
+           (part.flatten().attempt().epoch() != 0 || is_resumed(part)) &&
+           why_unsuitable(Topology(cluster), part, destination).empty();
+}
+
+void resume_attempt(const Cluster& cluster, v1::Volume& part, v1::Volume& destination,
+                    std::int64_t now_unix_s) {
+    v1::Flatten::Attempt& attempt = *part.mutable_flatten()->mutable_attempt();
+    attempt.clear_epoch();
+    attempt.clear_synced();
+    attempt.set_resumed_unix_s(std::max<std::int64_t>(now_unix_s, 1));
+    const Topology topology(cluster);
+    if (const std::string from = topology.node_of(destination); from != topology.node_of(part)) {
+        take_from(destination, from);
+        settle(cluster, destination, topology.node_of(part));
     }
-    return "";
+}
+
+bool awaits_destination(const v1::Volume& part) {
+    return is_resumed(part) && part.flatten().attempt().epoch() == 0 && has_served(part);
+}
+
+/// The time may come from a clock that was set back since.
+bool is_destination_overdue(const v1::Volume& part, std::int64_t now_unix_s) {
+    constexpr std::int64_t kLongestWaitS = 600;
+    return awaits_destination(part) &&
+           std::abs(now_unix_s - part.flatten().attempt().resumed_unix_s()) >= kLongestWaitS;
 }
 
 void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_unix_s) {
@@ -93,17 +137,21 @@ std::string why_not_switchable(const Cluster& cluster, const v1::Volume& part) {
         return "the copy is not complete";
     if (!is_in_sync(*destination))
         return "not all members of the new legs are in sync";
-    if (!has_served(part))
+    if (!has_served(part) || !has_served(*destination))
         return "the owner of the volume is changing";
-    return why_attempt_ends(cluster, part, *destination);
+    return why_attempt_stops(cluster, part, *destination);
 }
 
-/// A previous owner may still have a frontend of the part, so it stays unreleased.
+/// A previous owner may still have a frontend of the part or the new legs, so it stays unreleased.
 v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
     const v1::Volume& destination = *destination_of(cluster, part);
     v1::Volume volume = part;
     note_unreleased(volume);
     volume.clear_owner_change();
+    for (const std::string& node : destination.unreleased()) {
+        if (!must_release(volume, node))
+            volume.add_unreleased(node);
+    }
     volume.clear_past_failovers();
     volume.clear_flatten();
     volume.clear_origin();

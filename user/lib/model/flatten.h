@@ -28,10 +28,28 @@ std::vector<const v1::Volume*> destinations_of(const Cluster& cluster, const v1:
 /// Whether the current attempt of @p part has begun and requires that all writes be mirrored.
 bool is_mirroring(const v1::Volume& part);
 
-/// Returns why the records alone end the attempt that copies @p part to @p destination. Empty if it
-/// can continue.
-std::string why_attempt_ends(const Cluster& cluster, const v1::Volume& part,
-                             const v1::Volume& destination);
+/// Whether the destination of @p part may hold any data, so that the copy must compare both sides.
+bool is_resumed(const v1::Volume& part);
+
+/// Returns why the records alone stop the attempt that copies @p part to @p destination. Empty if
+/// it can continue.
+std::string why_attempt_stops(const Cluster& cluster, const v1::Volume& part,
+                              const v1::Volume& destination);
+
+/// Whether the attempt that copies @p part to @p destination outlasts an owner change or a reboot.
+/// False if it has copied nothing yet.
+bool is_resumable(const Cluster& cluster, const v1::Volume& part, const v1::Volume& destination);
+
+/// Lets the attempt of @p part begin again with the data that @p destination has, and moves
+/// @p destination to the owner's node. The caller assigns the ports. Preconditions: is_resumable(),
+/// has_served() for @p part, and the owner's node does not have to release @p destination.
+void resume_attempt(const Cluster& cluster, v1::Volume& part, v1::Volume& destination,
+                    std::int64_t now_unix_s);
+
+/// Whether the attempt of @p part was resumed, and its destination has not started yet.
+bool awaits_destination(const v1::Volume& part);
+/// Whether that has lasted for ten minutes, after which the attempt is given up.
+bool is_destination_overdue(const v1::Volume& part, std::int64_t now_unix_s);
 
 /// Ends the current attempt of @p part, if any, and counts a failure.
 void fail_attempt(v1::Volume& part, const std::string& reason, std::int64_t now_unix_s);

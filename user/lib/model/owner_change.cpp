@@ -260,6 +260,17 @@ void reinstate(v1::Volume& volume) {
     volume.clear_fenced();
 }
 
+void take_from(v1::Volume& volume, const std::string& from) {
+    begin(volume);
+    v1::OwnerChange& owner_change = *volume.mutable_owner_change();
+    owner_change.set_from_node(from);
+    owner_change.set_forced(true);
+    owner_change.set_released(true);
+    volume.add_unreleased(from);
+    volume.set_epoch(next_epoch(volume.epoch()));
+    raise_epochs(volume);
+}
+
 void record_decision(v1::Volume& volume, std::int64_t now_unix_ms, std::int64_t lost_unix_ms) {
     if (!volume.has_owner_change() || volume.owner_change().decided_unix_ms() != 0)
         return;

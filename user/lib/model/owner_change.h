@@ -98,6 +98,9 @@ bool is_fence_complete(const v1::Volume& volume);
 bool may_reinstate(const v1::Volume& volume);
 /// Lets a fenced frontend serve again. Precondition: may_reinstate().
 void reinstate(v1::Volume& volume);
+/// Begins a forced owner change of a volume without standbys, whose only controller leaves the node
+/// @p from. The caller then places that controller on a node for which must_release() is false.
+void take_from(v1::Volume& volume, const std::string& from);
 /// Records the decision time of an owner change that has just begun, if any. @p lost_unix_ms is
 /// when the node that caused it was lost, or 0. All times in this file are as in v1::OwnerChange.
 void record_decision(v1::Volume& volume, std::int64_t now_unix_ms, std::int64_t lost_unix_ms = 0);

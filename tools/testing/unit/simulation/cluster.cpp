@@ -16,6 +16,7 @@
 #include "keys/key_ring.h"
 #include "later_release.h"
 #include "leader/coordinator.h"
+#include "model/feature_level.h"
 #include "model/flatten.h"
 #include "model/leg_sets.h"
 #include "model/topology.h"
@@ -179,7 +180,8 @@ daemon::Outcome Node::reconcile() {
     for (const auto& [volume, part] : known.volumes) {
         // Only let_time_pass() ends the delay, because the real clock would make runs differ.
         if (is_free() && part.has_flatten() && part.flatten().failed_unix_s() == 0 &&
-            model::is_attempt_due(known, part, unix_now()) &&
+            (model::is_attempt_due(known, part, unix_now()) ||
+             model::is_destination_overdue(part, unix_now())) &&
             model::Topology(known).node_of(part) == name) {
             (void)ask({.plan =
                            [uuid = part.uuid()](const daemon::Context& context) {
@@ -256,6 +258,13 @@ void Cluster::add_node(int number) {
     for (int disk = 0; disk < kDisksEach; disk++)
         must(node.ask(
             create_disk(fmt::format("{}d{}", name, disk), fmt::format("/dev/sim{}", disk))));
+}
+
+void Cluster::raise_feature_level() {
+    const store::Loaded loaded = store::load(*store_).value();
+    v1::Cluster self = loaded.cluster.self;
+    self.set_feature_level(model::kSupportedLevel);
+    must(store::Change(loaded).put(self).commit(*store_));
 }
 
 model::Cluster Cluster::records() const {
@@ -349,6 +358,17 @@ std::set<std::string> Cluster::write(Node& node) {
 }
 
 /// The backoff of members with errors uses the real clock, so their timestamps are reset instead.
+void Cluster::age_attempts() {
+    for (const auto& [name, part] : records().volumes) {
+        if (!model::awaits_destination(part))
+            continue;
+        const store::Loaded now = store::load(*store_).value();
+        v1::Volume aged = now.cluster.volumes.at(name);
+        aged.mutable_flatten()->mutable_attempt()->set_resumed_unix_s(1);
+        record(now, {aged});
+    }
+}
+
 void Cluster::let_time_pass() {
     now_ += std::chrono::hours(1);
     for (auto& [name, node] : nodes)

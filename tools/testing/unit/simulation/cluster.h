@@ -84,6 +84,10 @@ class Cluster {
     std::set<std::string> write(Node& node);
     /// Advances the clock beyond every timeout of the daemons.
     void let_time_pass();
+    /// The cluster starts at level 1.
+    void raise_feature_level();
+    /// Makes the resumed attempts of flattens overdue.
+    void age_attempts();
 
     Network network;
     std::map<std::string, Node> nodes;  ///< by name

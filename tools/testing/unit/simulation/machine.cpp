@@ -259,6 +259,10 @@ void Machine::apply(const plan::Action& action) {
         network_.ledger.wipe(member_behind(plan::parse_dm_uuid(wipe->uuid)->uuid));
     if (create != nullptr && plan::is_kind(create->device.uuid, plan::kCopyKind))
         network_.successors.insert(logical_disk_at(create->device, 1));
+    if (const auto* start = std::get_if<plan::StartCopy>(&action);
+        start != nullptr && start->how.empty() &&
+        !network_.started_copies.insert(start->uuid).second)
+        network_.ledger.note("S5: a copy skips zeroes, but its destination has data");
     if (const auto* thin = std::get_if<plan::CreateThin>(&action))
         create_thin(*thin);
     if (const auto* thin = std::get_if<plan::DeleteThin>(&action))

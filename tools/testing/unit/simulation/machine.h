@@ -39,6 +39,7 @@ struct Network {
     sys::Simulator::Thins thins;
     Ledger ledger;
     ThinLedger thin_ledger{ledger, thins};
+    std::set<std::string> started_copies;  ///< dm uuids of the copy devices of flattens
     std::set<std::string> successors;  ///< uuids of all logical disks that members have moved to
     Protections protections;
     /// The plans of partial runs that omitted a volume, and were compared with those of full runs.

@@ -79,7 +79,10 @@ class Life {
           changes_rates_(seed % 4 == 2),
           takes_snapshots_(seed % 5 == 2 || seed % 5 == 3),
           spans_disks_(seed % 7 == 3),
-          flattens_(seed % 5 == 2) {}
+          flattens_(seed % 5 == 2) {
+        if (flattens_ && seed % 13 > 2)
+            cluster_.raise_feature_level();
+    }
 
     Verdict live();
 

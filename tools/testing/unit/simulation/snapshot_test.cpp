@@ -506,6 +506,26 @@ class Flatten : public Snapshots {
         ASSERT_TRUE(model::is_mirroring(first_part("c1")));
         EXPECT_TRUE(serves("c1"));
     }
+    /// Runs all daemons, but lets no pass end.
+    void run_without_copying() {
+        for (int round = 0; round < 12; round++) {
+            cluster_->lead();
+            for (auto& [name, node] : cluster_->nodes) {
+                if (node.is_free())
+                    node.reconcile();
+            }
+            cluster_->let_time_pass();
+        }
+    }
+    /// The first of the new legs.
+    std::string new_leg() {
+        const model::Cluster all = records();
+        return model::destination_of(all, first_part("c1"))->legs(0).uuid();
+    }
+    void expect_flattened_to(const std::string& leg) {
+        expect_flattened();
+        EXPECT_EQ(first_part("c1").legs(0).uuid(), leg);
+    }
     void expect_flattened() {
         EXPECT_THAT(names(), testing::ElementsAre("c1", "v1"));
         EXPECT_TRUE(model::is_base(first_part("c1")));
@@ -575,7 +595,82 @@ TEST_P(FlattenOfOneOwner, SurvivesADaemonCrashAtAnyStep) {
     flatten_with_fault_at_each_step(end_daemon);
 }
 
-TEST_P(Flatten, StartsAgainAfterTheLossOfTheOwner) {
+TEST_P(Flatten, KeepsItsNewLegsAfterTheLossOfTheOwner) {
+    cluster_->raise_feature_level();
+    begin_copy();
+    const std::string leg = new_leg();
+    write_between_steps();
+    cluster_->nodes.at(model::Topology(records()).node_of(first_part("c1"))).lose_power();
+    settle();
+    if (model::is_multi_node(first_part("v1"))) {
+        EXPECT_TRUE(model::is_mirroring(first_part("c1")) || model::is_base(first_part("c1")));
+        EXPECT_TRUE(serves("c1"));
+    }
+    repair();
+    expect_flattened_to(leg);
+}
+
+/// The new legs of a local volume get higher epochs than the volume, and must still be fenced.
+TEST_P(FlattenOfOneOwner, KeepsItsNewLegsOverSeveralReboots) {
+    cluster_->raise_feature_level();
+    begin_copy(v1::REDUNDANCY_RAID1);
+    const std::string leg = new_leg();
+    const auto reboot_owner = [this] {
+        Node& owner = cluster_->nodes.at(owner_of("c1"));
+        owner.lose_power();
+        owner.start();
+    };
+    for (int i = 0; i < 4; i++) {
+        reboot_owner();
+        run_without_copying();
+        EXPECT_TRUE(model::is_mirroring(volume("c1")) && serves("c1"));
+    }
+    repair();
+    expect_flattened_to(leg);
+    reboot_owner();
+    settle();
+    EXPECT_TRUE(serves("c1"));
+}
+
+class FlattenOfMirror : public Flatten {};
+
+TEST_P(FlattenOfMirror, NewLegsFollowSwitchovers) {
+    cluster_->raise_feature_level();
+    begin_copy();
+    const std::string leg = new_leg();
+    write_between_steps();
+    for (const unsigned owner : {1U, 0U, 1U}) {
+        cluster_->tell_statuses();
+        ASSERT_OK(cluster_->nodes.at("n4").ask(
+            from_text(daemon::activate_volume, fmt::format("volume: 'v1' controller: {}", owner))));
+        run_without_copying();
+        EXPECT_EQ(volume("c1").owner(), owner);
+        EXPECT_TRUE(model::is_mirroring(volume("c1")) && serves("c1"));
+    }
+    repair();
+    expect_flattened_to(leg);
+}
+
+TEST_P(FlattenOfMirror, GivesUpNewLegsThatDoNotReturn) {
+    cluster_->raise_feature_level();
+    cluster_->tell_statuses();
+    ASSERT_OK(cluster_->nodes.at("n4").ask(
+        from_text(daemon::flatten_volume, "name: 'c1' redundancy: REDUNDANCY_RAID5 members: 4")));
+    run_without_copying();
+    const std::string leg = new_leg();
+    cluster_->nodes.at(owner_of("c1")).lose_power();
+    settle();
+    EXPECT_TRUE(model::awaits_destination(volume("c1")) && serves("c1"));
+    EXPECT_EQ(new_leg(), leg);
+    cluster_->age_attempts();
+    run_all();
+    EXPECT_THAT(volume("c1").flatten().failure(), testing::HasSubstr("did not start"));
+    repair();
+    expect_flattened();
+    EXPECT_NE(volume("c1").legs(0).uuid(), leg);
+}
+
+TEST_P(Flatten, StartsAgainAfterTheLossOfTheOwnerAtLevel1) {
     begin_copy();
     const std::string lost = owner_of("c1");
     cluster_->nodes.at(lost).lose_power();
@@ -642,6 +737,8 @@ INSTANTIATE_TEST_SUITE_P(Of, SnapshotsWithStandbys,
                          testing::ValuesIn(kKinds.begin() + 1, kKinds.end()),
                          testing::PrintToStringParamName());
 INSTANTIATE_TEST_SUITE_P(Of, FlattenOfOneOwner, testing::Values(kKinds[0], kKinds[1]),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Of, FlattenOfMirror, testing::Values(kKinds[1]),
                          testing::PrintToStringParamName());
 INSTANTIATE_TEST_SUITE_P(Of, Flatten, testing::ValuesIn(kKinds), testing::PrintToStringParamName());
 

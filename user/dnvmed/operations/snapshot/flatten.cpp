@@ -222,6 +222,15 @@ Result<Intent> cancel_flatten(const Context& context, const v1::FlattenVolumeReq
     return intent;
 }
 
+Intent give_up_destination(const Context& context, v1::Volume part) {
+    Intent intent;
+    intent.what = fmt::format("give up the new legs of volume '{}'", part.name());
+    model::fail_attempt(part, "the new legs did not start within ten minutes", unix_now());
+    intent.edits.emplace_back(std::move(part));
+    intent.without = offline_nodes(context);
+    return intent;
+}
+
 }  // namespace
 
 Status check_no_findings(const model::Cluster& cluster, const v1::Volume& volume) {
@@ -322,6 +331,9 @@ Result<Intent> flatten_volume(const Context& context, const v1::FlattenVolumeReq
 
 Result<Intent> retry_flatten(const Context& context, const std::string& part_uuid) {
     const v1::Volume* part = model::find_uuid(context.cluster.volumes, part_uuid);
+    if (part != nullptr && model::is_destination_overdue(*part, unix_now())) {
+        return give_up_destination(context, *part);
+    }
     if (part == nullptr || !model::is_attempt_due(context.cluster, *part, unix_now())) {
         return fail(Code::conflict, "no attempt is due");
     }

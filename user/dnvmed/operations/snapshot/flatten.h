@@ -24,7 +24,7 @@ Status check_no_findings(const model::Cluster& cluster, const v1::Volume& volume
 Status check_copy_rate(std::uint64_t bytes_per_s);
 
 /// Creates the next attempt for the part with this uuid, or records why that is not possible.
-/// Errors: conflict (no attempt is due).
+/// Ends an attempt whose destination is overdue. Errors: conflict (nothing is due).
 Result<Intent> retry_flatten(const Context& context, const std::string& part_uuid);
 
 /// Checks that @p volume is not being flattened or migrated. Errors: conflict.

@@ -142,6 +142,8 @@ std::string sentence(const RecordFlatten& a) {
             return fmt::format("record that volume {} writes to its new legs too", a.volume);
         case RecordFlatten::Step::synced:
             return fmt::format("record that the new legs of volume {} have all data", a.volume);
+        case RecordFlatten::Step::resume:
+            return fmt::format("record that the copy of volume {} resumes: {}", a.volume, a.reason);
         case RecordFlatten::Step::commit:
             return fmt::format("record that volume {} has legs of its own", a.volume);
         case RecordFlatten::Step::abandon:

@@ -77,6 +77,8 @@ class DesiredBuilder {
     void serve(const v1::Volume& volume, const v1::Volume& grown);
     [[nodiscard]] bool has_lost_copy(const v1::Volume& volume) const;
     void add_copy(const v1::Volume& volume);
+    [[nodiscard]] std::string why_copy_stops(const v1::Volume& volume,
+                                             const v1::Volume& destination) const;
     [[nodiscard]] std::string why_copy_fails(const v1::Volume& volume,
                                              const v1::Volume& destination) const;
     std::optional<RecordFlatten::Step> next_copy_step(const v1::Volume& volume,

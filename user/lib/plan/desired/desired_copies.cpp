@@ -20,19 +20,24 @@ namespace dnvme::plan {
 
 using Step = RecordFlatten::Step;
 
-/// Without its copy device, the volume must not serve until the attempt has ended in the store. A
+/// Without its copy device, the volume must not serve until the interruption is in the store. A
 /// commit that was sent before a reboot could otherwise succeed after writes to one side only.
 bool DesiredBuilder::has_lost_copy(const v1::Volume& volume) const {
     return model::is_mirroring(volume) && find_copy(reach_.actual(), volume) == nullptr;
 }
 
 /// Precondition: the legs and the frontend of the volume have been added to `desired_`.
+///
+/// A copy device that was started before an interruption has missed writes, so it is removed first.
 void DesiredBuilder::add_copy(const v1::Volume& volume) {
     if (!volume.flatten().has_attempt())
         return;
     const v1::Volume* destination = model::destination_of(cluster_, volume);
+    const DmDevice* copy = find_copy(reach_.actual(), volume);
     const bool may_begin = destination != nullptr && volume.flatten().attempt().epoch() == 0 &&
-                           !volume.has_pending_thin() && model::has_served(volume) &&
+                           (copy == nullptr || copy->copy.state == DNVME_COPY_IDLE) &&
+                           model::has_served(*destination) && !volume.has_pending_thin() &&
+                           model::has_served(volume) &&
                            topology().is_served_by(*destination, settings_.node) &&
                            std::ranges::all_of(destination->legs(), &v1::Leg::formatted) &&
                            live_frontend(volume, reach_.actual()) != nullptr &&
@@ -46,12 +51,24 @@ void DesiredBuilder::add_copy(const v1::Volume& volume) {
         add(mirroring_frontend(volume, settings_.drain_ms));
 }
 
-/// Empty if the attempt can continue.
+/// Returns why the copy cannot go on although the destination may be intact. Empty if it can.
+std::string DesiredBuilder::why_copy_stops(const v1::Volume& volume,
+                                           const v1::Volume& destination) const {
+    if (std::string why = model::why_attempt_stops(cluster_, volume, destination); !why.empty())
+        return why;
+    const DmDevice* copy = find_copy(reach_.actual(), volume);
+    const bool is_lost = copy == nullptr || (volume.flatten().attempt().synced() &&
+                                             copy->copy.state == DNVME_COPY_IDLE);
+    return model::is_mirroring(volume) && is_lost
+               ? fmt::format("node {} was restarted", settings_.node)
+               : "";
+}
+
+/// Returns why the destination, which is on this node, must be deleted. Empty if it can stay. That
+/// also ends the wait of all I/O that the destination holds.
 std::string DesiredBuilder::why_copy_fails(const v1::Volume& volume,
                                            const v1::Volume& destination) const {
-    if (std::string why = model::why_attempt_ends(cluster_, volume, destination); !why.empty())
-        return why;
-    if (!model::is_mirroring(volume)) {
+    if (volume.flatten().attempt().epoch() == 0 && !model::is_resumed(volume)) {
         for (const std::string& node : topology().nodes_of(destination)) {
             if (node != settings_.node && reach_.is_offline(node))
                 return fmt::format("node {} is offline", node);
@@ -59,11 +76,12 @@ std::string DesiredBuilder::why_copy_fails(const v1::Volume& volume,
         return "";
     }
     const DmDevice* copy = find_copy(reach_.actual(), volume);
-    if (copy == nullptr ||
-        (volume.flatten().attempt().synced() && copy->copy.state == DNVME_COPY_IDLE))
-        return fmt::format("node {} was restarted", settings_.node);
+    if (copy == nullptr)
+        return "";
     if (const auto down = desired_.down.find(destination.uuid()); down != desired_.down.end())
         return "the new legs are down: the copy " + down->second;
+    if (!model::is_mirroring(volume))
+        return "";
     if (copy->copy.state == DNVME_COPY_FAILED)
         return fmt::format("I/O has failed: {}", std::strerror(std::abs(copy->copy.sys_errno)));
     const DmDevice* frontend = live_frontend(volume, reach_.actual());
@@ -80,7 +98,8 @@ std::optional<Step> DesiredBuilder::next_copy_step(const v1::Volume& volume,
     if (!model::is_mirroring(volume))
         return Step::begin;
     if (copy->copy.state == DNVME_COPY_IDLE && stands_on_copy(*frontend) && !frontend->is_busy)
-        desired_.copies.push_back({.uuid = copy->uuid});
+        desired_.copies.push_back(
+            {.uuid = copy->uuid, .how = model::is_resumed(volume) ? DNVME_COPY_START_COMPARE : ""});
     const auto is_resyncing = [this](const v1::Leg& leg) {
         return reach_.raid(leg) != nullptr && !reach_.raid(leg)->idle;
     };
@@ -145,16 +164,29 @@ void DesiredBuilder::advance_copies() {
                                            .volume = volume->name(),
                                            .reason = std::move(reason)});
         };
-        if (const std::string node = topology().node_of(destination); node != settings_.node) {
+        const std::string node = topology().node_of(destination);
+        const bool is_here = node == settings_.node;
+        const bool is_resumable = model::is_resumable(cluster_, *volume, destination);
+        if (!is_here && !is_resumable) {
             if (topology().has_legs_on(*volume, settings_.node) &&
                 (reach_.is_offline(node) || !cluster_.nodes.contains(node)))
                 record(Step::discard, fmt::format("node {} was lost", node));
-        } else if (destination.deleting()) {
             continue;
-        } else if (std::string why = why_copy_fails(*volume, destination); !why.empty()) {
-            record(Step::abandon, std::move(why));
-        } else if (const auto step = next_copy_step(*volume, destination)) {
-            record(*step, "");
+        }
+        if (destination.deleting())
+            continue;
+        const std::string stop = why_copy_stops(*volume, destination);
+        const std::string failure = is_here ? why_copy_fails(*volume, destination) : "";
+        if (!stop.empty() && !is_resumable) {
+            record(Step::abandon, stop);
+        } else if (!failure.empty()) {
+            record(Step::abandon, failure);
+        } else if (stop.empty()) {
+            if (const auto step = is_here ? next_copy_step(*volume, destination) : std::nullopt)
+                record(*step, "");
+        } else if (topology().node_of(*volume) == settings_.node && model::has_served(*volume) &&
+                   !model::must_release(destination, settings_.node)) {
+            record(Step::resume, stop);
         }
     }
 }

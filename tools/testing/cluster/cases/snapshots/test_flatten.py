@@ -17,6 +17,7 @@ SIZE_MIB = 32
 # The load writes here. The inherited data follows, and the rest is never written.
 LOAD_MIB = 2
 MIRROR = "--redundancy raid1 --node store1 --standbys 1 --place 0.0=disk1 --place 0.1=disk2"
+NEW_MIRROR = "--place 0.0=disk1b --place 0.1=disk2b"
 HOST_SOCKETS = ("ss -Htn state established '( dport >= :4420 and dport <= :5443 )' | "
                 "awk '{print $3, $4}' | sort")
 HAS_DESTINATION = (f"{BIN}/dnvmectl -q cluster backup --force /run/records && "
@@ -100,18 +101,46 @@ class FlattenFaultsTest(Flatten):
 
     inherited_mib = 20
 
+    @pytest.mark.check
     def test_owner_loses_power(self) -> None:
-        """The standby completes the flatten alone."""
+        """The standby continues with the new legs, which are degraded until the node returns."""
         first, second = self.nodes
         with self.states_if_it_fails():
             load = self.loaded_clone()
-            self.start_copy("--place 0.0=disk2 --place 0.1=disk2b")
-            self.cut_power_during_copy(first, second, load)
-            second.ctl("volume flatten v1 --wait")
-            self.assertEqual(second.record("v1")["owner"], 1)
+            self.start_copy(NEW_MIRROR)
+            device = self.wait_for_pass(first, LOAD_MIB + 2)
+            first.machine.power_cut()
+            self.assertEqual(self.wait_for_pass(second, SIZE_MIB), device)
             load.wait_writes()
             first.boot()
-            self.finish(load)
+            self.finish_resumed(load)
+
+    def test_only_controller_reboots(self) -> None:
+        """The new legs get higher epochs than the volume, and are fenced again afterwards."""
+        first, second = self.nodes
+        with self.states_if_it_fails():
+            load = self.loaded_clone("--redundancy none --node store1 --standbys 0 "
+                                     "--place 0.0=disk1")
+            self.start_copy(f"--redundancy raid1 {NEW_MIRROR}")
+            device = self.wait_for_pass(first)
+            for _ in range(2):
+                first.machine.power_cut()
+                first.boot()
+                self.assertEqual(self.wait_for_pass(first), device)
+            second.ctl("volume flatten v1 --wait")
+            first.machine.power_cut()
+            first.boot()
+            self.finish_resumed(load)
+
+    def test_switchover_and_back(self) -> None:
+        with self.states_if_it_fails():
+            load = self.loaded_clone()
+            self.start_copy(NEW_MIRROR)
+            device = self.wait_for_pass(self.nodes[0])
+            for controller in (1, 0):
+                self.nodes[0].ctl(f"volume activate base --controller {controller}")
+                self.assertEqual(self.wait_for_pass(self.nodes[controller]), device)
+            self.finish_resumed(load)
 
     def test_new_legs_lose_power(self) -> None:
         first, second = self.nodes
@@ -145,6 +174,26 @@ class FlattenFaultsTest(Flatten):
             self.assertNotIn("must be copied again", second.ctl("events").stdout.rpartition(
                 "v1 is being flattened")[2])
             self.finish(load)
+
+    @staticmethod
+    def wait_for_pass(node: StorageNode, mib: int = 1) -> str:
+        """Waits until the pass has reached an offset. The name of its device identifies the new
+        legs, and is returned."""
+        def name() -> str:
+            return node.machine.run("dmsetup status --noflush --target dnvme-copy | "
+                                    f"awk '$4 == \"dnvme-copy\" && $6 >= {mib * MIB // 512} "
+                                    "{print $1}'").stdout
+
+        wait_until(f"the pass has reached {mib} MiB", name)
+        return name()
+
+    def finish_resumed(self, load: Load) -> None:
+        second = self.nodes[1]
+        wait_until("the flatten has ended", lambda: "flatten" not in second.record("v1"))
+        events = second.ctl("events").stdout
+        self.assertIn("v1 resumes its copy", events)
+        self.assertNotIn("must be copied again", events.rpartition("v1 is being flattened")[2])
+        self.finish(load)
 
     @staticmethod
     def cut_power_during_copy(victim: StorageNode, other: StorageNode, load: Load) -> None:
