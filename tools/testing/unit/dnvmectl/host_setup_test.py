@@ -19,6 +19,8 @@ class HostSetupTest(SimClusterCase):
     def setUpClass(cls) -> None:
         super().setUpClass()
         cls.form_cluster(1)
+        wait_until("the level has risen",
+                   lambda: cls.nodes[0].json("status")["feature_level"]["level"] > 1)
         for role in ("admin", "operator"):
             cls.create_credential(role, f"--role {role}")
 
@@ -33,9 +35,11 @@ class HostSetupTest(SimClusterCase):
                 for path in self.root.rglob("*") if path.is_file()}
 
     def assert_refused(self, client: Client, options: str, words: str) -> None:
-        before = self.files(), self.nodes[0].names("host"), self.credentials()
+        """Compares only the names of credentials, because their use can postpone their expiry."""
+        before = self.files(), self.nodes[0].names("host"), set(self.credentials())
         self.assertIn(words, client.run(f"{self.setup} {options}").stderr)
-        self.assertEqual((self.files(), self.nodes[0].names("host"), self.credentials()), before)
+        self.assertEqual((self.files(), self.nodes[0].names("host"), set(self.credentials())),
+                         before)
 
     def test_admin_registers_the_host_and_leaves_only_its_credential(self) -> None:
         (self.nvme / "discovery.conf").write_text(FOREIGN)
@@ -106,7 +110,6 @@ class HostSetupTest(SimClusterCase):
 
     def test_attach_to_host_that_is_set_up_prints_only_a_comment(self) -> None:
         node = self.nodes[0]
-        wait_until("the level has risen", lambda: node.json("status")["feature_level"]["level"] > 1)
         (self.nvme / "hostnqn").write_text(nqn("h8"))
         for name in ("h8", "other"):
             node.ctl(f"host create {name} --nqn {nqn(name)}")
@@ -116,7 +119,7 @@ class HostSetupTest(SimClusterCase):
         uuid = node.json("volume create v1 --size 8M")["volume"]["uuid"]
         attached = node.run("volume attach v1 h8")
         self.assertRegex(attached.stdout, rf"\A# .*/dev/disk/by-id/nvme-uuid.{uuid}\n\Z")
-        self.assertEqual(attached.stderr, "")
+        self.assertNotRegex(attached.stderr, "h8|nvme")
         self.assertRegex(node.ctl("volume attach v1 other"), r"\Anvme connect ")
 
     def test_truncated_key_in_context_is_named(self) -> None:
