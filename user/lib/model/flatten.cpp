@@ -94,6 +94,7 @@ void resume_attempt(const Cluster& cluster, v1::Volume& part, v1::Volume& destin
     const Topology topology(cluster);
     if (const std::string from = topology.node_of(destination); from != topology.node_of(part)) {
         take_from(destination, from);
+        record_decision(destination, now_unix_s * 1000);
         settle(cluster, destination, topology.node_of(part));
     }
 }

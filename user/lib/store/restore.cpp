@@ -133,6 +133,19 @@ v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
     return safe;
 }
 
+/// A flatten must not resume, because members of its new legs may have become stale since. Returns
+/// whether @p volume has changed.
+bool end_attempts(v1::VolumeRecord& volume) {
+    bool has_changed = false;
+    for (v1::VolumeRecord::Device& device : *volume.mutable_devices()) {
+        if (device.flatten().has_attempt()) {
+            device.mutable_flatten()->clear_attempt();
+            has_changed = true;
+        }
+    }
+    return has_changed;
+}
+
 std::vector<Entry> safe_records(const Known& known, const Backup& backup, bool is_from_disks) {
     std::vector<Entry> records = backup.records;
     if (!is_from_disks && is_newest(known, backup)) {
@@ -142,6 +155,8 @@ std::vector<Entry> safe_records(const Known& known, const Backup& backup, bool i
         auto record = decode(entry);
         if (record && record->has_leg_set()) {
             *record->mutable_leg_set() = made_safe(record->leg_set(), known.seen);
+            entry.value = record->SerializeAsString();
+        } else if (record && record->has_volume() && end_attempts(*record->mutable_volume())) {
             entry.value = record->SerializeAsString();
         }
     }

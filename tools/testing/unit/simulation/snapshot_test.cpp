@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
+#include <linux/dm-dnvme.h>
 #include <spdlog/spdlog.h>
 
 #include "chance.h"
@@ -649,6 +650,26 @@ TEST_P(FlattenOfMirror, NewLegsFollowSwitchovers) {
     }
     repair();
     expect_flattened_to(leg);
+}
+
+TEST_P(FlattenOfMirror, ComparesOnlyAfterTheNewArraysHaveResynchronized) {
+    cluster_->raise_feature_level();
+    begin_copy();
+    const std::string array = plan::kRaidKind.dm_uuid(new_leg());
+    Node& next = cluster_->nodes.at(model::Topology(records()).node_of(volume("c1"), 1));
+    plan::KernelState& kernel = next.machine.kernel;
+    next.between_steps = [&] {
+        if (kernel.dm.contains(array))
+            kernel.dm.at(array).raid->idle = false;
+    };
+    cluster_->tell_statuses();
+    ASSERT_OK(cluster_->nodes.at("n4").ask(
+        from_text(daemon::activate_volume, "volume: 'v1' controller: 1")));
+    run_without_copying();
+    ASSERT_TRUE(model::is_mirroring(volume("c1")));
+    EXPECT_EQ(plan::find_copy(kernel, volume("c1"))->copy.state, DNVME_COPY_IDLE);
+    repair();
+    expect_flattened();
 }
 
 TEST_P(FlattenOfMirror, GivesUpNewLegsThatDoNotReturn) {

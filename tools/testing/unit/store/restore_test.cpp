@@ -238,6 +238,18 @@ TEST_F(RestoreTest, OlderBackupAssumesInFlightWritesFromAnotherBoot) {
     EXPECT_NE(cluster().volumes.at("v1").boot(), "");
 }
 
+TEST_F(RestoreTest, OlderBackupDoesNotResumeAFlatten) {
+    v1::Volume copied = volume("v1", 4);
+    copied.mutable_flatten()->mutable_attempt()->set_destination("new-legs");
+    put(copied);
+    const Backup backup = take();
+    put(host("h2", "nqn.2"));
+    lose_store();
+    restore(backup, true);
+    EXPECT_TRUE(cluster().volumes.at("v1").has_flatten());
+    EXPECT_FALSE(cluster().volumes.at("v1").flatten().has_attempt());
+}
+
 // A leg that was being created when the backup was taken may hold data by now.
 TEST_F(RestoreTest, OlderBackupNeverWipesALeg) {
     ASSERT_FALSE(cluster().volumes.at("v1").legs(0).formatted());

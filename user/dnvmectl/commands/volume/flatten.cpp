@@ -23,7 +23,7 @@ bool has_only_name(v1::FlattenVolumeRequest request) {
 constexpr auto kVolumeFlattenHelp =
     R"(The data of the clone is copied to new legs in the background, while hosts keep
 using it. Afterwards, it shares nothing with its source. Its controllers stay on
-their nodes. A failover or the loss of the new legs restarts the copy.
+their nodes. The copy resumes after a failover or a reboot.
 
 The clone must have no snapshots. During the copy, it ignores discards and
 cannot be resized, snapshotted or cloned. A multi-active volume keeps its number

@@ -126,8 +126,8 @@ resynchronisation into a full one, and restarts the move of a member.
 to new legs in the background, while hosts keep using it. The disks need space
 for both layouts until then. The volume must have no snapshots and no clones.
 During the copy, it ignores discards and cannot be resized, snapshotted or
-cloned. A failover restarts the copy. A multi-active volume keeps its number of
-legs and its chunk size.
+cloned. The copy resumes after a failover or a reboot. A multi-active volume
+keeps its number of legs and its chunk size.
 
 --tls can change only the part for hosts, and only while no host is attached.
 

@@ -97,14 +97,17 @@ std::optional<Step> DesiredBuilder::next_copy_step(const v1::Volume& volume,
         return std::nullopt;
     if (!model::is_mirroring(volume))
         return Step::begin;
-    if (copy->copy.state == DNVME_COPY_IDLE && stands_on_copy(*frontend) && !frontend->is_busy)
+    const bool is_resyncing = std::ranges::any_of(destination.legs(), [this](const v1::Leg& leg) {
+        const RaidHealth* raid = reach_.raid(leg);
+        return raid != nullptr && (!raid->idle || raid->synced_sectors < raid->total_sectors);
+    });
+    // After a crash the members of an array may differ, and a comparison would read only one.
+    const bool compares = model::is_resumed(volume);
+    if (copy->copy.state == DNVME_COPY_IDLE && stands_on_copy(*frontend) && !frontend->is_busy &&
+        !(compares && is_resyncing))
         desired_.copies.push_back(
-            {.uuid = copy->uuid, .how = model::is_resumed(volume) ? DNVME_COPY_START_COMPARE : ""});
-    const auto is_resyncing = [this](const v1::Leg& leg) {
-        return reach_.raid(leg) != nullptr && !reach_.raid(leg)->idle;
-    };
-    if (copy->copy.state != DNVME_COPY_SYNCED ||
-        std::ranges::any_of(destination.legs(), is_resyncing))
+            {.uuid = copy->uuid, .how = compares ? DNVME_COPY_START_COMPARE : ""});
+    if (copy->copy.state != DNVME_COPY_SYNCED || is_resyncing)
         return std::nullopt;
     if (!volume.flatten().attempt().synced())
         return Step::synced;
