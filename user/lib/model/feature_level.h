@@ -23,7 +23,7 @@ inline constexpr std::uint32_t kHostSetupLevel = 2;
 inline constexpr std::uint32_t kHostViewLevel = 2;
 /// v1::Disk::acceptances.
 inline constexpr std::uint32_t kAcceptedDiskLevel = 2;
-/// v1::Flatten::Attempt::resumed_unix_s, and leg epochs above that of their volume.
+/// v1::Flatten::Attempt::resumed_unix_s.
 inline constexpr std::uint32_t kResumedFlattenLevel = 2;
 
 /// The highest level that this build supports.

@@ -318,8 +318,7 @@ std::vector<RecordReceipt> DesiredBuilder::pending_receipts(const v1::Volume& vo
             receipts.push_back({.volume_uuid = volume.uuid(),
                                 .epoch = volume.epoch(),
                                 .member_uuid = member.uuid(),
-                                .where = reach_.where(member),
-                                .leg_epoch = leg.epoch()});
+                                .where = reach_.where(member)});
         }
     }
     return receipts;

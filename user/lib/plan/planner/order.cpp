@@ -155,9 +155,7 @@ void Orderer::fence() {
     for (const auto& [gate, receipt] : desired_.fence) {
         const auto there = actual_.dm.find(gate);
         if (there != actual_.dm.end() && has_legs(there->second))
-            add(Fence{.uuid = gate,
-                      .epoch = std::max(receipt.epoch, receipt.leg_epoch),
-                      .drain_ms = desired_.drain_ms});
+            add(Fence{.uuid = gate, .epoch = receipt.epoch, .drain_ms = desired_.drain_ms});
     }
 }
 

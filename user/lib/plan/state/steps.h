@@ -358,9 +358,6 @@ struct RecordReceipt {
     std::uint64_t epoch = 0;
     std::string member_uuid;
     std::string where;  ///< "disk d2 on node n1"
-    /// The epoch of the member's leg. It exceeds @ref epoch if the leg had owners of its own during
-    /// a flatten.
-    std::uint64_t leg_epoch = 0;
     /// The gate's response, filled in after the fence.
     v1::Receipt said{};
 };
