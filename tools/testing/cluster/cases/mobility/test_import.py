@@ -78,6 +78,28 @@ class ImportVariantsTest(ImportCase):
         self.host.machine.run(holds(device, "old", 12, 4))
         self.delete_leaves_nothing(nqn)
 
+    def test_import_resumes_after_a_failover(self) -> None:
+        first, second, array = *self.nodes, self.host.machine
+        backing = array.run(LOOP).stdout.strip()
+        array.run(f"{fill(backing, 'old', 14)} seek=2")
+        export(array, HOST_PORT, OLD_NQN, backing)
+        with self.states_if_it_fails():
+            first.ctl(f"volume import v1 --subsystem {OLD_NQN} --portal "
+                      f"{array.address}:{HOST_PORT} {MIRROR} --rate 1M")
+            wait_until("the copy has begun",
+                       lambda: int(first.ctl_json("volume show v1")["flattened_bytes"]) > 0)
+            first.machine.power_cut()
+            wait_until("the copy has resumed",
+                       lambda: "v1 resumes its copy" in second.ctl("events").stdout)
+            first.boot()
+            self.wait_until_filled()
+            self.assertNotIn("must be copied again", second.ctl("events").stdout)
+            array.run(f"{CLOSE_PORT.format(HOST_PORT)} && cd {NVMET}/subsystems/{OLD_NQN} && "
+                      f"rmdir namespaces/1 $PWD && losetup -d {backing} && rm /run/old.img")
+            with connected(first, self.host, "v1") as device:
+                self.host.machine.run(holds(device, "old", 14, 2))
+            self.delete_all()
+
     def test_images_are_read_and_written(self) -> None:
         first, run = self.nodes[0], self.nodes[0].machine.run
         run("truncate -s 32M /run/a.img && dd if=/dev/urandom of=/run/a.img bs=512 seek=4099 "
