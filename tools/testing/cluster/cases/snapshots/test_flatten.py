@@ -184,7 +184,7 @@ class FlattenFaultsTest(Flatten):
                                     f"awk '$4 == \"dnvme-copy\" && $6 >= {mib * MIB // 512} "
                                     "{print $1}'").stdout
 
-        wait_until(f"the pass has reached {mib} MiB", name)
+        wait_until(f"the pass has reached {mib} MiB", lambda: name() != "")
         return name()
 
     def finish_resumed(self, load: Load) -> None:
