@@ -12,11 +12,14 @@ namespace dnvme::csi {
 
 namespace {
 
+/// Sorts the members, so that a repeated call gets the same response.
 void describe_group(const v1::SnapshotList& members, spec::GroupSnapshotResponse& response) {
     auto& group = *response.mutable_group_snapshot();
     for (const v1::SnapshotView& view : members.snapshots()) {
         *group.add_snapshots() = to_spec(view);
     }
+    std::sort(group.mutable_snapshots()->begin(), group.mutable_snapshots()->end(),
+              [](const auto& a, const auto& b) { return a.snapshot_id() < b.snapshot_id(); });
     group.set_group_snapshot_id(group.snapshots(0).group_snapshot_id());
     *group.mutable_creation_time() = group.snapshots(0).creation_time();
     group.set_ready_to_use(std::ranges::all_of(group.snapshots(), &spec::Snapshot::ready_to_use));
