@@ -92,8 +92,9 @@ class FullStoreTest(StoreCase):
                 wait_until("etcd deletes the key", lambda: etcd.delete(key) == "OK")
         wait_until("a change succeeds",
                    lambda: second.run(f"host create after --nqn {nqn('after')}").returncode == 0)
+        # A learner that has joined late may keep a file of up to three quarters of the quota.
         wait_until("both databases have shrunk", lambda: all(
-            (node.state / "etcd/member/snap/db").exists() and database_bytes(node) < 8 * MIB
+            (node.state / "etcd/member/snap/db").exists() and database_bytes(node) <= 12 * MIB
             for node in self.nodes))
         wait_until("status is clear", lambda: not {"STORE_FULL", "STORE_NEARLY_FULL"} &
                    first.problems().keys())

@@ -158,6 +158,10 @@ TEST_P(WholeRecordsTest, RewriteChangesOnlyTheEditedField) {
 TEST_P(WholeRecordsTest, RestoreThatRaisesEpochsKeepsUnknownFields) {
     const Backup backup = take_backup(store_->list(kRoot).value(), "").value();
     const Restoration restoration = plan_restore({}, backup, {}).value();
+    for (auto& [key, record] : written_) {
+        if (record.has_volume())  // the restore ends the attempt on purpose
+            record.mutable_volume()->mutable_devices(0)->mutable_flatten()->clear_attempt();
+    }
     std::size_t compared = 0;
     for (const Step& step : restoration.steps) {
         if (written_.contains(step.write.key)) {
