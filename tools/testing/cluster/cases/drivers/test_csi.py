@@ -215,8 +215,8 @@ class CsiCase(SharedCase):
         self.delete(volume, clone)
 
 
-@pytest.mark.check
 class CsiTest(CsiCase):
+    @pytest.mark.check
     def test_ext4(self) -> None:
         self.use_grow_and_clone("ext4", 32)
 

@@ -85,7 +85,6 @@ class Conformance(MultiNode):
 class ConformanceTest(Conformance):
     """One test for each layout."""
 
-    @pytest.mark.check
     def test_two_mirrors_with_large_chunks(self) -> None:
         self.assert_conforms(f"--size 4200M --thin --legs 2 --chunk 4M {MIRROR} "
                              "--place 1.0=disk2b --place 1.1=disk1b")

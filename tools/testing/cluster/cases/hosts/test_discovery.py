@@ -136,7 +136,6 @@ class DiscoveryCase(SharedCase):
         self.assertEqual(machine.run("cat /mnt/file").stdout, "kept\n")
 
 
-@pytest.mark.check
 class HostServiceTest(DiscoveryCase):
     """The default set-up, with the host service."""
 

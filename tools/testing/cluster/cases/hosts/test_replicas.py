@@ -5,8 +5,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from rig import Machine, Result
 
 from cases.hosts.test_discovery import DiscoveryCase
@@ -31,7 +29,6 @@ def array_of(properties: Any) -> str:
     return f"/dev/md/{properties['alias']}"
 
 
-@pytest.mark.check
 class ReplicaHealingTest(DiscoveryCase):
     """The host has systemd, udev and the host service."""
 

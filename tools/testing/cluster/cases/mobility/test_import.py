@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from cases.failover.test_owner_change import MultiNode
 from stage import wait_until
 from stage.load import Load
@@ -34,7 +32,6 @@ class ImportCase(MultiNode):
 class ImportNamespaceTest(ImportCase):
     """The old array is the kernel's own target. It shares the guest of the host."""
 
-    @pytest.mark.check
     def test_host_keeps_its_device_under_load(self) -> None:
         first, array, host = self.nodes[0], self.host.machine, self.host.machine
         backing = array.run(LOOP).stdout.strip()

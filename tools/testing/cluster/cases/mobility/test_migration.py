@@ -113,7 +113,6 @@ class MigrationCase(DiscoveryCase):
         self.wait_no_volume(nodes)
 
 
-@pytest.mark.check
 class MigrationTest(MigrationCase):
     def test_cutover_abort_and_commit_under_load(self) -> None:
         source, destination = self.nodes[0], self.destination[0]

@@ -5,8 +5,6 @@ from __future__ import annotations
 
 from functools import partial
 
-import pytest
-
 from rig.guest import Command
 
 from cases.failover.test_owner_change import MultiNode
@@ -61,7 +59,6 @@ class NodeChangesTest(MultiNode):
         wait_until(f"status reports {code}", lambda: not code or code in node.problems())
         self.assertEqual(node.kernel_objects(events=False), before)
 
-    @pytest.mark.check
     def test_node_keeps_its_identity(self) -> None:
         first = self.nodes[0]
         load, nqn = self.loaded_mirror()

@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import time
 
-import pytest
-
 from cases.failover.test_owner_change import MultiNode
 from stage import wait_until
 
@@ -16,7 +14,6 @@ FAST_IO_FAIL = "cat /sys/class/nvme/*/fast_io_fail_tmo"
 STALL_S = 8
 
 
-@pytest.mark.check
 class SilentMemberTest(MultiNode):
     """store1 owns a mirror over both nodes. The daemon of store2 is dead from the start, so only
     the kernel of store2 shows whether that node lives."""

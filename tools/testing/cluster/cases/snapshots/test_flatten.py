@@ -101,7 +101,6 @@ class FlattenFaultsTest(Flatten):
 
     inherited_mib = 20
 
-    @pytest.mark.check
     def test_owner_loses_power(self) -> None:
         """The standby continues with the new legs, which are degraded until the node returns."""
         first, second = self.nodes

@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from cases.failover.test_owner_change import MultiNode
 from stage import StorageNode, wait_until
 from stage.case import NodeCase
@@ -89,7 +87,6 @@ class PoolRepairTest(NodeCase):
         self.node.ctl("volume create v1 --size 16M --redundancy none --legs 2")
         write_data(self.node, self.host[0])
 
-    @pytest.mark.check
     def test_destroyed_space_map(self) -> None:
         damage(self.node, DESTROY_SPACE_MAP)
         wait_problem(self.node, "dnvmectl volume check-pool v1")

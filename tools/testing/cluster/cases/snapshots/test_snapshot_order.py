@@ -5,8 +5,6 @@ from __future__ import annotations
 
 from itertools import count
 
-import pytest
-
 from cases.failover.test_owner_change import MultiNode
 from cases.nodes.test_deaths import STEPS_TO_LIVE
 from stage import StorageNode, wait_until
@@ -56,7 +54,6 @@ class Ordered(MultiNode):
 class SnapshotOrderTest(Ordered):
     """Both nodes serve the volume, and each owns two legs."""
 
-    @pytest.mark.check
     def test_no_gap_under_load(self) -> None:
         with self.states_if_it_fails():
             writer = self.start_writer(ACTIVE_ACTIVE)

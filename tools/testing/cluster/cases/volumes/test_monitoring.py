@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
-
 from stage import wait_until
 from stage.authentication import has_dhchap
 from stage.case import NodeCase
@@ -30,7 +28,6 @@ class MonitoringTest(NodeCase):
     def device(self, kind: str) -> str:
         return self.node.machine.run(f"dmsetup ls | grep -o '^dnvme-{kind}-\\S*'").stdout.split()[0]
 
-    @pytest.mark.check
     def test_counters_follow_real_and_held_io(self) -> None:
         node, host = self.node, self.host[0]
         node.machine.run(f"mkdir -p /etc/dnvme; printf '[metrics]\\nlisten = \"0.0.0.0:4416\"\\n' "

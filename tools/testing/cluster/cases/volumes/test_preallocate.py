@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from cases.failover.test_owner_change import MultiNode
 from stage import wait_until
 from stage.growth import MIB, grow
@@ -30,7 +28,6 @@ class PreallocateTest(MultiNode):
                  node.machine.run("dmsetup status --noflush --target thin").stdout.splitlines()]
         return sum(int(words[4]) * 512 for words in lines if "thin" in words)
 
-    @pytest.mark.check
     def test_resize_and_switchover_under_load(self) -> None:
         device, nqn = self.connected_mirror("--preallocate", SIZE)
         self.wait_preallocated(SIZE)

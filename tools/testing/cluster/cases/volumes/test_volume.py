@@ -126,7 +126,6 @@ class VolumeTest(NodeCase):
         self.host[0].disconnect(nqn)
         self.delete("v1", 1)
 
-    @pytest.mark.check
     def test_forced_detach_fails_one_host_and_spares_the_other(self) -> None:
         device, nqn = self.connected_volume()
         line = self.attach("v1", 2)
