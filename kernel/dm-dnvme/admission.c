@@ -55,17 +55,17 @@ unsigned int dnvme_in_flight(const struct dnvme *d)
 }
 
 /*
- * Move the unconfirmed reads to the head of the held list. They arrived before
- * any bio that a release has not submitted yet.
+ * Move @bios to the head of the held list. They arrived before any bio that a
+ * release has not submitted yet.
  */
-static void dnvme_hold_unconfirmed(struct dnvme_leg *leg)
+static void dnvme_hold_first(struct dnvme_leg *leg, struct bio_list *bios)
 {
-	unsigned int reads = bio_list_size(&leg->unconfirmed);
+	unsigned int count = bio_list_size(bios);
 
-	bio_list_merge_head(&leg->held_bios, &leg->unconfirmed);
-	bio_list_init(&leg->unconfirmed);
-	leg->held += reads;
-	leg->held_total += reads;
+	bio_list_merge_head(&leg->held_bios, bios);
+	bio_list_init(bios);
+	leg->held += count;
+	leg->held_total += count;
 }
 
 void dnvme_leg_close(struct dnvme_leg *leg)
@@ -73,7 +73,8 @@ void dnvme_leg_close(struct dnvme_leg *leg)
 	WRITE_ONCE(leg->window, 0);
 	WRITE_ONCE(leg->closed, true);
 	smp_mb(); /* (B) pairs with (A) and (C) in admission.h */
-	dnvme_hold_unconfirmed(leg);
+	dnvme_hold_first(leg, &leg->unconfirmed);
+	dnvme_hold_first(leg, &leg->parked);
 }
 
 void dnvme_leg_open(struct dnvme_leg *leg)

@@ -21,6 +21,12 @@
 #define DNVME_BREAK "unmap"
 #elif defined(DNVME_BREAK_exclusion)
 #define DNVME_BREAK "exclusion"
+#elif defined(DNVME_BREAK_checksum)
+#define DNVME_BREAK "checksum"
+#elif defined(DNVME_BREAK_mark)
+#define DNVME_BREAK "mark"
+#elif defined(DNVME_BREAK_state)
+#define DNVME_BREAK "state"
 #endif
 
 /* A closed gate still admits bios. */
@@ -77,6 +83,36 @@ static inline bool dnvme_break_unmap(void)
 static inline bool dnvme_break_exclusion(void)
 {
 #ifdef DNVME_BREAK_exclusion
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A member accepts data that does not match its checksum. */
+static inline bool dnvme_break_checksum(void)
+{
+#ifdef DNVME_BREAK_checksum
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A member does not store its dirty marks. */
+static inline bool dnvme_break_mark(void)
+{
+#ifdef DNVME_BREAK_mark
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* The first write to a block completes before its new state is saved. */
+static inline bool dnvme_break_state(void)
+{
+#ifdef DNVME_BREAK_state
 	return true;
 #else
 	return false;

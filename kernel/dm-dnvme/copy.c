@@ -52,6 +52,8 @@ struct dnvme_copy_batch {
 	atomic_t pending;
 	enum dnvme_copy_mode mode;
 	bool failed;
+	bool may_park;
+	bool parks;			/* it has failed only because the source needs a repair */
 	struct bio *bios[DNVME_COPY_MAX_RUNS];
 	struct bio_vec vecs[DNVME_COPY_BATCH_PAGES];
 	struct page *pages[DNVME_COPY_BATCH_PAGES];
@@ -64,6 +66,7 @@ struct dnvme_copy {
 	struct dm_dev *source;
 	struct dm_dev *dest;
 	u64 kib_per_second;
+	bool repairs;			/* the option "repair" is set */
 	unsigned long nr_regions;	/* of the size of a batch; 0 unless tracked */
 	struct dnvme_copy_batch *batch;
 	struct workqueue_struct *wq;	/* for write_work and event_work */
@@ -74,6 +77,8 @@ struct dnvme_copy {
 	char state;			/* DNVME_COPY_* */
 	bool was_synced;
 	bool active;			/* resumed, and not being suspended */
+	bool parked;			/* the batch at copied waits for the message "retry" */
+	bool is_last_try;		/* of that batch */
 	int error;			/* positive errno of the first failure */
 	const char *failed_side;	/* DNVME_COPY_SIDE_* of that failure */
 	enum dnvme_copy_mode mode;	/* for the regions from copied on */
@@ -436,7 +441,10 @@ static void dnvme_copy_batch_endio(struct bio *bio, const struct dm_dev *dev)
 	/* Ordered before the pass by the completion. */
 	if (bio->bi_status)
 		WRITE_ONCE(c->batch->failed, true);
-	dnvme_copy_check(c, bio, dev, &c->batch->range);
+	if (bio->bi_status == BLK_STS_MEDIUM && dev == c->source && c->batch->may_park)
+		c->batch->parks = true;
+	else
+		dnvme_copy_check(c, bio, dev, &c->batch->range);
 	bio_uninit(bio);
 	if (atomic_dec_and_test(&c->batch->pending))
 		complete(&c->batch->done);
@@ -555,7 +563,7 @@ static void dnvme_copy_schedule(struct dnvme_copy *c)
 	u64 now = ktime_get_ns();
 
 	lockdep_assert_held(&c->lock);
-	if (c->active && c->state == DNVME_COPY_RUNNING)
+	if (c->active && c->state == DNVME_COPY_RUNNING && !c->parked)
 		queue_delayed_work(system_dfl_wq, &c->pass_work,
 				   nsecs_to_jiffies(max(c->due_ns, now) - now));
 }
@@ -577,6 +585,9 @@ static void dnvme_copy_begin_batch(struct dnvme_copy *c)
 
 	spin_lock_irq(&c->lock);
 	batch->mode = c->mode;
+	batch->may_park = c->repairs && !c->is_last_try;
+	batch->parks = false;
+	c->is_last_try = false;
 	batch->failed = c->state != DNVME_COPY_RUNNING;
 	if (!batch->failed && c->nr_dirty &&
 	    __test_and_clear_bit(batch->range.first / DNVME_COPY_BATCH_SECTORS, c->dirty)) {
@@ -628,6 +639,9 @@ static void dnvme_copy_pass_work(struct work_struct *work)
 	spin_lock_irq(&c->lock);
 	if (!batch->failed && first == c->copied)
 		c->copied += sectors;
+	c->parked = batch->parks;
+	if (c->parked)
+		queue_work(c->wq, &c->event_work);
 	dnvme_copy_check_synced(c);
 	dnvme_copy_throttle(c, start_ns, bytes);
 	dnvme_copy_schedule(c);
@@ -675,8 +689,10 @@ static int dnvme_copy_parse(struct dnvme_copy *c, unsigned int argc, char **argv
 	if (argc == 4 && !strcmp(argv[3], DNVME_COPY_OPT_TRACKED)) {
 		c->nr_regions = DIV_ROUND_UP_SECTOR_T(ti->len, DNVME_COPY_BATCH_SECTORS);
 		c->state = DNVME_COPY_DETACHED;
+	} else if (argc == 4 && !strcmp(argv[3], DNVME_OPT_REPAIR)) {
+		c->repairs = true;
 	} else if (argc != 3) {
-		ti->error = "Expected <source> <destination> <KiB per second> [tracked]";
+		ti->error = "Expected <source> <destination> <KiB per second> [tracked|repair]";
 		return -EINVAL;
 	}
 	if (dnvme_parse_u64(argv[2], &c->kib_per_second)) {
@@ -735,7 +751,7 @@ static int dnvme_copy_alloc(struct dnvme_copy *c)
 	return mempool_init_page_pool(&c->scratch, DNVME_COPY_MIN_SCRATCH, 0);
 }
 
-/* <source> <destination> <KiB per second> [tracked] */
+/* <source> <destination> <KiB per second> [tracked|repair] */
 static int dnvme_copy_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 {
 	struct dnvme_copy *c = kzalloc(sizeof(*c), GFP_KERNEL);
@@ -809,6 +825,8 @@ static void dnvme_copy_status(struct dm_target *ti, status_type_t type, unsigned
 		DMEMIT("%s %s %llu", c->source->name, c->dest->name, c->kib_per_second);
 		if (c->nr_regions)
 			DMEMIT(" " DNVME_COPY_OPT_TRACKED);
+		if (c->repairs)
+			DMEMIT(" " DNVME_OPT_REPAIR);
 		break;
 	case STATUSTYPE_IMA:
 		*result = '\0';
@@ -850,6 +868,31 @@ static int dnvme_copy_detach(struct dnvme_copy *c)
 	return 0;
 }
 
+static int dnvme_copy_emit_parked(struct dnvme_copy *c, char *result, unsigned int maxlen)
+{
+	unsigned int sz = 0;
+
+	lockdep_assert_held(&c->lock);
+	DMEMIT("%d", c->parked);
+	if (c->parked)
+		DMEMIT(" %llu %u", c->copied, dnvme_copy_batch_sectors(c->batch));
+	return 1;	/* dm core returns @result to user space */
+}
+
+/* @how is the argument of the message, or NULL. */
+static int dnvme_copy_retry(struct dnvme_copy *c, const char *how)
+{
+	lockdep_assert_held(&c->lock);
+	if (how && strcmp(how, DNVME_RETRY_LAST))
+		return -EINVAL;
+	if (c->parked) {
+		c->parked = false;
+		c->is_last_try = how;
+		dnvme_copy_schedule(c);
+	}
+	return 0;
+}
+
 static int dnvme_copy_message(struct dm_target *ti, unsigned int argc, char **argv, char *result,
 			      unsigned int maxlen)
 {
@@ -861,9 +904,13 @@ static int dnvme_copy_message(struct dm_target *ti, unsigned int argc, char **ar
 		r = dnvme_copy_start(c, argc == 2 ? argv[1] : NULL);
 	else if (argc == 1 && !strcmp(argv[0], DNVME_COPY_MSG_DETACH))
 		r = dnvme_copy_detach(c);
+	else if (argc == 1 && !strcmp(argv[0], DNVME_MSG_PARKED))
+		r = dnvme_copy_emit_parked(c, result, maxlen);
+	else if (argc <= 2 && !strcmp(argv[0], DNVME_MSG_RETRY))
+		r = dnvme_copy_retry(c, argc == 2 ? argv[1] : NULL);
 	spin_unlock_irq(&c->lock);
 	if (r == -EINVAL)
-		DMWARN_LIMIT("%s: expected start [overwrite|compare|changes] or detach",
+		DMWARN_LIMIT("%s: expected start [overwrite|compare|changes], detach, parked or retry [last]",
 			     dm_table_device_name(ti->table));
 	return r;
 }

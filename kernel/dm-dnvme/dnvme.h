@@ -126,6 +126,7 @@ struct dnvme_leg {
 	enum dnvme_leg_state state;
 	struct bio_list held_bios;	/* in order of arrival */
 	struct bio_list unconfirmed;	/* reads that have their data; see lease.h */
+	struct bio_list parked;		/* see park.h */
 	unsigned int held;
 	unsigned long held_total;
 	unsigned long expiries;
@@ -191,11 +192,12 @@ struct dnvme {
 	struct dnvme_geometry geo;
 	sector_t shift;		/* if @is_linear: leg sector minus target sector */
 	bool is_linear;		/* it has exactly one leg */
-	bool slow_end;		/* thin_block or confirm_reads is set */
+	bool slow_end;		/* thin_block, confirm_reads or lost_marker is set */
 	u8 thin_shift;		/* log2 of thin_block; 0: not set */
 	blk_opf_t slow_flags;	/* a bio with any of these takes the slow path */
 	blk_opf_t write_flags;	/* added to every write */
-	bool can_retry;		/* record the state needed to resubmit a bio */
+	bool can_retry;		/* a bio that fails may be held */
+	bool records;		/* record the state of each bio at its submission */
 	unsigned long write_ttl;	/* in jiffies; 0: no limit */
 	struct dnvme_spec spec;	/* only dnvme_hold_on_error() changes it later */
 
@@ -226,10 +228,11 @@ struct dnvme {
 struct dnvme_io {
 	struct dnvme_leg *leg;		/* NULL: not in flight */
 	s64 sent_ns;			/* with a lease: at or before the submission */
-	unsigned long arrived;		/* in jiffies; set if can_retry, or if held */
+	unsigned long arrived;		/* in jiffies; set if records, or if held */
 	bool has_data;			/* while held: a read that waits for confirmation */
 	struct dnvme_thin_op thin;	/* set only with thin_block, and not for reads */
 	bool retryable;			/* this and below: set by dnvme_record_bio() */
+	bool is_last_try;		/* see park.h */
 	unsigned short flags;
 	blk_opf_t opf;
 	struct bvec_iter iter;

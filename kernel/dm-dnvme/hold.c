@@ -170,6 +170,7 @@ int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio)
 		spin_unlock_irqrestore(&d->lock, flags);
 		return DM_ENDIO_DONE;
 	}
+	dnvme_bio_io(bio)->is_last_try = false;
 	dnvme_leg_apply(leg, DNVME_LEG_EV_ERROR);
 	dnvme_leg_close(leg);
 	if (dnvme_must_fail(leg)) {
@@ -192,6 +193,34 @@ int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio)
 	if (leg->held)
 		queue_work(dnvme_wq, &d->release_work);
 	dnvme_event_raise(d);
+	dnvme_leg_exit(leg);
+	spin_unlock_irqrestore(&d->lock, flags);
+	return action;
+}
+
+/*
+ * As above. A leg that admits bios but is still closed is being released, and
+ * would submit a held bio again at once.
+ */
+int dnvme_park_failed(struct dnvme_leg *leg, struct bio *bio)
+{
+	struct dnvme *d = leg->dnvme;
+	int action = DM_ENDIO_INCOMPLETE;
+	unsigned long flags;
+
+	spin_lock_irqsave(&d->lock, flags);
+	if (dnvme_must_fail(leg) || d->suspending == DNVME_FAIL) {
+		action = DM_ENDIO_DONE;
+	} else if (d->suspending == DNVME_PUSH_BACK && dm_noflush_suspending(d->ti)) {
+		action = DM_ENDIO_REQUEUE;
+	} else {
+		dnvme_restore_bio(leg, bio);
+		dnvme_bio_io(bio)->has_data = false;
+		bio_list_add(&leg->parked, dnvme_defer_bio(bio));
+		if (dnvme_leg_disposition(leg) != DNVME_IS_ADMITTED)
+			dnvme_leg_close(leg);
+		dnvme_event_raise(d);
+	}
 	dnvme_leg_exit(leg);
 	spin_unlock_irqrestore(&d->lock, flags);
 	return action;
@@ -408,6 +437,8 @@ void dnvme_hold_suspend(struct dnvme *d, bool noflush, struct dnvme_completions 
 	lockdep_assert_held(&d->lock);
 	d->suspending = noflush ? DNVME_PUSH_BACK : DNVME_FAIL;
 	dnvme_held_reconcile(d, done);
+	bio_list_merge(noflush ? &done->requeue : &done->failing, &d->leg->parked);
+	bio_list_init(&d->leg->parked);
 }
 
 void dnvme_hold_resume(struct dnvme *d)

@@ -40,6 +40,9 @@ int dnvme_hold_bio(struct dnvme_leg *leg, struct bio *bio);
  */
 int dnvme_hold_failed(struct dnvme_leg *leg, struct bio *bio);
 
+/* The same for a bio that may be parked (park.h). */
+int dnvme_park_failed(struct dnvme_leg *leg, struct bio *bio);
+
 /*
  * Handle a read that has succeeded before its confirmation (lease.h). The bio
  * is no longer in flight afterwards. Returns a DM_ENDIO_* value.

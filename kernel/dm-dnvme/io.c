@@ -8,6 +8,8 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "marker.h"
+#include "park.h"
 #include "stats.h"
 #include "thin.h"
 #include "unmap.h"
@@ -92,6 +94,7 @@ static struct dnvme_leg *dnvme_remap_special(struct dnvme *d, struct bio *bio)
 static void dnvme_record_bio(struct dnvme_io *io, struct bio *bio, bool plain)
 {
 	io->retryable = plain || (!bio_has_crypt_ctx(bio) && !bio_integrity(bio));
+	io->is_last_try = false;
 	io->arrived = jiffies;
 	io->flags = bio->bi_flags;
 	io->opf = bio->bi_opf;
@@ -124,7 +127,7 @@ static __always_inline int dnvme_submit(struct dnvme *d, struct dnvme_leg *leg, 
 	struct dnvme_io *io = dnvme_bio_io(bio);
 	enum dnvme_io_kind kind;
 
-	if (d->can_retry)
+	if (d->records)
 		dnvme_record_bio(io, bio, plain);
 	io->leg = leg;
 	io->sent_ns = dnvme_read_racy(leg->sample_ns);
@@ -260,6 +263,8 @@ static int dnvme_exit_failed(struct dnvme *d, struct bio *bio, blk_status_t erro
 	if (!leg)
 		return DM_ENDIO_DONE;
 	io->leg = NULL;
+	if (dnvme_may_park(d, bio, error))
+		return dnvme_park_failed(leg, bio);
 	if (dnvme_is_leg_error(bio, error)) {
 		atomic_inc(&leg->errors);
 		if (dnvme_may_hold_error(d, bio, error))
@@ -301,11 +306,15 @@ static __always_inline int dnvme_exit_succeeded(const struct dnvme_io *io)
 	return DM_ENDIO_DONE;
 }
 
-/* A success may not be enough with confirm_reads or thin_block. */
-static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio)
+/* A success may not be enough with confirm_reads, lost_marker or thin_block. */
+static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio, blk_status_t *error)
 {
 	struct dnvme_io *io = dnvme_bio_io(bio);
 
+	if (bio_op(bio) == REQ_OP_READ &&
+	    dnvme_option_given(&d->spec.opts, DNVME_OPTION_LOST_MARKER) &&
+	    unlikely(dnvme_read_is_marked(d, bio)))
+		*error = BLK_STS_MEDIUM;
 	if (dnvme_must_confirm(io->leg, bio) && !dnvme_is_confirmed(io->leg, bio))
 		return dnvme_hold_unconfirmed_read(io->leg, bio);
 	if (dnvme_may_be_tracked(d, bio) && unlikely(io->thin.needs_flush) && dnvme_thin_flush(bio))
@@ -330,6 +339,6 @@ int dnvme_end_io(struct dm_target *ti, struct bio *bio, blk_status_t *error)
 	if (unlikely(!io->leg))
 		return DM_ENDIO_DONE;
 	if (unlikely(d->slow_end))
-		return dnvme_end_io_slow(d, bio);
+		return dnvme_end_io_slow(d, bio, error);
 	return dnvme_exit_succeeded(io);
 }

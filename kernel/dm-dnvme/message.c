@@ -2,6 +2,7 @@
 
 #include "gate.h"
 #include "hold.h"
+#include "park.h"
 #include "prealloc.h"
 #include "stats.h"
 
@@ -220,6 +221,23 @@ static int dnvme_stats_message(const struct dnvme *d, unsigned int argc, char *r
 	return 1;	/* dm core returns @result to user space */
 }
 
+/* parked, retry [last] */
+static int dnvme_repair_message(struct dnvme *d, unsigned int argc, char **argv, char *result,
+				unsigned int maxlen, const char **reason)
+{
+	bool is_retry = !strcmp(argv[0], DNVME_MSG_RETRY);
+
+	if (argc != 1 && (argc != 2 || !is_retry || strcmp(argv[1], DNVME_RETRY_LAST))) {
+		*reason = "expected parked, retry or retry last";
+		return -EINVAL;
+	}
+	if (is_retry)
+		dnvme_parked_retry(d, argc == 2);
+	else
+		dnvme_parked_emit(d, result, maxlen);
+	return !is_retry;	/* with 1, dm core returns @result to user space */
+}
+
 int dnvme_message(struct dm_target *ti, unsigned int argc, char **argv,
 		  char *result, unsigned int maxlen)
 {
@@ -240,6 +258,8 @@ int dnvme_message(struct dm_target *ti, unsigned int argc, char **argv,
 		r = dnvme_prealloc_message(d, argc, argv, &reason);
 	else if (!strcmp(argv[0], DNVME_MSG_STATS))
 		r = dnvme_stats_message(d, argc, result, maxlen, &reason);
+	else if (!strcmp(argv[0], DNVME_MSG_PARKED) || !strcmp(argv[0], DNVME_MSG_RETRY))
+		r = dnvme_repair_message(d, argc, argv, result, maxlen, &reason);
 	else
 		r = dnvme_gate_message(d, argc, argv, result, maxlen, &reason);
 	if (r < 0)

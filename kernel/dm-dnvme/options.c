@@ -9,6 +9,7 @@
 #include <linux/string.h>
 #include <linux/stringify.h>
 
+#include "../compat/hex.h"
 #include "options.h"
 
 struct option_row {
@@ -180,6 +181,27 @@ static unsigned int dnvme_emit_thin_block(const struct option_row *row,
 	return sz;
 }
 
+static int dnvme_parse_marker(const struct option_row *row, struct dnvme_options *opts,
+			      unsigned int argc, char **args, char **error)
+{
+	if (strlen(args[0]) != 2 * DNVME_MARKER_BYTES ||
+	    hex2bin((u8 *)opts->lost_marker, args[0], DNVME_MARKER_BYTES)) {
+		*error = "lost_marker must have 32 hexadecimal digits";
+		return -EINVAL;
+	}
+	return 0;
+}
+
+static unsigned int dnvme_emit_marker(const struct option_row *row,
+				      const struct dnvme_options *opts, char *result,
+				      unsigned int maxlen)
+{
+	unsigned int sz = 0;
+
+	DMEMIT(" %*phN", DNVME_MARKER_BYTES, opts->lost_marker);
+	return sz;
+}
+
 #define MS_RANGE(_field, _min, _max)					\
 	offsetof(struct dnvme_options, _field), (_min), (_max),		\
 	#_field " must be a number from " __stringify(_min) " to " __stringify(_max)
@@ -206,6 +228,9 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_THIN_BLOCK] = { DNVME_OPT_THIN_BLOCK, 1,
 		dnvme_parse_thin_block, dnvme_emit_thin_block },
 	[DNVME_OPTION_PREALLOCATE] = { DNVME_OPT_PREALLOCATE, 0, dnvme_parse_flag },
+	[DNVME_OPTION_REPAIR] = { DNVME_OPT_REPAIR, 0, dnvme_parse_flag },
+	[DNVME_OPTION_LOST_MARKER] = { DNVME_OPT_LOST_MARKER, 1,
+		dnvme_parse_marker, dnvme_emit_marker },
 };
 
 static int dnvme_find_option(const char *word, char **error)
@@ -256,6 +281,10 @@ static int dnvme_check_lease(const struct dnvme_options *opts, unsigned int nr_l
 		*error = "confirm_reads needs probe";
 		return -EINVAL;
 	}
+	if (probe && dnvme_option_given(opts, DNVME_OPTION_LOST_MARKER)) {
+		*error = "lost_marker conflicts with probe";
+		return -EINVAL;
+	}
 	if (probe && nr_legs != 1) {
 		*error = "probe needs exactly one leg";
 		return -EINVAL;
@@ -275,6 +304,10 @@ static int dnvme_check_hold_on_error(const struct dnvme_options *opts, unsigned 
 	}
 	if (!now && !later && dnvme_option_given(opts, DNVME_OPTION_PASS_MEDIUM_ERRORS)) {
 		*error = "pass_medium_errors needs hold_on_error";
+		return -EINVAL;
+	}
+	if (dnvme_option_given(opts, DNVME_OPTION_REPAIR) && (nr_legs != 1 || opts->lease_ms)) {
+		*error = "repair needs exactly one leg, and conflicts with lease_ms";
 		return -EINVAL;
 	}
 	if (!nr_legs && (now || later)) {

@@ -27,6 +27,8 @@ enum dnvme_option {
 	DNVME_OPTION_UNMAP_ZEROES,
 	DNVME_OPTION_THIN_BLOCK,
 	DNVME_OPTION_PREALLOCATE,
+	DNVME_OPTION_REPAIR,
+	DNVME_OPTION_LOST_MARKER,
 	DNVME_NR_OPTIONS
 };
 
@@ -42,6 +44,7 @@ struct dnvme_options {
 	u32 lease_ms;		/* 0: not set */
 	u32 block_size;		/* in bytes; 0: not set */
 	u32 thin_block;		/* in sectors; 0: not set */
+	u64 lost_marker[DNVME_MARKER_BYTES / sizeof(u64)];	/* in the byte order of the data */
 	unsigned int nr_probes;
 	const char *probe[DNVME_PROBES_MAX];
 };

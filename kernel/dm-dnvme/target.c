@@ -18,6 +18,7 @@
 #include "hold.h"
 #include "io.h"
 #include "lease.h"
+#include "member/target.h"
 #include "pause.h"
 #include "prealloc.h"
 #include "thin.h"
@@ -73,6 +74,7 @@ static int dnvme_init_legs(struct dnvme *d)
 		leg->dnvme = d;
 		bio_list_init(&leg->held_bios);
 		bio_list_init(&leg->unconfirmed);
+		bio_list_init(&leg->parked);
 		dnvme_unmap_init_leg(leg);
 		dnvme_prealloc_init_leg(leg);
 		leg->cpu = alloc_percpu(struct dnvme_leg_cpu);
@@ -134,7 +136,8 @@ static int dnvme_init_target(struct dnvme *d)
 	ti->num_secure_erase_bios = clones;
 	ti->num_write_zeroes_bios = d->write_flags ? 0 : clones;
 	d->is_linear = d->geo.nr_legs == 1;
-	d->slow_end = d->thin_shift || d->lease.confirms;
+	d->slow_end = d->thin_shift || d->lease.confirms ||
+		      dnvme_option_given(&d->spec.opts, DNVME_OPTION_LOST_MARKER);
 	d->shift = d->leg[0].offset - ti->begin;
 	if (d->geo.nr_legs < 2)
 		return 0;
@@ -180,6 +183,8 @@ static struct dnvme *dnvme_alloc(struct dm_target *ti, struct dnvme_spec *spec)
 	d->hold_on_error = dnvme_option_given(&spec->opts, DNVME_OPTION_HOLD_ON_ERROR);
 	d->can_retry = d->hold_on_error ||
 		     dnvme_option_given(&spec->opts, DNVME_OPTION_HOLD_ON_ERROR_LATER);
+	d->records = d->can_retry || dnvme_option_given(&spec->opts, DNVME_OPTION_REPAIR) ||
+		     dnvme_option_given(&spec->opts, DNVME_OPTION_LOST_MARKER);
 	d->write_ttl = msecs_to_jiffies(spec->opts.write_ttl_ms);
 	d->slow_flags = dnvme_slow_path_flags(d);
 	dnvme_geometry_init(&d->geo, spec->nr_legs, spec->chunk_sectors, ti->len);
@@ -390,8 +395,13 @@ static int __init dnvme_init(void)
 	r = dm_register_target(&dnvme_copy_target);
 	if (r)
 		goto unregister;
+	r = dnvme_member_init();
+	if (r)
+		goto unregister_copy;
 	return 0;
 
+unregister_copy:
+	dm_unregister_target(&dnvme_copy_target);
 unregister:
 	dm_unregister_target(&dnvme_target);
 exit_prealloc:
@@ -405,6 +415,7 @@ destroy_wq:
 
 static void __exit dnvme_exit(void)
 {
+	dnvme_member_exit();
 	dm_unregister_target(&dnvme_copy_target);
 	dm_unregister_target(&dnvme_target);
 	dnvme_prealloc_exit();
@@ -423,7 +434,7 @@ MODULE_PARM_DESC(feature_level, "highest supported feature level of a cluster (d
 MODULE_INFO(dnvme_break, DNVME_BREAK);
 #endif
 MODULE_ALIAS("dm-" DNVME_COPY_TARGET);
-MODULE_DESCRIPTION("device-mapper targets for striping, I/O fencing and online copies");
+MODULE_DESCRIPTION("device-mapper targets for striping, I/O fencing, checksums and online copies");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.11.0");
+MODULE_VERSION("1.12.0");
 MODULE_LICENSE("GPL");

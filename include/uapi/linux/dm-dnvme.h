@@ -12,7 +12,7 @@
 
 /* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		11
+#define DNVME_VERSION_MINOR		12
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -43,6 +43,12 @@
 #define DNVME_OPT_UNMAP_ZEROES		"unmap_zeroes"
 #define DNVME_OPT_THIN_BLOCK		"thin_block"	/* <sectors> */
 #define DNVME_OPT_PREALLOCATE		"preallocate"
+#define DNVME_OPT_REPAIR		"repair"
+#define DNVME_OPT_LOST_MARKER		"lost_marker"	/* <32 hexadecimal digits> */
+
+/* A marked sector has the marker in one of its first slots, which have the marker's size. */
+#define DNVME_MARKER_BYTES		16
+#define DNVME_MARKER_SLOTS		3
 
 #define DNVME_MODE_HELD			"held"
 #define DNVME_MODE_LIVE			"live"
@@ -87,6 +93,17 @@
 #define DNVME_MSG_PREALLOCATED		"preallocated"	/* <leg> <sectors> */
 
 /*
+ * With the option "repair", of both targets. "parked" replies with the positions of
+ * up to DNVME_PARKED_MAX parked bios on the leg or the source:
+ *
+ * <#ranges> [<sector> <sectors>]{#ranges}
+ */
+#define DNVME_MSG_PARKED		"parked"
+#define DNVME_MSG_RETRY			"retry"		/* [last] */
+#define DNVME_RETRY_LAST		"last"
+#define DNVME_PARKED_MAX		64
+
+/*
  * I/O statistics since the table was loaded. The reply is one line:
  *
  * <#legs> [<reads> <sectors> <writes> <sectors> <discards> <sectors> <flushes>
@@ -123,7 +140,7 @@
  * line:
  *
  * <start> <len> dnvme-copy <source> <destination> <KiB per second, 0 for no limit>
- *	[tracked]
+ *	[tracked|repair]
  *
  * Status line (INFO):
  *

@@ -24,5 +24,8 @@ without lease 24-lease.sh "the leg expires, though it works itself"
 without unmap 27-rewrites.sh "a write after a discard survives"
 without exclusion 28-preallocate.sh "the write was not overwritten"
 without exclusion 43-copy.sh "the write was not overwritten"
+without checksum 44-checksums.sh "a changed block and a misdirected write are errors"
+without mark 45-checksums-power-cut.sh "no power cut causes a false error"
+without state 45-checksums-power-cut.sh "each sector has its acknowledged"
 ! suspend_keeps_order || without order 10-standby.sh "the writes were issued in order of arrival"
 end_negative

@@ -385,3 +385,27 @@ as_sectors() {
 written_sectors() {
 	trace_stop | awk '$2 ~ /^W/ { print $3 }'
 }
+
+# ---- members -----------------------------------------------------------------
+
+# shellcheck disable=SC2034 # for the tests
+MEMBER_UUID=6ba7b810-9dad-41d1-80b4-00c04fd430c8
+
+# member_table MIB ARGUMENTS
+member_table() {
+	echo "0 $(((1 << 43) + $1 * 16384)) dnvme-member $2"
+}
+
+# checks_of COMMAND...: counts each line "ok TEXT" or "not ok TEXT" that the command prints.
+checks_of() {
+	local line
+	"$@" >"$TMP/checks" 2>&1
+	result $? "${1##*/} runs to its end"
+	while IFS= read -r line; do
+		case $line in
+		"ok "*) result 0 "${line#ok }" ;;
+		"not ok "*) result 1 "${line#not ok }" ;;
+		*) echo "# ${line#\# }" ;;
+		esac
+	done <"$TMP/checks"
+}
