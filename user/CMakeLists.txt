@@ -25,10 +25,11 @@ foreach(folder
         lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
         lib/sys/os lib/sys/transport lib/sys/tls lib/sys/dm lib/sys/nvmet lib/sys/backend
         lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
-        lib/sim lib/recovery lib/scrub lib/thin lib/stream lib/pki lib/client lib/host lib/preflight
-        dnvmed/runtime dnvmed/inspector dnvmed/agent dnvmed/health dnvmed/cluster dnvmed/monitors
-        dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/operations dnvmed/transfer dnvmed/tasks
-        dnvmed/leader dnvmed/migration dnvmed/monitoring dnvmed/discovery dnvmed/core
+        lib/sim lib/recovery lib/repair lib/scrub lib/thin lib/stream lib/pki lib/client lib/host
+        lib/preflight
+        dnvmed/runtime dnvmed/inspector dnvmed/healing dnvmed/agent dnvmed/health dnvmed/cluster
+        dnvmed/monitors dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/operations dnvmed/transfer
+        dnvmed/tasks dnvmed/leader dnvmed/migration dnvmed/monitoring dnvmed/discovery dnvmed/core
         dnvmed/membership dnvmed/access dnvmed/api dnvmed
         dnvmectl/output dnvmectl/cli dnvmectl/support dnvmectl/commands dnvmectl
         csi)

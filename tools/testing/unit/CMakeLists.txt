@@ -11,7 +11,7 @@ dnvme_add_pch(dnvme_test_pch DEPS dnvme_records fmt::fmt GTest::gmock
 add_library(jitter MODULE jitter.cpp)
 target_compile_options(jitter PRIVATE -fPIC)  # behind the -fPIE that everything gets
 
-foreach(folder base model placement store format0 plan sys sim recovery scrub thin stream preflight
-        dnvmed simulation dnvmectl drivers torture)
+foreach(folder base model placement store format0 plan sys sim recovery repair scrub thin stream
+        preflight dnvmed simulation dnvmectl drivers torture)
     add_subdirectory(${folder})
 endforeach()

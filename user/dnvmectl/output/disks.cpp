@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dnvmectl/output/disks.h"
 
+#include <fmt/format.h>
+
 #include "base/size.h"
+#include "base/unix_time.h"
 #include "dnvmectl/output/cells.h"
 
 namespace dnvme::ctl {
@@ -52,6 +55,10 @@ void print_details(const Printer& out, const v1::DiskView& view) {
         .row({"added as", disk.path()})
         .row({"labels", label_list(disk)});
     add_sectors(table, disk.sector_bytes());
+    if (disk.damaged_blocks() != 0) {
+        table.row({"damaged", fmt::format("{} blocks of 4 KiB, last at {}", disk.damaged_blocks(),
+                                          time_words(disk.damaged_unix_s()))});
+    }
     add_problem(table, disk.name(), view.problem());
     out.print(table);
 }

@@ -166,9 +166,14 @@ const v1::VolumeInfo& layout_of(const v1::VolumeView& view) {
     return (view.replicas().empty() ? view : view.replicas(0)).volume();
 }
 
-bool is_encrypted(const v1::VolumeView& view) {
+/// The first leg that has a pool.
+const v1::LegInfo& first_leg(const v1::VolumeView& view) {
     const auto& legs = (view.legs().empty() ? layout_of(view) : view.legs(0).volume()).legs();
-    return !legs.empty() && legs[0].encrypted();
+    return legs.empty() ? v1::LegInfo::default_instance() : legs[0];
+}
+
+bool is_encrypted(const v1::VolumeView& view) {
+    return first_leg(view).encrypted();
 }
 
 /// The owner columns appear only if some volume can change its owner, and the column ENCRYPTED only
@@ -313,6 +318,33 @@ void add_attachments(Table& table, const v1::VolumeView& view) {
     }
 }
 
+void add_damage(Table& table, const v1::VolumeView& view) {
+    const v1::DamageView& damage = view.damage();
+    if (first_leg(view).checksums()) {
+        table.row({"checksums",
+                   damage.repaired_bytes() == 0
+                       ? "yes"
+                       : fmt::format("yes; {} repaired", format_size(damage.repaired_bytes()))});
+    }
+    std::vector<std::string> lost;
+    for (const v1::DamageView::Range& range : damage.lost()) {
+        lost.push_back(
+            fmt::format("{} at offset {}", format_size(range.size_bytes()), range.offset_bytes()));
+    }
+    for (const std::string& snapshot : damage.damaged_snapshots()) {
+        lost.push_back("data of snapshot " + snapshot);
+    }
+    if (damage.has_lost_metadata()) {
+        lost.emplace_back("pool metadata");
+    }
+    if (damage.is_incomplete()) {
+        lost.emplace_back("further data that is not located");
+    }
+    for (const std::string& line : lost) {
+        table.row({"damaged", Cell(line, Tone::bad)});
+    }
+}
+
 void add_scrub(Table& table, const v1::VolumeView& view) {
     if (view.has_scrub()) {
         table.row({"scrub", scrub_summary(view.scrub())});
@@ -413,6 +445,7 @@ void print_details(const Printer& out, const v1::VolumeView& view, const DisksBy
     if (const std::string placement = placement_text(volume.placement()); !placement.empty()) {
         table.row({"placement", placement});
     }
+    add_damage(table, view);
     add_scrub(table, view);
     add_problem(table, volume.name(), view.problem());
     out.print(table);

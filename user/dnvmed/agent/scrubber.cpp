@@ -198,13 +198,24 @@ void Scrubber::start_step(Task& task, TimePoint now) {
         return;
     }
     const std::uint64_t budget = scrub::rate_of(task.volume.scrub()) / kScrubStepsPerSecond;
+    std::optional<repair::OwnedLeg> checksums;
+    if (leg.checksums()) {
+        auto owned = repair::OwnedLeg::of(task.volume, leg, key);
+        if (!owned) {
+            task.pass.set_paused(owned.error().message());
+            task.next_step = now + kScrubRetry;
+            return;
+        }
+        checksums = *std::move(owned);
+    }
     task.step_started = now;
     task.step = start_step_({.redundancy = task.volume.redundancy(),
                              .leg = leg,
                              .members = devices,
                              .pass = task.pass,
                              .budget_bytes = std::clamp(budget, model::kRaidChunk, kMaxScrubStep),
-                             .key = key});
+                             .key = key,
+                             .checksums = std::move(checksums)});
 }
 
 /// A complete pass is saved at once; next_step then limits the retries.

@@ -112,10 +112,12 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
               return noted_ ? schedule_of(*noted_, node(), transfers_, unix_now_ms()) : Schedule();
           },
           [this](const Planner& planner, const auto& sink) { operate(planner, false, sink); }),
-      pools_(fail_fast_, *kernel_, runner_, agent_, noted_, simulated),
+      pools_(fail_fast_, *kernel_, runner_, agent_, noted_, damage_, simulated),
       reporter_(thread, reporter_sources()),
       observations_(thread, observation_source()),
       copier_(*indexed_.catalog(), config.node),
+      damage_recorder_(observed_, damage_),
+      repairer_(*indexed_.catalog(), config.node, damage_),
       discovery_(
           [this](const std::set<std::string>& nqns) {
               return catalog().load({.hosts = nqns}).map([&](const store::Loaded& records) {
@@ -193,6 +195,8 @@ void Daemon::start() {
     if (!simulated_) {
         triggers_.watch_kernel(config_.copies_records);
         stalls_.start();
+        damage_recorder_.start();
+        repairer_.start();
     }
     const auto taken = registration_.try_take();
     if (taken && *taken) {
@@ -534,6 +538,7 @@ void Daemon::after_run(const Outcome& outcome) {
 void Daemon::update_pool_work() {
     if (in_place_ && noted_) {
         noted_->cluster.key_ring = keys_.ring();
+        repairer_.update(noted_->cluster, agent_.kernel());
         pools_.update_scrubs();
         pools_.update_inspections();
     }

@@ -22,6 +22,7 @@
 #include "core/status_reporter.h"
 #include "discovery/server.h"
 #include "ha/activations.h"
+#include "healing/repairer.h"
 #include "leader/coordinator.h"
 #include "monitors/heartbeat_monitor.h"
 #include "monitors/stall_watch.h"
@@ -191,6 +192,7 @@ class Daemon {
     std::atomic<std::int64_t> last_own_change_ = 0;
     PeerMonitor peers_;
     TaskRunner runner_;
+    const std::shared_ptr<DamageInbox> damage_ = std::make_shared<DamageInbox>();
     PoolWork pools_;
     StatusReporter reporter_;
     std::set<std::string> transfers_;  ///< names of the admitted transfers
@@ -202,6 +204,8 @@ class Daemon {
     std::optional<Error> refusal_;
     // Declared last, so that their threads end first.
     RecordCopier copier_;
+    DamageRecorder damage_recorder_;
+    Repairer repairer_;
     discovery::Server discovery_;
     Registration registration_;
     Coordinator coordinator_;

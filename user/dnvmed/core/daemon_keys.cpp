@@ -54,6 +54,7 @@ void Daemon::update_keys(const store::Loaded& records) {
     }
     const KeyKeeper::News news = keys_.update(records, unix_now_ms());
     agent_.use_keys(keys_.ring(), keys_.failure());
+    repairer_.use_keys(keys_.ring());
     const plan::KernelState& kernel = agent_.kernel();
     if (news.changes_plan && !(kernel.hosts.empty() && kernel.connections.empty() &&
                                agent_.records().cluster.volumes.empty())) {

@@ -12,22 +12,29 @@ namespace dnvme::daemon {
 
 namespace {
 
-Scrubber::StartStep scrub_thread(bool simulated) {
+Scrubber::StartStep scrub_thread(bool simulated, std::shared_ptr<DamageInbox> inbox) {
     const auto run = simulated ? &scrub::run_simulated_step : &scrub::run_kernel_step;
-    return [run](scrub::Step step) {
-        return sys::run_in_pool([run, step = std::move(step)] { return run(step); });
+    return [run, inbox = std::move(inbox)](scrub::Step step) {
+        return sys::run_in_pool([run, inbox, step = std::move(step)] {
+            auto progress = run(step);
+            if (progress && step.checksums) {
+                inbox->add({step.checksums->volume_uuid, step.leg.uuid(), progress->repairs});
+            }
+            return progress;
+        });
     };
 }
 
 }  // namespace
 
 PoolWork::PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
-                   const std::optional<store::Loaded>& records, bool simulated)
+                   const std::optional<store::Loaded>& records, std::shared_ptr<DamageInbox> damage,
+                   bool simulated)
     : kernel_(kernel),
       runner_(runner),
       agent_(agent),
       noted_(records),
-      scrubber_(store, agent.node(), scrub_thread(simulated)),
+      scrubber_(store, agent.node(), scrub_thread(simulated, std::move(damage))),
       inspector_(agent.node(), simulated ? nullptr : PoolInspector::kernel_listing()),
       checker_(store, agent.node(), PoolChecker::tools(simulated)) {
     using Clock = std::chrono::steady_clock;

@@ -7,6 +7,7 @@
 
 #include "agent/agent.h"
 #include "agent/scrubber.h"
+#include "healing/recorder.h"
 #include "inspector/pool_checker.h"
 #include "inspector/pool_inspector.h"
 #include "tasks/runner.h"
@@ -20,7 +21,8 @@ class PoolWork {
     /// All references must outlive this object. @p records are the newest ones of this node: those
     /// of the agent lack what its last run has written.
     PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
-             const std::optional<store::Loaded>& records, bool simulated);
+             const std::optional<store::Loaded>& records, std::shared_ptr<DamageInbox> damage,
+             bool simulated);
 
     /// These two follow a change of the records or devices. The records must be set.
     void update_scrubs();

@@ -59,10 +59,12 @@ inline constexpr Check kFailoverDisabled{"FAILOVER_DISABLED", kWarning, "node"};
 inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
 inline constexpr Check kDiskNearlyFull{"DISK_NEARLY_FULL", kWarning, "disk"};
 inline constexpr Check kDiskRecordsOutdated{"DISK_RECORDS_OUTDATED", kWarning, "disk"};
+inline constexpr Check kDiskDamagedBlocks{"DISK_DAMAGED_BLOCKS", kWarning, "disk"};
 inline constexpr Check kDiskGrown{"DISK_GROWN", kNotice, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
 inline constexpr Check kVolumeUnknown{"VOLUME_UNKNOWN", kError, "volume"};
+inline constexpr Check kVolumeDamaged{"VOLUME_DAMAGED", kError, "volume"};
 inline constexpr Check kVolumeMismatch{"VOLUME_MISMATCH", kError, "volume"};
 inline constexpr Check kVolumeUnreadable{"VOLUME_UNREADABLE", kError, "volume"};
 inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};

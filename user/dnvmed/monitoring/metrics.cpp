@@ -48,6 +48,9 @@ constexpr Metric kDiskProvisioned{
 constexpr Metric kDiskAllocated{"disk_allocated_bytes",
                                 "Space that is reserved for the members on the disk."};
 constexpr Metric kDiskUsed{"disk_used_bytes", "Allocated space on the disk that holds data."};
+constexpr Metric kDiskDamaged{
+    "disk_damaged_blocks",
+    "Blocks of 4 KiB that checksums have found damaged on the disk since it was added."};
 constexpr Metric kVolumeHealth{"volume_health",
                                "Health of the volume, in the health label; always 1."};
 constexpr Metric kVolumeSize{"volume_size_bytes", "Size of the volume."};
@@ -68,6 +71,10 @@ constexpr Metric kFailoverStep{
     "Time from the start of the last owner change between nodes to each of its steps."};
 constexpr Metric kFailoverStart{"volume_failover_timestamp_seconds",
                                 "Start of the last owner change between nodes."};
+constexpr Metric kVolumeLost{"volume_lost_bytes", "Data of the volume that has no good copy."};
+constexpr Metric kVolumeRepaired{
+    "volume_repaired_bytes",
+    "Damaged data in the volume's pools that was restored from other members."};
 constexpr Metric kScrubMismatch{"volume_scrub_mismatch_bytes",
                                 "Data that scrubs found inconsistent or corrupt."};
 constexpr Metric kScrubUnreadable{"volume_scrub_unreadable_bytes",
@@ -197,6 +204,7 @@ void add_disk(const v1::DiskView& view, Samples& out) {
     out.add(kDiskHealth, with_health(labels, view.health()), 1);
     out.add(kDiskSize, labels, view.disk().size_bytes());
     out.add(kDiskFree, labels, view.free_bytes());
+    out.add(kDiskDamaged, labels, view.disk().damaged_blocks());
     out.add(kDiskProvisioned, labels, view.space().provisioned_bytes());
     out.add(kDiskAllocated, labels, view.space().allocated_bytes());
     if (view.space().has_used_bytes()) {
@@ -289,6 +297,10 @@ void add_volume(const v1::VolumeView& view, Samples& out) {
     }
     if (view.has_migration()) {
         out.add(kMigrationInSync, labels, view.migration().in_sync() ? 1 : 0);
+    }
+    if (view.has_damage()) {
+        out.add(kVolumeLost, labels, view.damage().lost_bytes());
+        out.add(kVolumeRepaired, labels, view.damage().repaired_bytes());
     }
     if (view.has_scrub()) {
         out.add(kScrubMismatch, labels, view.scrub().mismatch_bytes());

@@ -22,6 +22,7 @@
 #include "model/portal_list.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "status/damage_report.h"
 #include "status/scrub_report.h"
 #include "store/records.h"
 
@@ -300,6 +301,9 @@ void Comparison::compare_records(const v1::Volume& old, const v1::Volume& record
     }
     compare_members(old, record);
     compare_owner_changes(old, record);
+    for (std::string& event : damage_events(old, record)) {
+        add("volume", record.name(), std::move(event));
+    }
     for (std::string& event : scrub_events(old, record)) {
         add("volume", record.name(), std::move(event));
     }

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "base/unix_time.h"
 #include "cluster/feature_level.h"
 #include "ha/failover.h"
 #include "health/health_checks.h"
@@ -21,6 +22,7 @@
 #include "model/tls.h"
 #include "model/topology.h"
 #include "model/validity.h"
+#include "status/damage_report.h"
 #include "status/object_info.h"
 #include "status/remote_status.h"
 #include "status/replica_view.h"
@@ -124,6 +126,7 @@ void StatusBuilder::check_disk(const v1::Disk& disk) {
         add(health::kDiskDown, disk.name(), view.problem(),
             reported == nullptr ? 0 : reported->since_unix_s());
     }
+    add_all(damage_problems(disk, unix_now()));
 }
 
 void StatusBuilder::check_volume(const v1::VolumeView& view) {
@@ -143,6 +146,7 @@ void StatusBuilder::check_volume(const v1::VolumeView& view) {
         add(health::kMigrationStalled, view.volume().name(), view.migration().problem());
     }
     if (view.replicas().empty()) {
+        add_all(damage_problems(view));
         add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
     }
 }

@@ -15,6 +15,7 @@
 #include "model/replicas.h"
 #include "model/topology.h"
 #include "scheduler/cluster_inventory.h"
+#include "status/damage_report.h"
 #include "status/flatten_progress.h"
 #include "status/migration_view.h"
 #include "status/object_info.h"
@@ -237,6 +238,9 @@ v1::VolumeView view_volume(const IndexedObservation& index, const v1::Volume& vo
     }
     if (auto summary = view_scrub(seen.cluster, volume)) {
         *view.mutable_scrub() = std::move(*summary);
+    }
+    if (auto damage = view_damage(seen.cluster, volume)) {
+        *view.mutable_damage() = std::move(*damage);
     }
     add_controllers(index, volume, view);
     add_space(index, volume, view);

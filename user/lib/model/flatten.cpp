@@ -167,6 +167,7 @@ v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
         scrub.clear_completed_unix_ms();
         scrub.clear_checked_bytes();
         scrub.clear_findings();
+        scrub.clear_damage();
     }
     for (v1::EarlierSize& earlier : *volume.mutable_earlier_sizes())
         earlier.clear_until_member_bytes();

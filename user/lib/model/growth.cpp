@@ -44,6 +44,16 @@ std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint6
     return std::nullopt;
 }
 
+std::optional<std::uint64_t> offset_in(const std::vector<Piece>& pieces, std::uint64_t position) {
+    std::uint64_t before = 0;
+    for (const Piece& piece : pieces) {
+        if (position >= piece.offset && position - piece.offset < piece.size)
+            return before + position - piece.offset;
+        before += piece.size;
+    }
+    return std::nullopt;
+}
+
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes) {
     volume.set_size_bytes(size_bytes);
     for (v1::Leg& leg : *volume.mutable_legs())

@@ -23,6 +23,8 @@ struct Piece {
 /// Translates an offset in the concatenation of @p pieces. Returns nullopt if it is beyond their
 /// end.
 std::optional<std::uint64_t> locate(const std::vector<Piece>& pieces, std::uint64_t offset);
+/// Inverse of locate(). Returns nullopt if no piece contains @p position.
+std::optional<std::uint64_t> offset_in(const std::vector<Piece>& pieces, std::uint64_t position);
 
 /// Returns the volume with a size of @p size_bytes.
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes);

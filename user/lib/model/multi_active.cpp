@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/flatten.h"
 #include "model/frontends.h"
@@ -23,6 +24,7 @@ namespace dnvme::model {
 void stand_on(v1::Volume& volume, const std::vector<v1::Volume>& legs) {
     volume.set_redundancy(v1::REDUNDANCY_MULTI_ACTIVE);
     volume.clear_members();
+    volume.clear_scrub();
     const std::string site = volume.placement().preferred_site();
     volume.clear_placement();
     if (!site.empty())
@@ -89,7 +91,7 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
     for (int i = 0; i < grown.legs_size(); i++) {
         v1::Volume& leg = all.emplace_back(*legs.at(static_cast<std::size_t>(i)));
         begin_growth(leg);
-        note_resize(leg, grown.legs(i).members(0).size_bytes());
+        note_resize(leg, data_bytes(grown.legs(i).members(0)));
         *leg.mutable_legs(0) = grown.legs(i);
         leg.set_size_bytes(grown.legs(i).size_bytes());
     }

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "model/checksums.h"
 #include "model/redundancy.h"
 #include "recovery/freshness.h"
 #include "recovery/merge.h"
@@ -128,7 +129,8 @@ class Examiner {
             return evidence;
         }
         for (const v1::DiskScan::Superblock& superblock : scan->second->superblocks()) {
-            if (superblock.offset_bytes() == member.offset_bytes()) {
+            if (superblock.offset_bytes() ==
+                member.offset_bytes() + model::position_of(member, 0)) {
                 evidence.history = {.events = superblock.events(), .failed = superblock.failed()};
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "recovery/scan.h"
 
+#include "model/checksums.h"
 #include "model/redundancy.h"
 #include "recovery/record_copy.h"
 #include "store/codec.h"
@@ -19,7 +20,7 @@ std::vector<std::uint64_t> raid_member_offsets(const store::Backup& copy,
             for (const v1::LogicalDisk& member : leg.members()) {
                 if (model::has_raid(record.leg_set().redundancy()) &&
                     member.disk_uuid() == disk_uuid) {
-                    offsets.push_back(member.offset_bytes());
+                    offsets.push_back(member.offset_bytes() + model::position_of(member, 0));
                 }
             }
         }

@@ -7,11 +7,13 @@
 #include "base/result.h"
 #include "keys/secret.h"
 
-namespace dnvme::scrub {
+namespace dnvme::repair {
 
-/// Decrypts whole sectors in place, as the table in plan/layers/crypt does. @p offset is their
+enum class Direction : std::uint8_t { decrypt, encrypt };
+
+/// Converts whole sectors in place, as the table in plan/layers/crypt does. @p offset is their
 /// position on the crypt device, in bytes. Errors: internal.
-Status decrypt_sectors(const keys::Secret& key, std::uint32_t sector_bytes, std::uint64_t offset,
-                       std::string& bytes);
+Status crypt_sectors(Direction direction, const keys::Secret& key, std::uint32_t sector_bytes,
+                     std::uint64_t offset, std::string& bytes);
 
-}  // namespace dnvme::scrub
+}  // namespace dnvme::repair

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "model/checksums.h"
 #include "model/growth.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
@@ -19,13 +20,14 @@ namespace {
 /// The treatment of a stale mirror member whose node lacks the space.
 enum class Stale { must_grow, may_lack_space };
 
-/// Extends the members that are in-sync, or the others, to @p bytes.
-Status extend_members(Allocator& allocator, GrownVolume& grown, std::uint64_t bytes, bool in_sync,
-                      Stale stale) {
+/// Extends the members that are in-sync, or the others, to hold @p data_bytes.
+Status extend_members(Allocator& allocator, GrownVolume& grown, std::uint64_t data_bytes,
+                      bool in_sync, Stale stale) {
     for (int i = 0; i < grown.volume.legs_size(); i++) {
         v1::Leg& leg = *grown.volume.mutable_legs(i);
         for (int j = 0; j < leg.members_size(); j++) {
             v1::LogicalDisk& member = *leg.mutable_members(j);
+            const std::uint64_t bytes = model::space_for(member.checksums(), data_bytes);
             if (member.size_bytes() >= bytes ||
                 (member.sync() == v1::LogicalDisk::IN_SYNC) != in_sync)
                 continue;
@@ -46,11 +48,12 @@ Status extend_members(Allocator& allocator, GrownVolume& grown, std::uint64_t by
 }
 
 /// A move is cancelled if its destination lacks the space.
-void extend_successors(Allocator& allocator, GrownVolume& grown, std::uint64_t bytes) {
+void extend_successors(Allocator& allocator, GrownVolume& grown, std::uint64_t data_bytes) {
     for (int i = 0; i < grown.volume.legs_size(); i++) {
         v1::Leg& leg = *grown.volume.mutable_legs(i);
         for (int j = 0; j < leg.members_size(); j++) {
             v1::LogicalDisk& member = *leg.mutable_members(j);
+            const auto bytes = model::space_for(member.successor().checksums(), data_bytes);
             if (!member.has_successor() || member.successor().size_bytes() >= bytes ||
                 allocator.extend(grown.volume, leg, *member.mutable_successor(), bytes))
                 continue;
@@ -87,7 +90,7 @@ void end_rebuilds(v1::Volume& volume) {
 Result<GrownVolume> grow(const model::Cluster& cluster, v1::Volume volume, const LegLayout& layout,
                          Stale stale) {
     const bool grows = std::ranges::any_of(volume.legs(), [&](const v1::Leg& leg) {
-        return leg.members(0).size_bytes() < layout.member;
+        return model::data_bytes(leg.members(0)) < layout.member;
     });
     if (Status whole = check_whole(volume);
         grows && !whole && model::has_parity(volume.redundancy()))
@@ -140,7 +143,7 @@ Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume&
 
 std::uint64_t growth_room(const model::Cluster& cluster, const v1::Volume& volume,
                           std::uint64_t most) {
-    const std::uint64_t size = volume.legs(0).members(0).size_bytes();
+    const std::uint64_t size = model::data_bytes(volume.legs(0).members(0));
     const Stale stale =
         model::has_parity(volume.redundancy()) ? Stale::must_grow : Stale::may_lack_space;
     std::uint64_t fits = 0;

@@ -59,7 +59,7 @@ Result<v1::LogicalDisk> place_in_slices(const model::Cluster& cluster, const v1:
             others.absent.insert(name);
     }
     return place_one(cluster, wanted, others).and_then([&](const placement::Member& first) {
-        v1::LogicalDisk member = new_member(cluster.disks.at(first.disk), 0, 0, now_unix_s);
+        v1::LogicalDisk member = new_member(leg, cluster.disks.at(first.disk), 0, 0, now_unix_s);
         return allocator.allocate(volume, leg, member, bytes).map([&] { return member; });
     });
 }
@@ -88,13 +88,14 @@ void move_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk succes
         std::move(successor);
 }
 
-v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,
+v1::LogicalDisk new_member(const v1::Leg& leg, const v1::Disk& disk, std::uint64_t offset_bytes,
                            std::uint64_t size_bytes, std::int64_t now_unix_s) {
     v1::LogicalDisk member;
     member.set_uuid(make_uuid());
     member.set_disk_uuid(disk.uuid());
     member.set_offset_bytes(offset_bytes);
     member.set_size_bytes(size_bytes);
+    member.set_checksums(leg.checksums());
     member.set_sync(v1::LogicalDisk::STALE);
     member.set_partial(true);
     member.set_sync_since_unix_s(now_unix_s);
@@ -115,7 +116,8 @@ Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Vo
     others.absent.insert(absent.begin(), absent.end());
     const auto placed = place_one(cluster, wanted, others);
     if (placed)
-        return new_member(cluster.disks.at(placed->disk), placed->offset_bytes, bytes, now_unix_s);
+        return new_member(volume.legs(number.leg), cluster.disks.at(placed->disk),
+                          placed->offset_bytes, bytes, now_unix_s);
     auto sliced = place_in_slices(cluster, volume, number, wanted, others, now_unix_s);
     return sliced ? sliced : pass(placed.error());
 }

@@ -26,7 +26,7 @@ bool has_scrub_findings(const v1::Volume& volume);
 
 /// Creates an empty, stale member. It has a new uuid, so the data of the old member is ignored if
 /// that member returns (invariant 4).
-v1::LogicalDisk new_member(const v1::Disk& disk, std::uint64_t offset_bytes,
+v1::LogicalDisk new_member(const v1::Leg& leg, const v1::Disk& disk, std::uint64_t offset_bytes,
                            std::uint64_t size_bytes, std::int64_t now_unix_s);
 
 /// Identifies a member by its indices within a volume.

@@ -8,6 +8,7 @@
 
 #include "base/size.h"
 #include "base/uuid.h"
+#include "model/checksums.h"
 #include "placement/place.h"
 #include "plan/layers/raid/raid.h"
 #include "plan/layers/thin/pool_layout.h"
@@ -25,7 +26,7 @@ Result<placement::Request> make_request(const model::Cluster& cluster, const Leg
     request.legs = wanted.legs;
     request.redundancy = placement_kind(wanted.shape.redundancy);
     request.members = wanted.shape.members;
-    request.member_bytes = wanted.layout.member;
+    request.member_bytes = model::space_for(wanted.checksums, wanted.layout.member);
     request.members_on = *selector;
     request.anti_affinity = wanted.rules.anti_affinity();
     request.share_nodes = wanted.share_nodes;
@@ -48,7 +49,8 @@ v1::Leg make_leg(const model::Cluster& cluster, const LegsWanted& wanted,
         member->set_uuid(make_uuid());
         member->set_disk_uuid(cluster.disks.at(place.disk).uuid());
         member->set_offset_bytes(place.offset_bytes);
-        member->set_size_bytes(layout.member);
+        member->set_size_bytes(model::space_for(wanted.checksums, layout.member));
+        member->set_checksums(wanted.checksums);
         member->set_sync(v1::LogicalDisk::IN_SYNC);
     }
     return leg;

@@ -38,6 +38,7 @@ struct LegsWanted {
     /// Whether members of a leg may share a node if there are too few nodes.
     bool share_nodes = true;
     std::uint32_t sector_bytes = model::kSmallSector;
+    bool checksums = false;  ///< the members get checksums, and further space for them
 };
 
 struct PlacedLegs {

@@ -2,38 +2,19 @@
 #include "scrub/compare.h"
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include <isa-l/erasure_code.h>
 
+#include "plan/layers/raid/raid.h"
+#include "repair/parity.h"
 #include "scrub/thin_metadata.h"
 
 namespace dnvme::scrub {
 namespace {
 
-using Syndrome = std::array<std::uint8_t, kBlock>;
-/// The size of the table that ISA-L builds for each coefficient.
-constexpr std::size_t kTableBytes = 32;
-
-/// The sum of the blocks in GF(2^8), each multiplied by its weight.
-Syndrome weighted_sum(const Blocks& blocks, std::vector<std::uint8_t> weights) {
-    std::vector<std::uint8_t*> sources;
-    for (const std::string_view block : blocks) {
-        // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): ISA-L only reads them
-        sources.push_back(reinterpret_cast<std::uint8_t*>(const_cast<char*>(block.data())));
-    }
-    const int count = static_cast<int>(blocks.size());
-    std::vector<std::uint8_t> tables(kTableBytes * blocks.size());
-    ec_init_tables(count, 1, weights.data(), tables.data());
-    Syndrome sum{};
-    std::uint8_t* destination = sum.data();
-    ec_encode_data(kBlock, count, 1, tables.data(), sources.data(), &destination);
-    return sum;
-}
-
-bool is_zero(const Syndrome& sum) {
-    return sum == Syndrome{};
+bool is_zero(const std::string& sum) {
+    return sum.find_first_not_of('\0') == std::string::npos;
 }
 
 template <class Predicate>
@@ -73,7 +54,7 @@ std::optional<Fault> compare_copies(const Blocks& copies,
 }
 
 std::optional<Fault> compare_raid5(const Blocks& blocks) {
-    const Syndrome sum = weighted_sum(blocks, std::vector<std::uint8_t>(blocks.size(), 1));
+    const std::string sum = repair::weighted_sum(blocks, repair::Equation(blocks.size(), 1));
     return is_zero(sum) ? std::nullopt : std::optional(mismatch_of_all(blocks));
 }
 
@@ -82,22 +63,20 @@ std::optional<Fault> compare_raid5(const Blocks& blocks) {
 std::optional<Fault> compare_raid6(const Blocks& blocks, std::uint64_t stripe) {
     const std::size_t p_member = stripe % blocks.size();
     const std::size_t q_member = (p_member + 1) % blocks.size();
-    std::vector<std::uint8_t> p_weights(blocks.size(), 1);
-    std::vector<std::uint8_t> q_weights(blocks.size(), 1);
-    for (std::size_t i = 1; i < blocks.size(); i++)
-        q_weights[i] = gf_mul(q_weights[i - 1], 2);
-    p_weights[q_member] = 0;
-    q_weights[p_member] = 0;
-    q_weights[q_member] = 1;
-    const Syndrome p = weighted_sum(blocks, p_weights);
-    const Syndrome q = weighted_sum(blocks, q_weights);
+    const auto equations = repair::parity_equations(
+        {.redundancy = v1::REDUNDANCY_RAID6, .members = static_cast<std::uint32_t>(blocks.size())},
+        plan::kRaidMetadata + stripe * model::kRaidChunk);
+    const std::string p = repair::weighted_sum(blocks, equations[0]);
+    const std::string q = repair::weighted_sum(blocks, equations[1]);
     if (is_zero(p) && is_zero(q))
         return std::nullopt;
     if (is_zero(p) || is_zero(q))
         return Fault{.kind = v1::ScrubFinding::MISMATCH,
                      .members = {is_zero(p) ? q_member : p_member}};
     for (std::size_t i = 0; i < blocks.size(); i++) {
-        const auto weighted = [&](std::uint8_t error) { return gf_mul(error, q_weights[i]); };
+        const auto weighted = [&](char error) {
+            return static_cast<char>(gf_mul(static_cast<std::uint8_t>(error), equations[1][i]));
+        };
         if (i != p_member && i != q_member && std::ranges::equal(p, q, {}, weighted))
             return Fault{.kind = v1::ScrubFinding::CORRUPT, .members = {i}};
     }

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/size.h"
+#include "model/checksums.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
 #include "plan/layers/raid/raid.h"
@@ -45,9 +46,11 @@ std::uint32_t percent_done(const v1::Volume& volume) {
     if (current.leg() >= static_cast<std::uint32_t>(volume.legs_size()))
         return 100;
     const v1::Leg& leg = volume.legs(static_cast<int>(current.leg()));
-    const std::uint64_t size = model::has_parity(volume.redundancy()) && !leg.members().empty()
-                                   ? leg.members(0).size_bytes() - plan::kRaidMetadata
-                                   : leg.pool_data_bytes();
+    std::uint64_t size = leg.pool_data_bytes();
+    if (leg.checksums() && !leg.members().empty())
+        size = model::data_bytes(leg.members(0));
+    else if (model::has_parity(volume.redundancy()) && !leg.members().empty())
+        size = leg.members(0).size_bytes() - plan::kRaidMetadata;
     const double share =
         current.in_data() && current.position_bytes() < size
             ? static_cast<double>(current.position_bytes()) / static_cast<double>(size)

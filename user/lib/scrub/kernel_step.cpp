@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "model/checksums.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
@@ -52,18 +53,27 @@ Status check_array(const Step& step) {
     const model::Shape shape{.redundancy = step.redundancy,
                              .members = static_cast<std::uint32_t>(step.members.size())};
     if (targets->front().length_sectors * model::kSector !=
-        plan::raid_bytes(step.leg.members(0).size_bytes(), shape))
+        plan::raid_bytes(model::data_bytes(step.leg.members(0)), shape))
         return fail(Code::unavailable, "the volume is being resized");
     return {};
 }
 
-/// Reads below the member gates. No device-mapper device is opened, so a scrub cannot prevent its
-/// removal, and a read error cannot make the daemon give up a member.
+/// Reads below the member gates, so a read error cannot make the daemon give up a member. Without
+/// checksums, no device-mapper device is opened.
 class KernelLegIo final : public LegIo {
   public:
     explicit KernelLegIo(const Step& step) : step_(step) {}
 
+    /// Null unless the members have checksums.
+    [[nodiscard]] const repair::LegAccess* checksums() const {
+        return checksums_ ? &checksums_->access() : nullptr;
+    }
+
     Status open() {
+        if (step_.checksums) {
+            checksums_.emplace(*step_.checksums);
+            return {};
+        }
         for (const MemberDevice& member : step_.members) {
             for (const auto& [uuid, disk] : member.disks) {
                 Fd fd(::open(disk.path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
@@ -77,6 +87,13 @@ class KernelLegIo final : public LegIo {
     }
 
     bool read(std::size_t member, std::uint64_t offset, std::span<char> buffer) override {
+        if (checksums_) {
+            return checksums_->access()
+                .members[member]
+                .io->read(offset, buffer.size())
+                .map([&](const std::string& data) { std::ranges::copy(data, buffer.begin()); })
+                .has_value();
+        }
         const MemberDevice& device = step_.members[member];
         const auto at = model::locate(step_.leg.members(static_cast<int>(member)), offset);
         if (!at ||
@@ -118,6 +135,7 @@ class KernelLegIo final : public LegIo {
 
     const Step& step_;
     std::map<std::string, Fd> fds_;  ///< by path
+    std::optional<repair::KernelLeg> checksums_;
     const std::unique_ptr<Chunk> aligned_ = std::make_unique<Chunk>();
 };
 
@@ -143,7 +161,7 @@ Result<Progress> run_kernel_step(const Step& step) {
         std::ranges::count(step.pass.recompute_parity(), step.pass.leg()) != 0)
         return start_parity_recomputation(step);
     KernelLegIo io(step);
-    auto progress = io.open().and_then([&] { return run_step(step, io); });
+    auto progress = io.open().and_then([&] { return run_step(step, io, io.checksums()); });
     // A member that failed during the step has missed writes.
     if (Status still_ready = check_array(step); !still_ready)
         return pass(still_ready.error());

@@ -9,16 +9,18 @@
 
 #include <fmt/format.h>
 
+#include "model/checksums.h"
 #include "model/growth.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/slices.h"
 #include "plan/layers/raid/raid.h"
+#include "repair/geometry.h"
+#include "repair/xts.h"
 #include "scrub/compare.h"
 #include "scrub/findings.h"
 #include "scrub/thin_metadata.h"
-#include "scrub/xts.h"
 
 namespace dnvme::scrub {
 namespace {
@@ -61,6 +63,38 @@ struct Content {
     std::vector<bool> unreadable;  ///< for each block
 };
 
+using Reports = std::vector<std::optional<repair::Report>>;
+
+/// An extent without data costs only a round trip. This is its share of the rate limit.
+constexpr std::uint64_t kUnwrittenExtentCost = 16 * kBlock;
+
+/// Whether the checksums of the chunk at @p offset show that the members of one mirror or stripe
+/// disagree. A CRC is affine, so the CRCs of a stripe obey its equation for P. A chunk with a lost
+/// block is not compared.
+bool checksums_differ(const model::Shape& shape, std::span<const Reports::value_type> reports,
+                      std::uint64_t offset) {
+    static const std::uint32_t of_zeroes = repair::block_crc(std::string(kBlock, '\0'));
+    const bool has_parity = model::has_parity(shape.redundancy);
+    const auto p =
+        has_parity ? repair::parity_equations(shape, offset).front() : repair::Equation();
+    const std::size_t first = offset % repair::kExtentBytes / kBlock;
+    bool differ = false;
+    for (std::size_t block = first; block < first + kRaidChunk / kBlock; block++) {
+        std::uint32_t sum = 0;
+        for (std::size_t i = 0; i < reports.size(); i++) {
+            if (repair::is_damaged(reports[i].value().verdicts.at(block)))
+                return false;
+            const std::uint32_t crc = reports[i].value().crcs.at(block);
+            if (has_parity)
+                sum ^= p[i] == 0 ? 0 : crc ^ of_zeroes;
+            else
+                sum |= crc ^ reports[0].value().crcs.at(block);
+        }
+        differ |= sum != 0;
+    }
+    return differ;
+}
+
 void advance_to_next_leg(v1::ScrubPass& pass) {
     pass.set_leg(pass.leg() + 1);
     pass.clear_in_data();
@@ -69,22 +103,24 @@ void advance_to_next_leg(v1::ScrubPass& pass) {
 
 class LegScan {
   public:
-    LegScan(const Step& step, LegIo& io)
+    LegScan(const Step& step, LegIo& io, const repair::LegAccess* checksums)
         : step_(step),
           io_(io),
+          checksums_(checksums),
           areas_(model::pool_areas(step.leg)),
           pass_(step.pass),
           read_bytes_(step.members.size()) {}
 
     Result<Progress> run() {
-        Status done = model::has_parity(step_.redundancy) ? scan_stripes() : scan_pool();
+        Status done = scan();
         if (done = done.and_then([this] { return confirm_suspects(); }); !done)
             return pass(done.error());
         for (const Suspect& suspect : suspects_) {
             for (const auto& [at, symptom] : suspect.symptoms)
                 report(suspect.extent, at, symptom.fault);
         }
-        return Progress{.pass = pass_, .read_bytes = std::ranges::max(read_bytes_)};
+        return Progress{
+            .pass = pass_, .read_bytes = std::ranges::max(read_bytes_), .repairs = repairs_};
     }
 
   private:
@@ -94,6 +130,9 @@ class LegScan {
     [[nodiscard]] Result<Extent> pool_extent(bool is_data, std::uint64_t offset) const;
     [[nodiscard]] std::optional<Fault> compare(const Extent& extent, const Blocks& blocks) const;
 
+    Status scan();
+    Status scan_checksums();
+    Status compare_checksums(const Reports& reports, std::uint64_t offset);
     Status scan_stripes();
     Status scan_pool();
     Status scan_allocations(const Allocations& allocations);
@@ -112,11 +151,82 @@ class LegScan {
 
     const Step& step_;
     LegIo& io_;
+    const repair::LegAccess* checksums_;
     const model::PoolAreas areas_;
     v1::ScrubPass pass_;
     std::vector<std::uint64_t> read_bytes_;  ///< by member
     std::vector<Suspect> suspects_;
+    repair::Outcome repairs_;
 };
+
+Status LegScan::scan() {
+    if (checksums_ != nullptr)
+        return scan_checksums();
+    return model::has_parity(step_.redundancy) ? scan_stripes() : scan_pool();
+}
+
+/// Each member verifies its extents on its own node, and sends only a report.
+Status LegScan::scan_checksums() {
+    const std::uint64_t size = model::data_bytes(step_.leg.members(0));
+    pass_.set_in_data(true);
+    while (pass_.position_bytes() < size && has_budget()) {
+        const std::uint64_t extent = pass_.position_bytes() / repair::kExtentBytes;
+        const auto [outcome, reports] = repair::repair_extent(*checksums_, {.extent = extent});
+        repairs_.add(outcome);
+        for (std::size_t i = 0; i < reports.size(); i++) {
+            if (!reports[i] || outcome.is_undecided)
+                return fail(Code::unavailable, "a member does not respond");
+            const auto written =
+                repair::kBlockBytes *
+                (repair::kExtentBlocks - static_cast<std::size_t>(std::ranges::count(
+                                             reports[i]->verdicts, repair::Verdict::unwritten)));
+            read_bytes_[i] += written == 0 ? kUnwrittenExtentCost : repair::kExtentBytes;
+            pass_.set_checked_bytes(pass_.checked_bytes() + written);
+        }
+        for (std::uint64_t at = 0; at < repair::kExtentBytes; at += kRaidChunk) {
+            if (Status compared = compare_checksums(reports, extent * repair::kExtentBytes + at);
+                !compared)
+                return compared;
+        }
+        for (const std::size_t member : outcome.failed)
+            report({.first_member = member,
+                    .members = 1,
+                    .offset = extent * repair::kExtentBytes,
+                    .size = kBlock,
+                    .metadata_block = {}},
+                   0, {.kind = v1::ScrubFinding::UNREADABLE, .members = {0}});
+        pass_.set_position_bytes((extent + 1) * repair::kExtentBytes);
+    }
+    if (pass_.position_bytes() >= size)
+        advance_to_next_leg(pass_);
+    return {};
+}
+
+/// Intact members can still disagree, for example after the write hole. The data of the chunk at
+/// @p offset is compared only if the checksums suggest that.
+Status LegScan::compare_checksums(const Reports& reports, std::uint64_t offset) {
+    const model::Shape& shape = checksums_->shape;
+    if (repair::is_raid_metadata(shape, offset))
+        return {};
+    const std::size_t group = step_.redundancy == v1::REDUNDANCY_RAID10 ? 2 : reports.size();
+    for (std::size_t first = 0; first < reports.size(); first += group) {
+        if (!checksums_differ(shape, std::span(reports).subspan(first, group), offset))
+            continue;
+        Extent chunk{.first_member = first,
+                     .members = group,
+                     .offset = offset,
+                     .size = kRaidChunk,
+                     .metadata_block = {}};
+        if (!model::has_parity(step_.redundancy)) {
+            if (const auto in_data = model::offset_in(
+                    areas_.data, repair::array_offset(shape, first, offset).value()))
+                chunk.data_block = *in_data / step_.leg.pool_block_bytes();
+        }
+        if (Status checked = check(chunk); !checked)
+            return checked;
+    }
+    return {};
+}
 
 /// Parity covers unallocated blocks too, and a rebuild depends on them, so all stripes count.
 Status LegScan::scan_stripes() {
@@ -221,7 +331,8 @@ Result<Content> LegScan::read_member(std::size_t member, const Extent& extent) {
     if (!content || !extent.metadata_block || !step_.leg.has_key())
         return content;
     const auto offset = model::locate(areas_.metadata, *extent.metadata_block * kBlock);
-    return decrypt_sectors(step_.key, model::sector_of(step_.leg), offset.value(), content->bytes)
+    return repair::crypt_sectors(repair::Direction::decrypt, step_.key, model::sector_of(step_.leg),
+                                 offset.value(), content->bytes)
         .map([&] { return *std::move(content); });
 }
 
@@ -233,7 +344,8 @@ Result<Content> LegScan::read_raw(std::size_t member, const Extent& extent) {
     if (io_.read(member, extent.offset, content.bytes))
         return content;
     std::string probe(kBlock, '\0');
-    const std::uint64_t last = step_.leg.members(static_cast<int>(member)).size_bytes() - kBlock;
+    const std::uint64_t last =
+        model::data_bytes(step_.leg.members(static_cast<int>(member))) - kBlock;
     if (!io_.read(member, last, probe) && !io_.read(member, 0, probe))
         return fail(Code::unavailable,
                     fmt::format("disk {} fails all reads", locate(member, extent.offset).first));
@@ -335,7 +447,8 @@ Status LegScan::confirm_suspects() {
 std::pair<std::string, std::uint64_t> LegScan::locate(std::size_t member,
                                                       std::uint64_t offset) const {
     const v1::LogicalDisk& record = step_.leg.members(static_cast<int>(member));
-    const auto place = model::locate(record, offset).value_or(model::DiskSlice{record.disk_uuid()});
+    const auto place = model::locate(record, model::position_of(record, offset))
+                           .value_or(model::DiskSlice{record.disk_uuid()});
     return {step_.members[member].disks.at(place.disk_uuid).name, place.offset};
 }
 
@@ -362,8 +475,8 @@ void LegScan::report_damaged_metadata() {
 
 }  // namespace
 
-Result<Progress> run_step(const Step& step, LegIo& io) {
-    return LegScan(step, io).run();
+Result<Progress> run_step(const Step& step, LegIo& io, const repair::LegAccess* checksums) {
+    return LegScan(step, io, checksums).run();
 }
 
 Result<Progress> run_simulated_step(const Step& step) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "base/result.h"
 #include "dnvme/v1/records.pb.h"
 #include "keys/secret.h"
+#include "repair/kernel_leg.h"
 
 /// One step of a scrub: a bounded amount of reading in one leg.
 namespace dnvme::scrub {
@@ -46,16 +48,21 @@ struct Step {
     v1::ScrubPass pass;                 ///< the state before the step
     std::uint64_t budget_bytes = 0;     ///< amount to read from one member, unless it finds faults
     keys::Secret key{};                 ///< the unwrapped v1::Leg.key of an encrypted leg
+    std::optional<repair::OwnedLeg> checksums{};  ///< set if the members have checksums
 };
 
 struct Progress {
     v1::ScrubPass pass;            ///< the state after the step
     std::uint64_t read_bytes = 0;  ///< largest amount read from any one member
+    repair::Outcome repairs{};     ///< of members with checksums
 };
 
 /// Runs one step. Errors: unavailable (a member does not respond, or the leg has changed), those of
 /// LegIo::drain(). The step can be repeated after an error.
-Result<Progress> run_step(const Step& step, LegIo& io);
+/// With @p checksums, the members verify themselves and damaged blocks are repaired. @p io then
+/// reads only the blocks whose checksums differ between the members.
+Result<Progress> run_step(const Step& step, LegIo& io,
+                          const repair::LegAccess* checksums = nullptr);
 
 /// Calls run_step() on this machine's devices while the array is complete and idle. First starts a
 /// requested parity recomputation. It can block for as long as a member hangs, so do not call it on

@@ -3,6 +3,7 @@
 #include "scrub/thin_metadata.h"
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include <isa-l/crc.h>
@@ -257,6 +258,61 @@ class MappingSearch {
     std::set<std::pair<std::uint64_t, std::uint64_t>> searched_;
 };
 
+/// Collects the mappings to a set of data blocks. A subtree that snapshots share is read once.
+class MappingCollector {
+  public:
+    using Mappings = std::vector<Mapping>;
+
+    MappingCollector(const ReadMetadata& read, const std::set<std::uint64_t>& blocks)
+        : read_(read), blocks_(blocks) {}
+
+    Result<Mappings> run() {
+        return read_typed(read_, 0, kSuperblockSalt)
+            .and_then([this](const std::string& superblock) {
+                return superblock.empty()
+                           ? damaged()
+                           : visit({.root = field_of(superblock, kMappingRootAt)}, true, 0);
+            });
+    }
+
+  private:
+    static Result<Mappings> damaged() {
+        return fail(Code::unavailable, "a mapping tree of the pool is damaged");
+    }
+
+    Result<Mappings> visit(const Subtree& tree, bool is_top, int depth) {
+        if (const auto known = visited_.find(tree.root); known != visited_.end())
+            return known->second;
+        const auto found = read_node(read_, tree, kWord);
+        if (!found || !*found || depth == kMaxDepth)
+            return found ? damaged() : pass(found.error());
+        const Node& node = **found;
+        Mappings all;
+        for (std::size_t i = 0; i < node.entries.size(); i++) {
+            const auto [key, value] = node.entries[i];
+            if (node.is_leaf && !is_top) {
+                if (blocks_.contains(value >> kTimeBits))
+                    all.push_back({.thin_block = key, .data_block = value >> kTimeBits});
+                continue;
+            }
+            const auto below = node.is_leaf ? visit({.root = value}, false, 0)
+                                            : visit(node.child(i, tree), is_top, depth + 1);
+            if (!below)
+                return below;
+            for (const Mapping& mapping : *below) {
+                all.push_back(mapping);
+                if (node.is_leaf)
+                    all.back().thin_id = static_cast<std::uint32_t>(key);
+            }
+        }
+        return visited_[tree.root] = all;
+    }
+
+    const ReadMetadata& read_;
+    const std::set<std::uint64_t>& blocks_;
+    std::map<std::uint64_t, Mappings> visited_;  ///< by the root of the subtree
+};
+
 Result<Allocations> with_retries(Result<Allocations> (*look_up)(const ReadMetadata&, std::uint64_t),
                                  const ReadMetadata& read, std::uint64_t from) {
     auto found = look_up(read, from);
@@ -290,6 +346,16 @@ Result<Allocations> used_data(const ReadMetadata& read, std::uint64_t from) {
 Result<std::set<std::uint64_t>> unmapped_data(const ReadMetadata& read,
                                               std::set<std::uint64_t> blocks) {
     return MappingSearch(read, std::move(blocks)).run();
+}
+
+Result<std::vector<Mapping>> mappings_to(const ReadMetadata& read,
+                                         const std::set<std::uint64_t>& blocks) {
+    if (blocks.empty())
+        return std::vector<Mapping>();
+    auto found = MappingCollector(read, blocks).run();
+    for (int attempt = 1; attempt < kLookupAttempts && !found; attempt++)
+        found = MappingCollector(read, blocks).run();
+    return found;
 }
 
 }  // namespace dnvme::scrub

@@ -44,4 +44,18 @@ Result<Allocations> used_data(const ReadMetadata& read, std::uint64_t from);
 Result<std::set<std::uint64_t>> unmapped_data(const ReadMetadata& read,
                                               std::set<std::uint64_t> blocks);
 
+/// A block of a thin device, and the data block that it maps to.
+struct Mapping {
+    std::uint32_t thin_id = 0;
+    std::uint64_t thin_block = 0;
+    std::uint64_t data_block = 0;
+
+    bool operator==(const Mapping&) const = default;
+};
+
+/// Returns all mappings to the data @p blocks. This reads all mapping trees. Errors: those of
+/// @p read, unavailable (a tree is damaged, or keeps changing).
+Result<std::vector<Mapping>> mappings_to(const ReadMetadata& read,
+                                         const std::set<std::uint64_t>& blocks);
+
 }  // namespace dnvme::scrub

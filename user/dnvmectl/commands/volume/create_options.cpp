@@ -75,6 +75,9 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_thin(arguments.thin);
     request.set_preallocate(arguments.preallocate);
     request.set_encrypt(arguments.encrypt);
+    if (arguments.checksums) {
+        request.set_checksums(true);
+    }
     request.set_tls(arguments.tls);
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
     request.set_actives(arguments.actives);
@@ -110,6 +113,8 @@ void add_volume_options(CLI::App& verb, VolumeCreateOptions& arguments) {
                   "Zero and map all blocks in the background; not with --thin");
     verb.add_flag("--encrypt", arguments.encrypt,
                   "Encrypt the volume, its snapshots and its clones on the disks");
+    verb.add_flag("--checksums", arguments.checksums,
+                  "Detect damaged blocks, and repair them from other members");
     add_parsed(verb, "--tls", arguments.tls,
                "Connections that use TLS: hosts, nodes, all or none (default: none)",
                api::parse_tls)

@@ -248,7 +248,7 @@ class Replacement {
         const bool shares =
             from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
             model::Topology(cluster_).has_member_on(volume.legs(number.leg), to_.node());
-        v1::LogicalDisk member = plan::new_member(to_, 0, 0, unix_now());
+        v1::LogicalDisk member = plan::new_member(volume.legs(number.leg), to_, 0, 0, unix_now());
         const bool copies = is_copied(volume, number);
         const v1::Leg& leg = vacate(volume, number, copies);
         if (const auto taken = allocator_.allocate(volume, leg, member, bytes); !taken) {

@@ -8,12 +8,14 @@
 #include <fmt/ranges.h>
 
 #include "agent/found_disks.h"
+#include "base/unix_time.h"
 #include "base/uuid.h"
 #include "health/node_status.h"
 #include "model/cluster_keys.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
 #include "model/encryption.h"
+#include "model/feature_level.h"
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/parity.h"
@@ -220,7 +222,8 @@ Result<plan::PlacedLegs> place(const Context& context, const v1::VolumeSpec& spe
                                            .layout = layout.leg,
                                            .rules = requested_rules(spec),
                                            .pins = *pins,
-                                           .sector_bytes = geometry.sector});
+                                           .sector_bytes = geometry.sector,
+                                           .checksums = spec.checksums()});
 }
 
 /// Records the placement rules of the request, if there are any.
@@ -336,6 +339,16 @@ Result<VolumeDesign> with_lease(const v1::VolumeSpec& spec, VolumeDesign design)
     return design;
 }
 
+/// The first scrub is due at a time that depends on the uuid, so that the scrubs of volumes that
+/// were created together do not coincide.
+void schedule_scrubs(v1::Volume& volume) {
+    constexpr std::uint32_t kInterval = 30 * 24 * 3600;
+    const auto advance =
+        static_cast<std::int64_t>(std::hash<std::string>()(volume.uuid()) % (kInterval / 2));
+    volume.mutable_scrub()->set_interval_s(kInterval);
+    volume.mutable_scrub()->set_next_unix_s(unix_now() + kInterval - advance);
+}
+
 /// Applies the options that each leg records. Their size and provisioning are set already.
 Status set_leg_options(const model::Cluster& cluster, v1::VolumeSpec spec, v1::Volume& volume) {
     spec.clear_size_bytes();
@@ -352,6 +365,9 @@ Status set_leg_options(const model::Cluster& cluster, v1::VolumeSpec spec, v1::V
             return pass(key.error(), "cannot encrypt the volume");
         }
         *leg.mutable_key() = *std::move(key);
+    }
+    if (spec.checksums()) {
+        schedule_scrubs(volume);
     }
     return model::set_rebuild_rate(volume, spec.rebuild_bytes_per_s());
 }
@@ -409,6 +425,12 @@ Result<VolumeDesign> design_volume(const Context& context, const std::string& na
     if (spec.thin() && spec.preallocate()) {
         return fail(Code::invalid,
                     "a volume cannot be both thin and preallocated: use --thin or --preallocate");
+    }
+    if (spec.has_checksums() &&
+        model::feature_level(context.cluster.self) < model::kChecksumLevel) {
+        return fail(Code::precondition,
+                    fmt::format("checksums need feature level {}: upgrade all nodes first",
+                                model::kChecksumLevel));
     }
     auto layout =
         plan::layout_volume(spec.size_bytes(), geometry->legs, geometry->chunk, geometry->shape);

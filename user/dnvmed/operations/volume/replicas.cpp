@@ -222,6 +222,7 @@ Status check_replica_options(v1::VolumeSpec spec) {
     spec.clear_sector_bytes();
     spec.clear_thin();
     spec.clear_encrypt();
+    spec.clear_checksums();
     spec.clear_labels();
     spec.mutable_placement()->clear_rules();
     if (spec.placement().ByteSizeLong() == 0) {
@@ -234,7 +235,7 @@ Status check_replica_options(v1::VolumeSpec spec) {
                ? Status()
                : fail(Code::invalid,
                       "a volume with replicas takes only --size, --sector-size, --thin, --encrypt, "
-                      "--label, --include and --exclude: omit the other options");
+                      "--checksums, --label, --include and --exclude: omit the other options");
 }
 
 Result<std::uint64_t> replicated_size(std::uint64_t bytes) {

@@ -7,6 +7,7 @@
 #include "base/size.h"
 #include "base/unix_time.h"
 #include "health/node_status.h"
+#include "model/checksums.h"
 #include "model/find_uuid.h"
 #include "model/layout.h"
 #include "model/owner_change.h"
@@ -58,11 +59,18 @@ void apply_scrub_request(const v1::ScrubVolumeRequest& request, v1::Scrub& recor
 }
 
 void explain_scrub_start(const std::vector<const v1::Volume*>& parts, Intent& intent) {
-    intent.notes.emplace_back(
-        model::has_raid(parts.front()->redundancy())
-            ? "the scrub compares the members and changes no data"
-            : "there is only one copy: the scrub finds unreadable sectors and damaged pool "
-              "metadata, but cannot detect wrong data");
+    const bool has_copies = model::has_raid(parts.front()->redundancy());
+    if (model::has_checksums(*parts.front())) {
+        intent.notes.emplace_back(
+            has_copies ? "the scrub verifies all checksums and repairs damaged blocks"
+                       : "the scrub verifies all checksums; there is no other copy to repair from");
+    } else {
+        intent.notes.emplace_back(
+            has_copies
+                ? "the scrub compares the members and changes no data"
+                : "there is only one copy: the scrub finds unreadable sectors and damaged pool "
+                  "metadata, but cannot detect wrong data");
+    }
     if (!std::ranges::all_of(parts, [](const auto* part) { return model::is_in_sync(*part); })) {
         intent.warnings.emplace_back("the scrub pauses at each leg until its members are in sync");
     }

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 #include <linux/dm-dnvme.h>
 
+#include "model/checksums.h"
 #include "model/growth.h"
 #include "model/layout.h"
 #include "model/migration.h"
@@ -338,16 +339,16 @@ std::uint64_t DesiredBuilder::usable_member_bytes(const v1::Volume& volume, cons
                                                   std::set<std::string>& late) const {
     const std::uint64_t array = sectors_there(kRaidKind.dm_uuid(leg.uuid()));
     const model::Shape shape = model::shape_of(volume).value();
-    std::uint64_t usable = leg.members(0).size_bytes();
+    std::uint64_t usable = model::data_bytes(leg.members(0));
     for (const v1::LogicalDisk& member : leg.members()) {
-        std::uint64_t bytes = member.size_bytes();
+        std::uint64_t bytes = model::data_bytes(member);
         if (member.sync() == v1::LogicalDisk::IN_SYNC)
             bytes = reach_.size_there(volume, member);
         else if (model::has_parity(volume.redundancy()) && array != 0)
             bytes = member_bytes_for(
                 shape, Scope::disk,
                 kRaidMetadata + array * model::kSector / model::data_members(shape));
-        if (bytes < member.size_bytes())
+        if (bytes < model::data_bytes(member))
             late.insert(reach_.where(member));
         usable = std::min(usable, bytes);
     }

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <charconv>
 
+#include <linux/dm-dnvme-member.h>
 #include <linux/dm-dnvme.h>
 
+#include "model/checksums.h"
+#include "model/layout.h"
 #include "plan/state/references.h"
 
 namespace dnvme::plan {
@@ -57,15 +60,24 @@ std::string_view leg_device(const DmDevice& gate) {
     return gate.table.empty() ? std::string_view() : leg_device(gate.table[0]);
 }
 
+Extent base_extent(const DmTarget& target) {
+    const bool is_member = target.type == DNVME_MEMBER_TARGET;
+    if (!is_member && target.type != "linear")
+        return {.disk = leg_device(target),
+                .offset = number_in(word_at(target.params, kOffset)),
+                .length = target.length_sectors};
+    const std::uint64_t bytes = target.length_sectors * model::kSector;
+    return {.disk = word_at(target.params, 0),
+            .offset = number_in(word_at(target.params, 1)),
+            .length = (is_member ? model::space_for(true, model::data_in_device(bytes)) : bytes) /
+                      model::kSector};
+}
+
 std::vector<Extent> disk_extents(const DmDevice& device) {
     std::vector<Extent> extents;
     for (const DmTarget& target : device.table) {
-        const bool is_linear = target.type == "linear";
-        const std::string_view below = is_linear ? word_at(target.params, 0) : leg_device(target);
-        if (is_disk_reference(below))
-            extents.push_back({.disk = below,
-                               .offset = number_in(word_at(target.params, is_linear ? 1 : kOffset)),
-                               .length = target.length_sectors});
+        if (const Extent base = base_extent(target); is_disk_reference(base.disk))
+            extents.push_back(base);
     }
     return extents;
 }

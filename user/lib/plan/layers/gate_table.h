@@ -32,5 +32,8 @@ std::string_view leg_device(const DmTarget& target);
 std::string_view leg_device(const DmDevice& gate);
 /// The ranges of disks that a gate or a linear device maps directly, in order.
 std::vector<Extent> disk_extents(const DmDevice& device);
+/// The part of the device below that a linear target, a member or a gate maps. That device need not
+/// be a disk.
+Extent base_extent(const DmTarget& target);
 
 }  // namespace dnvme::plan

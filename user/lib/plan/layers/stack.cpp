@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/words.h"
+#include "model/checksums.h"
 #include "model/moves.h"
 
 namespace dnvme::plan {
@@ -92,9 +93,9 @@ void wipe_members(DevicePlan& plan, const LegSpec& spec) {
 
 std::vector<LayerFactory> standard_stack() {
     return {
-        make_slices_layer, make_disk_gate_layer, make_member_gate_layer, make_raid_layer,
-        make_crypt_layer,  make_pool_layer,      make_thin_layer,        make_lease_gate_layer,
-        make_copy_layer,   make_frontend_layer,
+        make_slices_layer,     make_checksum_layer, make_disk_gate_layer, make_member_gate_layer,
+        make_raid_layer,       make_crypt_layer,    make_pool_layer,      make_thin_layer,
+        make_lease_gate_layer, make_copy_layer,     make_frontend_layer,
     };
 }
 
@@ -125,7 +126,7 @@ std::uint64_t capacity_of(const model::Shape& shape, Scope top, std::uint64_t me
 
 std::uint64_t gate_bytes(const v1::Volume& volume, const v1::LogicalDisk& member) {
     return capacity_of(model::shape_of(volume).value_or(model::Shape()), Scope::disk,
-                       member.size_bytes());
+                       model::data_bytes(member));
 }
 
 std::vector<std::string> member_parts(const v1::LogicalDisk& member) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "plan/layers/checksums/checksums.h"
 #include "plan/layers/copy/copy.h"
 #include "plan/layers/crypt/crypt.h"
 #include "plan/layers/frontend/frontend.h"
@@ -22,11 +23,11 @@ std::vector<LayerFactory> standard_stack();
 /// For tests of further layers. No other thread may use the stack during the call.
 void replace_stack(const std::vector<LayerFactory>& factories);
 
-/// The member size with which the layers up to the scope @p top offer @p bytes.
+/// The model::data_bytes() of a member with which the layers up to the scope @p top offer @p bytes.
 std::uint64_t member_bytes_for(const model::Shape& shape, Scope top, std::uint64_t bytes);
 /// Inverse of member_bytes_for().
 std::uint64_t capacity_of(const model::Shape& shape, Scope top, std::uint64_t member_bytes);
-/// The size of the disk gate of @p member, which is the size that the owner's layers can use.
+/// The part of the disk gate of @p member that the owner's layers can use.
 std::uint64_t gate_bytes(const v1::Volume& volume, const v1::LogicalDisk& member);
 
 // The dm uuids of all devices that a volume can have on any node, bottom-up. This includes devices

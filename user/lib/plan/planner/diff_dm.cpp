@@ -51,10 +51,10 @@ bool becomes_standby_gate(const DmDevice& actual, const DmDevice& wanted) {
 /// Whether @p uuid holds the slices of a gate that stays. If a restored record lacks the slices,
 /// the smaller gate is then rejected instead of recreated.
 bool carries_gate(const Diff& diff, const KernelState& actual, const std::string& uuid) {
+    const auto stays = [&](const DmDevice* above) { return diff.wanted.dm.contains(above->uuid); };
     return is_kind(uuid, kSlicesKind) && !diff.wanted.dm.contains(uuid) &&
-           std::ranges::any_of(devices_above(actual, kGateKind, uuid), [&](const DmDevice* gate) {
-               return diff.wanted.dm.contains(gate->uuid);
-           });
+           (std::ranges::any_of(devices_above(actual, kGateKind, uuid), stays) ||
+            std::ranges::any_of(devices_above(actual, kSumsKind, uuid), stays));
 }
 
 /// A device with the wrong name is recreated, not renamed. So is a thin device that becomes absent

@@ -54,7 +54,7 @@ void Orderer::release() {
     }
 }
 
-/// Reloads the gate of a member, or the slices below it, if a disk has returned under another
+/// Reloads the gate of a member, or the device below it, if a disk has returned under another
 /// device number. This includes a gate that the plan removes, because a releasing owner must drain
 /// through it first. The gate keeps its epoch and its size.
 ///
@@ -67,13 +67,15 @@ void Orderer::follow_disk(const v1::Volume& volume, const v1::Leg& leg,
     if (there == actual_.dm.end() || desired_.fence.contains(uuid) || !has_legs(there->second) ||
         !there->second.table[0].params.starts_with(std::to_string(leg.epoch()) + " "))
         return;
-    // A gate that does not use the further slices yet is within the first one.
+    const DmDevice* lowest = &there->second;
+    for (auto below = dm_devices_below(*lowest);
+         !below.empty() && actual_.dm.contains(*below.begin()); below = dm_devices_below(*lowest))
+        lowest = &actual_.dm.at(*below.begin());
+    const DmDevice& old = *lowest;
+    // A member that does not use the further slices yet is within the first one.
     v1::LogicalDisk mapped = member;
-    const auto slices = actual_.dm.find(kSlicesKind.dm_uuid(member.uuid()));
-    const bool on_slices = slices != actual_.dm.end() && !dm_devices_below(there->second).empty();
-    if (!on_slices)
+    if (!is_kind(old.uuid, kSlicesKind))
         mapped.clear_further_slices();
-    const DmDevice& old = on_slices ? slices->second : there->second;
     const DmDevice device = cut_to(
         disk_devices({.volume = volume, .leg = leg, .drain_ms = desired_.drain_ms}, mapped).front(),
         old.sectors());

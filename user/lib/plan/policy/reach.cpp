@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/layout.h"
 #include "model/moves.h"
@@ -126,7 +127,8 @@ std::uint64_t Reach::size_there(const v1::Volume& volume, const v1::LogicalDisk&
     if (const auto leg = served_.find(member.disk_uuid()); leg != served_.end())
         return std::min(leg->second, member.size_bytes());
     const std::uint64_t seen = size_seen(member);
-    return seen != 0 ? member_bytes_for(shape, Scope::disk, seen) : member.size_bytes();
+    return seen != 0 ? member_bytes_for(shape, Scope::disk, model::data_in_device(seen))
+                     : model::data_bytes(member);
 }
 
 std::string Reach::missing_disk(const v1::LogicalDisk& member) const {

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "model/checksums.h"
 #include "model/cluster.h"
 #include "model/names.h"
 #include "model/slices.h"
@@ -60,12 +61,12 @@ class Reach {
         return why_absent(member).empty();
     }
     /// Returns the currently usable size of a member in bytes: the exported size if it is remote,
-    /// the size of its existing devices if it is missing, and the full size if it is local. It
-    /// includes the space of the layers below the disk gate.
+    /// the size of its existing devices if it is missing, and the full size if it is local. It is
+    /// comparable with model::data_bytes().
     [[nodiscard]] std::uint64_t size_there(const v1::Volume& volume,
                                            const v1::LogicalDisk& member) const;
     [[nodiscard]] bool has_grown(const v1::Volume& volume, const v1::LogicalDisk& member) const {
-        return size_there(volume, member) >= member.size_bytes();
+        return size_there(volume, member) >= model::data_bytes(member);
     }
     /// Describes the location of a member, such as "disk d2 on node n1".
     [[nodiscard]] std::string where(const v1::LogicalDisk& member) const {

@@ -75,7 +75,7 @@ bool keeps_held_io(const plan::DmDevice& device) {
             return std::find(words.begin(), words.end(), option) != words.end();
         };
         return target.type == DNVME_TARGET_NAME &&
-               (has(DNVME_OPT_HOLD_ON_ERROR) || has(DNVME_OPT_LEASE_MS));
+               (has(DNVME_OPT_HOLD_ON_ERROR) || has(DNVME_OPT_REPAIR) || has(DNVME_OPT_LEASE_MS));
     });
 }
 

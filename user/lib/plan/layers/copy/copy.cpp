@@ -110,7 +110,8 @@ DmDevice member_copy_device(const LegSpec& spec, const v1::LogicalDisk& member,
                             const std::string& from, const std::string& to) {
     return make_device(
         kCopyKind, member.successor().uuid(), gate_bytes(spec.volume, member), DNVME_COPY_TARGET,
-        fmt::format("{} {} {}", from, to, spec.leg.rebuild_bytes_per_s() / model::kKiB));
+        fmt::format("{} {} {}{}", from, to, spec.leg.rebuild_bytes_per_s() / model::kKiB,
+                    member.checksums() ? " " DNVME_OPT_REPAIR : ""));
 }
 
 const DmDevice* find_copy_to(const KernelState& state, const v1::LogicalDisk& successor) {

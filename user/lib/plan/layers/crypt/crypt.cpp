@@ -19,7 +19,7 @@ constexpr std::size_t kCryptDeviceWord = 3;
 constexpr std::uint64_t kPoolSuperblockBytes = 4096;
 
 /// In the order in which dm-crypt prints them. The cipher, the sector size and the numbering of the
-/// sectors are part of the on-disk format, and scrub/xts.h depends on them.
+/// sectors are part of the on-disk format, and repair/xts.h depends on them.
 ///
 /// The workqueues stay on, because a write waits for memory while a gate below holds earlier ones,
 /// and must not block its submitter. Without submit_from_crypt_cpus, one thread would take all

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <linux/dm-dnvme.h>
 
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/layout.h"
 #include "model/sectors.h"
@@ -64,6 +65,8 @@ DmDevice stripe_device(const v1::Volume& volume, std::uint32_t controller, std::
     // Only a frontend directly above the thin devices sees all their writes and discards.
     if (owner && !model::is_multi_active(volume) && !model::is_read_only(volume))
         options += thin_options(volume);
+    if (owner && model::has_checksums(volume))
+        options += fmt::format(" {} {}", DNVME_OPT_LOST_MARKER, model::lost_marker(volume));
     return make_device(kFrontendKind, uuid, volume.size_bytes(), "dnvme",
                        fmt::format("{} {} {} {}", volume.epoch(), volume.chunk_bytes() / kSector,
                                    legs, with_block_size(options, model::sector_of(volume))));

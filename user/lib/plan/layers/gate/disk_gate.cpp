@@ -5,6 +5,7 @@
 #include <linux/dm-dnvme.h>
 
 #include "base/words.h"
+#include "model/checksums.h"
 #include "model/sectors.h"
 #include "model/slices.h"
 #include "plan/layers/gate/status.h"
@@ -63,13 +64,9 @@ class DiskGateLayer : public Layer {
     }
     void add_member_devices(const LegSpec& spec, const v1::LogicalDisk& member,
                             std::vector<DmDevice>& devices) const override {
-        std::string below = dm_reference(devices.back().uuid) + " 0";
-        if (devices.size() == 1 && member.further_slices().empty()) {
-            below = devices.back().table.at(0).params;
-            devices.clear();
-        }
-        devices.push_back(client_gate(spec.leg, member.uuid(), gate_bytes(spec.volume, member),
-                                      "1 " + below, spec.drain_ms));
+        const std::string below = take_base(member, devices);
+        const auto bytes = model::device_bytes(member.checksums(), gate_bytes(spec.volume, member));
+        devices.push_back(client_gate(spec.leg, member.uuid(), bytes, "1 " + below, spec.drain_ms));
     }
     [[nodiscard]] std::vector<const char*> modules(const v1::Volume& /*volume*/) const override {
         return {"dm_dnvme"};
@@ -92,10 +89,8 @@ class DiskGateLayer : public Layer {
     [[nodiscard]] std::vector<SizeRequirement> requirements(const DmTarget& target) const override {
         if (target.type != DNVME_TARGET_NAME)
             return {};
-        if (const std::string_view disk = leg_device(target); is_disk_reference(disk))
-            return {
-                {.reference = std::string(disk),
-                 .sectors = disk_extents({.uuid = "", .name = "", .table = {target}}).at(0).end()}};
+        if (const Extent base = base_extent(target); is_disk_reference(base.disk))
+            return {{.reference = std::string(base.disk), .sectors = base.end()}};
         auto legs = split_words(target.params.substr(0, target.params.find(DNVME_OPT_PROBE)));
         std::erase_if(legs, [](const std::string& word) { return !word.starts_with('{'); });
         std::vector<SizeRequirement> sizes;
@@ -111,6 +106,14 @@ class DiskGateLayer : public Layer {
 std::string with_block_size(std::string options, std::uint32_t sector_bytes) {
     options += block_size_option(sector_bytes);
     return with_count(options);
+}
+
+std::string take_base(const v1::LogicalDisk& member, std::vector<DmDevice>& devices) {
+    if (!is_kind(devices.back().uuid, kSlicesKind) || !member.further_slices().empty())
+        return dm_reference(devices.back().uuid) + " 0";
+    std::string place = std::move(devices.back().table.at(0).params);
+    devices.pop_back();
+    return place;
 }
 
 std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote) {

@@ -9,7 +9,7 @@
 /// - The lease gate, above the thin volume, holds I/O when the read lease has expired.
 namespace dnvme::plan {
 
-/// Concatenates the slices of a member. It is omitted if a gate is directly above a single slice.
+/// Concatenates the slices of a member. It is omitted if the member has a single slice.
 inline constexpr DeviceKind kSlicesKind{.name = "slices", .maps_disks = true};
 /// The disk gate.
 inline constexpr DeviceKind kGateKind{.name = "gate",
@@ -47,6 +47,9 @@ inline constexpr std::uint64_t kGateChunkSectors = 8;
 /// device below may have smaller sectors, or may not exist.
 std::string with_block_size(std::string options, std::uint32_t sector_bytes);
 
+/// Returns "<device> <offset>" for the next device of @p member above @p devices. A single slice is
+/// removed from @p devices, and its place on the disk is returned.
+std::string take_base(const v1::LogicalDisk& member, std::vector<DmDevice>& devices);
 /// Returns the reference through which a member is accessed: its gate, or its NVMe device if
 /// remote.
 std::string member_reference(const v1::LogicalDisk& member, const RemoteMembers& remote);

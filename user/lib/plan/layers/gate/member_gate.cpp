@@ -21,10 +21,19 @@ using model::kSector;
 
 namespace {
 
+using Options = std::vector<const char*>;
+
+/// Returns @p options for a gate over @p member.
+Options with_repair(const v1::LogicalDisk& member,
+                    Options options = {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_WRITE_THROUGH}) {
+    if (member.checksums())
+        options.push_back(DNVME_OPT_REPAIR);
+    return options;
+}
+
 /// <epoch> <chunk> 1 <device> <offset> <#opts> <opt>...
 std::string member_gate(const v1::Leg& leg, const std::string& below, std::uint64_t offset_bytes,
-                        std::initializer_list<const char*> options = {DNVME_OPT_HOLD_ON_ERROR,
-                                                                      DNVME_OPT_WRITE_THROUGH}) {
+                        const Options& options) {
     return fmt::format("{} {} 1 {} {} {} {}", leg.epoch(), kGateChunkSectors, below,
                        offset_bytes / kSector, options.size(), fmt::join(options, " "));
 }
@@ -39,18 +48,29 @@ DmDevice with_word(DmDevice gate, const std::string& before, const std::string& 
     return gate;
 }
 
-/// Without redundancy, a member gate exists only if the member or the volume can become unreachable
+/// Without redundancy, errors are held only if the member or the volume can become unreachable
 /// (invariant 7), or while the leg moves.
+bool holds_errors(const v1::Volume& volume, const v1::LogicalDisk& member,
+                  const RemoteMembers& remote) {
+    return remote.contains(member.uuid()) || model::has_lease(volume) || member.has_successor();
+}
+
 bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& member,
                           const RemoteMembers& remote) {
     return !model::has_raid(volume.redundancy()) &&
-           (remote.contains(member.uuid()) || model::has_lease(volume) || member.has_successor());
+           (holds_errors(volume, member, remote) || member.checksums());
+}
+
+/// The gate of an only member that passes all errors up, except those that a repair can resolve.
+DmDevice repair_gate(const LegSpec& spec, const v1::LogicalDisk& member, const std::string& below) {
+    return make_device(kRdataKind, model::gate_uuid(member), gate_bytes(spec.volume, member),
+                       "dnvme", member_gate(spec.leg, below, 0, with_repair(member, {})));
 }
 
 /// The gate over the superblock and bitmap of a RAID member.
 DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
     return make_device(kRmetaKind, model::gate_uuid(member), kRaidMetadata, "dnvme",
-                       member_gate(leg, below, 0));
+                       member_gate(leg, below, 0, with_repair(member)));
 }
 
 /// The gate over the rest. Its completed writes are on stable media, so a region that the bitmap
@@ -59,7 +79,7 @@ DmDevice rdata_device(const LegSpec& spec, const v1::LogicalDisk& member,
                       const std::string& below) {
     return make_device(kRdataKind, model::gate_uuid(member),
                        gate_bytes(spec.volume, member) - kRaidMetadata, "dnvme",
-                       member_gate(spec.leg, below, kRaidMetadata));
+                       member_gate(spec.leg, below, kRaidMetadata, with_repair(member)));
 }
 
 /// Returns @p gate stacked directly on the side of its copy device that is @p member. Returns
@@ -107,7 +127,10 @@ std::optional<std::string> gate_below_new_pool(const DevicePlan& plan, const Leg
         !plan.create.contains(kThinKind.dm_uuid(spec.leg.uuid())))
         return std::nullopt;
     std::string gate = kRdataKind.dm_uuid(model::gate_uuid(spec.leg.members(0)));
-    return plan.wanted.dm.contains(gate) ? std::optional(std::move(gate)) : std::nullopt;
+    const auto wanted = plan.wanted.dm.find(gate);
+    return wanted != plan.wanted.dm.end() && for_assembly(wanted->second) != wanted->second
+               ? std::optional(std::move(gate))
+               : std::nullopt;
 }
 
 /// Reopens the failed or fenced gate over a leg volume that this node serves again.
@@ -147,7 +170,9 @@ class MemberGateLayer : public Layer {
             below = dm_reference(devices.back().uuid);
         }
         if (has_only_member_gate(spec.volume, member, spec.remote))
-            devices.push_back(only_member_gate(spec.volume, spec.leg, member, below));
+            devices.push_back(holds_errors(spec.volume, member, spec.remote)
+                                  ? only_member_gate(spec.volume, spec.leg, member, below)
+                                  : repair_gate(spec, member, below));
         if (model::has_raid(spec.volume.redundancy())) {
             devices.push_back(rmeta_device(spec.leg, member, below));
             devices.push_back(rdata_device(spec, member, below));
@@ -198,7 +223,8 @@ DmDevice only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
                           const v1::LogicalDisk& member, const std::string& below) {
     return make_device(
         kRdataKind, model::gate_uuid(member), gate_bytes(volume, member), "dnvme",
-        member_gate(leg, below, 0, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS}));
+        member_gate(leg, below, 0,
+                    with_repair(member, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS})));
 }
 
 std::string origin_gate_uuid(const v1::Volume& volume) {

@@ -25,7 +25,7 @@ struct LegLayout {
     std::uint64_t pool_metadata;  ///< multiple of 1 MiB
     std::uint64_t pool_data;      ///< whole blocks; covers pool_demand unless `thin` is set
     bool thin;                    ///< pool_data starts smaller and grows on demand
-    std::uint64_t member;  ///< size of each logical disk, including the space of all lower layers
+    std::uint64_t member;  ///< model::data_bytes() of each member, which all lower layers share
     std::uint64_t pool_spare = 0;   ///< whole blocks beyond pool_data that replace leaked blocks
     std::uint64_t pool_demand = 0;  ///< see v1::Leg.pool_demand_bytes
 };

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
@@ -36,7 +37,7 @@ LegLayout present_layout(const v1::Volume& volume) {
             std::max(layout.pool_data, leg.pool_data_bytes() - leg.pool_spare_bytes());
         layout.pool_spare = std::max(layout.pool_spare, leg.pool_spare_bytes());
         layout.pool_demand = std::max(layout.pool_demand, leg.pool_demand_bytes());
-        layout.member = std::max(layout.member, leg.members(0).size_bytes());
+        layout.member = std::max(layout.member, model::data_bytes(leg.members(0)));
     }
     return layout;
 }
@@ -219,13 +220,13 @@ void cut_pool(v1::Leg& leg, std::uint64_t capacity) {
 
 v1::Volume on_members_of(v1::Volume volume, std::uint64_t member_bytes) {
     // A member that is smaller than the initial member size is only partly built.
-    if (member_bytes >= volume.legs(0).members(0).size_bytes() ||
+    if (member_bytes >= model::data_bytes(volume.legs(0).members(0)) ||
         member_bytes < least_member_bytes(volume))
         return volume;
     const std::uint64_t capacity = capacity_of(*model::shape_of(volume), Scope::leg, member_bytes);
     for (v1::Leg& leg : *volume.mutable_legs()) {
         for (v1::LogicalDisk& member : *leg.mutable_members())
-            model::cut_member(member, member_bytes);
+            model::cut_member(member, model::space_for(member.checksums(), member_bytes));
         if (!model::is_multi_active(volume))
             cut_pool(leg, capacity);
     }

@@ -42,7 +42,7 @@ class ReplaceTest : public Machine {
         const v1::Disk& disk = loaded.cluster.disks.at(with);
         plan::replace_member(
             volume, {},
-            plan::new_member(disk, disk.data_offset_bytes(), member(0).size_bytes(), 1));
+            plan::new_member({}, disk, disk.data_offset_bytes(), member(0).size_bytes(), 1));
         ASSERT_DONE(store::Change(loaded).put(volume).commit(*store_));
     }
     Status create_on(const std::string& disk) {

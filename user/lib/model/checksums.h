@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "dnvme/v1/records.pb.h"
+
+/// The sizes and addresses of members with checksums. Documentation/internals/member-format.md
+/// describes their format. All sizes are in bytes, and sizes of members are multiples of 1 MiB.
+/// Pure.
+namespace dnvme::model {
+
+/// Whether the new members of the volume get checksums. Precondition: it has legs.
+inline bool has_checksums(const v1::Volume& volume) {
+    return volume.legs(0).checksums();
+}
+
+/// The disk space that a member needs to hold @p data_bytes.
+std::uint64_t space_for(bool checksums, std::uint64_t data_bytes);
+/// The data that @p member can hold. It is the same for all members of a leg.
+std::uint64_t data_bytes(const v1::LogicalDisk& member);
+/// The position of a byte of data in the concatenated slices of @p member.
+std::uint64_t position_of(const v1::LogicalDisk& member, std::uint64_t data_offset);
+
+/// The size of the block device of a member. With checksums, it includes the windows.
+std::uint64_t device_bytes(bool checksums, std::uint64_t data_bytes);
+/// Whether a device of this size is a member with checksums.
+bool has_windows(std::uint64_t device_bytes);
+/// Inverse of device_bytes().
+std::uint64_t data_in_device(std::uint64_t device_bytes);
+
+/// The 32 hexadecimal digits that mark a lost sector in the pools of @p volume. Hosts cannot know
+/// them. Precondition: the volume has legs.
+std::string lost_marker(const v1::Volume& volume);
+
+}  // namespace dnvme::model

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "repair/member.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
+#include <endian.h>
+#include <fcntl.h>
+#include <isa-l/crc.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "model/checksums.h"
+
+namespace dnvme::repair {
+namespace {
+
+off_t window_position(std::uint64_t window, std::uint64_t offset) {
+    return static_cast<off_t>(DNVME_MEMBER_WINDOWS_START +
+                              (offset / kExtentBytes * DNVME_MEMBER_WINDOWS + window) *
+                                  kExtentBytes +
+                              offset % kExtentBytes);
+}
+
+class KernelMember final : public MemberIo {
+  public:
+    KernelMember(std::string path, Fd reader)
+        : path_(std::move(path)), reader_(std::move(reader)) {}
+
+    Result<Report> inspect(std::uint64_t extent) override {
+        return ask<dnvme_member_report>(DNVME_WINDOW_INSPECT, extent).map([](const auto& reply) {
+            Report report;
+            for (std::size_t i = 0; i < kExtentBlocks; i++) {
+                report.verdicts.at(i) = std::min(Verdict{reply.verdict[i]}, Verdict::lost);
+                report.crcs.at(i) = le32toh(reply.crc[i]);
+            }
+            return report;
+        });
+    }
+
+    Result<std::optional<std::uint64_t>> next_unchecked(std::uint64_t extent) override {
+        return ask<dnvme_member_summary>(DNVME_WINDOW_SUMMARY, extent).map([](const auto& reply) {
+            const std::uint64_t next = le32toh(reply.next_unchecked);
+            return next == DNVME_MEMBER_NO_EXTENT ? std::nullopt : std::optional(next);
+        });
+    }
+
+    Result<std::string> read(std::uint64_t offset, std::size_t size) override {
+        return fill(window_position(DNVME_WINDOW_RAW, offset), size).map([&] {
+            return std::string(buffer_->bytes.data(), size);
+        });
+    }
+
+    /// udev probes a device after a writer has closed it, so only a repair opens it for writing.
+    /// The reader keeps the name from being reused.
+    Status write(Window window, std::uint64_t offset, std::string_view data) override {
+        if (!writer_.valid())
+            writer_ = Fd(::open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
+        std::ranges::copy(data, buffer_->bytes.begin());
+        if (!writer_.valid() || ::pwrite(writer_.get(), buffer_->bytes.data(), data.size(),
+                                         window_position(static_cast<std::uint64_t>(window),
+                                                         offset)) != std::ssize(data))
+            return fail_errno(errno, "write to " + path_);
+        return {};
+    }
+
+  private:
+    struct alignas(kBlockBytes) Buffer {
+        std::array<char, kExtentBytes> bytes;
+    };
+
+    Status fill(off_t position, std::size_t size) {
+        errno = ENXIO;  // for a read beyond the end
+        if (::pread(reader_.get(), buffer_->bytes.data(), size, position) !=
+            static_cast<ssize_t>(size))
+            return fail_errno(errno, "read from " + path_);
+        return {};
+    }
+
+    template <class Reply>
+    Result<Reply> ask(std::uint64_t window, std::uint64_t extent) {
+        if (Status read = fill(window_position(window, extent * kExtentBytes), kBlockBytes); !read)
+            return pass(read.error());
+        Reply reply{};
+        std::memcpy(&reply, buffer_->bytes.data(), sizeof(reply));
+        if (le32toh(reply.magic) != DNVME_MEMBER_REPLY_MAGIC)
+            return fail(Code::internal, path_ + " has sent an invalid report");
+        return reply;
+    }
+
+    const std::string path_;
+    Fd reader_;
+    Fd writer_;
+    const std::unique_ptr<Buffer> buffer_ = std::make_unique_for_overwrite<Buffer>();
+};
+
+}  // namespace
+
+std::uint32_t block_crc(std::string_view block) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): ISA-L only reads it
+    return crc32_iscsi(reinterpret_cast<unsigned char*>(const_cast<char*>(block.data())),
+                       static_cast<int>(block.size()), ~0U);
+}
+
+Result<std::unique_ptr<MemberIo>> open_member(const std::string& number) {
+    std::error_code ignored;
+    const std::string path =
+        "/dev" / std::filesystem::read_symlink("/sys/dev/block/" + number, ignored).filename();
+    Fd reader(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    if (!reader.valid())
+        return fail(Code::not_found, "cannot open the block device " + number);
+    const off_t size = ::lseek(reader.get(), 0, SEEK_END);
+    if (size < 0 || !model::has_windows(static_cast<std::uint64_t>(size)))
+        return fail(Code::invalid, path + " is not a member with checksums");
+    return std::make_unique<KernelMember>(path, std::move(reader));
+}
+
+}  // namespace dnvme::repair
