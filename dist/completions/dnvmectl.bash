@@ -28,7 +28,7 @@ _dnvmectl_head_settings="--activation-timeout-ms --queue-timeout-ms --max-tries 
 _dnvmectl_layout="--legs --redundancy --chunk --thin --include --exclude --anti-affinity --place --wait --dry-run"
 _dnvmectl_new_legs="$_dnvmectl_layout --no-thin --rate"
 _dnvmectl_new_volume="$_dnvmectl_layout --size --actives --mode --standbys --node --replicas --standby-nodes \
-	--lease-ms --preallocate --encrypt --label --preferred-site --sector-size --rebuild-rate --tls"
+	--lease-ms --preallocate --encrypt --checksums --label --preferred-site --sector-size --rebuild-rate --tls"
 
 # Prints the options of the command "NOUN VERB" and the global options.
 _dnvmectl_options() {

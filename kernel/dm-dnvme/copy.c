@@ -910,7 +910,7 @@ static int dnvme_copy_message(struct dm_target *ti, unsigned int argc, char **ar
 		r = dnvme_copy_retry(c, argc == 2 ? argv[1] : NULL);
 	spin_unlock_irq(&c->lock);
 	if (r == -EINVAL)
-		DMWARN_LIMIT("%s: expected start [overwrite|compare|changes], detach, parked or retry [last]",
+		DMWARN_LIMIT("%s: expected start [<mode>], detach, parked or retry [last]",
 			     dm_table_device_name(ti->table));
 	return r;
 }

@@ -162,7 +162,14 @@ void dnvme_bio_fetch(struct bio *bio, struct bvec_iter *iter, void *data, unsign
 	while (bytes) {
 		struct bio_vec vec = dnvme_bio_next(bio, iter, bytes);
 
-		memcpy_from_bvec(data, &vec);
+		if (vec.bv_len == PAGE_SIZE) {
+			void *page = bvec_kmap_local(&vec);
+
+			copy_page(data, page);
+			kunmap_local(page);
+		} else {
+			memcpy_from_bvec(data, &vec);
+		}
 		data += vec.bv_len;
 		bytes -= vec.bv_len;
 	}
@@ -197,6 +204,26 @@ u32 dnvme_bio_crc(struct bio *bio, struct bvec_iter *iter)
 		bytes -= vec.bv_len;
 	}
 	return crc;
+}
+
+bool dnvme_bio_is_zero(struct bio *bio)
+{
+	struct bvec_iter iter;
+	struct bio_vec vec;
+	bool is_zero = true;
+
+	bio_for_each_segment(vec, bio, iter) {
+		void *data;
+
+		if (vec.bv_page == ZERO_PAGE(0))
+			continue;
+		data = bvec_kmap_local(&vec);
+		is_zero = !memchr_inv(data, 0, vec.bv_len);
+		kunmap_local(data);
+		if (!is_zero)
+			break;
+	}
+	return is_zero;
 }
 
 /* ---- I/O ----------------------------------------------------------------- */

@@ -73,6 +73,8 @@ void dnvme_bio_fetch(struct bio *bio, struct bvec_iter *iter, void *data, unsign
 void dnvme_bio_fill(struct bio *bio, struct bvec_iter *iter, const void *data, unsigned int bytes);
 u32 dnvme_bio_crc(struct bio *bio, struct bvec_iter *iter);
 
+bool dnvme_bio_is_zero(struct bio *bio);
+
 /* Every write is durable when it completes. */
 #define DNVME_MEMBER_WRITE (REQ_OP_WRITE | REQ_SYNC | REQ_IDLE | REQ_FUA)
 

@@ -72,30 +72,20 @@ static void dnvme_fast_read_endio(struct bio *clone)
 	dnvme_fast_read_step(rq);
 }
 
-static bool dnvme_fast_is_unwritten(const struct dnvme_request *rq)
+/* This and the next two functions return false if the request must take the slow path. */
+static bool dnvme_fast_get_table(struct dnvme_request *rq)
 {
-	unsigned int i;
-	u32 crc;
-
-	if (!dnvme_sums_loaded(rq->sums))
-		return false;
-	for (i = 0; i < rq->count; i++)
-		if (dnvme_sums_lookup(rq->sums, rq->block + i, &crc) != DNVME_MEMBER_STATE_UNWRITTEN)
-			return false;
-	return true;
+	if (unlikely(!READ_ONCE(dnvme_request_region(rq)->mapped)))
+		return true;
+	rq->sums = dnvme_sums_get(rq->m, rq->block, GFP_NOWAIT);
+	return rq->sums;
 }
 
-/* This and the next function return false if the request must take the slow path. */
 static bool dnvme_fast_read(struct dnvme_request *rq)
 {
 	struct dnvme_member *m = rq->m;
 
-	if (READ_ONCE(dnvme_request_region(rq)->mapped)) {
-		rq->sums = dnvme_sums_get(m, rq->block, GFP_NOWAIT);
-		if (unlikely(!rq->sums))
-			return false;
-	}
-	if (!rq->sums || dnvme_fast_is_unwritten(rq)) {
+	if (dnvme_request_is_unwritten(rq)) {
 		zero_fill_bio(rq->bio);
 		dnvme_request_end(rq, BLK_STS_OK);
 		return true;
@@ -114,11 +104,14 @@ static bool dnvme_fast_write(struct dnvme_request *rq)
 {
 	struct bio *bio;
 
-	rq->is_writer = dnvme_region_try_begin_write(dnvme_request_region(rq));
+	if (dnvme_request_changes_nothing(rq)) {
+		dnvme_request_end(rq, BLK_STS_OK);
+		return true;
+	}
+	rq->is_writer = rq->sums && dnvme_region_try_begin_write(dnvme_request_region(rq));
 	if (unlikely(!rq->is_writer || !dnvme_buffer_try_alloc(&rq->buffer, rq->count)))
 		return false;
-	rq->sums = dnvme_sums_get(rq->m, rq->block, GFP_NOWAIT);
-	rq->is_locked = rq->sums && dnvme_sums_trylock(rq->sums, rq->block, rq->count);
+	rq->is_locked = dnvme_sums_trylock(rq->sums, rq->block, rq->count);
 	if (unlikely(!rq->is_locked))
 		return false;
 	bio = dnvme_member_bio(rq->m, DNVME_MEMBER_WRITE, dnvme_data_position(rq->block), rq->count,
@@ -165,7 +158,7 @@ int dnvme_member_map(struct dm_target *ti, struct bio *bio)
 	dnvme_defer_bio(bio)->bi_opf &= ~REQ_RAHEAD;
 
 	if (unlikely(rq->window != DNVME_NO_WINDOW || !dnvme_request_is_aligned(rq) ||
-		     !dnvme_regions_loaded(rq->m) ||
+		     !dnvme_regions_loaded(rq->m) || !dnvme_fast_get_table(rq) ||
 		     !(is_read ? dnvme_fast_read(rq) : dnvme_fast_write(rq))))
 		dnvme_slow_queue(rq);
 	return DM_MAPIO_SUBMITTED;

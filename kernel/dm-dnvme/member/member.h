@@ -23,10 +23,10 @@
 
 struct dnvme_sums;
 
-/* 64 MiB of a member. @lock protects all fields, and the tables of the region. */
+/* 64 MiB of a member. */
 struct dnvme_region {
-	spinlock_t lock;
-	bool mapped;		/* its tables are initialized; never reset; also read without @lock */
+	spinlock_t lock;	/* protects all fields, and the tables of the region */
+	bool mapped;		/* has tables; never reset, and also read without @lock */
 	bool dirty;		/* the dirty mark is durable, so writes may start */
 	bool wanted;		/* a write waits for the dirty mark */
 	bool marking;		/* the dirty mark is being written */

@@ -481,11 +481,13 @@ unsigned int dnvme_regions_unchecked(const struct dnvme_member *m, unsigned int 
 
 	*next = DNVME_MEMBER_NO_EXTENT;
 	for (number = 0; number < m->nr_regions && dnvme_regions_loaded(m); number++) {
-		u64 extents = READ_ONCE(m->region[number].unchecked) & dnvme_region_extents(m, number);
+		unsigned int start = number * DNVME_MEMBER_REGION_EXTENTS;
+		u64 extents = READ_ONCE(m->region[number].unchecked);
 
+		extents &= dnvme_region_extents(m, number);
 		count += hweight64(extents);
 		for (; extents && *next == DNVME_MEMBER_NO_EXTENT; extents &= extents - 1) {
-			unsigned int extent = number * DNVME_MEMBER_REGION_EXTENTS + __ffs64(extents);
+			unsigned int extent = start + __ffs64(extents);
 
 			if (extent >= first)
 				*next = extent;

@@ -2,6 +2,22 @@
 
 #include "request.h"
 
+bool dnvme_request_is_unwritten(const struct dnvme_request *rq)
+{
+	unsigned int i;
+	u32 crc;
+
+	if (!rq->sums)
+		return true;
+	if (!dnvme_sums_loaded(rq->sums))
+		return false;
+	for (i = 0; i < rq->count; i++)
+		if (dnvme_sums_lookup(rq->sums, rq->block + i, &crc) !=
+		    DNVME_MEMBER_STATE_UNWRITTEN)
+			return false;
+	return true;
+}
+
 void dnvme_request_release(struct dnvme_request *rq)
 {
 	if (rq->is_locked)

@@ -44,6 +44,19 @@ static inline struct dnvme_region *dnvme_request_region(const struct dnvme_reque
 	return dnvme_block_region(rq->m, rq->block);
 }
 
+/*
+ * Whether all blocks are known to be unwritten. A request without a table must be
+ * in a region that was not mapped. No lock is needed, because no block returns to
+ * that state.
+ */
+bool dnvme_request_is_unwritten(const struct dnvme_request *rq);
+
+/* For a write. dm-thin zeroes each new block, and a rebuild copies unused space. */
+static inline bool dnvme_request_changes_nothing(const struct dnvme_request *rq)
+{
+	return dnvme_request_is_unwritten(rq) && dnvme_bio_is_zero(rq->bio);
+}
+
 void dnvme_request_release(struct dnvme_request *rq);
 /* Release the resources, and complete the bio. */
 void dnvme_request_end(struct dnvme_request *rq, blk_status_t status);

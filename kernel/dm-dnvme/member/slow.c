@@ -89,8 +89,10 @@ static bool dnvme_slow_lookup(struct dnvme_request *rq, unsigned int i)
 		state = dnvme_sums_lookup(rq->sums, rq->block + i, &block->crc);
 	if (state == DNVME_MEMBER_STATE_UNWRITTEN)
 		block->verdict = DNVME_BLOCK_UNWRITTEN;
+	else if (state == DNVME_MEMBER_STATE_LOST)
+		block->verdict = DNVME_BLOCK_LOST;
 	else
-		block->verdict = state == DNVME_MEMBER_STATE_LOST ? DNVME_BLOCK_LOST : DNVME_BLOCK_GOOD;
+		block->verdict = DNVME_BLOCK_GOOD;
 	return state != DNVME_MEMBER_STATE_UNWRITTEN;
 }
 
@@ -163,7 +165,7 @@ static void dnvme_slow_write(struct dnvme_request *rq)
 	if (!status && has_tail && (rq->count > 1 || !rq->skip))
 		status = dnvme_slow_verify(rq, rq->count - 1, rq->count);
 	status = status ?: dnvme_slow_substitute(rq);
-	if (status)
+	if (status || dnvme_request_changes_nothing(rq))
 		dnvme_request_end(rq, status);
 	else
 		dnvme_request_write(rq, dnvme_member_bio(rq->m, DNVME_MEMBER_WRITE,
@@ -184,10 +186,9 @@ static void dnvme_slow_reply(struct dnvme_request *rq, const void *reply, unsign
 static void dnvme_slow_summary(struct dnvme_request *rq)
 {
 	struct dnvme_member_summary summary = { .magic = cpu_to_le32(DNVME_MEMBER_REPLY_MAGIC) };
-	unsigned int next;
+	unsigned int next, first = dnvme_block_extent(rq->block);
 
-	summary.unchecked = cpu_to_le32(dnvme_regions_unchecked(rq->m, dnvme_block_extent(rq->block),
-								&next));
+	summary.unchecked = cpu_to_le32(dnvme_regions_unchecked(rq->m, first, &next));
 	summary.next_unchecked = cpu_to_le32(next);
 	dnvme_slow_reply(rq, &summary, sizeof(summary));
 }

@@ -133,7 +133,9 @@ static noinline struct dnvme_sums *dnvme_sums_insert(struct dnvme_member *m, u64
 
 	if (!new)
 		return NULL;
-	*new = (struct dnvme_sums){ .m = m, .region = region, .number = number, .table = new->table };
+	*new = (struct dnvme_sums){
+		.m = m, .region = region, .number = number, .table = new->table
+	};
 	INIT_LIST_HEAD(&new->save_link);
 	INIT_LIST_HEAD(&new->waiters);
 	INIT_LIST_HEAD(&new->savers);

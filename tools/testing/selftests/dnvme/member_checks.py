@@ -46,6 +46,11 @@ def crc32c(data: bytes) -> int:
 def damage(m: Member) -> None:
     same("a new member reads as zeroes", "00", m.get(0, 2))
     m.put(1, "abcdef")
+    m.put(10, "z")
+    m.put(10, "00")
+    m.put(12, "0")
+    same("zeroes replace data, and leave an unwritten block so", "000GG-",
+         m.get(10, 3) + m.verdicts(10, 3))
     same("unwritten blocks beside written ones read as zeroes", letters("0abcdef0"),
          m.read(0, 8 * BLOCK))
     same("the report has the CRC32C of a block", crc32c(letters("a")), m.report(0)[1][1])
@@ -54,7 +59,8 @@ def damage(m: Member) -> None:
     same("a changed block and a misdirected write are errors", "0a!c!ef0", m.get(0, 8))
     same("a read that includes one fails", None, m.read(0, 64 * BLOCK))
     same("the report names both", "-GBGBGG-", m.verdicts(0, 8))
-    same("the raw window returns the changed data", letters("cc"), m.read(window(RAW, 3), 2 * BLOCK))
+    same("the raw window returns the changed data", letters("cc"),
+         m.read(window(RAW, 3), 2 * BLOCK))
 
     m.write(window(SUBSTITUTE, 1), letters("sssss"))
     same("a substitute is returned once, for damaged blocks only", "ascs!",
@@ -106,7 +112,8 @@ def metadata(m: Member) -> None:
     same("the tables are used without a map", "0ab0", m.get(62, 4))
 
     m.unload()
-    m.disk.write(FIRST_TABLE, letters("0", SECTOR) + (m.disk.read(FIRST_TABLE, BLOCK) or b"")[SECTOR:])
+    table = m.disk.read(FIRST_TABLE, BLOCK) or b""
+    m.disk.write(FIRST_TABLE, letters("0", SECTOR) + table[SECTOR:])
     m.load(MIB)
     same("a damaged table sector loses its 64 blocks", "!!b0", m.get(62, 4))
     same("the report says so", "LLG-", m.verdicts(62, 4))

@@ -47,7 +47,8 @@ def tears(entry: Entry) -> Iterator[tuple[int, bytes]]:
     """The parts of a write that may have reached the disk. The last one is the whole write."""
     half = entry.length // SECTOR // 2 * SECTOR
     is_new_table = FIRST_TABLE < entry.offset < SECOND_MAP
-    for start, end in () if is_new_table else ((0, SECTOR), (SECTOR, entry.length), (0, half + SECTOR)):
+    parts = ((0, SECTOR), (SECTOR, entry.length), (0, half + SECTOR))
+    for start, end in () if is_new_table else parts:
         if start < end < entry.length + start:
             yield entry.offset + start, entry.data[start:end]
     yield entry.offset, entry.data
@@ -65,9 +66,16 @@ def recover(m: Member) -> tuple[str, str]:
     return verdicts, data[::SECTOR].replace(b"\0", b"0").decode()
 
 
+def restore(m: Member, image: bytearray, offset: int, data: bytes) -> None:
+    """Undoes the writes of the last recovery, and applies a part of a write."""
+    for start in (FIRST_MAP, SECOND_MAP, FIRST_TABLE):
+        m.disk.write(start, image[start:start + BLOCK])
+    m.disk.write(place(0), image[place(0):place(BLOCKS)])
+    if data:
+        m.disk.write(offset, data)
+
+
 def replay(log: Log, m: Member) -> None:
-    # Recovery writes to the disk, so these areas are restored for each cut.
-    areas = ((FIRST_MAP, BLOCK), (SECOND_MAP, BLOCK), (FIRST_TABLE, BLOCK), (place(0), BLOCKS * BLOCK))
     image = bytearray(4 * EXTENT)
     acknowledged = in_flight = "0" * SECTORS
     is_formatted, cuts = False, 0
@@ -77,21 +85,19 @@ def replay(log: Log, m: Member) -> None:
             is_formatted |= entry.text == "formatted"
             if entry.text.startswith("begin:"):
                 _, first, text = entry.text.split(":")
-                in_flight = acknowledged[:int(first)] + text + acknowledged[int(first) + len(text):]
+                at = int(first)
+                in_flight = acknowledged[:at] + text + acknowledged[at + len(text):]
             elif entry.text == "end":
                 acknowledged = in_flight
         states = list(tears(entry)) if entry.length else [(0, b"")]
         for offset, data in states if is_formatted else ():
-            for start, length in areas:
-                m.disk.write(start, image[start:start + length])
-            if data:
-                m.disk.write(offset, data)
+            restore(m, image, offset, data)
             verdicts, found = recover(m)
             cuts += 1
             seen |= set(verdicts)
             if set(verdicts) & set("BL"):
                 false_errors.append((cuts, verdicts))
-            elif any(letter not in either for letter, *either in zip(found, acknowledged, in_flight)):
+            elif any(got not in either for got, *either in zip(found, acknowledged, in_flight)):
                 wrong.append((cuts, found, acknowledged, in_flight))
         if entry.length:
             image[entry.offset:entry.offset + entry.length] = entry.data

@@ -6,7 +6,6 @@ from __future__ import annotations
 import json
 from typing import Any
 
-import pytest
 from rig import Disk
 
 from cases.failover.test_owner_change import MultiNode
@@ -112,7 +111,6 @@ class ScrubTest(NodeCase):
         self.assertEqual(known_data(self.host[0], device), written)
         self.assertNotIn("VOLUME_MISMATCH", self.node.problems())
 
-    @pytest.mark.check
     def test_mirror(self) -> None:
         self.check_scrub_and_repair("raid1", members=2, bad=0)
 

@@ -26,8 +26,8 @@ TEST(DmNames, AreStableAndOrderedBottomUp) {
     for (const DeviceKind& kind : all_kinds())
         names.push_back(kind.name);
     EXPECT_THAT(names,
-                ElementsAre("slices", "gate", "rmeta", "rdata", "raid", "crypt", "tmeta", "tdata",
-                            "pool", "thin", "leg", "stripe", "link", "copy", "frontend"));
+                ElementsAre("slices", "sums", "gate", "rmeta", "rdata", "raid", "crypt", "tmeta",
+                            "tdata", "pool", "thin", "leg", "stripe", "link", "copy", "frontend"));
 }
 
 TEST(DmNames, ContainKindAndUuid) {
