@@ -60,6 +60,7 @@ LOAD_MODULES = """
 modprobe nvme-core multipath=N
 modprobe -a dm-mod nvme-tcp nvmet-tcp nvme-mpath-ext
 if [ "{without}" ]; then
+    modprobe -q libcrc32c || : # newer kernels have no such module
     insmod "$DNVME_BREAK_MODULES/break-{without}/dm-dnvme.ko"
 else
     modprobe dm-dnvme

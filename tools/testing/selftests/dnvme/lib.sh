@@ -22,6 +22,7 @@ MARK=
 # The module under test: the installed one, or a broken one in a negative run.
 load_module() {
 	if [ -n "${DNVME_KO:-}" ]; then
+		modprobe -q libcrc32c || : # newer kernels have no such module
 		modprobe dm-mod && insmod "$DNVME_KO"
 	else
 		modprobe "$MODULE"

@@ -25,6 +25,7 @@ SET_UP = f"""
 set -e
 modprobe null_blk nr_devices=0
 modprobe dm-mod
+modprobe -q libcrc32c || : # newer kernels have no such module
 insmod {{module}}
 for i in 0 1; do
     mkdir /sys/kernel/config/nullb/nullb$i
